@@ -55,6 +55,10 @@ internal sealed class Reactor
     /// <summary>True if the next iteration has something to run, apart from due timers.</summary>
     public bool HasWork => !_runQueue.IsEmpty || _mailbox.HasMail;
 
+    /// <summary>Bytes that pollers have moved past the event source. They add them, so that the reactor knows whether
+    /// spinning pays.</summary>
+    public long PolledBytes { get; set; }
+
     /// <summary>Way of waiting. May be changed while running, from any thread; takes
     /// effect after at most one wait.</summary>
     public WaitStrategy Strategy
@@ -153,7 +157,8 @@ internal sealed class Reactor
             }
             WaitStrategy strategy = Strategy;
             if (strategy is WaitStrategy.Busy) { continue; }
-            if (policy.OnNothing(NowNanos, SpinNanos, Source.MovedBytes) && strategy is WaitStrategy.Adaptive)
+            if (policy.OnNothing(NowNanos, SpinNanos, Source.MovedBytes + PolledBytes)
+                && strategy is WaitStrategy.Adaptive)
             {
                 // Without yielding, two reactors that share a core would each burn the other's time slice.
                 _ = Libc.sched_yield();

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # common.sh - read by the scripts here: Debian's 6.1 kernel, an initial memory disk with busybox and what else a guest needs, and a way to run it.
-# Everything is software emulation. The kernel is downloaded once (27 MB), by apt, and not installed; 15 MB of it are kept in $XDG_CACHE_HOME/fastblock-guest.
+# Everything is software emulation. The kernel is downloaded once (70 MB), by apt, and not installed; 35 MB of it are kept in $XDG_CACHE_HOME/fastblock-guest.
 # Exit code 77: not possible here, the reason is on stderr.
 me=$(basename "$0")
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fastblock-guest
@@ -12,16 +12,13 @@ for program in qemu-system-x86_64 busybox cpio mkfs.ext4 apt-get dpkg-deb; do
     command -v $program > /dev/null || skip "$program is not installed"
 done
 
-# What the disk needs, in load order; ext4 is built in.
-modules="virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk"
-# What a host of NVMe/TCP needs besides.
-network_modules="failover net_failover virtio_net crc32c-intel nvme-fabrics nvme-tcp"
-# What dm-crypt needs.
-crypt_modules="ecb xts dm-mod dm-crypt"
+# Folders and files of the kernel's modules that a guest may ask for.
+kept="arch/x86/crypto block crypto lib virt fs/ext4 fs/jbd2 fs/mbcache.ko fs/configfs net/core net/ipv4 net/ipv6 drivers/block drivers/md drivers/nvme drivers/uio
+    drivers/vfio drivers/virtio drivers/infiniband/core drivers/infiniband/sw drivers/net/dummy.ko drivers/net/virtio_net.ko drivers/net/net_failover.ko"
 
 # ---------- the kernel ----------
-# The newest of Debian 12's; the one for clouds is the same source with fewer drivers.
-newest() { apt-cache "$@" pkgnames linux-image-6.1. 2> /dev/null | grep -E '^linux-image-6\.1\.0-[0-9]+-cloud-amd64$' | sort -V | tail -n 1; }
+# The newest of Debian 12's; the smaller one for clouds has no soft-RoCE.
+newest() { apt-cache "$@" pkgnames linux-image-6.1. 2> /dev/null | grep -E '^linux-image-6\.1\.0-[0-9]+-amd64$' | sort -V | tail -n 1; }
 
 # download APT-OPTION...: the newest that these options find; $package is its name.
 download() {
@@ -52,17 +49,17 @@ fetch() {
     dpkg-deb --extract "$work"/linux-image-*.deb "$work/package" || skip "$package could not be unpacked"
     rm -rf "$cache/new"
     mkdir "$cache/new"
-    for name in $modules $network_modules $crypt_modules; do find "$work/package" -name "$name.ko" -exec cp {} "$cache/new/" \; ; done
-    rm -rf "$cache/kernel" # one with fewer modules
-    cp "$work"/package/boot/vmlinuz-* "$cache/new/vmlinuz" && mv -T "$cache/new" "$cache/kernel" || skip "$cache cannot be written"
+    (cd "$work"/package/lib/modules/*/kernel && find $kept -name '*.ko' -exec cp -t "$cache/new" {} +) || skip "$package lacks modules"
+    cp "$work"/package/boot/vmlinuz-* "$cache/new/vmlinuz" && mv -T "$cache/new" "$kernel" || skip "$cache cannot be written"
 }
 
+kernel=$cache/kernel-$(echo "$kept" | cksum | cut -d " " -f 1)
 work=$(mktemp -d) || exit 1
 qemu=
 trap 'kill -9 $(jobs -p) 2> /dev/null; rm -rf "$work"' EXIT
 mkdir -p "$cache" 2> /dev/null && exec 9> "$cache/lock" || skip "$cache cannot be written"
 flock 9 # two runs must not download at the same time
-[ -e "$cache/kernel/${crypt_modules##* }.ko" ] || fetch
+[ -e "$kernel" ] || fetch
 exec 9>&-
 
 # ---------- its files: everything that a guest has is in its initial memory disk ----------
@@ -79,8 +76,20 @@ add_program() {
     done
 }
 
+# add_modules NAME...: also those that they depend on. $modules has all of them in the order in which they are loaded.
+modules=
+add_modules() {
+    local name
+    for name in "$@"; do
+        [ ! -e "$root/modules/$name.ko" ] || continue
+        cp "$kernel/$name.ko" "$root/modules/" || exit 1
+        add_modules $(tr '\0' '\n' < "$kernel/$name.ko" | sed -n 's/^depends=//p' | tr , ' ')
+        modules="$modules $name"
+    done
+}
+
 add_program "$(command -v busybox)"
-cp "$cache"/kernel/*.ko "$root/modules/"
+add_modules virtio_pci virtio_blk crc32c-intel ext4
 
 # Packs what is there, with "$root/init" as the first program.
 pack() {
@@ -95,7 +104,7 @@ boot() {
     local console=$1
     shift
     qemu-system-x86_64 -machine q35 -accel tcg,thread=multi -cpu max -smp 2 -nodefaults -no-user-config -display none \
-        -kernel "$cache/kernel/vmlinuz" -initrd "$work/initrd" \
+        -kernel "$kernel/vmlinuz" -initrd "$work/initrd" \
         -append "console=ttyS0 quiet panic=-1 mitigations=off tsc=reliable no_timer_check random.trust_cpu=on cryptomgr.notests audit=0 ${kernel_options:-}" \
         -chardev "file,id=console,path=$console,append=on" -serial chardev:console "$@" >> "$work/qemu" 2>&1 &
     qemu=$!

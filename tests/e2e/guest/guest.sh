@@ -20,7 +20,7 @@ secret=()
 if [ -n "${FASTBLOCK_CIPHERTEXT:-}" ]; then
     add_program "$(command -v dmsetup)"
     echo "${FASTBLOCK_DATA_KEY:-}" > "$root/etc/key"
-    modules="$modules $crypt_modules"
+    add_modules ecb xts dm-crypt
     secret=(-drive "file=$FASTBLOCK_CIPHERTEXT,format=raw,if=none,id=secret,readonly=on" -device virtio-blk-pci,drive=secret)
 fi
 cat > "$root/init" <<'INIT'

@@ -10,11 +10,11 @@ set -u
 usage="usage: nvmf.sh SOCKET CONSOLE [Y|N] [SECONDS]"
 socket=${1:?$usage}
 console=${2:?$usage}
-kernel_options="nvme_core.multipath=${3:-Y}"
 limit=${4:-240}
 . "$(dirname "$0")/common.sh"
 for program in nvme udevadm gcc; do command -v $program > /dev/null || skip "$program is not installed"; done
-modules="$modules $network_modules"
+add_modules virtio_net nvme-tcp
+echo "multipath=${3:-Y}" > "$root/modules/nvme-core.options"
 add_program "$(command -v nvme)"
 add_program "$(command -v mkfs.ext4)"
 add_program "$(command -v udevadm)"
@@ -33,7 +33,7 @@ exec < /dev/console > /dev/console 2>&1
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t tmpfs tmp /tmp
-for name in MODULES; do insmod /modules/$name.ko; done
+for name in MODULES; do insmod /modules/$name.ko $(cat /modules/$name.options 2> /dev/null); done
 sysctl -q -w net.ipv4.conf.all.route_localnet=1
 ip address add 10.0.2.15/24 dev eth0
 ip link set eth0 up

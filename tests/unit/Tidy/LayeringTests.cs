@@ -19,6 +19,7 @@ public sealed class LayeringTests
         ("Native/Linux", ["Native.Base"]),
         ("Native/IoUring", ["Native.Base", "Native.Linux"]),
         ("Native/Reactor", ["Native.Base", "Native.Linux", "Native.IoUring"]),
+        ("Native/Rdma", ["Native.Base", "Native.Linux", "Native.IoUring", "Native.Reactor"]),
         ("Native", ["Native.Base", "Native.Linux"]),
         ("Raft", ["Native.Base"]),
         ("Net", ["Native", "Net"]),
