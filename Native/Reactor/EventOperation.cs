@@ -32,6 +32,13 @@ internal abstract unsafe class EventOperation : UringOperation
         FreeWhenIdle();
     }
 
+    /// <summary>Closes the descriptor after the ring is gone.</summary>
+    public void Abandon()
+    {
+        IsClosing = true;
+        FreeWhenIdle();
+    }
+
     /// <summary>Begins a read or a write of the event's value; a write adds one.</summary>
     protected void Start(UringOp op)
     {

@@ -22,10 +22,11 @@ internal sealed class NvmfGuest : IDisposable
     private string _text = "";
 
     /// <param name="hasMultipath">One disk for all paths to a volume; otherwise each path is a disk of its own.</param>
-    public NvmfGuest(bool hasMultipath)
+    /// <param name="hasRdma">True if it has soft-RoCE, and runs the servers itself.</param>
+    public NvmfGuest(bool hasMultipath, bool hasRdma = false)
     {
         // The script is killed in the end, and cannot remove its own files: they are in this folder, too.
-        string[] arguments = [$"TMPDIR={_folder}", "bash",
+        string[] arguments = [$"TMPDIR={_folder}", $"FASTBLOCK_RDMA={(hasRdma ? Binary.Path : "")}", "bash",
             RepositoryFiles.PathOf("tests", "e2e", "guest", "nvmf.sh"),
             Path.Combine(_folder, "orders"), Console, hasMultipath ? "Y" : "N"];
         _process = Shell.Start("env", arguments);

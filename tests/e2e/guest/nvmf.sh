@@ -4,6 +4,7 @@
 #
 # With Y it makes one disk of all paths to a volume, with N each path is a disk of its own, so that the guest can be several hosts.
 # The guest reaches the loopback addresses of this machine (127.0.0.0/8) under the same addresses: it has none of its own.
+# With FASTBLOCK_RDMA, the path of the executable, the guest has that, too, and soft-RoCE: the device rxe0 with the addresses 192.0.2.1 to 192.0.2.6, on an interface that leads nowhere.
 #
 # Exit codes: 0 the guest was switched off; 2 wrong usage; 3 it was not within SECONDS (default 240); 77 not possible here, the reason is on stderr.
 set -u
@@ -12,13 +13,27 @@ socket=${1:?$usage}
 console=${2:?$usage}
 limit=${4:-240}
 . "$(dirname "$0")/common.sh"
-for program in nvme udevadm gcc; do command -v $program > /dev/null || skip "$program is not installed"; done
+for program in nvme udevadm gcc ${FASTBLOCK_RDMA:+rdma}; do command -v $program > /dev/null || skip "$program is not installed"; done
 add_modules virtio_net nvme-tcp
 echo "multipath=${3:-Y}" > "$root/modules/nvme-core.options"
 add_program "$(command -v nvme)"
 add_program "$(command -v mkfs.ext4)"
 add_program "$(command -v udevadm)"
 ln -s udevadm "$root/bin/systemd-udevd" # one program with two names
+memory=512
+if [ -n "${FASTBLOCK_RDMA:-}" ]; then
+    libraries=/usr/lib/x86_64-linux-gnu
+    for file in $libraries/librdmacm.so.1 $libraries/libibverbs/librxe-rdmav*.so $libraries/libssl.so.3; do
+        [ -e "$file" ] || skip "librdmacm1 or ibverbs-providers is not installed"
+        add_program "$file"
+        cp --parents -L "$file" "$root"
+    done
+    cp --parents /etc/libibverbs.d/rxe.driver "$root"
+    add_program "$(command -v rdma)"
+    add_program "$FASTBLOCK_RDMA"
+    add_modules dummy crc32_generic crc32-pclmul rdma_rxe rdma_ucm nvme-rdma
+    memory=3072
+fi
 gcc -O2 -static -pthread -Wall -o "$root/bin/nvmfload" "$(dirname "$0")/nvmfload.c" || exit 1
 mkdir -p "$root"/{run/udev,sbin,usr,var/run,etc/nvme,etc/udev/rules.d}
 ln -s ../bin "$root/usr/bin"
@@ -38,6 +53,13 @@ sysctl -q -w net.ipv4.conf.all.route_localnet=1
 ip address add 10.0.2.15/24 dev eth0
 ip link set eth0 up
 ip route add 127.0.0.0/8 via 10.0.2.2 dev eth0 src 10.0.2.15
+if [ -e /modules/rdma_rxe.ko ]; then
+    ulimit -l unlimited
+    for host in 1 2 3 4 5 6; do ip address add 192.0.2.$host/24 dev dummy0; done
+    ip link set lo up
+    ip link set dummy0 up
+    rdma link add rxe0 type rxe netdev dummy0
+fi
 systemd-udevd --daemon
 stty -F /dev/ttyS1 raw -echo
 exec 3<> /dev/ttyS1
@@ -51,7 +73,7 @@ done
 INIT
 pack
 end=$((SECONDS + limit))
-boot "$console" -m 512 -no-reboot -chardev "socket,id=orders,path=$socket,server=on,wait=on" -serial chardev:orders \
+boot "$console" -m $memory -no-reboot -chardev "socket,id=orders,path=$socket,server=on,wait=on" -serial chardev:orders \
     -netdev user,id=net,ipv6=off -device virtio-net-pci,netdev=net,romfile=
 until_end $end
 [ -z "$late" ] || exit 3
