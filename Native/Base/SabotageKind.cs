@@ -276,4 +276,10 @@ internal enum SabotageKind
 
     /// <summary>All frames of a connection are protected with the same nonce.</summary>
     NonceRepeated,
+
+    /// <summary>A lane sends without using its credits up.</summary>
+    CreditsIgnored,
+
+    /// <summary>A lane hands a payload up before its direct parts have arrived.</summary>
+    DirectPartNotAwaited,
 }

@@ -24,7 +24,6 @@ internal sealed unsafe class RdmaDevice
     private CompletionChannel* _channel;
     private ReadableWatch? _watch;
     private int _freeCompletions;
-    private bool _isPolled;
     private bool _expectsEvent;
 
     internal RdmaDevice(RdmaHub hub, void* context)
@@ -42,6 +41,9 @@ internal sealed unsafe class RdmaDevice
     public DeviceLimits Limits { get; private set; }
 
     public PoolKeys Pool { get; }
+
+    /// <summary>True from the first queue pair until the last endpoint leaves.</summary>
+    public bool IsOpen { get; private set; }
 
     /// <summary>Object for the owner of the hub.</summary>
     public object? Tag { get; set; }
@@ -66,7 +68,8 @@ internal sealed unsafe class RdmaDevice
     /// call.</summary>
     public RdmaMemory? TryAllocate(long bytes, out string? whyNot)
     {
-        void* start = Libc.mmap(null, (nuint)bytes, Libc.PROT_READ_WRITE, Libc.MAP_PRIVATE | Libc.MAP_ANONYMOUS, -1, 0);
+        void* start = Libc.mmap(null, (nuint)bytes, Libc.PROT_READ_WRITE,
+            Libc.MAP_PRIVATE | Libc.MAP_ANONYMOUS, -1, 0);
         if (start == Libc.MAP_FAILED)
         {
             whyNot = "there is no memory for buffers of RDMA";
@@ -158,7 +161,7 @@ internal sealed unsafe class RdmaDevice
     internal void Add(uint queuePair, RdmaEndpoint endpoint)
     {
         _endpoints[queuePair] = endpoint;
-        _isPolled = true;
+        IsOpen = true;
     }
 
     /// <summary>Delivers the last completions of a queue pair that is about to be destroyed.</summary>
@@ -172,14 +175,14 @@ internal sealed unsafe class RdmaDevice
     internal bool Leave()
     {
         if (--Users > 0) { return false; }
-        _isPolled = false;
+        IsOpen = false;
         _watch?.Close();
         return true;
     }
 
     internal bool Poll()
     {
-        if (!_isPolled) { return false; }
+        if (!IsOpen) { return false; }
         Completion* done = stackalloc Completion[CompletionsAtOnce];
         int count = RdmaFunctions.PollCompletions(Completions, CompletionsAtOnce, done);
         for (int i = 0; i < count; i++)
@@ -199,7 +202,7 @@ internal sealed unsafe class RdmaDevice
     /// <summary>Asks for an event, then looks once more: a completion in between causes none.</summary>
     internal bool TryRest()
     {
-        if (!_isPolled || _expectsEvent) { return true; }
+        if (!IsOpen || _expectsEvent) { return true; }
         _expectsEvent = true;
         _ = RdmaFunctions.RequestEvent(Completions); // fails only on a device that is gone, which rdma_cm announces
         _watch!.Arm();

@@ -25,7 +25,7 @@ internal sealed class ControlChannel : IConnectionHandler
         _reactor = reactor;
         _owner = owner;
         Address = address;
-        _connection = transport.Connect(address, in hello, this);
+        _connection = transport.Connect(address, hello with { IsControl = true }, this);
     }
 
     public NetAddress Address { get; }

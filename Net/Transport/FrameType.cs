@@ -19,6 +19,9 @@ internal enum FrameType : byte
     /// <summary>Answer to a hello that is refused: the reason as UTF-8 text. The connection then ends.</summary>
     Refused = 5,
 
+    /// <summary>A step in moving the connection to RDMA; never reaches a handler.</summary>
+    Lane = 6,
+
     /// <summary>Client to OSD: one operation on one object.</summary>
     DataRequest = 16,
     DataReply = 17,

@@ -34,6 +34,12 @@ internal readonly record struct Hello
     /// process.</summary>
     public Guid Instance { get; init; }
 
+    /// <summary>The sender's setting; the transport adds it.</summary>
+    public RdmaMode Rdma { get; init; }
+
+    /// <summary>True if the connection carries no I/O, so that it stays on TCP.</summary>
+    public bool IsControl { get; init; }
+
     /// <summary>Boot id of the sender's machine; the transport adds it. Guid.Empty = not known, as from a
     /// build that does not send it.</summary>
     public Guid Machine { get; init; }

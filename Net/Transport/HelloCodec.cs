@@ -7,7 +7,8 @@ namespace Fastblock.Net.Transport;
 /// the first 64 bytes. It reads known fields that are missing as zeros, and ignores bytes that it does not know.
 /// <code>
 ///  0 version   2 role   3 reserved   4 node id   8 shard   10 reserved   16 features   24 required features
-/// 32 cluster uuid (RFC 4122 order)   48 instance uuid   64 reserved   88 machine: the boot id of its kernel
+/// 32 cluster uuid (RFC 4122 order)   48 instance uuid   64 RDMA   65 control   66 reserved
+/// 88 machine: the boot id of its kernel
 /// </code></summary>
 internal static class HelloCodec
 {
@@ -31,6 +32,7 @@ internal static class HelloCodec
         BinaryPrimitives.WriteUInt64LittleEndian(to[24..], hello.RequiredFeatures);
         _ = hello.Cluster.TryWriteBytes(to[32..], bigEndian: true, out _);
         _ = hello.Instance.TryWriteBytes(to[48..], bigEndian: true, out _);
+        (to[64], to[65]) = ((byte)hello.Rdma, hello.IsControl ? (byte)1 : (byte)0);
         _ = hello.Machine.TryWriteBytes(to[88..], bigEndian: true, out _);
     }
 
@@ -49,6 +51,8 @@ internal static class HelloCodec
             RequiredFeatures = BinaryPrimitives.ReadUInt64LittleEndian(body[24..]),
             Cluster = new Guid(body.Slice(32, 16), bigEndian: true),
             Instance = new Guid(body.Slice(48, 16), bigEndian: true),
+            Rdma = body.Length < SizeBytes || body[64] > (byte)RdmaMode.Require ? RdmaMode.Off : (RdmaMode)body[64],
+            IsControl = body.Length >= SizeBytes && body[65] == 1,
             Machine = body.Length < SizeBytes ? Guid.Empty : new Guid(body.Slice(88, 16), bigEndian: true),
         };
         return true;

@@ -2,8 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
+using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Bench.Layers;
 using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Shared.CommandLine;
@@ -33,9 +35,9 @@ internal static class LayerCommands
         bench.Subcommands.Add(Layer("device", "Reads and durable writes on a device, without anything above it.",
             DeviceBench.Run, "1,32", "4k", hasDevice: true, DeviceExamples));
         bench.Subcommands.Add(
-            Layer("rpc", "Round trips of messages over TCP on loopback, between two threads.", RpcBench.Run, "1", "64",
+            Layer("rpc", "Round trips of messages over TCP or RDMA, between two threads.", RpcBench.Run, "1", "64",
             hasDevice: false, "fastblock bench rpc --bs 64", "fastblock bench rpc --bs 4k --qd 32 --poll sleep",
-            "fastblock bench rpc --bs 4k --qd 32 --sign"));
+            "fastblock bench rpc --bs 4k --qd 32 --sign", "fastblock bench rpc --rdma --address 10.0.0.1"));
         bench.Subcommands.Add(
             Layer("store", "Log and object store of one shard, without network.", StoreBench.Run, "1,32", "4k",
             hasDevice: true, "fastblock bench store --device mem:1G --rw randwrite --qd 32"));
@@ -71,7 +73,11 @@ internal static class LayerCommands
         };
         Option<bool> sign = new("--sign") { Description = "Sign the messages, as processes with keys do." };
         Option<bool> seal = new("--seal") { Description = "Encrypt the messages." };
+        Option<bool> rdma = new("--rdma") { Description = "Use RDMA; --address must be that of a card." };
+        Option<string> address = BenchCommand.Text("--address", "Address of this machine on which both ends talk.",
+            "IP", "127.0.0.1");
         ManualCommand command = new(name, description, examples);
+        foreach (Option option in name is "rpc" ? (Option[])[rdma, address] : []) { command.Options.Add(option); }
         foreach (Option option in (Option[])[depth, time, poll, cores]) { command.Options.Add(option); }
         if (blockSize is not null) { command.Options.Add(bytes); }
         foreach (Option option in name is "rpc" or "raft" ? (Option[])[sign, seal] : [])
@@ -91,6 +97,14 @@ internal static class LayerCommands
                 Cores = BenchCommand.Cores("--cores", parsed.GetValue(cores)),
                 Keys = command.Options.Contains(sign) ? KeysFor(parsed.GetValue(sign), parsed.GetValue(seal)) : null,
             };
+            if (command.Options.Contains(rdma))
+            {
+                options = options with
+                {
+                    UsesRdma = parsed.GetValue(rdma),
+                    Address = AddressOf(parsed.GetRequiredValue(address)),
+                };
+            }
             if (blockSize is not null)
             {
                 long block = SizeText.Parse(parsed.GetRequiredValue(bytes), "--bs");
@@ -121,6 +135,11 @@ internal static class LayerCommands
             return ExitCode.Ok;
         });
     }
+
+    /// <summary>Parses --address.</summary>
+    internal static IPAddress AddressOf(string text) =>
+        NetAddress.TryParse(text, 0, out NetAddress? address) && address is { Port: 0, IsWildcard: false }
+            ? address.Address : throw Wrong("--address", text, "an address of this machine, without a port");
 
     private static BenchKeys? KeysFor(bool signs, bool seals)
     {

@@ -202,6 +202,7 @@ internal sealed class OsdHeartbeat
         DeviceRoom room = _latest[0]?.Room ?? default;
         (beat.RoomSource, beat.RoomWantedBytes, beat.RoomFreeBytes) = (room.Source, room.WantedBytes, room.FreeBytes);
         AddPeers(beat);
+        _options.ListWithoutRdma?.Invoke(beat.WithoutRdma);
         _isHasty = false; // this beat sends everything
         beat.Pgs.AddRange(_pending.Values);
         List<PgStat> sent = [.. _pending.Values];

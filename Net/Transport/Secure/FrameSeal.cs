@@ -40,8 +40,8 @@ internal sealed class FrameSeal(ReadOnlySpan<byte> secret, bool receives, bool s
     private ReadOnlySpan<byte> Nonce => _key.AsSpan(KeyBytes);
 
     /// <summary>True if a frame of this type is encrypted. Those whose payload may hold checksums always are: other
-    /// payloads have theirs in the signed body.</summary>
-    public bool Encrypts(FrameType type) => seals || type is FrameType.RepairReply;
+    /// payloads have theirs in the signed body. So is the ticket of a lane.</summary>
+    public bool Encrypts(FrameType type) => seals || type is FrameType.RepairReply or FrameType.Lane;
 
     /// <summary>Writes the tag of a frame that stays readable.</summary>
     /// <param name="header">The whole header.</param>

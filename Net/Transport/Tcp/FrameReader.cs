@@ -32,7 +32,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
     public int WantedBytes { get; private set; }
 
     /// <summary>See <see cref="IStreamHandler.OnReceived"/>.</summary>
-    public int Read(TcpStream stream, ReadOnlySpan<byte> bytes)
+    public int Read(IFrameStream stream, ReadOnlySpan<byte> bytes)
     {
         int consumed = 0;
         while (stream.IsOpen && !stream.IsPaused && _phase is not Phase.Payload)
@@ -46,7 +46,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
     }
 
     /// <summary>Delivers the frame after its payload is complete.</summary>
-    public void OnFilled(TcpStream stream)
+    public void OnFilled(IFrameStream stream)
     {
         _phase = Phase.Header;
         PooledBuffer payload = _payload!;
@@ -69,7 +69,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
     }
 
     /// <summary>Tries again to get a buffer. If there is one, the stream continues.</summary>
-    public bool TryResume(TcpStream stream)
+    public bool TryResume(IFrameStream stream)
     {
         Invariant.Require(WantedBytes > 0 && _payload is null);
         _payload = buffers.TryRent(WantedBytes, Use);
@@ -92,7 +92,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
     }
 
     /// <returns>Number of bytes used; 0 = wait for more, for a buffer, or for the end of the stream.</returns>
-    private int TakeFrame(TcpStream stream, ReadOnlySpan<byte> bytes)
+    private int TakeFrame(IFrameStream stream, ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < FrameHeader.SizeBytes) { return 0; }
         if (!FrameHeader.TryRead(bytes, out FrameHeader header, hasTag: Seal is not null)
@@ -144,7 +144,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
 
     /// <summary>Delivers a frame that has arrived whole, which is the common case up to 4 KiB. The one copy aligns the
     /// payload, or decrypts it.</summary>
-    private bool TakePayload(TcpStream stream, in FrameHeader header, ReadOnlySpan<byte> bytes, int whole,
+    private bool TakePayload(IFrameStream stream, in FrameHeader header, ReadOnlySpan<byte> bytes, int whole,
         ReadOnlySpan<byte> body)
     {
         PooledBuffer? payload = _payload;
@@ -164,7 +164,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
         return isGenuine;
     }
 
-    private int TakeBody(TcpStream stream, ReadOnlySpan<byte> bytes)
+    private int TakeBody(IFrameStream stream, ReadOnlySpan<byte> bytes)
     {
         int take = Math.Min(bytes.Length, _header.BodyBytes - _long!.Filled);
         longBodies.Append(_long, bytes[..take]);
@@ -213,7 +213,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
         Seal is null ? header.Matches(headerBytes, body)
             : Seal.Verify(headerBytes, body, FrameHeader.SizeBytes + body.Length + header.PayloadBytes);
 
-    private bool TryHaveBuffer(TcpStream stream, int bytes)
+    private bool TryHaveBuffer(IFrameStream stream, int bytes)
     {
         if (_payload is not null) { return true; } // rented after a wait
         if (bytes > buffers.LargestBytes)
@@ -229,7 +229,7 @@ internal sealed class FrameReader(BufferPool buffers, LongBodies longBodies, int
         return false;
     }
 
-    private void BeginPayload(TcpStream stream)
+    private void BeginPayload(IFrameStream stream)
     {
         _phase = Phase.Payload;
         stream.ReceiveInto(_payload!, 0, _header.PayloadBytes);

@@ -11,7 +11,7 @@ internal static class FrameWriter
     /// queued.</param>
     /// <param name="payloadBytes">Size of all parts together.</param>
     /// <returns>None; Again = the queue is full; NotConnected.</returns>
-    public static Errno TrySend(TcpStream stream, FrameSeal? seal, FrameType type, ReadOnlySpan<byte> body,
+    public static Errno TrySend(IFrameStream stream, FrameSeal? seal, FrameType type, ReadOnlySpan<byte> body,
         ReadOnlySpan<PayloadPart> payload = default, int payloadBytes = 0)
     {
         Span<byte> header = stackalloc byte[FrameHeader.SizeBytes];

@@ -14,7 +14,7 @@ internal sealed class LongBodies(long maxBytes)
     public long Bytes { get; private set; }
 
     /// <summary>Reserves memory for a body; null if the system has none.</summary>
-    public LongBody? TryBegin(TcpStream stream, int bytes)
+    public LongBody? TryBegin(IFrameStream stream, int bytes)
     {
         LongBody? body = LongBody.TryReserve(stream, bytes);
         if (body is not null) { _arriving.Add(body); }

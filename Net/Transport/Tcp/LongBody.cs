@@ -11,14 +11,14 @@ internal sealed unsafe class LongBody
     private readonly int _length;
     private byte* _memory;
 
-    private LongBody(TcpStream stream, byte* memory, int length)
+    private LongBody(IFrameStream stream, byte* memory, int length)
     {
         Stream = stream;
         _memory = memory;
         _length = length;
     }
 
-    public TcpStream Stream { get; }
+    public IFrameStream Stream { get; }
 
     public int Filled { get; private set; }
 
@@ -27,7 +27,7 @@ internal sealed unsafe class LongBody
     /// <summary>The bytes that have arrived; valid until the body is released.</summary>
     public Span<byte> Bytes => new(_memory, Filled);
 
-    public static LongBody? TryReserve(TcpStream stream, int length)
+    public static LongBody? TryReserve(IFrameStream stream, int length)
     {
         void* memory = Libc.mmap(null, (nuint)length, Libc.PROT_READ_WRITE,
             Libc.MAP_PRIVATE | Libc.MAP_ANONYMOUS | Libc.MAP_NORESERVE, -1, 0);

@@ -1,8 +1,8 @@
 using System;
-using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport.Rdma;
 using Fastblock.Net.Transport.Secure;
 
 namespace Fastblock.Net.Transport.Tcp;
@@ -12,16 +12,18 @@ namespace Fastblock.Net.Transport.Tcp;
 /// connecting side: Connecting --connected, hello sent--> Greeting --hello received--> Up --> Closed
 ///                            with a key: --connected--> Proving --handshake done, hello sent--> Greeting
 /// accepting side:  (GreetingPeer) --hello received and let in--> Up (own hello sent first) --> Closed
-/// </code></summary>
-internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, IFrameSink, IDoorVisitor
+/// </code>
+/// Where RDMA is required, both sides are in AwaitingLane before they are up.</summary>
+internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHandler, IFrameSink, IDoorVisitor
 {
-    private enum Stage : byte { Connecting, Proving, Greeting, Up, Closed }
+    private enum Stage : byte { Connecting, Proving, Greeting, AwaitingLane, Up, Leaving, Closed }
 
     private readonly TcpTransport _transport;
     private readonly FrameReader _reader;
     private readonly Hello _ownHello;
     private IConnectionHandler? _handler;
     private TcpStream _stream = null!;
+    private IFrameStream _in = null!, _out = null!; // the socket, or a lane
     private Hello _peerHello;
     private Stage _stage;
     private IKeyRing? _keys;       // of this process, when the connection was begun
@@ -36,7 +38,7 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
     internal TcpConnection(TcpTransport transport, in Hello ownHello, IConnectionHandler? handler)
     {
         _transport = transport;
-        _ownHello = ownHello with { Machine = Machine.BootId };
+        _ownHello = ownHello with { Machine = Machine.BootId, Rdma = transport.Rdma?.Options.Mode ?? RdmaMode.Off };
         _handler = handler;
         _reader = new FrameReader(transport.Reactor.Buffers, transport.LongBodies,
             transport.Options.Streams.StagingBytes, this);
@@ -46,9 +48,9 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
 
     public bool IsUp => _stage is Stage.Up && _stream.IsOpen;
 
-    public int QueuedBytes => _stream.QueuedBytes;
+    public int QueuedBytes => _out.QueuedBytes;
 
-    public long HeardNanos => _stream.IsPaused ? _transport.Reactor.NowNanos : _stream.LastReceivedNanos;
+    public long HeardNanos => _in.IsPaused ? _transport.Reactor.NowNanos : _in.LastReceivedNanos;
 
     public object? Tag { get; set; }
 
@@ -67,12 +69,16 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
         if (IsUp) { _ = SendFrame(FrameType.Ping, default, default, 0); }
     }
 
-    public void Close(Errno reason) => _stream.Close(reason);
+    public void Close(Errno reason)
+    {
+        _stream.Close(reason);
+        _switch?.Stop(reason);
+    }
 
     /// <summary>Starts on a stream that is connecting.</summary>
     internal void BeginConnecting(TcpStream stream, NetAddress address)
     {
-        _stream = stream;
+        _in = _out = _stream = stream;
         _keys = _transport.Keys;
         _key = KeyRules.KeyFor(_keys, address);
         _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + _transport.Options.ConnectTimeoutNanos);
@@ -82,15 +88,13 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
     /// acceptor adopt this connection.</summary>
     internal void BeginAccepted(TcpStream stream, in Hello peer, Admission? admission)
     {
-        _stream = stream;
+        _in = _out = _stream = stream;
         _peerHello = peer with { IsOnThisMachine = IsOnThisMachine(in peer) };
         _admission = admission;
         _reader.Seal = admission?.Receives;
+        if (RefusesForRdma()) { return; }
         SendHello();
-        GoUp();
-        _handler = _transport.Acceptor?.OnAccepted(this);
-        if (_handler is null) { Close(Errno.ConnectionRefused); }
-        else { _handler.OnUp(this); }
+        OnGreeted(connects: false);
     }
 
     void IStreamHandler.OnConnected(TcpStream stream)
@@ -108,8 +112,14 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
         _visit.Enter(default);
     }
 
-    int IStreamHandler.OnReceived(TcpStream stream, ReadOnlySpan<byte> bytes) =>
-        _stage is Stage.Proving ? TakeRecords(bytes) : _reader.Read(stream, bytes);
+    int IStreamHandler.OnReceived(TcpStream stream, ReadOnlySpan<byte> bytes)
+    {
+        if (_stage is Stage.Proving) { return TakeRecords(bytes); }
+        if (IsOnLane) { Close(Errno.Protocol); }
+        int consumed = _reader.Read(stream, bytes);
+        if (IsOnLane) { stream.Resume(); } // to see the end of the connection
+        return consumed;
+    }
 
     void IStreamHandler.OnFilled(TcpStream stream) => _reader.OnFilled(stream);
 
@@ -122,7 +132,9 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
         }
         if (_stage is Stage.Up && _admission is null) { KeyCounters.OfProcess.ChangePlain(-1); }
         if (_stage is Stage.Proving && _detail.Length == 0) { _detail = "the peer ended the handshake"; }
+        Count(-1);
         _stage = Stage.Closed;
+        _switch?.Close();
         _transport.Reactor.Disarm(this);
         _transport.OnClosed(this);
         _reader.Clear();
@@ -135,11 +147,12 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
     {
         Stage.Greeting => type is FrameType.Hello or FrameType.Refused && bodyBytes <= HelloCodec.MaxBytes
             && payloadBytes == 0,
-        Stage.Up => type switch
+        Stage.AwaitingLane or Stage.Up => type switch
         {
             FrameType.Ping or FrameType.Pong => bodyBytes == 0 && payloadBytes == 0,
+            FrameType.Lane => _switch is not null && bodyBytes <= LaneSwitch.MaxFrameBytes && payloadBytes == 0,
             FrameType.None or FrameType.Hello or FrameType.Refused => false,
-            _ => true,
+            _ => _stage is Stage.Up,
         },
         _ => false,
     };
@@ -157,6 +170,7 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
             // if the queue is full, its data proves life, too
             case FrameType.Ping: _ = SendFrame(FrameType.Pong, default, default, 0); break;
             case FrameType.Pong: break;
+            case FrameType.Lane: _switch!.OnFrame(frame.Body); break;
             default: _handler!.OnFrame(this, in frame); break;
         }
     }
@@ -188,7 +202,7 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
 
     /// <summary>Tries again to get a buffer: some may have come back.</summary>
     /// <returns>False if there still is none for this connection.</returns>
-    internal bool TryFeed() => _reader.WantedBytes == 0 || !_stream.IsOpen || _reader.TryResume(_stream);
+    internal bool TryFeed() => _reader.WantedBytes == 0 || !_stream.IsOpen || _reader.TryResume(_in);
 
     /// <summary>Ends a connection that is not up in time. Afterwards handles the keep-alive. It counts ticks instead of
     /// reading the clock, so that a pause of this process is not taken for the peer's death.</summary>
@@ -202,7 +216,7 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
         }
         // Two peers would wait for ever if all their buffers hold data for one another.
         bool isStarved = _reader is { WantedBytes: > 0, Use: not BufferUse.Client }
-            && _stream.LastReceivedNanos == _seenReceivedNanos;
+            && _in.LastReceivedNanos == _seenReceivedNanos;
         _starvedTicks = isStarved ? _starvedTicks + 1 : 0;
         if (_starvedTicks * _transport.Options.PingIntervalNanos >= _transport.Options.DeadAfterNanos)
         {
@@ -210,13 +224,18 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
             Close(Errno.NoBuffers);
             return;
         }
-        bool isHeard = _stream.LastReceivedNanos != _seenReceivedNanos || _stream.IsPaused;
-        _seenReceivedNanos = _stream.LastReceivedNanos;
+        bool isHeard = _in.LastReceivedNanos != _seenReceivedNanos || _in.IsPaused;
+        _seenReceivedNanos = _in.LastReceivedNanos;
         _silentTicks = isHeard ? 0 : _silentTicks + 1;
         if (_silentTicks * _transport.Options.PingIntervalNanos >= _transport.Options.DeadAfterNanos)
         {
             _detail = "nothing was heard from the peer";
             Close(Errno.TimedOut);
+            return;
+        }
+        if (IsLaneStuck())
+        {
+            _switch!.OnFailed("the peer takes no messages");
             return;
         }
         // if the queue is full, its data asks for an answer, too
@@ -228,7 +247,8 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
     {
         if (frame.Type is FrameType.Refused)
         {
-            _detail = Printable(frame.Body);
+            _detail = PeerText.Printable(frame.Body);
+            NoteRefusal(_detail);
             Close(Errno.NotPermitted); // not "refused", which means that no server listens there
             return;
         }
@@ -255,16 +275,42 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
             Identity = _admission?.Identity,
             IsEncrypted = _admission is { Sends.IsSealed: true },
         };
-        GoUp();
-        _handler!.OnUp(this);
+        if (!RefusesForRdma()) { OnGreeted(connects: true); }
     }
 
+    private void OnGreeted(bool connects)
+    {
+        if (!BeginLane(connects))
+        {
+            GoUp();
+            return;
+        }
+        _stage = Stage.AwaitingLane;
+        _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + _transport.Options.HelloTimeoutNanos);
+    }
+
+    /// <summary>Ends a connection that is not up once the peer has read why. The timer ends one that does not
+    /// read.</summary>
+    private void CloseWhenSent(Errno reason)
+    {
+        _stream.CloseWhenSent(reason);
+        _stage = Stage.Leaving;
+        _switch?.Close();
+        _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + _transport.Options.HelloTimeoutNanos);
+    }
+
+    /// <summary>Tells the handler. An accepted connection gets one first.</summary>
     private void GoUp()
     {
         _stage = Stage.Up;
         if (_admission is null) { KeyCounters.OfProcess.ChangePlain(1); }
         _reader.Use = PeerUse.Of(_ownHello.Role, _peerHello.Role);
+        _isCounted = _transport.Rdma is not null && !_ownHello.IsControl && !_peerHello.IsControl;
+        Count(1);
         ArmKeepAlive();
+        _handler ??= _transport.Acceptor?.OnAccepted(this);
+        if (_handler is null) { Close(Errno.ConnectionRefused); }
+        else { _handler.OnUp(this); }
     }
 
     /// <summary>Gives the records of the handshake to the door. A server without a key answers with a plain
@@ -293,7 +339,7 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
         if (isRefusal && bytes.Length < whole) { return 0; }
         if (isRefusal)
         {
-            string text = Printable(bytes[FrameHeader.SizeBytes..whole]);
+            string text = PeerText.Printable(bytes[FrameHeader.SizeBytes..whole]);
             _detail = text == KeyRules.NoKeyHere ? text : $"a server that proves nothing says: {text}";
         }
         Close(isRefusal ? Errno.NotPermitted : Errno.Protocol);
@@ -318,23 +364,12 @@ internal sealed class TcpConnection : TimerEntry, IConnection, IStreamHandler, I
     private Errno SendFrame(FrameType type, ReadOnlySpan<byte> body, ReadOnlySpan<PayloadPart> payload,
         int payloadBytes)
     {
-        Errno status = FrameWriter.TrySend(_stream, _admission?.Sends, type, body, payload, payloadBytes);
+        Errno status = FrameWriter.TrySend(_out, _admission?.Sends, type, body, payload, payloadBytes);
         if (status is Errno.None)
         {
             _transport.Counters.FramesSent++;
             _transport.Counters.BytesSent += FrameHeader.SizeBytes + body.Length + payloadBytes;
         }
         return status;
-    }
-
-    /// <summary>Makes text from outside fit for a log line.</summary>
-    private static string Printable(ReadOnlySpan<byte> text)
-    {
-        char[] characters = Encoding.UTF8.GetString(text).ToCharArray();
-        for (int i = 0; i < characters.Length; i++)
-        {
-            if (char.IsControl(characters[i])) { characters[i] = '?'; }
-        }
-        return new string(characters);
     }
 }

@@ -13,7 +13,7 @@ namespace Fastblock.Net.Transport.Tcp;
 /// when the kernel has completed the last request that points to them.</para>
 /// TcpStream.Receive.cs and TcpStream.Send.cs hold the two directions.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "Free disposes of them, when the kernel is done with them.")]
-internal sealed unsafe partial class TcpStream : IRunnable
+internal sealed unsafe partial class TcpStream : IFrameStream, IRunnable
 {
     private enum State : byte { Connecting, Open, Closing, Closed }
 
@@ -47,18 +47,20 @@ internal sealed unsafe partial class TcpStream : IRunnable
     /// <summary>Index in the owner's list of all streams.</summary>
     internal int Index { get; set; }
 
-    /// <summary>True if both ends have the same internet address, as in connections within a machine.</summary>
-    internal bool HasOneAddress()
+    /// <summary>Address of this end, without its port; null for unix sockets and ended connections.</summary>
+    public System.Net.IPAddress? OwnAddress
     {
-        SocketAddress own = default;
-        SocketAddress peer = default;
-        uint ownBytes = SocketAddress.MaxBytes;
-        uint peerBytes = SocketAddress.MaxBytes;
-        bool isKnown = IsOpen && Libc.getsockname(_fd, &own, ref ownBytes) == 0
-            && Libc.getpeername(_fd, &peer, ref peerBytes) == 0;
-        return isKnown && own.Family is Libc.AF_INET or Libc.AF_INET6
-            && own.ToInternet().Address.Equals(peer.ToInternet().Address);
+        get
+        {
+            SocketAddress own = default;
+            uint bytes = SocketAddress.MaxBytes;
+            return IsOpen && Libc.getsockname(_fd, &own, ref bytes) == 0 && own.Family is Libc.AF_INET or Libc.AF_INET6
+                ? own.ToInternet().Address : null;
+        }
     }
+
+    /// <summary>True if both ends have the same internet address, as in connections within a machine.</summary>
+    internal bool HasOneAddress() => OwnAddress is { } own && own.Equals(PeerAddress);
 
     /// <summary>Address of the peer, without its port; null for unix sockets and ended connections.</summary>
     public System.Net.IPAddress? PeerAddress => Peer?.Address;

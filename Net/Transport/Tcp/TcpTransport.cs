@@ -4,6 +4,7 @@ using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport.Rdma;
 using Fastblock.Net.Transport.Secure;
 
 namespace Fastblock.Net.Transport.Tcp;
@@ -40,6 +41,9 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
     /// <summary>Gets a line for each peer that is refused; null = none.</summary>
     public Log? Log { get; set; }
 
+    /// <summary>Null = this transport knows nothing of RDMA.</summary>
+    public RdmaLanes? Rdma { get; private set; }
+
     /// <summary>Number of connections, up or not.</summary>
     public int Connections => _connections;
 
@@ -48,6 +52,10 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
     internal TcpTransportOptions Options { get; }
 
     internal LongBodies LongBodies { get; }
+
+    /// <summary>Says how connections use RDMA; once, before the first of them.</summary>
+    /// <param name="log">Gets a line for each peer and cause where it does not work.</param>
+    public void UseRdma(RdmaOptions options, Log log) => Rdma = new RdmaLanes(Reactor, options, log);
 
     public IConnection Connect(NetAddress address, in Hello hello, IConnectionHandler handler)
     {
@@ -77,7 +85,11 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
     }
 
     /// <summary>Frees everything. Must be called after the reactor's event source was disposed.</summary>
-    public void Dispose() => _streams.Dispose();
+    public void Dispose()
+    {
+        Rdma?.Dispose();
+        _streams.Dispose();
+    }
 
     /// <summary>Gives this transport a greeted connection; from any thread.</summary>
     /// <param name="admission">Keys of the connection; null = a plain one.</param>

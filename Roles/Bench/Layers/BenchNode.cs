@@ -5,6 +5,8 @@ using Fastblock.Native.Base;
 using Fastblock.Native.IoUring;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
+using Fastblock.Net.Transport.Rdma;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Errors;
 
@@ -39,6 +41,9 @@ internal sealed class BenchNode : IDisposable
         Reactor = new Reactor(index, BootClock.Instance, new Prng(seed), source, _buffers,
             new ReactorOptions { Strategy = options.Poll });
         Transport = new TcpTransport(Reactor) { Keys = options.Keys };
+        // The bench ends with the cause, so no log is needed.
+        Transport.UseRdma(new RdmaOptions { Mode = options.UsesRdma ? RdmaMode.Require : RdmaMode.Off },
+            Log.Silent(BootClock.Instance));
         int core = options.Cores.Count > 0 ? options.Cores[index % options.Cores.Count]
             : index % Environment.ProcessorCount;
         _thread = new ReactorThread(Reactor, CoreSet.IsAllowed(core) ? core : null, $"bench-{index}");

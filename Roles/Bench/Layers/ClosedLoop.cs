@@ -47,6 +47,14 @@ internal abstract class ClosedLoop(Reactor reactor, int depth)
     /// not from within this call.</summary>
     protected abstract void Start(int slot);
 
+    /// <summary>Ends a run whose operations will never end.</summary>
+    protected void Abort(Errno status)
+    {
+        if (_active == 0) { return; }
+        _active = 0;
+        _ended.Set(status);
+    }
+
     /// <summary>Called when the slot's operation has ended.</summary>
     protected void Done(int slot, Errno status)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Bench.Measure;
@@ -37,6 +38,11 @@ internal sealed record LayerOptions
 
     /// <summary>Keys for the connections; null = plain ones.</summary>
     public BenchKeys? Keys { get; init; }
+
+    /// <summary>Address of this machine on which both ends talk.</summary>
+    public IPAddress Address { get; init; } = IPAddress.Loopback;
+
+    public bool UsesRdma { get; init; }
 
     public ulong Seed { get; init; } = 1;
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
@@ -9,7 +8,7 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Bench.Layers;
 
-/// <summary>Round trips of frames over TCP on loopback between two reactors on two threads, like those of a server
+/// <summary>Round trips of frames over TCP or RDMA between two reactors on two threads, like those of a server
 /// process. Messages below 4 KiB travel as bodies, larger ones as payloads, both ways.</summary>
 internal sealed class RpcBench : ClosedLoop, IConnectionHandler
 {
@@ -21,6 +20,7 @@ internal sealed class RpcBench : ClosedLoop, IConnectionHandler
     private readonly ReactorSignal<Errno> _up = new();
     private IConnection _connection = null!;
     private bool _isUp;
+    private string _detail = "";
 
     private RpcBench(Reactor reactor, LayerOptions options) : base(reactor, options.QueueDepth)
     {
@@ -42,15 +42,20 @@ internal sealed class RpcBench : ClosedLoop, IConnectionHandler
         }
         using BenchNode server = new(1, options);
         using BenchNode client = new(0, options);
-        NetAddress address = server.Call(() => ListenAsync(server));
+        NetAddress address = server.Call(() => ListenAsync(server, options));
         return client.Call(async () =>
         {
             RpcBench bench = new(client.Reactor, options);
             bench._connection = client.Transport.Connect(address, new Hello { Role = PeerRole.Client }, bench);
             Errno status = await bench._up;
-            if (status is not Errno.None) { throw OperatorException.FromErrno(status, "bench rpc: no connection"); }
-            BenchResult result = await LayerRun.MeasureAsync($"rpc {SizeText.FormatExact(options.BlockBytes)}",
-                bench, options.BlockBytes, options);
+            if (status is not Errno.None)
+            {
+                throw bench._detail.Length > 0 ? new OperatorException(ExitCode.Failed, $"bench rpc: {bench._detail}")
+                    : OperatorException.FromErrno(status, "bench rpc: no connection");
+            }
+            BenchResult result = await LayerRun.MeasureAsync(
+                $"rpc {SizeText.FormatExact(options.BlockBytes)}{(options.UsesRdma ? " RDMA" : "")}", bench,
+                options.BlockBytes, options);
             bench._payload?.Release();
             return result;
         });
@@ -71,7 +76,9 @@ internal sealed class RpcBench : ClosedLoop, IConnectionHandler
 
     void IConnectionHandler.OnClosed(IConnection connection, Errno reason, string detail)
     {
-        if (!_isUp) { _up.Set(reason); }
+        _detail = detail;
+        if (_isUp) { Abort(reason); }
+        else { _up.Set(reason); }
     }
 
     protected override void Start(int slot)
@@ -83,13 +90,13 @@ internal sealed class RpcBench : ClosedLoop, IConnectionHandler
             : _connection.TrySend(FrameType.DataRequest, _body, [new PayloadPart(_payload, 0, _options.BlockBytes)]);
     }
 
-    private static ReactorTask<NetAddress> ListenAsync(BenchNode node)
+    private static ReactorTask<NetAddress> ListenAsync(BenchNode node, LayerOptions options)
     {
         EchoServer server = new(node);
         node.Transport.Acceptor = server;
-        Errno status = node.Transport.Listen(new NetAddress(IPAddress.Loopback, 0), server, out NetAddress bound);
-        if (status is not Errno.None) { throw OperatorException.FromErrno(status, "bench rpc: no port on loopback"); }
-        return Ready(bound);
+        Errno status = node.Transport.Listen(new NetAddress(options.Address, 0), server, out NetAddress bound);
+        return status is Errno.None ? Ready(bound)
+            : throw OperatorException.FromErrno(status, $"bench rpc: no port on {options.Address}");
     }
 
     private static async ReactorTask<NetAddress> Ready(NetAddress address)

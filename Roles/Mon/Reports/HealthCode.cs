@@ -160,6 +160,10 @@ internal sealed class HealthCode
         "set metrics_token_file in their configuration and start them again, or use an address that only Prometheus "
             + "reaches");
 
+    public static readonly HealthCode RdmaMissing = new("RDMA_MISSING", HealthLevel.HealthWarn,
+        "{0} connections carry no I/O, since RDMA is required and does not work",
+        "remove the cause that each line names, or set net.rdma = \"auto\" on both sides and start them again");
+
     private HealthCode(string name, HealthLevel level, string summary, string advice)
     {
         (Name, Level, Summary, Advice) = (name, level, summary, advice);

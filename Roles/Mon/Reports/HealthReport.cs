@@ -40,6 +40,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         await CheckGatewaysAsync(result, view, nowNanos);
         CheckKeys(result);
         CheckMetrics(result);
+        CheckRdma(result);
         foreach (HealthItem item in result.Items)
         {
             if (item.Level > result.Level) { result.Level = item.Level; }
@@ -107,6 +108,17 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             }
         }
         AddItem(result, HealthCode.MetricsOpen, open);
+    }
+
+    private void CheckRdma(HealthResult result)
+    {
+        List<string> waiting = [];
+        foreach (OsdInfo osd in Map.Osds)
+        {
+            if (!osd.Up || !facts.TryGetReport(osd.Id, out OsdReport? report)) { continue; }
+            foreach (string line in report!.WithoutRdma) { waiting.Add($"osd.{osd.Id.Value} with {line}"); }
+        }
+        AddItem(result, HealthCode.RdmaMissing, waiting);
     }
 
     private async ReactorTask CheckGatewaysAsync(HealthResult result, MapView view, long nowNanos)

@@ -59,6 +59,9 @@ internal sealed class OsdReport
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; set; }
 
+    /// <summary>Peer and cause where RDMA is required and does not work.</summary>
+    public List<string> WithoutRdma { get; } = [];
+
     /// <summary>True if the OSD itself reports that it takes no new data.</summary>
     public bool HasNoRoom { get; set; }
 

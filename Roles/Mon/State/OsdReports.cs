@@ -10,6 +10,9 @@ namespace Fastblock.Roles.Mon.State;
 /// reports, and gives all OSDs a full grace period.</summary>
 internal sealed class OsdReports
 {
+    /// <summary>Maximum length of a text that is kept of a report.</summary>
+    private const int MaxLineLength = 400;
+
     private readonly OrderedTable<uint, OsdReport> _osds = new();
     private bool _hasNews;
 
@@ -73,6 +76,12 @@ internal sealed class OsdReports
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
         report.HasOpenMetrics = request.OpenMetrics;
+        report.WithoutRdma.Clear();
+        for (int i = 0; i < Math.Min(request.WithoutRdma.Count, ClusterLimits.MaxPeersWithoutRdma); i++)
+        {
+            string line = request.WithoutRdma[i];
+            report.WithoutRdma.Add(line[..Math.Min(line.Length, MaxLineLength)]);
+        }
         report.OnStats();
         OrderedTable<ulong, PgStat> before = report.Pgs;
         if (request.Full)

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.CommandLine;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -6,6 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -76,7 +78,7 @@ internal static class OsdCommand
 
     private static ExitCode Run(ParseResult parsed)
     {
-        using ConfigReload reload = new(parsed, "osd");
+        using ConfigReload reload = new(parsed, "net", "osd");
         FastblockConfig config = reload.AtStart;
         OsdConfig osd = config.Osd;
         string device = parsed.GetValue(DeviceOption) ?? osd.Device;
@@ -146,7 +148,12 @@ internal static class OsdCommand
     {
         Log log = new("osd", new BootClock(), new StderrLogOutput(), reload.AtStart.Log.Level);
         reload.Follow(log, options.MonNames!, ("osd.poll", config => process.SetPoll(config.Osd.Poll)));
-        foreach (ReactorContext seat in process.Seats) { seat.Transport.Log = log; }
+        foreach (ReactorContext seat in process.Seats)
+        {
+            seat.Transport.Log = log;
+            seat.Transport.UseRdma(reload.AtStart.Net.ToRdmaOptions(), log);
+        }
+        options = options with { ListWithoutRdma = lines => ListWithoutRdma(process, lines) };
         using OsdServer server = new(options, log, shards => device.SeatsOn(process.Seats, shards))
         {
             OnFailed = process.Fail,
@@ -176,6 +183,14 @@ internal static class OsdCommand
                 log.Info("stopping");
                 return server.StopAsync();
             });
+    }
+
+    private static void ListWithoutRdma(ServerProcess process, ICollection<string> lines)
+    {
+        foreach (ReactorContext seat in process.Seats)
+        {
+            seat.Transport.Rdma!.Troubles.ListWaiting(lines, ClusterLimits.MaxPeersWithoutRdma);
+        }
     }
 
     private static async ReactorTask<string?> StartAsync(

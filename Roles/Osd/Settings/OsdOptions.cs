@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
@@ -41,6 +42,9 @@ internal sealed record OsdOptions
 
     /// <summary>True if everybody who reaches this OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
+
+    /// <summary>Adds a line for each peer whose I/O waits for RDMA; null = there are none.</summary>
+    public Action<ICollection<string>>? ListWithoutRdma { get; init; }
 
     public long HeartbeatNanos { get; init; } = 500 * Units.NanosPerMilli;
 

@@ -94,4 +94,7 @@ internal static class ClusterLimits
 
     /// <summary>Largest wrapped data key, in bytes. A program may answer with more than the key itself.</summary>
     public const int MaxWrappedKeyBytes = 2048;
+
+    /// <summary>Most peers that one OSD names because RDMA is required and does not work.</summary>
+    public const int MaxPeersWithoutRdma = 8;
 }

@@ -23,6 +23,7 @@ internal static class MetricsEndpoint
     {
         if (address.Length == 0) { return null; }
         KeyMetrics.Register(registry);
+        RdmaMetrics.Register(registry);
         NetAddress at = CommonOptions.Address(address, 0, "metrics address");
         MetricsAccess access = new(keys, log);
         if (IsOpen(address, keys))

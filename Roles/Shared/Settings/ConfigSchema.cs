@@ -17,6 +17,13 @@ internal static class ConfigSchema
         ConfigKey.Choice("log", "level", "Least level that is written: debug, info, warn or error.",
             c => c.Log.Level, (c, v) => c with { Log = c.Log with { Level = v } }),
 
+        ConfigKey.Choice("net", "rdma",
+            "RDMA for the I/O of OSDs and clients: off, auto (where both sides can) or require (no I/O over TCP).",
+            c => c.Net.Rdma, (c, v) => c with { Net = c.Net with { Rdma = v } }),
+        ConfigKey.TextList("net", "rdma_devices",
+            "RDMA devices that may be used, as 'rdma link' names them; none = all.",
+            c => c.Net.RdmaDevices, (c, v) => c with { Net = c.Net with { RdmaDevices = v } }),
+
         ConfigKey.Text("mon", "device", "File or block device of the metadata store, made by 'fastblock mon mkfs'.",
             c => c.Mon.Device, (c, v) => c with { Mon = c.Mon with { Device = v } }),
         ConfigKey.Text("mon", "listen", "Address to listen on; empty = the one the cluster knows this monitor by.",

@@ -8,6 +8,7 @@ internal sealed record FastblockConfig
 {
     public ClusterConfig Cluster { get; init; } = new();
     public LogConfig Log { get; init; } = new();
+    public NetConfig Net { get; init; } = new();
     public MonConfig Mon { get; init; } = new();
     public OsdConfig Osd { get; init; } = new();
     public ClientConfig Client { get; init; } = new();

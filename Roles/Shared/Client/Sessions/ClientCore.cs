@@ -23,7 +23,7 @@ internal sealed class ClientCore : IDisposable
     {
         _session = session;
         _own = ClientReactor.Create(strategy, classes);
-        _own.Transport.Keys = session.Keys;
+        session.Prepare(_own.Transport);
         Mon = new MonClient(Reactor, Transport, new MonClientOptions
         {
             Mons = session.MonNames.Addresses,

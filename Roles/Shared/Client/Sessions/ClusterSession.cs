@@ -5,6 +5,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Client.Images;
@@ -23,14 +24,16 @@ namespace Fastblock.Roles.Shared.Client.Sessions;
 internal sealed class ClusterSession
 {
     private readonly long _deadlineNanos;
+    private readonly Log _log;
 
-    private ClusterSession(FastblockConfig config, bool json, TimeSpan timeout, Reactor reactor, ITransport transport,
+    private ClusterSession(FastblockConfig config, bool json, TimeSpan timeout, Reactor reactor, TcpTransport transport,
         ClientKeys keys)
     {
         Config = config;
         ImageKeys = new ImageKeyring(new SecretPlace(config.Client.ImageKeys));
         Keys = keys;
-        transport.Keys = keys;
+        _log = new Log("client", reactor.Clock, new StderrLogOutput(), config.Log.Level);
+        Prepare(transport);
         Json = json;
         Reactor = reactor;
         Transport = transport;
@@ -106,6 +109,13 @@ internal sealed class ClusterSession
         {
             session.Mon.Stop();
         }
+    }
+
+    /// <summary>Gives a transport of this process its keys and its settings.</summary>
+    public void Prepare(TcpTransport transport)
+    {
+        transport.Keys = Keys;
+        transport.UseRdma(Config.Net.ToRdmaOptions(), _log);
     }
 
     /// <summary>Asks the monitors; a refusal becomes an exception that begins with <paramref name="doing"/>.</summary>

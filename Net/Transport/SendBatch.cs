@@ -5,10 +5,10 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 
-namespace Fastblock.Net.Transport.Tcp;
+namespace Fastblock.Net.Transport;
 
-/// <summary>The data of one sendmsg: copied bytes in chunks of its own, and retained pieces of pooled buffers between
-/// them. A stream has two batches: one gathers while the kernel works on the other.</summary>
+/// <summary>Data to be sent: copied bytes in chunks of its own, and retained pieces of pooled buffers between
+/// them. A stream has two batches: one gathers while the other is being sent.</summary>
 internal sealed unsafe class SendBatch : IDisposable
 {
     private const int MaxVectors = 1024; // IOV_MAX
@@ -95,7 +95,18 @@ internal sealed unsafe class SendBatch : IDisposable
         header->VectorCount = (nuint)vectors;
     }
 
-    /// <summary>Removes <paramref name="bytes"/> that the kernel took, and releases buffers
+    /// <summary>Returns the unsent bytes of the first piece. The batch must not be empty.</summary>
+    /// <param name="part">The same bytes as a part of their buffer; empty if they were copied.</param>
+    public ReadOnlySpan<byte> Peek(out PayloadPart part)
+    {
+        ref Piece piece = ref _pieces[_next];
+        byte* start = piece.Start + _nextSent;
+        int length = piece.Length - _nextSent;
+        part = piece.Buffer is { } buffer ? new PayloadPart(buffer, (int)(start - buffer.Pointer), length) : default;
+        return new ReadOnlySpan<byte>(start, length);
+    }
+
+    /// <summary>Removes <paramref name="bytes"/> that are sent, and releases buffers
     /// that are sent completely.</summary>
     public void Advance(int bytes)
     {

@@ -1,0 +1,15 @@
+using System;
+
+namespace Fastblock.Net.Transport.Rdma;
+
+/// <summary>Takes the bytes of a lane.</summary>
+internal interface ILaneReader
+{
+    /// <summary>Receives bytes, valid during the call only. Those that are not consumed are offered again, together
+    /// with new ones.</summary>
+    /// <returns>Number of consumed bytes.</returns>
+    int OnReceived(IFrameStream stream, ReadOnlySpan<byte> bytes);
+
+    /// <summary>Called when the buffer given to <see cref="IFrameStream.ReceiveInto"/> is full.</summary>
+    void OnFilled(IFrameStream stream);
+}

@@ -1,0 +1,16 @@
+using System.Collections.Generic;
+using Fastblock.Net.Transport;
+using Fastblock.Net.Transport.Rdma;
+
+namespace Fastblock.Roles.Shared.Settings;
+
+/// <summary>Section [net]: OSDs, and every role that opens images.</summary>
+internal sealed record NetConfig
+{
+    public RdmaMode Rdma { get; init; }
+
+    /// <summary>Names of the RDMA devices that may be used; empty = all.</summary>
+    public IReadOnlyList<string> RdmaDevices { get; init; } = [];
+
+    public RdmaOptions ToRdmaOptions() => new() { Mode = Rdma, Devices = string.Join(',', RdmaDevices) };
+}
