@@ -18,6 +18,12 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_protocol_scenario_notices(string kind, ulong last) =>
         Expect(FixedSeeds.FindBug("protocol", System.Enum.Parse<SabotageKind>(kind), 1, last), kind);
 
+    [Theory]
+    [InlineData(nameof(SabotageKind.CreditsIgnored), 40)]
+    [InlineData(nameof(SabotageKind.DirectPartNotAwaited), 40)]
+    public void The_lanes_scenario_notices(string kind, ulong last) =>
+        Expect(FixedSeeds.FindBug("lanes", System.Enum.Parse<SabotageKind>(kind), 1, last), kind);
+
     /// <summary>Figure 8 of the Raft paper, which the scenario is made for.</summary>
     [Theory]
     [InlineData(nameof(SabotageKind.CommitWithoutCurrentTerm), 500)]

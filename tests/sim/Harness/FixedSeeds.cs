@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Groups;
+using Fastblock.Tests.Sim.Lanes;
 using Fastblock.Tests.Sim.Nvmf;
 using Fastblock.Tests.Sim.Protocol;
 using Fastblock.Tests.Sim.World;
@@ -54,6 +55,7 @@ internal static class FixedSeeds
         ["oldmonitor"] = new Entry(12, world => new OldMonitorScenario(world)),
         ["keys"] = new Entry(8, world => new KeysScenario(world)),
         ["gateways"] = new Entry(12, world => new GatewayScenario(world)),
+        ["lanes"] = new Entry(40, world => new LaneScenario(world)),
         ["monitors"] = new Entry(12, world => new MonitorScenario(world)),
     };
 
