@@ -35,6 +35,9 @@ internal static unsafe partial class Libc
     public static partial int close(int fd);
 
     [LibraryImport("libc", SetLastError = true)]
+    public static partial int dup3(int fd, int newFd, int flags);
+
+    [LibraryImport("libc", SetLastError = true)]
     public static partial int fstat(int fd, out FileStatus status);
 
     [LibraryImport("libc", SetLastError = true)]

@@ -123,7 +123,8 @@ internal sealed unsafe class RdmaDevice
         if (error is not Errno.None) { return Explain(error, "its limits"); }
         Limits = limits;
         _freeCompletions = Math.Min(MaxCompletions, limits.CompletionEntries);
-        bool isOpen = (Domain = Api.ibv_alloc_pd(Context)) is not null
+        if ((Domain = Api.ibv_alloc_pd(Context)) is not null) { Api.Devices.ChangeUsers(1); }
+        bool isOpen = Domain is not null
             && (_channel = Api.ibv_create_comp_channel(Context)) is not null
             && (Completions = Api.ibv_create_cq(Context, _freeCompletions, null, _channel, 0)) is not null
             && (_watch = ReadableWatch.TryCreate(_hub.Reactor, _channel->Fd, OnEvent)) is not null;
@@ -217,7 +218,11 @@ internal sealed unsafe class RdmaDevice
         while (_memory.Count > 0) { Free(_memory[^1]); }
         if (Completions is not null) { _ = Api.ibv_destroy_cq(Completions); }
         if (_channel is not null) { _ = Api.ibv_destroy_comp_channel(_channel); }
-        if (Domain is not null) { _ = Api.ibv_dealloc_pd(Domain); }
+        if (Domain is not null)
+        {
+            _ = Api.ibv_dealloc_pd(Domain);
+            Api.Devices.ChangeUsers(-1);
+        }
         SharedQueue = Completions = Domain = _channel = null;
     }
 

@@ -145,7 +145,7 @@ internal sealed unsafe class RdmaEndpoint : TimerEntry
             if (isLast) { device!.Destroy(); }
             bool hadDevice = Id is not null && Id->Context is not null;
             DestroyId();
-            if (hadDevice) { _ = _hub.CountDevices(); }
+            if (hadDevice) { _ = Api.Devices.Refresh(); }
             return null;
         }, _ =>
         {

@@ -1,5 +1,6 @@
 using System;
 using System.Runtime.InteropServices;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 
@@ -98,6 +99,10 @@ internal sealed unsafe class RdmaFunctions(Func<string, nint> find)
         (delegate* unmanaged<CmId*, byte*, byte, int>)find("rdma_reject");
     public readonly delegate* unmanaged<CmId*, int> rdma_disconnect =
         (delegate* unmanaged<CmId*, int>)find("rdma_disconnect");
+
+    private DeviceList? _devices;
+
+    public DeviceList Devices => LazyInitializer.EnsureInitialized(ref _devices, () => new DeviceList(this));
 
     /// <summary>The error of the last call on this thread that returned null or -1.</summary>
     public static Errno LastError => (Errno)Marshal.GetLastSystemError();

@@ -107,7 +107,7 @@ internal sealed unsafe class RdmaHub : IPoller, IDisposable
         const string NoDevice = "this machine has no RDMA device ('rdma link' shows them; Debian needs the package "
             + "ibverbs-providers)";
         if (_api is null && (_api = RdmaFunctions.TryOpen(out string whyNot)) is null) { return whyNot; }
-        if (CountDevices() == 0) { return NoDevice; }
+        if (Api.Devices.Refresh() == 0) { return NoDevice; }
         if (Channel is not null) { return null; }
         int* channel = Api.rdma_create_event_channel();
         if (channel is null)
@@ -123,16 +123,6 @@ internal sealed unsafe class RdmaHub : IPoller, IDisposable
         }
         Channel = channel;
         return null;
-    }
-
-    /// <summary>Counts the devices. The library then also closes those that are gone, for which their removal may be
-    /// waiting. A slow call.</summary>
-    internal int CountDevices()
-    {
-        int count = 0;
-        void* list = Api.rdma_get_devices(&count);
-        if (list is not null) { Api.rdma_free_devices(list); }
-        return count;
     }
 
     internal void WatchEvents()

@@ -247,9 +247,11 @@ internal sealed class VstartCluster : IDisposable
         VstartDirectory.Rename(unfinished, path);
     }
 
-    /// <summary>Gives an OSD a core for each of its shards. If there are fewer cores, they are shared.</summary>
+    /// <summary>Gives an OSD a core for each of its shards. If there are fewer cores, they are shared. OSDs of
+    /// one shard are then left to the kernel, which moves them away from cores that other programs take.</summary>
     private string MaskOf(int osd, List<int> cores)
     {
+        if (_settings.Shards == 1 && _settings.Osds > cores.Count) { return "0x0"; }
         ulong mask = 0;
         for (int shard = 0; shard < _settings.Shards && cores.Count > 0; shard++)
         {

@@ -95,7 +95,7 @@ internal sealed partial class DiskLog
             int free = Math.Clamp(FreeSegments - _entryReserve - half, 0, half);
             // What the cleaner itself writes is no demand. Somebody may wait for a pass that was asked for.
             long used = EverUsedBytes - _statistics.CleaningBytes;
-            return _startSegment >= CleanTo && _demand.IsLow(_reactor.NowNanos, used, EntryRoom)
+            return _startSegment >= CleanTo && _demand.IsLow(_reactor.NowNanos, used, EntryRoom, _cleaner.Reads)
                 ? LogDemand.PressureIfLow
                 : 100 - (free * (100 - PressureAtFirst) / half);
         }

@@ -14,6 +14,9 @@ internal interface IBlockMover
     /// <see cref="AppendThrottle.Whole"/>; 0 when there is none.</summary>
     int Progress { get; }
 
+    /// <summary>Number of reads so far, which a move at full speed would disturb.</summary>
+    long Reads => 0;
+
     /// <summary>Moves every live block that lies in <paramref name="ranges"/> to its home. The first range is the
     /// whole oldest segment. The others are entries that were copied out of it or of an older one. Blocks of entries
     /// that are not applied yet are never in them.

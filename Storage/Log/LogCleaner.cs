@@ -68,6 +68,9 @@ internal sealed class LogCleaner(DiskLog log) : IRunnable
     /// <summary>Progress of the moves, the long part of a pass: 0 to <see cref="AppendThrottle.Whole"/>.</summary>
     public int Progress => _isMoved ? AppendThrottle.Whole : _mover?.Progress ?? 0;
 
+    /// <inheritdoc cref="IBlockMover.Reads"/>
+    public long Reads => _mover?.Reads ?? 0;
+
     /// <summary>True if free segments are few, or if something waits for old entries to go.</summary>
     private bool HasWork => log.CanClean && (log.FreeSegments < log.CleanBelow || log.OldestSegment < log.CleanTo);
 

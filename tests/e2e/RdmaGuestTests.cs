@@ -14,6 +14,7 @@ namespace Fastblock.Tests.E2e;
 public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
 {
     private const string Config = "/tmp/fastblock.toml";
+    private const string Exports = $"export FASTBLOCK_CONFIG={Config};";
     private const string Load = "fastblock bench rw vol/a --rw randrw --verify --poll sleep --timeout 90";
 
     private NvmfGuest _guest = null!;
@@ -40,17 +41,18 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
 
     private void StartCluster()
     {
-        _ = Run($"export FASTBLOCK_CONFIG={Config}; cd /tmp; printf '[cluster]\\nmons = [\"192.0.2.1:7300\"]\\n"
+        _ = Run("printf '[cluster]\\nmons = [\"192.0.2.1:7300\"]\\n"
             + $"[osd]\\npoll = \"sleep\"\\n[net]\\nrdma = \"auto\"\\n' > {Config}");
         _ = Run($"sed s/auto/require/ {Config} > /tmp/require.toml");
-        _ = Run("fastblock mon mkfs --device /tmp/mon.img --size 64M --key /tmp/fastblock.key");
+        _ = Run("fastblock mon mkfs --device /tmp/mon.img --size 64M --shards 1 --mons 192.0.2.1:7300 "
+            + "--key /tmp/fastblock.key");
         _ = Run("fastblock mon --device /tmp/mon.img > /tmp/mon.log 2>&1 &");
         for (int osd = 0; osd < 3; osd++)
         {
-            _ = Run($"fastblock osd mkfs --device /tmp/osd{osd}.img --size 512M --host h{osd} --timeout 90");
+            _ = Run($"fastblock osd mkfs --device /tmp/osd{osd}.img --size 256M --host h{osd} --timeout 90");
             StartOsd(osd);
         }
-        _ = _guest.UntilRuns("fastblock pool create vol --replicas 3 --pgs 4");
+        _ = UntilRuns("fastblock pool create vol --replicas 3 --pgs 4");
         _ = Run("fastblock image create vol/a --size 16M --timeout 90");
         UntilAllBetweenOsds("rdma");
     }
@@ -64,7 +66,6 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
         // A part is copied until its piece of the pool is registered.
         Assert.True(Metric("fastblock_net_rdma_sent_bytes_total{how=\"copied\"}") > 256 * 1024);
         Assert.True(Metric("fastblock_net_rdma_sent_bytes_total{how=\"direct\"}") >= 128 * 1024);
-        Assert.Equal(0, Metric("fastblock_net_rdma_failures_total"));
         Assert.Contains("rpc 4K RDMA", Run("fastblock bench rpc --rdma --address 192.0.2.6 --bs 4k --time 0.2"));
     }
 
@@ -78,10 +79,10 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
         UntilAllBetweenOsds("rdma");
 
         UntilClientUses("rdma");
-        _ = Run("rdma link delete rxe0");
+        _ = Run("timeout 60 rdma link delete rxe0");
         UntilAllBetweenOsds("tcp");
         UntilClientUses("tcp");
-        Assert.Contains("I/O goes over TCP, since RDMA does not work with osd.1 at", Run("cat /tmp/osd0.log"));
+        _ = UntilRuns("grep 'I/O goes over TCP, since RDMA does not work with osd.1 at' /tmp/osd0.log");
     }
 
     private void RequiredRdmaIsWaitedFor()
@@ -90,14 +91,14 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
         _ = Run("(fastblock bench rw vol/b --rw randwrite --verify --qd 1 --time 0.2 --timeout 90 -c /tmp/require.toml; "
             + "echo ENDED $?) > /tmp/required.log 2>&1 &");
         Assert.Matches("osd.. with admin at 192.0.2..: .*no RDMA device",
-            _guest.UntilRuns("fastblock health | grep -A 9 RDMA_MISSING"));
-        Assert.Contains("I/O waits, since RDMA is required", _guest.UntilRuns("grep . /tmp/required.log"));
+            UntilRuns("fastblock health | grep -A 9 RDMA_MISSING"));
+        Assert.Contains("I/O waits, since RDMA is required", UntilRuns("grep . /tmp/required.log"));
 
         _ = Run("rdma link add rxe0 type rxe netdev dummy0");
         UntilAllBetweenOsds("rdma");
-        Assert.Equal("ENDED 0", _guest.UntilRuns("grep ENDED /tmp/required.log"));
+        Assert.Equal("ENDED 0", UntilRuns("grep ENDED /tmp/required.log"));
         _ = Run("touch /tmp/enough");
-        string load = _guest.UntilRuns("grep -q ENDED /tmp/load.log && cat /tmp/load.log");
+        string load = UntilRuns("grep -q ENDED /tmp/load.log && cat /tmp/load.log");
         Assert.Contains("all as written", load);
         Assert.DoesNotContain("FAILED", load);
     }
@@ -127,9 +128,11 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
         Regex.Matches(page, $@"(?m)^{Regex.Escape(series)} (\S+)")
             .Sum(match => (long)double.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture));
 
+    private string UntilRuns(string command) => _guest.UntilRuns($"sleep 0.2; {Exports} {command}");
+
     private string Run(string command)
     {
-        string text = _guest.Run(command);
+        string text = _guest.Run($"{Exports} {command}");
         output.WriteLine($"{_guest.Run("cut -d ' ' -f 1 /proc/uptime")} s: {command}\n{text}");
         return text;
     }

@@ -172,7 +172,7 @@ internal sealed class LaneSwitch(RdmaLanes lanes, ILaneOwner connection, IPAddre
     {
         (_attempt, _isTrying) = (attempt, true);
         // The accepting side waits longer: a Switch that finds no lane costs the connection.
-        Reactor.Arm(this, Reactor.NowNanos + (lanes.Options.SetUpNanos * (connects ? 1 : 4)));
+        Reactor.Arm(this, Reactor.NowNanos + (lanes.Options.SetUpNanos * (connects ? 1 : 2)));
     }
 
     private void EndAttempt()

@@ -23,6 +23,7 @@ internal sealed class RdmaOptions
     /// <summary>Pause after the first failure with a peer. It doubles with each further one.</summary>
     public long RetryNanos { get; init; } = Units.NanosPerSecond;
 
-    /// <summary>Time in which a lane has to be ready.</summary>
-    public long SetUpNanos { get; init; } = 4 * Units.NanosPerSecond;
+    /// <summary>Time in which a lane has to be ready. The first one on a device waits until its slots are locked in
+    /// memory.</summary>
+    public long SetUpNanos { get; init; } = 10 * Units.NanosPerSecond;
 }

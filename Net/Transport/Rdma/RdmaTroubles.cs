@@ -16,6 +16,9 @@ internal sealed class RdmaTroubles(Reactor reactor, RdmaOptions options, RdmaCou
     /// <summary>Maximum number of different causes that are logged for a peer until RDMA works again.</summary>
     private const int MaxCauses = 4;
 
+    /// <summary>Time in which a further cause counts as a consequence of the first, and is not logged.</summary>
+    private const long OneLineNanos = 60 * Units.NanosPerSecond;
+
     /// <summary>Longest pauses, as multiples of the first. An attempt costs little, but a lane that fails in use takes
     /// its connection along.</summary>
     private const int LongestPause = 30, LongestPauseAfterUse = 600;
@@ -33,6 +36,7 @@ internal sealed class RdmaTroubles(Reactor reactor, RdmaOptions options, RdmaCou
         counters.Failures++;
         long now = reactor.NowNanos;
         Trouble? trouble = Find(peer);
+        bool isAsBefore = trouble?.IsRequired == isRequired;
         lock (_lock)
         {
             if (trouble is null)
@@ -49,8 +53,13 @@ internal sealed class RdmaTroubles(Reactor reactor, RdmaOptions options, RdmaCou
                 options.RetryNanos, options.RetryNanos * (wasInUse ? LongestPauseAfterUse : LongestPause));
             if (wasInUse) { trouble.RestsUntilNanos = trouble.NextNanos; }
         }
-        if (trouble.Causes.Count == MaxCauses || trouble.Causes.Contains(cause)) { return; }
+        if (trouble.Causes.Count == MaxCauses || trouble.Causes.Contains(cause)
+            || (trouble.Causes.Count > 0 && isAsBefore && now - trouble.LoggedNanos < OneLineNanos))
+        {
+            return;
+        }
         trouble.Causes.Add(cause);
+        trouble.LoggedNanos = now;
         if (isRequired) { log.Warn($"I/O waits, since RDMA is required and does not work with {peer}: {cause}"); }
         else { log.Warn($"I/O goes over TCP, since RDMA does not work with {peer}: {cause}"); }
     }
@@ -94,7 +103,7 @@ internal sealed class RdmaTroubles(Reactor reactor, RdmaOptions options, RdmaCou
         public readonly List<string> Causes = [];
         public string Cause = "";
         public bool IsRequired;
-        public long NotedNanos, NextNanos, RestsUntilNanos;
+        public long NotedNanos, LoggedNanos, NextNanos, RestsUntilNanos;
         public int Failures, FailuresInUse;
 
         public string Peer => peer;

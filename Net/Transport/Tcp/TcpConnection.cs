@@ -286,7 +286,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
             return;
         }
         _stage = Stage.AwaitingLane;
-        _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + _transport.Options.HelloTimeoutNanos);
+        // An attempt ends sooner, with its cause. This is for a peer that begins none.
+        _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + (3 * _transport.Rdma!.Options.SetUpNanos));
     }
 
     /// <summary>Ends a connection that is not up once the peer has read why. The timer ends one that does not

@@ -77,6 +77,8 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     /// <summary>Counts as if all blocks in the overlay had to move. If fewer must, the move is short.</summary>
     public int Progress => (int)Math.Min(AppendThrottle.Whole, _moved * AppendThrottle.Whole / Math.Max(1, _toMove));
 
+    public long Reads => _store.Statistics.Reads;
+
     /// <inheritdoc/>
     public ReactorTask<Errno> MoveHomeAsync(IReadOnlyList<LogRange> ranges, Func<int>? pressure = null) =>
         MoveAsync(ranges, default, pressure);

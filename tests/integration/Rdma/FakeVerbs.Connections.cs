@@ -38,7 +38,9 @@ internal sealed unsafe partial class FakeVerbs
 
     private void DefineConnections()
     {
-        Define("rdma_get_devices", (count, _, _, _, _) => *(int*)count = HasDevice ? 1 : 0);
+        nint list = Allocate(16);
+        *(nint*)list = _context;
+        Define("rdma_get_devices", (count, _, _, _, _) => (*(int*)count = HasDevice ? 1 : 0) == 0 ? 0 : list);
         Define("rdma_free_devices", (_, _, _, _, _) => 0);
         Define("rdma_create_event_channel", (_, _, _, _, _) =>
         {

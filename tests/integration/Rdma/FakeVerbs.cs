@@ -33,6 +33,7 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
     {
         _prng = new Prng(seed);
         _context = Allocate(328);
+        *(long*)(_context + 264) = -1; // its two descriptors
         nint device = *(nint*)_context = Allocate(664);
         "fake0"u8.CopyTo(new Span<byte>((void*)(device + 24), 8));
         DefineVerbs();

@@ -174,7 +174,8 @@ public sealed class LaneTests
         rig.UntilAllIsFreed();
 
         (client, server) = rig.Tcp.Pair();
-        rig.Until(() => rig.Lines.Exists(line => line.Contains("this machine has no RDMA device")));
+        rig.Until(() => rig.Client.Counters.Failures >= 3);
+        _ = Assert.Single(rig.Lines, line => line.Contains("client: I/O goes over TCP"));
         rig.Pass(client, server, 10, 65536);
         rig.Verbs.AddDevice();
         rig.Until(() => rig.Lanes == 1);

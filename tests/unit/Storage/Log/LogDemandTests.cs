@@ -10,6 +10,7 @@ public sealed class LogDemandTests
     private readonly LogDemand _demand = new();
     private long _now = Units.NanosPerSecond;
     private long _used = 3 * Units.GiB;
+    private long _reads;
 
     [Theory]
     [InlineData(0, false)]
@@ -47,14 +48,29 @@ public sealed class LogDemandTests
         Assert.True(IsLow());
     }
 
-    private bool IsLow() => _demand.IsLow(_now, _used, 500 * Units.MiB);
+    [Fact]
+    public void Reads_alone_make_it_low_until_a_writer_has_to_wait()
+    {
+        Write(400 * Units.MiB, tenths: 20, readsPerSecond: 5000);
+        _demand.OnHeldBack(_now);
+        Assert.False(IsLow());
+        Write(0, tenths: 3, readsPerSecond: 100);
+        Assert.False(IsLow());
+        Write(0, tenths: 1, readsPerSecond: 5000);
+        Assert.True(IsLow());
+        _demand.OnHeldBack(_now);
+        Assert.False(IsLow());
+    }
 
-    private void Write(long bytesPerSecond, int tenths)
+    private bool IsLow() => _demand.IsLow(_now, _used, 500 * Units.MiB, _reads);
+
+    private void Write(long bytesPerSecond, int tenths, int readsPerSecond = 0)
     {
         for (int i = 0; i < tenths; i++)
         {
             _now += 100 * Units.NanosPerMilli;
             _used += bytesPerSecond / 10;
+            _reads += readsPerSecond / 10;
             _ = IsLow();
         }
     }
