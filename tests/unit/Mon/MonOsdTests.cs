@@ -41,6 +41,21 @@ public sealed class MonOsdTests
     }
 
     [Fact]
+    public void Peers_without_required_RDMA_are_named_within_bounds()
+    {
+        MonFixture mon = new MonFixture().WithOsds(3);
+        OsdHeartbeatRequest beat = mon.HeartbeatOf(1);
+        beat.WithoutRdma.Add("osd.2 at 10.0.0.2: the RDMA device was removed");
+        for (int i = 0; i < 100; i++) { beat.WithoutRdma.Add(new string('x', 5000)); }
+        mon.Do(new ControlRequest { OsdHeartbeat = beat });
+        HealthItem item = Assert.Single(mon.Health().Items, item => item.Code == "RDMA_MISSING");
+        Assert.Equal("osd.1 with osd.2 at 10.0.0.2: the RDMA device was removed", item.Details[0]);
+        Assert.Equal((8, 411), (item.Details.Count, item.Details[^1].Length));
+        mon.Do(new ControlRequest { OsdHeartbeat = mon.HeartbeatOf(1) });
+        Assert.False(mon.HasHealth("RDMA_MISSING"));
+    }
+
+    [Fact]
     public void Open_metrics_are_told_and_leave_the_cluster_healthy()
     {
         MonFixture mon = new MonFixture().WithOsds(3);
