@@ -13,6 +13,7 @@ internal static unsafe partial class Libc
     public const int O_CLOEXEC = 0x80000;
     public const int O_PATH = 0x200000;
     public const int F_OFD_SETLK = 37;
+    public const short F_RDLCK = 0;
     public const short F_WRLCK = 1;
     public const int FALLOC_FL_KEEP_SIZE = 1;
     public const int FALLOC_FL_PUNCH_HOLE = 2;

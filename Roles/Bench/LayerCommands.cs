@@ -8,6 +8,7 @@ using Fastblock.Roles.Bench.Layers;
 using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Bench;
@@ -23,7 +24,13 @@ internal static class LayerCommands
     [
         "fastblock bench device --device /data/bench.tmp --size 1G --rw randwrite --qd 1,32",
         "fastblock bench device --device mem:1G --rw randread --json",
+        "fastblock bench device --device spdk:0000:5e:00.0 --read-only --qd 1,32,128",
     ];
+
+    private static readonly Option<bool> ReadOnlyOption = new("--read-only")
+    {
+        Description = "Write nothing at all: the device must exist, and --rw is randread unless it is read.",
+    };
 
     public static void AddTo(Command bench)
     {
@@ -63,7 +70,8 @@ internal static class LayerCommands
         Option<string> bytes = BenchCommand.Text("--bs", "Bytes of one operation.", "SIZE", blockSize ?? "4k");
         Option<string> mode = BenchCommand.Text("--rw", "What to do.", "randwrite|randread|write|read", "randwrite");
         Option<string> device = BenchCommand.Text("--device",
-            "mem:SIZE, or a path: a new one is a file made for the run and removed after it.", "PATH", "mem:1G");
+            "mem:SIZE, spdk:ADDRESS, or a path: a new one is a file made for the run and removed after it.", "PATH",
+            "mem:1G");
         Option<string> size = BenchCommand.Text("--size", "Size of a file that is made.", "SIZE", "1G");
         Option<bool> overwrite = new("--overwrite")
         {
@@ -78,10 +86,11 @@ internal static class LayerCommands
         {
             command.Options.Add(option);
         }
-        foreach (Option option in hasDevice ? (Option[])[mode, device, size, overwrite] : [])
+        foreach (Option option in hasDevice ? (Option[])[mode, device, size, overwrite, DeviceFile.NoIommuOption] : [])
         {
             command.Options.Add(option);
         }
+        if (name == "device") { command.Options.Add(ReadOnlyOption); }
         return command.Does(parsed =>
         {
             LayerOptions options = new()
@@ -110,7 +119,12 @@ internal static class LayerCommands
                     FileBytes = SizeText.Parse(parsed.GetRequiredValue(size), "--size") / Units.BlockBytes
                         * Units.BlockBytes,
                     Overwrite = parsed.GetValue(overwrite),
+                    AllowsNoIommu = parsed.GetValue(DeviceFile.NoIommuOption),
                 };
+                if (name == "device" && parsed.GetValue(ReadOnlyOption))
+                {
+                    options = ReadOnly(options, hasMode: parsed.GetResult(mode) is { Implicit: false });
+                }
             }
             List<BenchResult> results = [];
             foreach (int one in Depths(parsed.GetRequiredValue(depth)))
@@ -121,6 +135,12 @@ internal static class LayerCommands
             return ExitCode.Ok;
         });
     }
+
+    private static LayerOptions ReadOnly(LayerOptions options, bool hasMode) =>
+        options.Overwrite || (hasMode && options.Mode is RwMode.RandWrite or RwMode.Write)
+            ? throw new OperatorException(ExitCode.Usage,
+                "--read-only writes nothing: leave out --overwrite, and give --rw randread or read")
+            : options with { IsReadOnly = true, Mode = hasMode ? options.Mode : RwMode.RandRead };
 
     private static BenchKeys? KeysFor(bool signs, bool seals)
     {

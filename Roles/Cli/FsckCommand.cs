@@ -4,6 +4,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Objects;
@@ -33,6 +34,7 @@ internal static class FsckCommand
             "fastblock fsck /dev/nvme1n1", "fastblock fsck --compare", "fastblock fsck --compare vol --timeout 600");
         fsck.Arguments.Add(target);
         fsck.Options.Add(compare);
+        fsck.Options.Add(DeviceFile.NoIommuOption);
         return fsck.Does(parsed =>
         {
             bool json = parsed.GetValue(CommonOptions.Json);
@@ -56,7 +58,7 @@ internal static class FsckCommand
                     Console.Error.WriteLine($"fastblock: {text}: {printer.Problems} problems");
                 }
                 return printer.Problems == 0 ? ExitCode.Ok : ExitCode.Failed;
-            });
+            }, parsed.GetValue(DeviceFile.NoIommuOption));
         });
     }
 

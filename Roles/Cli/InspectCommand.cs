@@ -3,6 +3,7 @@ using System.CommandLine;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Objects;
@@ -15,7 +16,7 @@ internal static class InspectCommand
 {
     public static Command Create()
     {
-        Argument<string> device = new("PATH") { Description = "File or block device that no server has open." };
+        Argument<string> device = new("PATH") { Description = "File, block device or spdk:ADDRESS, not in use." };
         Option<bool> log = new("--log") { Description = "The batches of the log." };
         Option<bool> records = new("--records") { Description = "The batches of the log and the records in them." };
         Option<bool> pairs = new("--pairs") { Description = "The pairs of the key-value store after a replay." };
@@ -33,6 +34,7 @@ internal static class InspectCommand
             "fastblock inspect mon.img --pairs");
         inspect.Arguments.Add(device);
         foreach (Option option in (Option[])[log, records, pairs, objects, shard]) { inspect.Options.Add(option); }
+        inspect.Options.Add(DeviceFile.NoIommuOption);
         return inspect.Does(parsed =>
         {
             Wish wish = new(parsed.GetValue(log) || parsed.GetValue(records), parsed.GetValue(records),
@@ -43,7 +45,7 @@ internal static class InspectCommand
                 using RowPrinter printer = new(json);
                 await RunAsync(offline, wish, printer);
                 return ExitCode.Ok;
-            });
+            }, parsed.GetValue(DeviceFile.NoIommuOption));
         });
     }
 

@@ -10,18 +10,19 @@ namespace Fastblock.Roles.Cli;
 
 /// <summary>A device that no server has open, for the offline readers. It is locked, so the device of a running server
 /// is refused. The readers write nothing.</summary>
-internal sealed class OfflineDevice(Reactor reactor, UringFile file)
+internal sealed class OfflineDevice(Reactor reactor, IDeviceFile file)
 {
     public Reactor Reactor { get; } = reactor;
     public string Path { get; } = file.Path;
-    public IBlockDevice Device { get; } = new UringDevice(reactor, file);
+    public IBlockDevice Device { get; } = file.On(reactor);
 
     /// <summary>Runs a reader on a device, on a reactor of this thread.</summary>
     /// <param name="who">The command, for error messages.</param>
-    public static ExitCode Read(string path, string who, Func<OfflineDevice, ReactorTask<ExitCode>> reader)
+    public static ExitCode Read(
+        string path, string who, Func<OfflineDevice, ReactorTask<ExitCode>> reader, bool allowsNoIommu = false)
     {
-        using UringFile opened = DeviceFile.Open(path, who);
         using ClientReactor thread = ClientReactor.Create();
+        using IDeviceFile opened = DeviceFile.Open(path, who, new DeviceAccess { AllowsNoIommu = allowsNoIommu });
         return thread.RunToEnd(() => reader(new OfflineDevice(thread.Reactor, opened)));
     }
 

@@ -303,11 +303,16 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
 
     public void OnShardReport(ShardReport report) => Reactor.Post(new ReportDelivery(this, report));
 
-    public void OnShardFailed(int shard, Errno status)
+    public void OnShardFailed(int shard, Errno status) =>
+        Fail(status, $"shard {shard}: the device failed a write ({ErrnoText.Of(status)})");
+
+    /// <summary>Ends the OSD because its device is gone, even if nothing is being written; from any thread.</summary>
+    public void OnDeviceLost(string why) => Fail(Errno.NoDevice, why);
+
+    private void Fail(Errno status, string text)
     {
         if (Failure != Errno.None) { return; }
         Failure = status;
-        string text = $"shard {shard}: the device failed a write ({ErrnoText.Of(status)})";
         _log.Error($"{text}; this OSD ends so that others take over");
         Reactor.Post(new FailureDelivery(this, text));
     }

@@ -4,12 +4,13 @@ using System.Runtime.InteropServices;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Native.Reactor;
 
 namespace Fastblock.Storage.Device;
 
 /// <summary>An open file or block device, locked against every other process. One per disk, shared by the
 /// <see cref="UringDevice"/>s of all reactors that work on it. Thread-safe after opening.</summary>
-internal sealed unsafe class UringFile : IDisposable
+internal sealed unsafe class UringFile : IDeviceFile
 {
     private const nuint BLKSSZGET = 0x1268;
 
@@ -34,6 +35,10 @@ internal sealed unsafe class UringFile : IDisposable
     public bool IsDirect { get; }
 
     public bool IsBlockDevice { get; }
+
+    public string Kind => IsDirect ? "O_DIRECT" : "the page cache: this file system has no O_DIRECT";
+
+    public IBlockDevice On(Reactor reactor) => new UringDevice(reactor, this);
 
     internal int Fd => _fd;
 
@@ -65,25 +70,27 @@ internal sealed unsafe class UringFile : IDisposable
 
     /// <summary>Opens and locks an existing file or device. A file must already have its size.</summary>
     /// <param name="whyNot">Explanation for the operator after a failure: what, where and what to do.</param>
-    public static Errno TryOpen(string path, [NotNullWhen(true)] out UringFile? file, out string whyNot)
+    /// <param name="isReadOnly">True if the kernel must refuse writes.</param>
+    public static Errno TryOpen(
+        string path, [NotNullWhen(true)] out UringFile? file, out string whyNot, bool isReadOnly = false)
     {
         file = null;
-        int fd = Open(path, out bool isDirect, out bool isBlockDevice, out Errno error);
+        int fd = Open(path, isReadOnly, out bool isDirect, out bool isBlockDevice, out Errno error);
         if (fd < 0)
         {
             whyNot = error switch
             {
                 Errno.NotFound => $"{path} does not exist",
                 Errno.Busy => $"{path} is in use: mounted, or held by another process",
-                Errno.AccessDenied
-                    or Errno.NotPermitted => $"{path} may not be opened for reading and writing by this user",
+                Errno.AccessDenied or Errno.NotPermitted =>
+                    $"{path} may not be opened for reading{(isReadOnly ? "" : " and writing")} by this user",
                 Errno.Invalid => $"{path} is neither a regular file nor a block device",
                 _ => $"{path} could not be opened: {ErrnoText.Of(error)}",
             };
             return error;
         }
-        FileLock exclusive = new() { Type = Libc.F_WRLCK };
-        if (Libc.fcntl(fd, Libc.F_OFD_SETLK, &exclusive) != 0)
+        FileLock whole = new() { Type = isReadOnly ? Libc.F_RDLCK : Libc.F_WRLCK };
+        if (Libc.fcntl(fd, Libc.F_OFD_SETLK, &whole) != 0)
         {
             error = Libc.LastErrno is Errno.Again or Errno.AccessDenied ? Errno.Busy : Libc.LastErrno;
             _ = Libc.close(fd);
@@ -175,7 +182,7 @@ internal sealed unsafe class UringFile : IDisposable
         return isRefused;
     }
 
-    private static int Open(string path, out bool isDirect, out bool isBlockDevice, out Errno error)
+    private static int Open(string path, bool isReadOnly, out bool isDirect, out bool isBlockDevice, out Errno error)
     {
         isDirect = true;
         isBlockDevice = false;
@@ -195,7 +202,7 @@ internal sealed unsafe class UringFile : IDisposable
         }
         isBlockDevice = status.IsBlockDevice;
         // O_EXCL without O_CREAT claims a block device for this process alone. On a regular file it would be undefined.
-        int flags = Libc.O_RDWR | Libc.O_CLOEXEC | (isBlockDevice ? Libc.O_EXCL : 0);
+        int flags = (isReadOnly ? Libc.O_RDONLY : Libc.O_RDWR) | Libc.O_CLOEXEC | (isBlockDevice ? Libc.O_EXCL : 0);
         int fd = Libc.open(path, flags | Libc.O_DIRECT, 0);
         bool isRefused = fd < 0 && Libc.LastErrno is Errno.Invalid;
         if (fd >= 0 && !isBlockDevice && RefusesBlocks(fd))

@@ -14,6 +14,18 @@ internal sealed record ForeignData(string What, long Offset)
     /// <summary>Number of bytes that are examined. Tools that clear a device clear at least this much.</summary>
     public const int LookedAtBytes = (int)Units.MiB;
 
+    private const string Unknown = "data that is not zero";
+
+    /// <summary>The first bytes of a blobstore of SPDK.</summary>
+    public static ReadOnlySpan<byte> BlobStoreMagic => "SPDKBLOB"u8;
+
+    /// <summary>True if a signature says what the data is.</summary>
+    public bool IsKnown => What != Unknown;
+
+    /// <summary>True if the data is a shard's superblock. <see cref="What"/> assumes that its labels are gone.
+    /// </summary>
+    public bool IsOurs => Offset == HeaderBlock.AreaBytes + 8 && IsKnown;
+
     /// <summary>Pages of 4, 8, 16 and 64 KiB.</summary>
     private static ReadOnlySpan<int> SwapPages => [4096, 8192, 16384, 65536];
 
@@ -33,7 +45,7 @@ internal sealed record ForeignData(string What, long Offset)
         int first = head.IndexOfAnyExcept((byte)0);
         if (first < 0) { return null; }
         return FindOurs(head) ?? FindVolume(head) ?? FindFileSystem(head) ?? FindSwap(head) ?? FindPartitions(head)
-            ?? new ForeignData("data that is not zero", first);
+            ?? new ForeignData(Unknown, first);
     }
 
     private static ForeignData? FindOurs(ReadOnlySpan<byte> head) =>
@@ -50,6 +62,7 @@ internal sealed record ForeignData(string What, long Offset)
         return At(head, 0, [(byte)'L', (byte)'U', (byte)'K', (byte)'S', 0xBA, 0xBE], "an encrypted LUKS volume")
             ?? At(head, 0, [0xFC, 0x4E, 0x2B, 0xA9], "a member of a Linux RAID")
             ?? At(head, 4096, [0xFC, 0x4E, 0x2B, 0xA9], "a member of a Linux RAID")
+            ?? At(head, 0, BlobStoreMagic, "a blobstore of SPDK")
             ?? At(head, 0, "bluestore block device"u8, "a Ceph BlueStore device");
     }
 

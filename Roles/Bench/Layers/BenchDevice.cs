@@ -1,26 +1,33 @@
 using System;
 using System.IO;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
+using Fastblock.Storage.Label;
+using Fastblock.Storage.Spdk;
 
 namespace Fastblock.Roles.Bench.Layers;
 
 /// <summary>The device of a layer bench: memory, or a file that exists only for the run. An existing file or device is
 /// used if it may be destroyed, or is only read.</summary>
-internal sealed class BenchDevice : IDisposable
+internal sealed class BenchDevice : IDisposable, IRunnable
 {
     private const string MemoryPrefix = "mem:";
 
-    private readonly UringFile? _file;
+    private readonly Reactor _reactor;
+    private readonly SemaphoreSlim _closed = new(0);
+    private readonly IDeviceFile? _file;
     private readonly MemoryDevice? _memory;
     private readonly bool _isOurs;
 
     /// <param name="writes">True if existing data will be overwritten.</param>
     public BenchDevice(Reactor reactor, LayerOptions options, bool writes)
     {
+        _reactor = reactor;
         string path = options.Device;
         if (path.StartsWith(MemoryPrefix, StringComparison.Ordinal))
         {
@@ -30,7 +37,7 @@ internal sealed class BenchDevice : IDisposable
             IsNew = true;
             return;
         }
-        if (!Path.Exists(path))
+        if (!SpdkName.IsMeant(path) && !Path.Exists(path) && !options.IsReadOnly)
         {
             Errno made = UringFile.TryCreate(path, options.FileBytes);
             if (made is not Errno.None) { throw OperatorException.FromErrno(made, $"{path} cannot be made"); }
@@ -39,11 +46,13 @@ internal sealed class BenchDevice : IDisposable
         else if (writes && !options.Overwrite)
         {
             throw new OperatorException(ExitCode.Exists,
-                $"{path} exists and would be overwritten: choose a new path, or give --overwrite");
+                $"{path} exists and would be overwritten: choose a new path, only read (--rw randread), or give "
+                + "--overwrite");
         }
-        Errno error = UringFile.TryOpen(path, out _file, out string whyNot);
+        DeviceAccess access = new() { IsReadOnly = !writes && !IsNew, AllowsNoIommu = options.AllowsNoIommu };
+        _file = DeviceFile.TryOpen(path, access, out Errno error, out string whyNot);
         if (_file is null) { throw new OperatorException(OperatorException.CodeOf(error), whyNot); }
-        Device = new UringDevice(reactor, _file);
+        Device = _file.On(reactor);
     }
 
     public IBlockDevice Device { get; }
@@ -51,10 +60,35 @@ internal sealed class BenchDevice : IDisposable
     /// <summary>True if the device is still empty: reads would measure holes.</summary>
     public bool IsNew { get; }
 
+    /// <summary>Refuses a device with a label or a known signature: --overwrite with a mistyped name must not destroy
+    /// an OSD or a file system. Other data may be what the last run has left.</summary>
+    public async ReactorTask RefuseKnownDataAsync()
+    {
+        if (IsNew) { return; }
+        (Errno status, ForeignData? found) = await ForeignData.FindAsync(Device);
+        if (status is not Errno.None) { throw OperatorException.FromErrno(status, $"{_file!.Path} cannot be read"); }
+        bool hasLabel = found is { IsOurs: true }
+            || (await LabelledDevice.ReadLabelAsync(Device)).Status is LabelStatus.Ok or LabelStatus.Damaged;
+        if (!hasLabel && found is not { IsKnown: true }) { return; }
+        throw new OperatorException(ExitCode.WrongState,
+            $"{_file!.Path} holds {(hasLabel ? "an OSD or a monitor" : found!.What)}, and is not written to: measure "
+            + "it with --read-only, or erase it first ('blkdiscard -z')");
+    }
+
+    /// <summary>Call it on another thread than the reactor's, while the reactor runs.</summary>
     public void Dispose()
     {
+        _reactor.Post(this);
+        _closed.Wait();
+        _closed.Dispose();
         _memory?.Dispose();
-        _file?.Dispose();
         if (_isOurs) { File.Delete(_file!.Path); }
+    }
+
+    /// <summary>Closes the file on the reactor, which may be polling it.</summary>
+    void IRunnable.Run()
+    {
+        _file?.Dispose();
+        _ = _closed.Release();
     }
 }

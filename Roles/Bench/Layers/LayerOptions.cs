@@ -26,7 +26,7 @@ internal sealed record LayerOptions
     /// <summary>Kind of operation, for the layers that read and write.</summary>
     public RwMode Mode { get; init; } = RwMode.RandWrite;
 
-    /// <summary>`mem:SIZE` or a path.</summary>
+    /// <summary>`mem:SIZE`, `spdk:ADDRESS` or a path.</summary>
     public string Device { get; init; } = "mem:1G";
 
     /// <summary>Size of a file that is created for the run.</summary>
@@ -34,6 +34,12 @@ internal sealed record LayerOptions
 
     /// <summary>True if existing data at the path may be destroyed.</summary>
     public bool Overwrite { get; init; }
+
+    /// <summary>True if nothing may be written: the device must exist.</summary>
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>True if a disk of SPDK may be used without an IOMMU.</summary>
+    public bool AllowsNoIommu { get; init; }
 
     /// <summary>Keys for the connections; null = plain ones.</summary>
     public BenchKeys? Keys { get; init; }

@@ -1,5 +1,6 @@
 using System;
 using System.CommandLine;
+using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
@@ -11,6 +12,7 @@ using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Osd.Commands;
 
@@ -19,8 +21,8 @@ internal static class OsdCommand
 {
     private static readonly Option<string?> DeviceOption = new("--device", "-d")
     {
-        Description = "File or block device with the data; wins over [osd] device. mem:SIZE keeps everything in "
-            + "memory (benchmarks).",
+        Description = "File, block device or spdk:ADDRESS[/NSID][/blob=NAME] with the data; wins over [osd] device. "
+            + "mem:SIZE keeps everything in memory (benchmarks).",
         HelpName = "PATH",
     };
 
@@ -66,7 +68,7 @@ internal static class OsdCommand
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd --device /dev/nvme1n1 --core-mask 0x3 --public-address 10.0.0.11:7400");
         foreach (Option option in (Option[])[DeviceOption, CoreMaskOption, PublicOption, ClusterOption,
-            MetricsOption, HostOption, NewMonitorsOption])
+            MetricsOption, HostOption, NewMonitorsOption, DeviceFile.NoIommuOption])
         {
             osd.Options.Add(option);
         }
@@ -114,7 +116,11 @@ internal static class OsdCommand
             RecoveryFloorBytesPerSecond = osd.RecoveryMinMibPerSecond * Units.MiB,
             RecoverySlowdownPercent = osd.RecoverySlowdownPercent,
         };
-        using OsdDevice opened = OsdDevice.Open(device);
+        using OsdDevice opened = OsdDevice.Open(device, new DeviceAccess
+        {
+            Reactors = Math.Max(1, BitOperations.PopCount(mask)),
+            AllowsNoIommu = parsed.GetValue(DeviceFile.NoIommuOption),
+        });
         OsdMkfs.Registered? format = opened.IsMemory
             ? Register(parsed, opened, parsed.GetValue(HostOption) ?? HostName.Full) : null;
         using ServerProcess process = new(new ServerProcessOptions
@@ -153,6 +159,7 @@ internal static class OsdCommand
             OnRefused = process.Refuse,
             ProcessRequests = request => Answer(request, log, process),
         };
+        device.WhenLost(server.OnDeviceLost);
         using MetricsRegistry registry = new();
         using MetricsServer? endpoint = OsdMetrics.TryServe(server, registry, metrics,
             reload.AtStart.Osd.MetricsKeys, log);

@@ -9,7 +9,7 @@ using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Osd.Commands;
 
-/// <summary>The device of one OSD process: a locked file or block device, or memory. Every
+/// <summary>The device of one OSD process: a locked file, block device or disk of SPDK, or memory. Every
 /// reactor gets its own access.</summary>
 internal sealed class OsdDevice : IDisposable
 {
@@ -18,37 +18,35 @@ internal sealed class OsdDevice : IDisposable
     /// <summary>One OSD populates the machine's memory divided by this.</summary>
     private const int PopulatedPart = 16;
 
-    private readonly UringFile? _file;
+    private readonly IDeviceFile? _file;
     private readonly long _memoryBytes;
     private readonly Dictionary<Reactor, IBlockDevice> _byReactor = []; // looked up, never iterated
     private MemoryDevice? _memory;
 
-    private OsdDevice(UringFile? file, long memoryBytes) => (_file, _memoryBytes) = (file, memoryBytes);
+    private OsdDevice(IDeviceFile? file, long memoryBytes) => (_file, _memoryBytes) = (file, memoryBytes);
 
     /// <summary>True for a device in memory. Its contents end with the process, so it is
     /// formatted again at every start.</summary>
     public bool IsMemory => _file is null;
 
     /// <summary>Kind of the device, for the log: it decides how fast the log can be.</summary>
-    public string Kind => _file switch
-    {
-        null => "memory",
-        { IsDirect: true } => "O_DIRECT",
-        _ => "the page cache: this file system has no O_DIRECT",
-    };
+    public string Kind => _file?.Kind ?? "memory";
 
     public long SizeBytes => _file?.SizeBytes ?? _memoryBytes;
 
     /// <summary>Opens and locks an existing device; <c>mem:SIZE</c> creates one in memory.</summary>
-    public static OsdDevice Open(string path)
+    public static OsdDevice Open(string path, DeviceAccess access)
     {
         if (path.StartsWith(MemoryPrefix, StringComparison.Ordinal))
         {
             long bytes = SizeText.Parse(path[MemoryPrefix.Length..], "--device mem:SIZE");
             return new OsdDevice(null, Math.Max(Units.BlockBytes, bytes / Units.BlockBytes * Units.BlockBytes));
         }
-        return new OsdDevice(DeviceFile.Open(path, "osd"), 0);
+        return new OsdDevice(DeviceFile.Open(path, "osd", access), 0);
     }
+
+    /// <inheritdoc cref="IDeviceFile.WhenLost"/>
+    public void WhenLost(Action<string> onLost) => _file?.WhenLost(onLost);
 
     /// <summary>Returns the access of one reactor; the same one every time.</summary>
     public IBlockDevice On(Reactor reactor)
@@ -63,7 +61,7 @@ internal sealed class OsdDevice : IDisposable
 
     private IBlockDevice Make(Reactor reactor)
     {
-        if (_file is not null) { return new UringDevice(reactor, _file); }
+        if (_file is not null) { return _file.On(reactor); }
         if (_memory is null) { return _memory = new MemoryDevice(reactor, _memoryBytes); }
         return new MemoryDevice(reactor, _memory);
     }

@@ -11,6 +11,7 @@ using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Label;
+using Fastblock.Storage.Spdk;
 
 namespace Fastblock.Roles.Osd.Commands;
 
@@ -21,13 +22,14 @@ internal static class OsdMkfsCommand
     {
         Option<string> device = new("--device", "-d")
         {
-            Description = "File or block device to prepare.",
+            Description = "File, block device or spdk:ADDRESS[/NSID][/blob=NAME] to prepare.",
             HelpName = "PATH",
             Required = true,
         };
         Option<string?> size = new("--size")
         {
-            Description = "Make a new (sparse) file of this size first; one that a killed mkfs left is taken over.",
+            Description = "Make a new (sparse) file or a blob of this size first; one that a killed mkfs left is "
+                + "taken over.",
             HelpName = "SIZE",
         };
         Option<string?> host = new("--host")
@@ -54,33 +56,43 @@ internal static class OsdMkfsCommand
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd mkfs --device ./osd0.img --size 20G --host a");
         foreach (Option option in (Option[])[device, size, host, rack, weight, force]) { mkfs.Options.Add(option); }
+        mkfs.Options.Add(DeviceFile.NoIommuOption);
         return mkfs.Does(parsed => ClusterSession.Run(parsed, session => RunAsync(session,
             parsed.GetRequiredValue(device),
             parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : 0,
             new OsdMkfs.Place(parsed.GetValue(host) ?? HostName.Full, parsed.GetValue(rack) ?? "",
                 parsed.GetValue(weight)),
-            parsed.GetValue(force))));
+            parsed.GetValue(force), parsed.GetValue(DeviceFile.NoIommuOption))));
     }
 
     private static async ReactorTask<ExitCode> RunAsync(
-        ClusterSession session, string path, long newBytes, OsdMkfs.Place place, bool force)
+        ClusterSession session, string path, long newBytes, OsdMkfs.Place place, bool force, bool allowsNoIommu)
     {
-        if (newBytes == 0 && !Path.Exists(path))
+        bool isSpdk = SpdkName.IsMeant(path);
+        if (!isSpdk && newBytes == 0 && !Path.Exists(path))
         {
             throw new OperatorException(ExitCode.NotFound,
                 $"osd mkfs: {path} does not exist; --size SIZE makes a new file");
         }
-        bool isMade = newBytes > 0 && MakeFile(path, newBytes);
+        // Unlike a file, a blob stays after a failure. So the likely failures come first.
+        if (isSpdk && newBytes > 0)
+        {
+            _ = await RefuseTooSmallAsync(session, newBytes, path);
+            await OsdMkfs.CheckAsync(session, Guid.NewGuid(), newBytes, place);
+        }
+        bool isMade = !isSpdk && newBytes > 0 && MakeFile(path, newBytes);
         bool isAsked = false;
         try
         {
-            using UringFile opened = DeviceFile.Open(path, "osd mkfs");
-            UringDevice device = new(session.Reactor, opened);
+            using IDeviceFile opened = DeviceFile.Open(path, "osd mkfs",
+                new DeviceAccess { AllowsNoIommu = allowsNoIommu, NewBlobBytes = newBytes, MayOverwrite = force });
+            IBlockDevice device = opened.On(session.Reactor);
+            bool isNew = isMade || opened is SpdkFile { IsNew: true };
             // Checked before an id is taken, since an id is never reused: no later step should fail.
             bool isFormatted = await IsFormattedAsync(session.Reactor, device, path, force);
-            Guid cluster = await RefuseTooSmallAsync(session, device, path);
+            Guid cluster = await RefuseTooSmallAsync(session, device.SizeBytes, path);
             Guid? begun = isFormatted ? null : await MkfsMark.ReadAsync(device, NodeKind.Osd, cluster);
-            if (newBytes > 0 && !isMade && begun is null) { throw Exists(path); }
+            if (newBytes > 0 && !isNew && begun is null) { throw Exists(path); }
             if (!force && begun is null) { await DeviceFile.RefuseNotEmptyAsync(device, path, "osd mkfs"); }
             isAsked = true;
             OsdMkfs.Registered osd = await RegisterAsync(session, device, path, cluster, begun, place, force);
@@ -101,7 +113,7 @@ internal static class OsdMkfsCommand
     /// <summary>Gets an id for the uuid under which an earlier mkfs of this device began. If there is none, gets an id
     /// for a new uuid, which is recorded on the device first.</summary>
     private static async ReactorTask<OsdMkfs.Registered> RegisterAsync(
-        ClusterSession session, UringDevice device, string path, Guid cluster, Guid? begun,
+        ClusterSession session, IBlockDevice device, string path, Guid cluster, Guid? begun,
         OsdMkfs.Place place, bool force)
     {
         if (begun is { } known)
@@ -150,7 +162,7 @@ internal static class OsdMkfsCommand
         new(ExitCode.Exists, $"osd mkfs: {path} exists; leave out --size to use it as it is");
 
     /// <returns>The cluster's uuid.</returns>
-    private static async ReactorTask<Guid> RefuseTooSmallAsync(ClusterSession session, UringDevice device, string path)
+    private static async ReactorTask<Guid> RefuseTooSmallAsync(ClusterSession session, long sizeBytes, string path)
     {
         ClusterMap map = await session.MapAsync();
         FormatOptions planned = new()
@@ -161,7 +173,7 @@ internal static class OsdMkfsCommand
             Device = Guid.NewGuid(),
             Shards = map.Cluster.Shards,
         };
-        LabelStatus status = DeviceGeometry.TryPlan(device.SizeBytes, planned, out _, out string text);
+        LabelStatus status = DeviceGeometry.TryPlan(sizeBytes, planned, out _, out string text);
         if (status != LabelStatus.Ok)
         {
             throw new OperatorException(DeviceFile.CodeOf(status), $"osd mkfs: {path}: {text}");
@@ -170,7 +182,7 @@ internal static class OsdMkfsCommand
     }
 
     /// <returns>True if the device holds something that may be overwritten.</returns>
-    private static async ReactorTask<bool> IsFormattedAsync(Reactor reactor, UringDevice device,
+    private static async ReactorTask<bool> IsFormattedAsync(Reactor reactor, IBlockDevice device,
         string path, bool force)
     {
         LabelResult present = await LabelledDevice.OpenAsync(reactor, device, new DeviceExpectation());

@@ -1,13 +1,16 @@
 using System;
+using System.CommandLine;
 using System.Diagnostics;
 using System.IO;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Native.Spdk;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Label;
+using Fastblock.Storage.Spdk;
 
 namespace Fastblock.Roles.Shared.Hosting;
 
@@ -17,6 +20,12 @@ internal static class DeviceFile
     /// <summary>Maximum wait for a locked device. The kernel cancels a killed process's requests, and releases its
     /// lock, only some time after the process is gone. A restart must not fail because of that.</summary>
     private static readonly TimeSpan LockWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>Of the commands that open the device of an OSD.</summary>
+    public static readonly Option<bool> NoIommuOption = new("--unsafe-no-iommu")
+    {
+        Description = "Use an spdk: device although no IOMMU keeps it from writing anywhere in memory.",
+    };
 
     /// <summary>Parses the --size of mkfs. Less than one block is a usage error.</summary>
     public static long ParseSize(string text)
@@ -30,6 +39,7 @@ internal static class DeviceFile
     /// operator that starts with <paramref name="who"/>.</summary>
     public static void Create(string path, long bytes, string who)
     {
+        RefuseSpdk(path, who);
         Errno error = UringFile.TryCreate(path, bytes / Units.BlockBytes * Units.BlockBytes);
         if (error == Errno.None) { return; }
         string text = $"{who}: {path} cannot be made";
@@ -39,15 +49,21 @@ internal static class DeviceFile
             : OperatorException.FromErrno(error, text);
     }
 
-    /// <summary>Opens and locks an existing device. A failure is an error for the
-    /// operator that starts with <paramref name="who"/>.</summary>
+    /// <summary>Opens and locks an existing file or block device, for a monitor.</summary>
     public static UringFile Open(string path, string who)
+    {
+        RefuseSpdk(path, who);
+        return (UringFile)Open(path, who, new DeviceAccess());
+    }
+
+    /// <summary>Opens and locks an existing device of any kind. A failure is an error for the
+    /// operator that starts with <paramref name="who"/>.</summary>
+    public static IDeviceFile Open(string path, string who, DeviceAccess access)
     {
         long begin = Stopwatch.GetTimestamp();
         while (true)
         {
-            Errno error = UringFile.TryOpen(path, out UringFile? file, out string whyNot);
-            if (error == Errno.None) { return file!; }
+            if (TryOpen(path, access, out Errno error, out string whyNot) is { } file) { return file; }
             if (error != Errno.Busy || Stopwatch.GetElapsedTime(begin) > LockWait)
             {
                 throw new OperatorException(OperatorException.CodeOf(error), $"{who}: {whyNot}");
@@ -93,4 +109,31 @@ internal static class DeviceFile
         LabelStatus.Io or LabelStatus.Damaged => ExitCode.Failed,
         _ => ExitCode.WrongState,
     };
+
+    /// <summary>Opens and locks an existing device of any kind, without waiting for another process.</summary>
+    /// <returns>Null after a failure, which <paramref name="whyNot"/> explains.</returns>
+    public static IDeviceFile? TryOpen(string path, DeviceAccess access, out Errno error, out string whyNot)
+    {
+        if (!SpdkName.IsMeant(path))
+        {
+            error = UringFile.TryOpen(path, out UringFile? file, out whyNot, access.IsReadOnly);
+            return file;
+        }
+        try
+        {
+            (error, whyNot) = (Errno.None, "");
+            return new SpdkFile(path, access);
+        }
+        catch (SpdkException failure)
+        {
+            (error, whyNot) = (failure.Error, $"{path}: {failure.Message}");
+            return null;
+        }
+    }
+
+    private static void RefuseSpdk(string path, string who)
+    {
+        if (!SpdkName.IsMeant(path)) { return; }
+        throw new OperatorException(ExitCode.Usage, $"{who}: {path}: only OSDs use SPDK; give a file or block device");
+    }
 }

@@ -40,7 +40,7 @@ internal static class ConfigSchema
         ConfigKey.Integer("mon", "max_recoveries", "PGs that are copied to or from one OSD at the same time.", 1, 1_000,
             c => c.Mon.MaxRecoveries, (c, v) => c with { Mon = c.Mon with { MaxRecoveries = (int)v } }),
 
-        ConfigKey.Text("osd", "device", "File or block device with the data, made by 'fastblock osd mkfs'.",
+        ConfigKey.Text("osd", "device", "File, block device or spdk:ADDRESS, made by 'fastblock osd mkfs'.",
             c => c.Osd.Device, (c, v) => c with { Osd = c.Osd with { Device = v } }),
         ConfigKey.Text("osd", "public_address", "Where clients reach this OSD; port 0 = any free one.",
             c => c.Osd.PublicAddress, (c, v) => c with { Osd = c.Osd with { PublicAddress = v } }, Address),

@@ -5,7 +5,7 @@ namespace Fastblock.Roles.Shared.Settings;
 /// <summary>Section [osd]: one OSD.</summary>
 internal sealed record OsdConfig
 {
-    /// <summary>File or block device with the data, made by `osd mkfs`.</summary>
+    /// <summary>File, block device or disk of SPDK with the data, made by `osd mkfs`.</summary>
     public string Device { get; init; } = "";
 
     /// <summary>Address for clients.</summary>
