@@ -8,6 +8,7 @@ internal sealed unsafe class NvmeFunctions(FindFunction find)
     public const uint NS_FLUSH_SUPPORTED = 1 << 1;
     public const uint IO_FLAGS_FORCE_UNIT_ACCESS = 1 << 30;
     public const uint DSM_ATTR_DEALLOCATE = 1 << 2;
+    public const uint CSTS_READY = 1 << 0;
     public const uint CSTS_FATAL = 1 << 1;
     public const int CSI_NVM = 0;
 
@@ -39,8 +40,6 @@ internal sealed unsafe class NvmeFunctions(FindFunction find)
         (delegate* unmanaged<void*, void*, nuint, void*>)find("spdk_nvme_connect");
     public readonly delegate* unmanaged<void*, int> spdk_nvme_detach =
         (delegate* unmanaged<void*, int>)find("spdk_nvme_detach");
-    public readonly delegate* unmanaged<void*, void> spdk_nvme_ctrlr_fail =
-        (delegate* unmanaged<void*, void>)find("spdk_nvme_ctrlr_fail");
     public readonly delegate* unmanaged<void*, void*> spdk_nvme_ctrlr_get_pci_device =
         (delegate* unmanaged<void*, void*>)find("spdk_nvme_ctrlr_get_pci_device");
     public readonly delegate* unmanaged<void*, uint> spdk_nvme_ctrlr_get_regs_csts =

@@ -6,7 +6,7 @@ using Fastblock.Native.Linux;
 namespace Fastblock.Native.Spdk;
 
 /// <summary>Starts DPDK beneath SPDK: its memory and its access to one PCI device. That is possible once in a process.
-/// It makes no files, and its only threads sleep.</summary>
+/// It needs no hugetlbfs, and its only threads sleep.</summary>
 internal static unsafe class SpdkEnvironment
 {
     private const int LogOff = -1, LogErrors = 0;

@@ -61,7 +61,8 @@ internal static unsafe class SpdkLibraries
             {
                 foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, Driver + ".*") : [])
                 {
-                    if (!file.EndsWith(DriverVersion, StringComparison.Ordinal)) { return file; }
+                    bool hasVersion = !file.EndsWith(Driver, StringComparison.Ordinal);
+                    if (hasVersion && !file.EndsWith(DriverVersion, StringComparison.Ordinal)) { return file; }
                 }
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

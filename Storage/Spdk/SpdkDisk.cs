@@ -93,7 +93,10 @@ internal sealed unsafe class SpdkDisk : IDisposable
             if (_controller is null || _isLost) { return; }
             uint status = Api.spdk_pci_device_is_removed(Api.spdk_nvme_ctrlr_get_pci_device(_controller)) != 0
                 ? uint.MaxValue : Api.spdk_nvme_ctrlr_get_regs_csts(_controller);
-            if (status == uint.MaxValue) { Lose("the disk was removed"); }
+            if (status == uint.MaxValue || (status & (NvmeFunctions.CSTS_READY | NvmeFunctions.CSTS_FATAL)) == 0)
+            {
+                Lose("the disk was removed or reset");
+            }
             else if ((status & NvmeFunctions.CSTS_FATAL) != 0
                 || Api.spdk_nvme_ctrlr_process_admin_completions(_controller) < 0)
             {
@@ -115,24 +118,24 @@ internal sealed unsafe class SpdkDisk : IDisposable
             {
                 _ = Api.spdk_pci_device_cfg_write16(device, (ushort)(command & ~PciBusMaster), PciCommandRegister);
             }
-            Api.spdk_nvme_ctrlr_fail(_controller); // from now on SPDK waits for no answer
             OnLost?.Invoke(why); // first: the reason precedes the failed requests
             Volatile.Write(ref _isLost, true);
         }
     }
 
-    /// <summary>Tells the disk to shut down, and frees it for other processes.</summary>
+    /// <summary>Tells the disk to shut down, and frees it for other processes. The end of the process frees a lost
+    /// disk: SPDK would wait 10 s for its shutdown, and the kernel's removal would wait with it.</summary>
     public void Dispose()
     {
         lock (_lock)
         {
             if (_controller is null) { return; }
-            foreach (SpdkQueue queue in _queues) { queue.Dispose(); }
+            foreach (SpdkQueue queue in _queues) { queue.Close(_isLost); }
             foreach ((long start, long bytes) in _registered)
             {
                 _ = Api.spdk_mem_unregister((void*)start, (nuint)bytes);
             }
-            _ = Api.spdk_nvme_detach(_controller);
+            if (!_isLost) { _ = Api.spdk_nvme_detach(_controller); }
             _controller = null;
         }
     }

@@ -1,4 +1,3 @@
-using System;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Spdk;
@@ -7,7 +6,7 @@ namespace Fastblock.Storage.Spdk;
 
 /// <summary>A queue pair of the disk with its unmanaged memory: commands, and blocks that stand in for memory which the
 /// disk cannot reach. One thread at a time.</summary>
-internal sealed unsafe class SpdkQueue : IDisposable
+internal sealed unsafe class SpdkQueue
 {
     /// <summary>Maximum number of commands in the driver.</summary>
     public const int Depth = 256;
@@ -49,7 +48,7 @@ internal sealed unsafe class SpdkQueue : IDisposable
         for (; _freeSpareCount < SpareBlocks; _freeSpareCount++) { _freeSpares[_freeSpareCount] = _freeSpareCount; }
     }
 
-    /// <summary>The driver's queue pair; null after <see cref="Dispose"/>.</summary>
+    /// <summary>The driver's queue pair; null after <see cref="Close"/>.</summary>
     public void* Pair { get; private set; }
 
     /// <summary>All <see cref="Depth"/> commands.</summary>
@@ -96,12 +95,16 @@ internal sealed unsafe class SpdkQueue : IDisposable
         return oldest;
     }
 
-    public void Dispose()
+    /// <param name="isLost">True if the disk cannot be asked to delete the queue. The driver is never called for it
+    /// again.</param>
+    public void Close(bool isLost)
     {
-        if (Pair is null) { return; }
-        _ = _api.spdk_nvme_ctrlr_free_io_qpair(Pair); // first: it calls back for the commands that it still has
+        if (!isLost)
+        {
+            _ = _api.spdk_nvme_ctrlr_free_io_qpair(Pair); // first: it calls back for the commands that it still has
+            _api.spdk_dma_free(_spareMemory);
+        }
         Pair = null;
-        _api.spdk_dma_free(_spareMemory);
         NativeMemory.Free(Commands);
     }
 }
