@@ -54,12 +54,8 @@ internal sealed unsafe class PciDisk : IDisposable
     /// <summary>True if the disk uses physical addresses. It then reaches only SPDK's own huge pages.</summary>
     public bool NeedsHugePages { get; }
 
-    /// <summary>Returns the bytes of this process that stay where they are.</summary>
-    public static long MeasureLockedBytes()
-    {
-        string status = TextOf("/proc/self/status");
-        return (NumberOf(WordAfter(status, "VmLck:")) + NumberOf(WordAfter(status, "VmPin:"))) * Units.KiB;
-    }
+    /// <summary>Returns the locked bytes of this process. VFIO counts there; io_uring and RDMA do not.</summary>
+    public static long MeasureLockedBytes() => NumberOf(WordAfter(TextOf("/proc/self/status"), "VmLck:")) * Units.KiB;
 
     /// <summary>Refuses a disk that another process drives. SPDK would notice too late: under uio, its failed attempt
     /// ends the transfers of the other process.</summary>
