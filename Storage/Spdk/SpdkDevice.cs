@@ -68,7 +68,7 @@ internal sealed unsafe class SpdkDevice : IBlockDevice, IPoller, IRunnable
     public void Submit(IoRequest request)
     {
         Errno status = RequestBounds.Check(request, SizeBytes);
-        if (status is Errno.None && _disk.IsLost) { status = Errno.Io; }
+        if (status is Errno.None && (_disk.IsLost || _queue.Pair is null)) { status = Errno.Io; }
         if (IsReadOnly && request.Kind is IoKind.Write or IoKind.Discard) { status = Errno.ReadOnly; }
         if (status is not Errno.None || (request.Kind is IoKind.Flush && !_disk.HasVolatileCache)
             || (request.Kind is IoKind.Discard && !_disk.CanDiscard))
@@ -101,6 +101,7 @@ internal sealed unsafe class SpdkDevice : IBlockDevice, IPoller, IRunnable
             NvmeCommand* command = ended;
             ended = command->Next;
             Finish(command);
+            if (_queue.Pair is null) { return true; } // the request's owner has closed the disk
         }
         SendWaiting();
         return true;

@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Spdk;
+using Fastblock.Storage.Device;
 using Fastblock.Storage.Spdk;
 using Xunit;
 
@@ -119,7 +120,14 @@ public sealed class SetUpTests : IDisposable
         {
             Assert.Equal(Errno.Busy, Assert.Throws<SpdkException>(() => Open(allowsNoIommu: true)).Error);
         }
+        Write($"/var/tmp/spdk_pci_lock_{Address}", new string(' ', Units.BlockBytes));
         Open(allowsNoIommu: true).Dispose();
+        Assert.Equal(Errno.None,
+            UringFile.TryOpen($"{_root}/var/tmp/spdk_pci_lock_{Address}", out UringFile? anotherProgram, out _));
+        using (anotherProgram)
+        {
+            Assert.Equal(Errno.Busy, Assert.Throws<SpdkException>(() => Open(allowsNoIommu: true)).Error);
+        }
     }
 
     private PciDisk Open(bool allowsNoIommu = false)

@@ -250,6 +250,19 @@ public sealed unsafe class SpdkDeviceTests : IDisposable
     }
 
     [Fact]
+    public void A_closed_disk_is_left_alone()
+    {
+        Open();
+        _disk!.Dispose();
+        Request request = Start(IoKind.Read, 0);
+        _nvme.IsRemoved = true;
+        Pass(1);
+        Assert.Equal([Errno.Io], request.Outcomes);
+        Assert.Empty(_nvme.Sent);
+        Assert.Empty(_losses);
+    }
+
+    [Fact]
     public void An_idle_disk_that_is_removed_is_noticed()
     {
         Open();
