@@ -67,6 +67,6 @@ internal sealed unsafe class PoolKeys
             _pieces[piece] = memory;
             Failure ??= failure;
             OnRegistered?.Invoke();
-        });
+        }, isUrgent: true);
     }
 }

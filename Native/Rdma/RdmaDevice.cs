@@ -12,11 +12,14 @@ internal sealed unsafe class RdmaDevice
 {
     /// <summary>Size of the completion queue, if the device allows it. It must never overflow, so each queue pair
     /// reserves its entries.</summary>
-    private const int MaxCompletions = 32767;
+    private const int MaxCompletions = 65535;
     private const int CompletionsAtOnce = 32;
 
     /// <summary>Offset of the name in struct ibv_device, to which a context points first.</summary>
     private const int NameOffset = 24;
+
+    /// <summary>Offset of the number of interrupts in struct ibv_context.</summary>
+    private const int VectorsOffset = 272;
 
     private readonly RdmaHub _hub;
     private readonly Dictionary<uint, RdmaEndpoint> _endpoints = [];
@@ -124,9 +127,12 @@ internal sealed unsafe class RdmaDevice
         Limits = limits;
         _freeCompletions = Math.Min(MaxCompletions, limits.CompletionEntries);
         if ((Domain = Api.ibv_alloc_pd(Context)) is not null) { Api.Devices.ChangeUsers(1); }
+        // Reactors of a machine should not all be woken by one core.
+        int vectors = Math.Max(1, *(int*)((byte*)Context + VectorsOffset));
+        int vector = (Environment.ProcessId + _hub.Reactor.Index) % vectors;
         bool isOpen = Domain is not null
             && (_channel = Api.ibv_create_comp_channel(Context)) is not null
-            && (Completions = Api.ibv_create_cq(Context, _freeCompletions, null, _channel, 0)) is not null
+            && (Completions = Api.ibv_create_cq(Context, _freeCompletions, null, _channel, vector)) is not null
             && (_watch = ReadableWatch.TryCreate(_hub.Reactor, _channel->Fd, OnEvent)) is not null;
         if (isOpen) { return null; }
         error = RdmaFunctions.LastError;

@@ -17,9 +17,11 @@ internal sealed class SlowCalls(Reactor.Reactor reactor) : BlockingCall(reactor)
 
     /// <param name="work">Runs on the other thread. Returns null, or why it has failed.</param>
     /// <param name="done">Gets that on the reactor, before the next call begins.</param>
-    public void Add(Func<string?> work, Action<string?> done)
+    /// <param name="isUrgent">True if I/O waits for it: it comes before those that are not under way yet.</param>
+    public void Add(Func<string?> work, Action<string?> done, bool isUrgent = false)
     {
-        _line.PushBack(new Call(work, done));
+        if (isUrgent) { _line.PushFront(new Call(work, done)); }
+        else { _line.PushBack(new Call(work, done)); }
         if (_current is null) { StartNext(); }
     }
 

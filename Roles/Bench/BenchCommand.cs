@@ -5,6 +5,7 @@ using System.Globalization;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
@@ -22,6 +23,7 @@ internal static class BenchCommand
         ManualCommand bench = new("bench", "Measure the cluster, or one layer alone.");
         bench.Subcommands.Add(CreateRw());
         LayerCommands.AddTo(bench);
+        bench.Subcommands.Add(CompareCommand.Create());
         return bench;
     }
 
@@ -76,12 +78,17 @@ internal static class BenchCommand
             HelpName = "N,...",
         };
         Option<string> poll = Poll("How this process waits; what the servers do is their own setting.");
+        Option<string?> rdma = new("--rdma")
+        {
+            Description = "Use of RDMA by this process; wins over rdma in section [net].",
+            HelpName = "off|auto|require",
+        };
         ManualCommand rw = new("rw", "Measure reads and writes on an image, in this process over the network.",
             "fastblock bench rw vol/demo --rw randwrite --bs 4k --qd 32 --time 10 --verify",
             "fastblock bench rw vol/demo --rw randread --qd 1 --fill --json");
         rw.Arguments.Add(spec);
         foreach (Option option in (Option[])[mode, blockSize, depth, time, verify, fill, range, seed,
-            cpuOf, core, poll, CommonOptions.ImageKey])
+            cpuOf, core, poll, rdma, CommonOptions.ImageKey])
         {
             rw.Options.Add(option);
         }
@@ -112,7 +119,8 @@ internal static class BenchCommand
                     $"fastblock: without --rw only reads are measured; to overwrite '{image}' and measure that, add "
                         + $"--rw randwrite");
             }
-            return ClusterSession.Run(parsed, async session =>
+            FastblockConfig config = WithRdma(CommonOptions.ConfigOf(parsed), parsed.GetValue(rdma));
+            return ClusterSession.Run(config, json, CommonOptions.TimeoutOf(parsed), async session =>
             {
                 session.Reactor.Strategy = strategy;
                 Print(json, [await RwBench.RunAsync(session, image, options, showProgress: true)]);
@@ -120,6 +128,10 @@ internal static class BenchCommand
             });
         });
     }
+
+    private static FastblockConfig WithRdma(FastblockConfig config, string? asked) => asked is null ? config
+        : ConfigKey.TryChoice(asked, out RdmaMode mode) ? config with { Net = config.Net with { Rdma = mode } }
+        : throw new OperatorException(ExitCode.Usage, $"--rdma '{asked}': must be off, auto or require");
 
     /// <summary>Returns the mode. An image is overwritten only on request: by a mode
     /// that writes, or by --fill.</summary>

@@ -10,6 +10,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Vstart;
@@ -240,7 +241,7 @@ internal sealed class VstartCluster : IDisposable
         bool isThere = File.Exists(unfinished) && new FileInfo(unfinished).Length == _settings.SizeBytes;
         if (!isThere) { File.Delete(unfinished); }
         string[] size = isThere ? [] : ["--size", SizeText.FormatExact(_settings.SizeBytes)];
-        (int code, string _, string error) = VstartServers.Command(
+        (int code, string _, string error) = OwnExecutable.Run(
             ["osd", "mkfs", "--device", unfinished, .. Access, .. size]);
         bool isComplete = code == (int)ExitCode.Ok || (isThere && code == (int)ExitCode.Exists);
         if (!isComplete) { throw new OperatorException((ExitCode)code, $"{server}: {error.Trim()}"); }

@@ -6,6 +6,7 @@ using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Vstart;
 
@@ -25,7 +26,7 @@ internal sealed class VstartServers(VstartDirectory directory)
     public bool Ensure(string server, params string[] arguments)
     {
         if (IsRunning(server)) { return false; }
-        Errno error = ChildProcess.TryStart(Executable(), arguments, directory.Log(server), out ProcessId id);
+        Errno error = ChildProcess.TryStart(OwnExecutable.Path, arguments, directory.Log(server), out ProcessId id);
         if (error is not Errno.None) { throw OperatorException.FromErrno(error, $"{server} cannot be started"); }
         directory.SaveProcess(server, id);
         _started[server] = id;
@@ -35,22 +36,8 @@ internal sealed class VstartServers(VstartDirectory directory)
     /// <summary>Runs a command to its end. After a failure, the error contains the command's own message.</summary>
     public static void Run(string server, params string[] arguments)
     {
-        (int code, string _, string error) = Command(arguments);
+        (int code, string _, string error) = OwnExecutable.Run(arguments);
         if (code != 0) { throw new OperatorException((ExitCode)code, $"{server}: {error.Trim()}"); }
-    }
-
-    /// <summary>Runs a command of this executable with its outputs captured.</summary>
-    public static (int Code, string Output, string Error) Command(params string[] arguments)
-    {
-        using Process process = Process.Start(new ProcessStartInfo(Executable(), arguments)
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        System.Threading.Tasks.Task<string> error = process.StandardError.ReadToEndAsync();
-        string output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return (process.ExitCode, output, error.Result);
     }
 
     /// <summary>Runs a command of this executable. Captures its result, and leaves its
@@ -58,7 +45,7 @@ internal sealed class VstartServers(VstartDirectory directory)
     public static (int Code, string Output) Query(params string[] arguments)
     {
         using Process process = Process.Start(
-            new ProcessStartInfo(Executable(), arguments) { RedirectStandardOutput = true })!;
+            new ProcessStartInfo(OwnExecutable.Path, arguments) { RedirectStandardOutput = true })!;
         string output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         return (process.ExitCode, output);
@@ -68,7 +55,7 @@ internal sealed class VstartServers(VstartDirectory directory)
     public static int CommandInForeground(params string[] arguments)
     {
         Console.Out.Flush();
-        using Process process = Process.Start(new ProcessStartInfo(Executable(), arguments))!;
+        using Process process = Process.Start(new ProcessStartInfo(OwnExecutable.Path, arguments))!;
         process.WaitForExit();
         return process.ExitCode;
     }
@@ -152,7 +139,4 @@ internal sealed class VstartServers(VstartDirectory directory)
     }
 
     /// <summary>Returns the path of this executable. The link /proc/self/exe would name the
-    /// child when the child opens it.</summary>
-    private static string Executable() => Environment.ProcessPath
-        ?? throw new OperatorException(ExitCode.Failed, "the path of this executable is not known (is /proc mounted?)");
-}
+    /// child when the child opens it.</summary>}

@@ -96,6 +96,7 @@ public sealed class CommandRightsTests
         ("vhost disk resize", Offline), ("vhost disk rm", Offline), ("nvmf", Offline),
         ("bench ring", Offline), ("bench device", Offline), ("bench rpc", Offline), ("bench store", Offline),
         ("bench raft", Offline), ("auth show", Offline), ("auth recover", Offline), ("config show", Offline),
+        ("bench compare", Offline), // it runs 'bench rw'
         ("inspect", Offline),
         ("fsck", Offline),
     ];

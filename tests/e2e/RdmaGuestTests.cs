@@ -43,7 +43,6 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
     {
         _ = Run("printf '[cluster]\\nmons = [\"192.0.2.1:7300\"]\\n"
             + $"[osd]\\npoll = \"sleep\"\\n[net]\\nrdma = \"auto\"\\n' > {Config}");
-        _ = Run($"sed s/auto/require/ {Config} > /tmp/require.toml");
         _ = Run("fastblock mon mkfs --device /tmp/mon.img --size 64M --shards 1 --mons 192.0.2.1:7300 "
             + "--key /tmp/fastblock.key");
         _ = Run("fastblock mon --device /tmp/mon.img > /tmp/mon.log 2>&1 &");
@@ -61,12 +60,11 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
     {
         foreach (string size in (string[])["4k", "128k"])
         {
-            Assert.Contains("all as written", Run($"{Load} --bs {size} --qd 4 --time 2 -c /tmp/require.toml"));
+            Assert.Contains("all as written", Run($"{Load} --bs {size} --qd 4 --time 2 --rdma require"));
         }
         // A part is copied until its piece of the pool is registered.
         Assert.True(Metric("fastblock_net_rdma_sent_bytes_total{how=\"copied\"}") > 256 * 1024);
         Assert.True(Metric("fastblock_net_rdma_sent_bytes_total{how=\"direct\"}") >= 128 * 1024);
-        Assert.Contains("rpc 4K RDMA", Run("fastblock bench rpc --rdma --address 192.0.2.6 --bs 4k --time 0.2"));
     }
 
     private void LoadSurvives()
@@ -88,7 +86,7 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
     private void RequiredRdmaIsWaitedFor()
     {
         _ = Run("fastblock image create vol/b --size 1M --timeout 90");
-        _ = Run("(fastblock bench rw vol/b --rw randwrite --verify --qd 1 --time 0.2 --timeout 90 -c /tmp/require.toml; "
+        _ = Run("(fastblock bench rw vol/b --rw randwrite --verify --qd 1 --time 0.2 --timeout 90 --rdma require; "
             + "echo ENDED $?) > /tmp/required.log 2>&1 &");
         Assert.Matches("osd.. with admin at 192.0.2..: .*no RDMA device",
             UntilRuns("fastblock health | grep -A 9 RDMA_MISSING"));

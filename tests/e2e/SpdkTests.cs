@@ -30,6 +30,10 @@ public sealed class SpdkTests
     [InlineData("only OSDs use SPDK", "mon", "mkfs", "--device", "spdk:ffff:ff:1f.7", "--mons", "127.0.0.1:1")]
     [InlineData("--read-only writes nothing", "bench", "device", "--read-only", "--rw", "write")]
     [InlineData("--read-only writes nothing", "bench", "device", "--read-only", "--overwrite")]
+    [InlineData("give --image or --address for RDMA", "bench", "compare")]
+    [InlineData("--device and --spdk go together", "bench", "compare", "--device", "/dev/null")]
+    [InlineData("--spdk is spdk:ADDRESS", "bench", "compare", "--device", "/dev/null", "--spdk", "0000:5e:00.0")]
+    [InlineData("--address '10.0.0.1:7'", "bench", "compare", "--address", "10.0.0.1:7")]
     public void A_mistake_is_a_usage_error(string text, params string[] arguments) =>
         Shell.Fastblock(arguments).Refused(2, text);
 

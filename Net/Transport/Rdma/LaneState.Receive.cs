@@ -15,6 +15,9 @@ internal sealed unsafe partial class LaneState
     /// <summary>Number of messages without a shortage after which each further one takes a lent credit back.</summary>
     private const int CalmMessages = 256;
 
+    /// <summary>Pause that counts as so many messages. So the pings of an idle lane bring its credits back.</summary>
+    private const long CalmNanos = 100 * Units.NanosPerMilli;
+
     private readonly RingQueue<Arrival> _arrivals = new();
     private ILaneReader? _reader;
     private byte* _staging;
@@ -78,6 +81,7 @@ internal sealed unsafe partial class LaneState
         bool isNote = length == LaneHead.SizeBytes && head.AskBytes == 0;
         if (isValid && !isNote && --_peerCredits >= 0)
         {
+            if (nowNanos - LastReceivedNanos > CalmNanos) { _calm = CalmMessages; }
             LastReceivedNanos = nowNanos;
             if (head.IsShort) { Lend(); }
             _arrivals.PushBack(new Arrival

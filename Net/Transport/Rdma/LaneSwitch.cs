@@ -33,6 +33,8 @@ internal sealed class LaneSwitch(RdmaLanes lanes, ILaneOwner connection, IPAddre
     private bool _hasEnded;
     private long _nextWantNanos;
 
+    public bool IsWithClient { get; init; }
+
     public bool SendsOnLane { get; private set; }
 
     private Reactor Reactor => lanes.Reactor;
@@ -44,6 +46,13 @@ internal sealed class LaneSwitch(RdmaLanes lanes, ILaneOwner connection, IPAddre
 
     /// <inheritdoc cref="RdmaLane.CheckStuck"/>
     public bool CheckStuck() => SendsOnLane && _lane!.CheckStuck();
+
+    /// <summary>Notes why the connection is about to end, if its lane may be the cause. The next one then stays on TCP
+    /// for a while.</summary>
+    public void Blame(string why)
+    {
+        if (SendsOnLane && !_hasEnded) { lanes.Troubles.Note(peerName, why, isRequired, wasInUse: true); }
+    }
 
     /// <summary>Takes a frame of type Lane.</summary>
     public void OnFrame(ReadOnlySpan<byte> body)
@@ -100,7 +109,7 @@ internal sealed class LaneSwitch(RdmaLanes lanes, ILaneOwner connection, IPAddre
         if (_hasEnded) { return; }
         if (SendsOnLane)
         {
-            if (why is not null) { lanes.Troubles.Note(peerName, why, isRequired, wasInUse: true); }
+            if (why is not null) { Blame(why); }
             End(why is null ? Errno.ShutDown : Errno.ConnectionReset, why ?? "");
         }
         else if (why is not null) // otherwise the peer tells its cause
@@ -113,8 +122,10 @@ internal sealed class LaneSwitch(RdmaLanes lanes, ILaneOwner connection, IPAddre
     /// <summary>Called when the lane's stream was closed.</summary>
     internal void OnEnded(Errno reason)
     {
+        const string Wrong = "a message was wrong, or was changed on its way";
+        if (reason is Errno.Protocol or Errno.BadMessage) { Blame(Wrong); }
         if (SendsOnLane) { End(reason, ""); }
-        else { OnFailed("the peer does not keep to the rules of the lane"); }
+        else { OnFailed(Wrong); }
     }
 
     /// <returns>False if the frame is against the rules.</returns>
@@ -150,6 +161,7 @@ internal sealed class LaneSwitch(RdmaLanes lanes, ILaneOwner connection, IPAddre
         BeginAttempt(attempt);
         // Each attempt costs slow calls. A lane that has failed in use costs a connection, which the peer may not know.
         string? whyNotNow = Reactor.NowNanos < _nextWantNanos ? "attempts come too often"
+            : lanes.Unsettled >= lanes.Options.MaxUnsettled * (IsWithClient ? 1 : 2) ? "too many attempts are under way"
             : isRequired ? null : lanes.Troubles.WhyResting(peerName);
         if (whyNotNow is not null)
         {
@@ -195,7 +207,9 @@ internal sealed class LaneSwitch(RdmaLanes lanes, ILaneOwner connection, IPAddre
         Begin();
     }
 
-    private void WantLater() => Reactor.Arm(this, isRequired ? 0 : lanes.Troubles.NextAttemptNanos(peerName));
+    /// <summary>Where I/O waits for the next attempt, the pause before it stays short.</summary>
+    private void WantLater() => Reactor.Arm(this, Math.Min(lanes.Troubles.NextAttemptNanos(peerName),
+        isRequired ? Reactor.NowNanos + (2 * lanes.Options.RetryNanos) : long.MaxValue));
 
     private void MoveSends()
     {

@@ -98,7 +98,8 @@ internal sealed unsafe partial class RdmaLane : ILaneWire, IRunnable
 
     Span<byte> ILaneWire.TryBeginMessage()
     {
-        if (_sendSlots.Count == MaxSends || !_port!.TryTakeSendSlot(out int slot))
+        if (_sendSlots.Count == MaxSends
+            || !_port!.TryTakeSendSlot(_owner.IsWithClient, _sendSlots.Count, out int slot))
         {
             _lacksSlot = true;
             return default;
@@ -149,7 +150,7 @@ internal sealed unsafe partial class RdmaLane : ILaneWire, IRunnable
         return false;
     }
 
-    bool ILaneWire.TryBorrow() => _port!.TryBorrow();
+    bool ILaneWire.TryBorrow() => _port!.TryBorrow(_owner.IsWithClient);
 
     void ILaneWire.Repay(int slots) => _port?.Repay(slots);
 

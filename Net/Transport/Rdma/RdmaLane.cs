@@ -32,6 +32,7 @@ internal sealed partial class RdmaLane : IRdmaHandler
         _lanes = lanes;
         _owner = owner;
         State = new LaneState(this);
+        lanes.Unsettled++;
     }
 
     public LaneState State { get; }
@@ -61,6 +62,7 @@ internal sealed partial class RdmaLane : IRdmaHandler
     {
         if (_isClosed) { return; }
         _isClosed = true;
+        if (_established == _pairs.Length) { _lanes.Unsettled++; }
         State.Clear();
         _listener?.Close();
         _unfreed = 1;
@@ -100,6 +102,7 @@ internal sealed partial class RdmaLane : IRdmaHandler
     void IRdmaHandler.OnEstablished(RdmaEndpoint endpoint)
     {
         if (++_established < _pairs.Length) { return; }
+        _lanes.Unsettled--;
         SendLater();
         _owner.OnEstablished();
     }
@@ -118,7 +121,7 @@ internal sealed partial class RdmaLane : IRdmaHandler
     private void CreateQueuePair(RdmaEndpoint endpoint, Action done)
     {
         RdmaPort port = RdmaPort.Of(endpoint.Device!, _lanes.Options);
-        if (_port is null ? !port.TryAddLane() : _port != port)
+        if (_port is null ? !port.TryAddLane(_owner.IsWithClient) : _port != port)
         {
             Fail($"{endpoint.Device!.Name} has no room for a further connection");
             return;
@@ -144,5 +147,6 @@ internal sealed partial class RdmaLane : IRdmaHandler
         State.Dispose();
         while (!_sendSlots.IsEmpty) { _port!.ReturnSendSlot(_sendSlots.PopFront()); }
         _port?.RemoveLane();
+        _lanes.Unsettled--;
     }
 }

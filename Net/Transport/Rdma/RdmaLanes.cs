@@ -40,6 +40,9 @@ internal sealed class RdmaLanes : IIterationHook, IDisposable
     /// each connection with its first large payload.</summary>
     internal string? Refusal { get; set; }
 
+    /// <summary>Number of lanes that are being made or freed. Each has slow calls waiting.</summary>
+    internal int Unsettled { get; set; }
+
     /// <summary>True if the two ends of a connection try to add a lane.</summary>
     public static bool IsWanted(in Hello own, in Hello peer) =>
         !own.IsControl && !peer.IsControl && own.Rdma is not RdmaMode.Off && peer.Rdma is not RdmaMode.Off;

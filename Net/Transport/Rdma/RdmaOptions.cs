@@ -20,6 +20,10 @@ internal sealed class RdmaOptions
     /// <summary>Number of messages that the lanes of a reactor and device have under way together: 8 MiB.</summary>
     public int SendSlots { get; init; } = 1024;
 
+    /// <summary>Number of lanes being made or freed from which further attempts of clients are put off. For OSDs it is
+    /// twice as many.</summary>
+    public int MaxUnsettled { get; init; } = 128;
+
     /// <summary>Pause after the first failure with a peer. It doubles with each further one.</summary>
     public long RetryNanos { get; init; } = Units.NanosPerSecond;
 

@@ -7,7 +7,7 @@ namespace Fastblock.Net.Transport.Rdma;
 
 /// <summary>The slots for messages that all lanes of a reactor share on one device. Of those in the receive queue,
 /// three quarters are the lanes' own credits, an eighth is lent to busy lanes, and an eighth stays free for notes.
-/// </summary>
+/// Clients never get the last of anything: their writes depend on the lanes between OSDs.</summary>
 internal sealed unsafe class RdmaPort
 {
     private const int PostedAtOnce = 32;
@@ -18,6 +18,7 @@ internal sealed unsafe class RdmaPort
     private readonly RingQueue<int> _returned = new(PostedAtOnce);
     private RdmaMemory? _memory; // slots to receive, then slots to send
     private bool _isPrepared;
+    private readonly int _lanesOfPeers;
     private int _freeLanes, _lendable;
 
     private RdmaPort(RdmaDevice device, RdmaOptions options)
@@ -25,6 +26,7 @@ internal sealed unsafe class RdmaPort
         _device = device;
         _options = options;
         _freeLanes = options.ReceiveSlots * 3 / 4 / LaneLimits.OwnCredits;
+        _lanesOfPeers = _freeLanes / 3;
         _lendable = options.ReceiveSlots / 8;
         _freeSends = new Stack<int>(options.SendSlots);
         for (int i = 0; i < options.SendSlots; i++) { _freeSends.Push(options.ReceiveSlots + i); }
@@ -65,15 +67,23 @@ internal sealed unsafe class RdmaPort
     }
 
     /// <summary>Takes the own credits of a further lane.</summary>
-    public bool TryAddLane() => TryTake(ref _freeLanes);
+    public bool TryAddLane(bool isClient) => TryTake(ref _freeLanes, isClient ? _lanesOfPeers : 0);
 
     public void RemoveLane() => _freeLanes++;
 
-    public bool TryBorrow() => TryTake(ref _lendable);
+    public bool TryBorrow(bool isClient) => TryTake(ref _lendable, isClient ? _options.ReceiveSlots / 16 : 0);
 
     public void Repay(int slots) => _lendable += slots;
 
-    public bool TryTakeSendSlot(out int slot) => _freeSends.TryPop(out slot);
+    /// <summary>Takes a slot for a message. The last quarter is for lanes that have none under way, so those whose
+    /// peers take nothing cannot stop the others.</summary>
+    /// <param name="held">Number of slots that the lane has.</param>
+    public bool TryTakeSendSlot(bool isClient, int held, out int slot)
+    {
+        slot = 0;
+        int kept = held > 0 ? _options.SendSlots / 4 : isClient ? _options.SendSlots / 16 : 0;
+        return _freeSends.Count > kept && _freeSends.TryPop(out slot);
+    }
 
     public void ReturnSendSlot(int slot) => _freeSends.Push(slot);
 
@@ -86,9 +96,9 @@ internal sealed unsafe class RdmaPort
     /// <summary>Posts the slots that are free again, many with one call.</summary>
     public Errno PostReturned() => _returned.IsEmpty ? Errno.None : PostAll();
 
-    private static bool TryTake(ref int free)
+    private static bool TryTake(ref int free, int kept)
     {
-        if (free == 0) { return false; }
+        if (free <= kept) { return false; }
         free--;
         return true;
     }

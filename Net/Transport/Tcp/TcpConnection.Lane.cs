@@ -88,7 +88,10 @@ internal sealed partial class TcpConnection : ILaneOwner, ILaneReader
         if (RdmaLanes.IsWanted(in _ownHello, in _peerHello) && _stream.OwnAddress is IPAddress own
             && _stream.PeerAddress is IPAddress peer)
         {
-            _switch = new LaneSwitch(_transport.Rdma!, this, own, peer, PeerName, connects, isRequired);
+            _switch = new LaneSwitch(_transport.Rdma!, this, own, peer, PeerName, connects, isRequired)
+            {
+                IsWithClient = _peerHello.Role is PeerRole.Client,
+            };
             _switch.Begin();
         }
         return isRequired;

@@ -152,7 +152,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
             FrameType.Ping or FrameType.Pong => bodyBytes == 0 && payloadBytes == 0,
             FrameType.Lane => _switch is not null && bodyBytes <= LaneSwitch.MaxFrameBytes && payloadBytes == 0,
             FrameType.None or FrameType.Hello or FrameType.Refused => false,
-            _ => _stage is Stage.Up,
+            FrameType.Control => _stage is Stage.Up,
+            _ => _stage is Stage.Up && (IsOnLane || _ownHello.Rdma is not RdmaMode.Require),
         },
         _ => false,
     };
@@ -230,6 +231,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         if (_silentTicks * _transport.Options.PingIntervalNanos >= _transport.Options.DeadAfterNanos)
         {
             _detail = "nothing was heard from the peer";
+            _switch?.Blame(_detail);
             Close(Errno.TimedOut);
             return;
         }

@@ -144,6 +144,7 @@ load 256k
 kill $osd; ended 0 stopping
 expect 0 "osd.1 of cluster" osd mkfs --device spdk:$disk/blob=b --size 400M
 expect 0 "randread 4K QD32" bench device --device spdk:$disk/blob=a --read-only --time 0.2 --qd 1,32
+expect 0 "^use \(SPDK\|io_uring\) (SPDK has" bench compare --device /bin/fastblock --spdk spdk:$disk/blob=a --time 0.1 --rounds 1
 expect 0 "" fsck spdk:$disk/blob=a
 bind $disk nvme
 # The first blob of a new store follows its 8 MiB of metadata.

@@ -171,7 +171,7 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
             {
                 QueueEntries = 16384,
                 Segments = 16,
-                CompletionEntries = 32767,
+                CompletionEntries = 1 << 22,
                 OwnReads = 16,
                 SharedQueueEntries = 16384,
             };

@@ -65,6 +65,8 @@ public sealed class LaneRuleTests
         command.Connection = rig.Tcp.Client.Connect(rig.Tcp.Address, TransportRig.ClientHello with { IsControl = true },
             command);
         rig.Until(() => command.IsUp);
+        Assert.Equal(Errno.None, command.Connection.TrySend(FrameType.DataRequest, [1]));
+        rig.Until(() => server == (int)RdmaMode.Require ? command.Closed == 1 : rig.Tcp.Accepted[0].Frames == 1);
     }
 
     [Fact]

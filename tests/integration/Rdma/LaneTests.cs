@@ -97,14 +97,16 @@ public sealed class LaneTests
     }
 
     [Fact]
-    public void Connections_beyond_the_shared_queue_stay_on_TCP_until_there_is_room()
+    public void Clients_beyond_their_share_stay_on_TCP_until_there_is_room()
     {
-        using RdmaRig rig = new(receiveSlots: 24);
+        using RdmaRig rig = new(receiveSlots: 32);
         (Peer first, _) = rig.PairOnLane();
         _ = rig.PairOnLane();
         (Peer client, Peer server) = rig.Tcp.Pair();
         rig.Until(() => rig.Lines.Exists(line => line.Contains("fake0 has no room for a further connection")));
         rig.Pass(client, server, 10, 4096);
+        (Peer osd, _) = rig.OsdsOnLane();
+        osd.Connection.Close(Errno.ShutDown);
         first.Connection.Close(Errno.ShutDown);
         rig.Until(() => rig.Client.Counters.Connections(false, false) == 0 && rig.Lanes == 2);
         rig.Pass(client, server, 10, 4096);
@@ -214,7 +216,36 @@ public sealed class LaneTests
         (Peer client, Peer server) = rig.PairOnLane();
         rig.Verbs.IsStalled = true;
         rig.Until(() => client.Closed == 1 && server.Closed == 1);
+        Assert.Contains(rig.Lines, line => line.Contains("I/O goes over TCP"));
         rig.UntilAllIsFreed();
+    }
+
+    [Fact]
+    public void Clients_that_take_no_messages_leave_slots_to_OSDs()
+    {
+        using RdmaRig rig = new(sendSlots: 16);
+        List<Peer> ends = [.. Enumerable.Range(0, 6).Select(_ => rig.PairOnLane().Server)];
+        (Peer osd, Peer server) = rig.OsdsOnLane();
+        rig.Until(() => rig.Lanes == 6 && rig.Client.Counters.Connections(false, true) == 7);
+        rig.Verbs.IsStalled = true;
+        long before = rig.Server.Counters.CopiedBytes;
+        ends.ForEach(end => rig.Send(end, 100_000, 0));
+        rig.Until(() => rig.Server.Counters.CopiedBytes >= before + (15 * LaneLimits.MessageBytes));
+        rig.Verbs.IsStalled = false; // what is posted stays, since nothing asks the fake to go on with it
+        rig.Tcp.Rig.Reactor.RemovePoller(rig.Verbs);
+        rig.Pass(server, osd, 100_000, 0);
+    }
+
+    [Fact]
+    public void Attempts_beyond_a_limit_are_put_off()
+    {
+        using RdmaRig rig = new(maxUnsettled: 2);
+        rig.Verbs.OnConnect = (_, _) => false;
+        Peer[] clients = [rig.Tcp.Pair().Client, rig.Tcp.Pair().Client, rig.Tcp.Pair().Client];
+        rig.Until(() => rig.Lines.Exists(line => line.Contains("too many attempts are under way")));
+        Assert.Equal(2, rig.Server.Unsettled);
+        Array.ForEach(clients, client => client.Connection.Close(Errno.ShutDown));
+        rig.Until(() => rig.Server.Unsettled == 0 && rig.Client.Unsettled == 0);
     }
 
     /// <summary>The loop of production, in which only an event ends a wait.</summary>

@@ -18,7 +18,7 @@ internal sealed class RdmaRig : ILogOutput, IDisposable
 
     public RdmaRig(RdmaMode client = RdmaMode.Auto, RdmaMode server = RdmaMode.Auto,
         Protection protection = Protection.None, int receiveSlots = 128, int sendSlots = 32, string devices = "",
-        TcpTransportOptions? options = null)
+        TcpTransportOptions? options = null, int maxUnsettled = 128)
     {
         Tcp = new TransportRig(options, [(4096, 64), (65536, 16), (1 << 20, 40)], protection: protection);
         Tcp.Rig.Reactor.AddPoller(Verbs);
@@ -32,6 +32,7 @@ internal sealed class RdmaRig : ILogOutput, IDisposable
             Devices = devices,
             ReceiveSlots = receiveSlots,
             SendSlots = sendSlots,
+            MaxUnsettled = maxUnsettled,
             RetryNanos = 10 * Units.NanosPerMilli,
         };
     }
@@ -61,6 +62,15 @@ internal sealed class RdmaRig : ILogOutput, IDisposable
         (Peer, Peer) pair = Tcp.Pair();
         Until(() => Lanes > before);
         return pair;
+    }
+
+    /// <summary>The same for a connection between OSDs.</summary>
+    public (Peer Dialer, Peer Server) OsdsOnLane()
+    {
+        Peer dialer = new();
+        dialer.Connection = Tcp.Client.Connect(Tcp.Address, TransportRig.ServerHello with { NodeId = 8 }, dialer);
+        Until(() => Server.Counters.Connections(false, true) > 0);
+        return (dialer, Tcp.Accepted[^1]);
     }
 
     /// <summary>Connects, and waits until that has failed.</summary>
