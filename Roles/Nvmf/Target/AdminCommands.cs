@@ -8,7 +8,7 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>Commands of an admin queue. All of them end at once, but for requests for events.</summary>
-internal sealed partial class AdminCommands(TcpQueue queue, Gateway gateway) : IQueueCommands
+internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : IQueueCommands
 {
     private const uint InactiveNamespace = 0;
 

@@ -19,12 +19,15 @@ internal sealed partial class Gateway
     /// <summary>Says that a wrong parameter is in the data of a Connect.</summary>
     private const uint InData = 1 << 16;
 
+    /// <summary>Bit in the attributes of a Connect.</summary>
+    private const uint WithoutFlowControl = 1 << 2;
+
     private readonly LogLineLimit _refusedLines = new();
     private ushort _lastController;
 
     /// <summary>Judges a Connect.</summary>
     /// <param name="place">For a refusal: place of the wrong parameter.</param>
-    public ushort Connect(TcpQueue queue, in NvmeCommand command, ConnectData data, out QueueSeat seat, out uint place)
+    public ushort Connect(NvmeQueue queue, in NvmeCommand command, ConnectData data, out QueueSeat seat, out uint place)
     {
         const uint EntriesAt = 44, QueueAt = 42;
         (seat, place) = (default, 0);
@@ -71,7 +74,8 @@ internal sealed partial class Gateway
             ushort status = FindSecrets(queue, controller.Subsystem, data, out secrets);
             if (status != NvmeStatus.Success) { return status; }
         }
-        seat = new QueueSeat(controller, queueId, entries, HasFlowControl: true, command.Cid, default, secrets);
+        bool hasFlowControl = (command.Cdw11 >> 16 & WithoutFlowControl) == 0;
+        seat = new QueueSeat(controller, queueId, entries, hasFlowControl, command.Cid, default, secrets);
         if (queueId > 0 && !seat.NeedsProof) { _ = TryUseQueue(controller, queueId); }
         return NvmeStatus.Success;
     }
@@ -181,7 +185,7 @@ internal sealed partial class Gateway
     }
 
     /// <summary>Makes a controller for a host, if it may connect.</summary>
-    private ushort Admit(TcpQueue queue, ConnectData data, out NvmfController? controller, out uint place,
+    private ushort Admit(NvmeQueue queue, ConnectData data, out NvmfController? controller, out uint place,
         out HostSecrets? secrets)
     {
         (controller, place, secrets) = (null, 0, null);

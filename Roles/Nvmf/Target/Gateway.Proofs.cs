@@ -35,7 +35,7 @@ internal sealed partial class Gateway
     }
 
     /// <summary>Called when a host could not begin with TLS.</summary>
-    public void OnTlsFailed(TcpQueue queue, string why)
+    public void OnTlsFailed(NvmeQueue queue, string why)
     {
         queue.Core.Stats.Unproved++;
         if (_refusedLines.ShouldSay(First.Reactor.NowNanos, out _))
@@ -56,7 +56,7 @@ internal sealed partial class Gateway
             || known.Version < subsystem.SecretsVersion);
 
     /// <summary>Called when a host has proved who it is: lets it in.</summary>
-    public void OnProved(TcpQueue queue)
+    public void OnProved(NvmeQueue queue)
     {
         QueueSeat seat = queue.Seat;
         if (seat.QueueId == 0)
@@ -72,7 +72,7 @@ internal sealed partial class Gateway
     }
 
     /// <summary>Any core: called when a host has failed to prove who it is.</summary>
-    public void OnUnproved(TcpQueue queue, string why)
+    public void OnUnproved(NvmeQueue queue, string why)
     {
         queue.Core.Stats.Unproved++;
         First.Reactor.Post(new Posted(() => SayRefused(queue.Peer, queue.Seat.Controller.Host, why)));
@@ -81,7 +81,7 @@ internal sealed partial class Gateway
     /// <summary>Finds what a host has to know.</summary>
     /// <param name="secrets">Null if the host is believed.</param>
     /// <returns>Status of the Connect.</returns>
-    private ushort FindSecrets(TcpQueue queue, SubsystemInfo subsystem, ConnectData data, out HostSecrets? secrets)
+    private ushort FindSecrets(NvmeQueue queue, SubsystemInfo subsystem, ConnectData data, out HostSecrets? secrets)
     {
         secrets = null;
         if (queue.Proved.Host.Length > 0 && queue.Proved.Host != data.Host)

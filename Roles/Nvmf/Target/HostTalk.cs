@@ -24,7 +24,7 @@ internal sealed class HostTalk : TimerEntry
     /// <summary>Protocol and its version, in the first word of both commands.</summary>
     private const uint Protocol = 0xE901_0100;
 
-    private readonly TcpQueue _queue;
+    private readonly NvmeQueue _queue;
     private readonly Gateway _gateway;
     private readonly HostSecrets _secrets;
     private readonly Action _onProved;
@@ -34,7 +34,7 @@ internal sealed class HostTalk : TimerEntry
     private bool _isRefused;
 
     /// <param name="onProved">Called when the host has proved for the first time that it has the secret.</param>
-    public HostTalk(TcpQueue queue, Gateway gateway, HostSecrets secrets, Action onProved)
+    public HostTalk(NvmeQueue queue, Gateway gateway, HostSecrets secrets, Action onProved)
     {
         (_queue, _gateway, _secrets, _onProved) = (queue, gateway, secrets, onProved);
         queue.Core.Reactor.Arm(this, queue.Core.Reactor.NowNanos + LimitNanos);

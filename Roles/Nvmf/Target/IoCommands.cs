@@ -8,7 +8,7 @@ namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>Commands of an I/O queue. A command is one I/O on the image, or a few: large writes arrive in pieces, each
 /// of which is written while the next one arrives. IoCommands.Data.cs has the checks, and moves the data.</summary>
-internal sealed partial class IoCommands(TcpQueue queue) : IQueueCommands, IImageIoListener
+internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IImageIoListener
 {
     private readonly Stack<ImageIo> _freeIos = new();
 

@@ -7,13 +7,13 @@ namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>One command in flight; pooled by its connection.</summary>
 /// <param name="tag">Index in the connection's table, by which the host's data names the command.</param>
-internal sealed class NvmeRequest(TcpQueue queue, ushort tag) : IBudgetWaiter
+internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
 {
     private uint[] _crcs = [];
     private int _crcCount;
 
     public ushort Tag => tag;
-    public TcpQueue Queue => queue;
+    public NvmeQueue Queue => queue;
 
     public NvmeCommand Command;
 

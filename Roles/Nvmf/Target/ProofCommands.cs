@@ -3,7 +3,7 @@ using Fastblock.Roles.Nvmf.Wire;
 namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>Commands of a connection whose host still has to prove who it is. All others are refused.</summary>
-internal sealed class ProofCommands(TcpQueue queue, Gateway gateway, HostTalk talk) : IQueueCommands
+internal sealed class ProofCommands(NvmeQueue queue, Gateway gateway, HostTalk talk) : IQueueCommands
 {
     public void Begin(NvmeRequest request)
     {

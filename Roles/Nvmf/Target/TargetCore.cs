@@ -24,7 +24,7 @@ internal sealed class TargetCore : IIterationHook
     private const long BufferRetryNanos = Units.NanosPerMilli;
 
     private readonly TcpStreams? _streams;
-    private readonly List<TcpQueue> _queues = [];
+    private readonly List<NvmeQueue> _queues = [];
     private readonly RingQueue<TcpQueue> _watched = new(16);
     private readonly RingQueue<NvmeRequest> _withoutBuffer = new(4);
     private readonly CallbackTimer _retry;
@@ -58,7 +58,7 @@ internal sealed class TargetCore : IIterationHook
     /// <summary>Zeros from which holes are sent.</summary>
     public PooledBuffer Zeros { get; }
 
-    public IReadOnlyList<TcpQueue> Queues => _queues;
+    public IReadOnlyList<NvmeQueue> Queues => _queues;
 
     /// <summary>Any thread: number of connections, at most a moment old.</summary>
     public int QueueCount => _queues.Count - Lingering;
@@ -145,7 +145,7 @@ internal sealed class TargetCore : IIterationHook
     public int WritesInFlight(NamespaceView view)
     {
         int count = 0;
-        foreach (TcpQueue queue in _queues) { count += (queue.Commands as IoCommands)?.WritesInFlight(view) ?? 0; }
+        foreach (NvmeQueue queue in _queues) { count += (queue.Commands as IoCommands)?.WritesInFlight(view) ?? 0; }
         return count;
     }
 
@@ -153,7 +153,7 @@ internal sealed class TargetCore : IIterationHook
     public int ForbiddenWrites(GatewayVolume volume)
     {
         int count = 0;
-        foreach (TcpQueue queue in _queues)
+        foreach (NvmeQueue queue in _queues)
         {
             foreach (NamespaceView? view in queue.Commands is IoCommands ? queue.Seat.Controller.Views : [])
             {
@@ -164,16 +164,16 @@ internal sealed class TargetCore : IIterationHook
         return count;
     }
 
-    public void Add(TcpQueue queue)
+    public void Add(NvmeQueue queue)
     {
         Stats.Connections++;
         queue.Index = _queues.Count;
         _queues.Add(queue);
     }
 
-    public void Remove(TcpQueue queue)
+    public void Remove(NvmeQueue queue)
     {
-        TcpQueue last = _queues[^1];
+        NvmeQueue last = _queues[^1];
         _queues[queue.Index] = last;
         last.Index = queue.Index;
         _queues.RemoveAt(_queues.Count - 1);

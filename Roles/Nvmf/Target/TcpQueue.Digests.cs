@@ -9,8 +9,7 @@ namespace Fastblock.Roles.Nvmf.Target;
 /// summed only once, and the sums of blocks are joined.</content>
 internal sealed partial class TcpQueue
 {
-    /// <summary>True if the sums of blocks are of use for reads.</summary>
-    public bool HasDataDigest => _wire.DataDigest;
+    public override bool HasDataDigest => _wire.DataDigest;
 
     /// <summary>Returns the digest of the data that has just arrived. Keeps the sums of its blocks for the
     /// image.</summary>

@@ -13,10 +13,6 @@ internal sealed partial class TcpQueue
 {
     private const int DigestBits = 3;
     private const int AlignMax = 32;
-    private const uint WithoutFlowControl = 1 << 2;
-
-    /// <summary>Says in the answer to a Connect that the host has to prove who it is.</summary>
-    private const uint ProofNeeded = 1 << 17;
 
     private WireOptions _wire = new(false, false, 4);
 
@@ -84,7 +80,7 @@ internal sealed partial class TcpQueue
             return true;
         }
         ushort queueId = (ushort)(command.Cdw10 >> 16);
-        TargetCore target = _gateway.CoreOf(queueId);
+        TargetCore target = Gateway.CoreOf(queueId);
         bool moves = target != Core;
         if (moves && !CanMove) // the kernel has not told yet that the ICResp is sent
         {
@@ -92,25 +88,21 @@ internal sealed partial class TcpQueue
             Block();
             return false;
         }
-        ushort status = _gateway.Connect(this, in command, ConnectData.Read(data), out QueueSeat seat, out uint place);
+        ushort status = Gateway.Connect(this, in command, ConnectData.Read(data), out QueueSeat seat, out uint place);
         if (status != NvmeStatus.Success)
         {
             Refuse(command.Cid, status, place, whole, ref consumed);
             return true;
         }
-        seat = seat with
-        {
-            Wire = _wire,
-            ConnectCid = command.Cid,
-            HasFlowControl = (command.Cdw11 >> 16 & WithoutFlowControl) == 0,
-        };
+        seat = seat with { Wire = _wire };
         consumed += whole;
         if (!moves)
         {
-            TakeSeat(in seat, queueId == 0 ? new AdminCommands(this, _gateway) : new IoCommands(this));
+            _phase = Phase.Header;
+            TakeSeat(in seat);
             return true;
         }
-        target.Take(_gateway, Move(bytes[whole..]), seat);
+        target.Take(Gateway, Move(bytes[whole..]), seat);
         return false;
     }
 
@@ -118,28 +110,5 @@ internal sealed partial class TcpQueue
     {
         consumed += whole;
         SendResponse(cid, status, place);
-    }
-
-    /// <summary>Lets a host in that has proved who it is.</summary>
-    private void Admit(IQueueCommands commands)
-    {
-        Commands = commands;
-        _gateway.OnProved(this);
-    }
-
-    /// <summary>Answers the Connect: commands follow.</summary>
-    private void TakeSeat(in QueueSeat seat, IQueueCommands commands)
-    {
-        Core.Reactor.Disarm(this);
-        Seat = seat;
-        Commands = commands;
-        if (seat.NeedsProof)
-        {
-            Talk = new HostTalk(this, _gateway, seat.Secrets!, () => Admit(commands));
-            Commands = new ProofCommands(this, _gateway, Talk);
-        }
-        _phase = Phase.Header;
-        _head = 1;
-        SendResponse(seat.ConnectCid, NvmeStatus.Success, seat.Controller.Id | (seat.NeedsProof ? ProofNeeded : 0));
     }
 }

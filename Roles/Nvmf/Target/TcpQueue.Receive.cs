@@ -98,7 +98,7 @@ internal sealed partial class TcpQueue
 
     private bool TryCommand(ReadOnlySpan<byte> bytes, PduHeader header, int dataBytes, ref int consumed)
     {
-        if (_inFlight >= Seat.Entries)
+        if (InFlight >= Seat.Entries)
         {
             Terminate(TcpPdu.LimitExceeded, 0, bytes[..TcpPdu.CommandBytes]);
             return false;
@@ -120,22 +120,9 @@ internal sealed partial class TcpQueue
             Commands!.Begin(Rent(in command));
             return _phase != Phase.Ending;
         }
-        // Aligned as in the image's blocks, so that the data need not be moved.
-        bool isWrite = Seat.QueueId != 0 && command.Opcode == NvmeOpcode.Write;
-        int lead = isWrite ? (int)(command.Lba % (Units.BlockBytes / Units.SectorBytes)) * Units.SectorBytes : 0;
-        if (!TryTakeCapsule(dataBytes)) { return false; }
-        if (Core.Reactor.Buffers.TryRent(lead + dataBytes) is not { } buffer)
-        {
-            Core.Reactor.Arm(this, Core.Reactor.NowNanos + BufferRetryNanos);
-            Block();
-            return false;
-        }
-        _wish.IsGranted = false;
-        NvmeRequest request = Rent(in command);
-        (request.Buffer, request.DataAt, request.DataBytes) = (buffer, lead, dataBytes);
-        request.CapsuleBytes = dataBytes;
+        if (TryRent(in command, dataBytes) is not { } request) { return false; }
         consumed += header.DataOffset;
-        Fill(request, lead, dataBytes, isCapsule: true);
+        Fill(request, request.DataAt, dataBytes, isCapsule: true);
         return false;
     }
 
@@ -145,7 +132,7 @@ internal sealed partial class TcpQueue
         ushort tag = BinaryPrimitives.ReadUInt16LittleEndian(bytes[10..]);
         uint at = BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]);
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[16..]);
-        NvmeRequest? request = tag < _requests.Count ? _requests[tag] : null;
+        NvmeRequest? request = tag < Requests.Count ? Requests[tag] : null;
         if (request is not { AwaitedBytes: > 0 } || request.Command.Cid != cid || dataBytes == 0)
         {
             Terminate(TcpPdu.SequenceError, 8, bytes[..TcpPdu.HeadBytes]);
@@ -164,17 +151,6 @@ internal sealed partial class TcpQueue
         consumed += header.DataOffset;
         Fill(request, request.DataAt + request.DataBytes - request.AwaitedBytes, dataBytes, isCapsule: false);
         return false;
-    }
-
-    /// <summary>Takes room for the data of a capsule, or pauses the connection until there is some.</summary>
-    private bool TryTakeCapsule(int bytes)
-    {
-        if (_wish.IsGranted) { return true; } // the same capsule, at the next attempt
-        _wish.BudgetBytes = bytes;
-        _wish.IsWaiting = true;
-        Core.Capsules.Start(_capsules, _wish);
-        if (_wish.IsWaiting) { Block(); }
-        return _wish.IsGranted;
     }
 
     private void Fill(NvmeRequest request, int at, int bytes, bool isCapsule)

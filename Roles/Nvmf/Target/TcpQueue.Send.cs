@@ -12,20 +12,15 @@ namespace Fastblock.Roles.Nvmf.Target;
 internal sealed partial class TcpQueue
 {
     private PayloadPart[] _parts = new PayloadPart[4];
-    private int _head;         // head of the submission queue
     private long _unsentBytes; // data of reads in the socket's queue; the budget gets them back when sent
 
-    /// <summary>Answers a command, and frees it.</summary>
-    /// <param name="result">Value of the command, in the first bytes of the completion.</param>
-    public void Complete(NvmeRequest request, ushort status, ulong result = 0)
+    public override void Complete(NvmeRequest request, ushort status, ulong result = 0)
     {
         if (!IsGone) { SendResponse(request.Command.Cid, status, result); }
         Free(request);
     }
 
-    /// <summary>Sends the result of a read from the buffers in which it arrived, and ends the command. The budget
-    /// gets the bytes back when they are sent.</summary>
-    public void CompleteRead(NvmeRequest request, ImageIo io)
+    public override void CompleteRead(NvmeRequest request, ImageIo io)
     {
         int parts = 0, length = (int)io.LengthBytes;
         uint crc = _wire.DataDigest && !IsGone ? DigestOf(io) : 0;
@@ -52,16 +47,13 @@ internal sealed partial class TcpQueue
         Free(request);
     }
 
-    /// <summary>Sends a short result, which is copied, and ends the command.</summary>
-    public void CompleteWith(NvmeRequest request, ReadOnlySpan<byte> data)
+    public override void CompleteWith(NvmeRequest request, ReadOnlySpan<byte> data)
     {
         if (!IsGone) { SendData(request, data.Length, _wire.DataDigest ? Crc32C.Compute(data) : 0, data, default); }
         Free(request);
     }
 
-    /// <summary>Asks the host for the next data of a command, for the buffer in the request.</summary>
-    /// <param name="at">Offset within the command's data.</param>
-    public void AskForData(NvmeRequest request, int at)
+    public override void AskForData(NvmeRequest request, int at)
     {
         (request.AwaitedAt, request.AwaitedBytes) = (at, request.DataBytes);
         Span<byte> pdu = stackalloc byte[TcpPdu.HeadBytes + TcpPdu.DigestBytes];
@@ -99,14 +91,12 @@ internal sealed partial class TcpQueue
         if (!isAll) { SendResponse(request.Command.Cid, NvmeStatus.Success, 0); }
     }
 
-    private void SendResponse(ushort cid, ushort status, ulong result)
+    protected override void SendResponse(ushort cid, ushort status, ulong result)
     {
         Span<byte> pdu = stackalloc byte[TcpPdu.HeadBytes + TcpPdu.DigestBytes];
         int bytes = TcpPdu.HeadBytes + HeaderDigestBytes;
         new PduHeader(PduType.Response, HeaderDigestFlag, TcpPdu.HeadBytes, 0, (uint)bytes).Write(pdu);
-        // Without flow control there is no head: the answer to the Connect has to say so.
-        ushort head = Commands is null || Seat.HasFlowControl ? (ushort)_head : ushort.MaxValue;
-        NvmeCompletion.Write(pdu[PduHeader.SizeBytes..], result, head, Seat.QueueId, cid, status);
+        NvmeCompletion.Write(pdu[PduHeader.SizeBytes..], result, Head, Seat.QueueId, cid, status);
         if (_wire.HeaderDigest) { TcpPdu.WriteDigest(pdu, TcpPdu.HeadBytes); }
         _stream.Send(pdu[..bytes], default);
     }
@@ -122,11 +112,10 @@ internal sealed partial class TcpQueue
         Core.Reactor.Arm(this, Core.Reactor.NowNanos + FarewellNanos);
     }
 
-    /// <summary>Gives back the budget of data that was sent meanwhile.</summary>
-    private void GiveSent()
+    protected override void GiveSent()
     {
         if (_unsentBytes == 0) { return; }
-        long give = _unsentBytes - Math.Min(_unsentBytes, _isStreamClosed ? 0 : _stream.QueuedBytes);
+        long give = _unsentBytes - Math.Min(_unsentBytes, IsClosed ? 0 : _stream.QueuedBytes);
         _unsentBytes -= give;
         if (give > 0) { Core.Budget.Give(Share, give); }
     }

@@ -12,38 +12,34 @@ internal sealed partial class TcpQueue : ITlsStreamOwner
     /// <summary>First byte of a TLS handshake, which is no type of a PDU.</summary>
     private const byte TlsHandshake = 0x16;
 
-    /// <summary>NQNs for which the host has proved by TLS that it has the key; empty without TLS.</summary>
-    public (string Host, string Subsystem) Proved { get; private set; } = ("", "");
-
     /// <summary>True if the connection can go to another core, or start anew, now.</summary>
     private bool CanMove => _stream is SocketStream { CanDetach: true } or TlsByteStream { CanDetach: true };
 
     void ITlsStreamOwner.OnSecured(string peerName) => Proved = TlsKeys.NamesOf(peerName);
 
-    void ITlsStreamOwner.OnHandshakeFailed(string reason) => _gateway.OnTlsFailed(this, reason);
+    void ITlsStreamOwner.OnHandshakeFailed(string reason) => Gateway.OnTlsFailed(this, reason);
 
     /// <summary>Ends this object and leaves its socket open.</summary>
     /// <param name="received">Bytes that the socket's next owner has to read first.</param>
     private MovedSocket Move(ReadOnlySpan<byte> received)
     {
-        Core.Reactor.Disarm(this);
         TlsSession? session = null;
         byte[] encrypted = [];
         int fd = _stream is TlsByteStream tls ? tls.Detach(out session, out encrypted)
             : ((SocketStream)_stream).Detach();
-        (_phase, _isStreamClosed, _hasEnded) = (Phase.Ending, true, true);
-        Core.Remove(this);
+        _phase = Phase.Ending;
+        HandOver();
         return new MovedSocket(fd, received.ToArray(), session, encrypted);
     }
 
     private void BeginTls(ReadOnlySpan<byte> received)
     {
-        if (_gateway.TlsContexts is { } contexts && _stream is SocketStream { CanDetach: true })
+        if (Gateway.TlsContexts is { } contexts && _stream is SocketStream { CanDetach: true })
         {
-            Core.AcceptTls(_gateway, Move(received), this, contexts);
+            Core.AcceptTls(Gateway, Move(received), this, contexts);
             return;
         }
-        _gateway.OnTlsFailed(this, "no host has a TLS key");
+        Gateway.OnTlsFailed(this, "no host has a TLS key");
         Abort();
     }
 }
