@@ -8,6 +8,9 @@ namespace Fastblock.Net.Transport;
 /// <summary>An IPv4 or IPv6 address with a port. Text form: 127.0.0.1:7000 or [::1]:7000.</summary>
 internal sealed record NetAddress(IPAddress Address, ushort Port)
 {
+    /// <summary>Stands before an address at which NVMe hosts connect over RDMA.</summary>
+    public const string RdmaScheme = "rdma://";
+
     /// <summary>Parses an address; <paramref name="defaultPort"/> is used if the text names none.</summary>
     public static bool TryParse(string text, ushort defaultPort, [NotNullWhen(true)] out NetAddress? address)
     {

@@ -68,7 +68,7 @@ internal static class SubsystemListCommand
         foreach (GatewayInfo gateway in map.Fabrics.Gateways)
         {
             gateways.Add(gateway.Name, StateOf(gateway), gateway.Host.Length > 0 ? gateway.Host : "-",
-                string.Join(", ", gateway.Addresses));
+                string.Join(", ", gateway.AddressTexts()));
         }
         gateways.WriteTo(output);
     }
@@ -131,7 +131,7 @@ internal static class SubsystemListCommand
             json.WriteString("state", StateOf(gateway));
             json.WriteString("host", gateway.Host);
             json.WriteStartArray("addresses");
-            foreach (object address in gateway.Addresses) { json.WriteStringValue(address.ToString()); }
+            foreach (string address in gateway.AddressTexts()) { json.WriteStringValue(address); }
             json.WriteEndArray();
             json.WriteNumber("started_ms", gateway.StartedMillis);
             json.WriteEndObject();

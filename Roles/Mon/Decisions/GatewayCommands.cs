@@ -21,11 +21,13 @@ internal sealed class GatewayCommands(MonFacts facts)
     /// <summary>Registers a gateway, renews it, or notes its end.</summary>
     public MonVerdict Announce(GatewayAnnounceRequest request, long nowNanos, long wallMillis)
     {
-        if (WhyNot(request, out Guid instance, out List<NetAddress> addresses) is { } why) { return Invalid(why); }
+        List<NetAddress> addresses = [], rdma = [];
+        if (WhyNot(request, out Guid instance, addresses, rdma) is { } why) { return Invalid(why); }
         bool isKnown = Fabrics.TryGetGateway(request.Name, out GatewayInfo? known);
         bool isRenewal = isKnown && known!.Instance == instance;
         if (request.Stopping && !isRenewal) { return Answer(new ControlReply()); }
-        if (isKnown && !isRenewal && WhyTaken(known!, instance, addresses, nowNanos) is { } refusal) { return refusal; }
+        bool isSamePlace = isKnown && AreSame(known!.Addresses, addresses) && AreSame(known.RdmaAddresses, rdma);
+        if (isKnown && !isRenewal && WhyTaken(known!, instance, isSamePlace, nowNanos) is { } taken) { return taken; }
         GatewayInfo? before = isKnown ? known : FindNumber();
         if (before is null)
         {
@@ -37,6 +39,7 @@ internal sealed class GatewayCommands(MonFacts facts)
             Name = request.Name,
             Instance = instance,
             Addresses = addresses,
+            RdmaAddresses = rdma,
             Host = request.Host,
             IsAlive = !request.Stopping,
             IsStopped = request.Stopping,
@@ -79,17 +82,22 @@ internal sealed class GatewayCommands(MonFacts facts)
     private bool IsAlive(GatewayInfo gateway, long nowNanos) =>
         gateway.IsAlive && !facts.Gateways.IsSilent(gateway.Number, nowNanos);
 
-    private static string? WhyNot(GatewayAnnounceRequest request, out Guid instance, out List<NetAddress> addresses)
+    private static string? WhyNot(GatewayAnnounceRequest request, out Guid instance, List<NetAddress> addresses,
+        List<NetAddress> rdma)
     {
-        addresses = [];
         bool hasInstance = UuidBytes.TryRead(request.Instance, out instance) && instance != Guid.Empty;
         if (!Names.IsValid(request.Name)) { return $"'{request.Name}' is not a name of a gateway: {Names.Rule}"; }
         if (!hasInstance || !IsText(request.Host)) { return "a gateway needs a uuid and the name of its machine"; }
-        if (request.Addresses.Count is 0 or > ClusterLimits.MaxGatewayAddresses)
+        if (request.Addresses.Count + request.RdmaAddresses.Count is 0 or > ClusterLimits.MaxGatewayAddresses)
         {
             return $"a gateway has 1 to {ClusterLimits.MaxGatewayAddresses} addresses";
         }
-        foreach (string text in request.Addresses)
+        return WhyNot(request.Addresses, addresses) ?? WhyNot(request.RdmaAddresses, rdma);
+    }
+
+    private static string? WhyNot(IEnumerable<string> texts, List<NetAddress> addresses)
+    {
+        foreach (string text in texts)
         {
             if (!NetAddress.TryParse(text, 0, out NetAddress? address) || address.Port == 0 || address.IsWildcard)
             {
@@ -101,17 +109,17 @@ internal sealed class GatewayCommands(MonFacts facts)
     }
 
     /// <summary>Refuses the name of a gateway to another process, unless the other one was started again.</summary>
-    private MonVerdict? WhyTaken(GatewayInfo known, Guid instance, List<NetAddress> addresses, long nowNanos)
+    private MonVerdict? WhyTaken(GatewayInfo known, Guid instance, bool isSamePlace, long nowNanos)
     {
         if (known.Is(instance))
         {
             return Refuse(ControlStatus.StatusPermission,
-                $"another process runs as gateway {known.Name}, at {string.Join(" and ", known.Addresses)}");
+                $"another process runs as gateway {known.Name}, at {string.Join(" and ", known.AddressTexts())}");
         }
-        if (!IsAlive(known, nowNanos) || AreSame(known.Addresses, addresses)) { return null; }
+        if (!IsAlive(known, nowNanos) || isSamePlace) { return null; }
         return Refuse(ControlStatus.StatusExists,
-            $"gateway {known.Name} is running at {string.Join(" and ", known.Addresses)}: give this one another name; "
-            + "should the other one be dead, try again in "
+            $"gateway {known.Name} is running at {string.Join(" and ", known.AddressTexts())}: give this one another "
+            + "name; should the other one be dead, try again in "
             + $"{facts.Options.OwnerTtlNanos / Units.NanosPerSecond} s");
     }
 

@@ -115,7 +115,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         foreach (GatewayInfo gateway in Map.Fabrics.Gateways)
         {
             if (gateway.IsAlive || gateway.IsStopped || Map.Fabrics.Subsystems.Count == 0) { continue; }
-            gone.Add($"{gateway.Name} on {gateway.Host}, at {string.Join(" and ", gateway.Addresses)}");
+            gone.Add($"{gateway.Name} on {gateway.Host}, at {string.Join(" and ", gateway.AddressTexts())}");
         }
         AddItem(result, HealthCode.GatewayDown, gone, Map.Fabrics.Gateways.Count);
         foreach (ImageId id in facts.ImageMoves.Contested(nowNanos))

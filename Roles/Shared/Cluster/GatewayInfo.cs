@@ -26,8 +26,11 @@ internal sealed record GatewayInfo
     /// <summary>Processes before this one, the newest first. They may still own images.</summary>
     public IReadOnlyList<Guid> Earlier { get; init; } = [];
 
-    /// <summary>Addresses at which hosts reach the gateway.</summary>
+    /// <summary>Addresses at which hosts reach the gateway over TCP.</summary>
     public IReadOnlyList<NetAddress> Addresses { get; init; } = [];
+
+    /// <summary>The same for RDMA.</summary>
+    public IReadOnlyList<NetAddress> RdmaAddresses { get; init; } = [];
 
     /// <summary>Full name of the machine.</summary>
     public string Host { get; init; } = "";
@@ -55,21 +58,25 @@ internal sealed record GatewayInfo
         return false;
     }
 
+    /// <summary>Returns the addresses of both kinds, as an operator writes them.</summary>
+    public string[] AddressTexts()
+    {
+        List<string> texts = [];
+        foreach (NetAddress address in Addresses) { texts.Add(address.ToString()); }
+        foreach (NetAddress address in RdmaAddresses) { texts.Add($"{NetAddress.RdmaScheme}{address}"); }
+        return [.. texts];
+    }
+
     /// <returns>False if the bytes are no valid record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, Epoch changed, out GatewayInfo info)
     {
         info = new GatewayInfo();
         if (!ProtoReader.TryParse(GatewayRecord.Parser, bytes, out GatewayRecord record)
             || record.Number is 0 or > ClusterLimits.MaxGateways || !Names.IsValid(record.Name)
-            || !UuidBytes.TryRead(record.Instance, out Guid instance))
+            || !UuidBytes.TryRead(record.Instance, out Guid instance)
+            || AddressesOf(record.Addresses) is not { } addresses || AddressesOf(record.RdmaAddresses) is not { } rdma)
         {
             return false;
-        }
-        List<NetAddress> addresses = [];
-        foreach (string text in record.Addresses)
-        {
-            if (!NetAddress.TryParse(text, 0, out NetAddress? address)) { return false; }
-            addresses.Add(address);
         }
         List<Guid> earlier = [];
         foreach (ByteString uuid in record.Earlier)
@@ -84,6 +91,7 @@ internal sealed record GatewayInfo
             Instance = instance,
             Earlier = earlier,
             Addresses = addresses,
+            RdmaAddresses = rdma,
             Host = record.Host,
             IsAlive = record.Alive,
             IsStopped = record.Stopped,
@@ -106,7 +114,20 @@ internal sealed record GatewayInfo
             StartedMs = StartedMillis,
         };
         foreach (NetAddress address in Addresses) { record.Addresses.Add(address.ToString()); }
+        foreach (NetAddress address in RdmaAddresses) { record.RdmaAddresses.Add(address.ToString()); }
         foreach (Guid one in Earlier) { record.Earlier.Add(UuidBytes.ToBytes(one)); }
         return record.ToByteArray();
+    }
+
+    /// <returns>Null if a text is no address.</returns>
+    private static List<NetAddress>? AddressesOf(IEnumerable<string> texts)
+    {
+        List<NetAddress> addresses = [];
+        foreach (string text in texts)
+        {
+            if (!NetAddress.TryParse(text, 0, out NetAddress? address)) { return null; }
+            addresses.Add(address);
+        }
+        return addresses;
     }
 }

@@ -52,6 +52,27 @@ public sealed class MonGatewayTests
     }
 
     [Fact]
+    public void Addresses_for_rdma_are_kept_apart_and_identify_a_gateway()
+    {
+        ControlReply Over(byte process, string address) => _mon.Do(new ControlRequest
+        {
+            GatewayAnnounce = new GatewayAnnounceRequest
+            {
+                Name = "a",
+                Instance = UuidBytes.ToBytes(Process(process)),
+                RdmaAddresses = { address },
+                Host = "h",
+            },
+        });
+        Assert.NotEqual(ControlStatus.StatusOk, Over(1, "0.0.0.0:4420").Status);
+        Assert.Equal(ControlStatus.StatusOk, Over(1, "10.0.0.1:4420").Status);
+        Assert.Empty(Gateway("a").Addresses);
+        Assert.Equal(["rdma://10.0.0.1:4420"], Gateway("a").AddressTexts());
+        Assert.Contains("running at rdma://10.0.0.1:4420", Over(2, "10.0.0.2:4420").Text, StringComparison.Ordinal);
+        Assert.Equal(ControlStatus.StatusOk, Over(2, "10.0.0.1:4420").Status);
+    }
+
+    [Fact]
     public void A_name_in_use_is_refused_until_its_gateway_is_silent_for_long()
     {
         _ = Announce("a", 1);
