@@ -35,6 +35,9 @@ internal sealed unsafe partial class FakeVerbs
         get { lock (_lock) { return All<Buffers>().Max(queue => queue.Posted.Count); } }
     }
 
+    /// <summary>Number of exposed regions whose key no send has invalidated.</summary>
+    public int ExposedRegions => _exposed.Count;
+
     public bool Poll()
     {
         lock (_lock)
@@ -134,6 +137,10 @@ internal sealed unsafe partial class FakeVerbs
         int status = peer.HasFailed || FailsAfter-- == 0 ? RetriesExceeded
             : !Array.TrueForAll(next.Segments, segment => IsRegistered(pair, segment)) ? AccessError
             : isSend ? Send(next.Segments, peer) : Copy(next.Work, next.Segments);
+        if (status == 0 && next.Work.Opcode == SendWork.SendAndInvalidate)
+        {
+            Require(_exposed.RemoveAll(region => region.Key == next.Work.InvalidatedKey) == 1, "a wrong key ends");
+        }
         bool completes = status != 0 || (next.Work.Flags & SendWork.Signaled) != 0;
         pair.Unsignaled = completes ? 0 : pair.Unsignaled + 1;
         if (completes) { Complete(pair, next.Work.Id, status); }
@@ -161,7 +168,7 @@ internal sealed unsafe partial class FakeVerbs
     private int Copy(SendWork work, Segment[] segments)
     {
         int bytes = segments.Sum(segment => segment.Length);
-        if (!_exposed.Exists(region => region.Holds((nint)work.RemoteAddress, bytes, work.RemoteKey)))
+        if (bytes > 0 && !_exposed.Exists(region => region.Holds((nint)work.RemoteAddress, bytes, work.RemoteKey)))
         {
             return AccessError;
         }
