@@ -15,9 +15,10 @@ internal static class DiscoveryLog
     public const int EntryBytes = 1024;
 
     private const int SecureChannelAt = 3;
-    private const int SecurityAt = 768;
+    private const int SubtypeAt = 768;
     private const byte Required = 1;
     private const byte Tls13 = 2;
+    private const byte Rdma = 1;
     private const byte Tcp = 3;
     private const byte Subsystem = 2;
     private const byte ThisDiscovery = 3;
@@ -33,10 +34,9 @@ internal static class DiscoveryLog
     public static byte[] Write(ulong generation, IReadOnlyCollection<SubsystemInfo> subsystems,
         IReadOnlyList<PortRecord> ports, PortRecord? here, string host = "")
     {
-        int count = subsystems.Count * ports.Count + (here is null ? 0 : 1);
-        byte[] page = new byte[EntryBytes * (count + 1)];
+        int most = subsystems.Count * ports.Count + (here is null ? 0 : 1);
+        byte[] page = new byte[EntryBytes * (most + 1)];
         BinaryPrimitives.WriteUInt64LittleEndian(page, generation);
-        BinaryPrimitives.WriteUInt64LittleEndian(page.AsSpan(8), (ulong)count);
         int at = EntryBytes;
         if (here is not null)
         {
@@ -49,18 +49,20 @@ internal static class DiscoveryLog
             bool needsTls = subsystem.TryGetSecured(host, out SecuredHost secured) && secured.HasTls;
             foreach (PortRecord port in ports)
             {
+                if (needsTls && port.IsRdma) { continue; } // RDMA has no TLS
                 WriteEntry(page.AsSpan(at), Subsystem, subsystem.Nqn, port, flags: 0);
                 // Otherwise both stay 0: some hosts take "not required" for "required".
-                if (needsTls) { (page[at + SecureChannelAt], page[at + SecurityAt]) = (Required, Tls13); }
+                if (needsTls) { (page[at + SecureChannelAt], page[at + SubtypeAt]) = (Required, Tls13); }
                 at += EntryBytes;
             }
         }
-        return page;
+        BinaryPrimitives.WriteUInt64LittleEndian(page.AsSpan(8), (ulong)(at / EntryBytes - 1));
+        return at == page.Length ? page : page.AsSpan(0, at).ToArray();
     }
 
     private static void WriteEntry(Span<byte> entry, byte kind, string nqn, PortRecord port, ushort flags)
     {
-        entry[0] = Tcp;
+        entry[0] = port.IsRdma ? Rdma : Tcp;
         entry[1] = port.Address.Address.AddressFamily == AddressFamily.InterNetworkV6 ? (byte)2 : (byte)1;
         entry[2] = kind;
         BinaryPrimitives.WriteUInt16LittleEndian(entry[4..], port.Number);
@@ -70,6 +72,8 @@ internal static class DiscoveryLog
         WriteText(entry.Slice(32, 32), port.Address.Port.ToString(CultureInfo.InvariantCulture));
         _ = Encoding.ASCII.GetBytes(nqn, entry[256..512]);
         WriteText(entry.Slice(512, 256), port.Address.Address.ToString());
+        // Reliable connections; any kind of fabric; addresses of rdma_cm.
+        if (port.IsRdma) { entry.Slice(SubtypeAt, 3).Fill(1); }
     }
 
     private static void WriteText(Span<byte> field, string text)

@@ -32,8 +32,9 @@ internal static class IdentifyPages
     /// <param name="firmware">Version of this program.</param>
     /// <param name="isDiscovery">True for a discovery controller, which has no volumes.</param>
     /// <param name="offers">Optional abilities of the cluster behind it.</param>
+    /// <param name="isRdma">True if the host has connected over RDMA.</param>
     public static void WriteController(Span<byte> page, SubsystemInfo subsystem, ushort controller, string firmware,
-        bool isDiscovery, Offers offers)
+        bool isDiscovery, Offers offers, bool isRdma = false)
     {
         page[..SizeBytes].Clear();
         WriteText(page.Slice(4, 20), subsystem.Serial);
@@ -51,8 +52,10 @@ internal static class IdentifyPages
         page[261] = (byte)(isDiscovery ? 1 << 2 : 1 << 1 | 1 << 2); // log pages: effects, any offset
         page[262] = 0; // one entry in the error log
         BinaryPrimitives.WriteUInt16LittleEndian(page[320..], 1); // keep-alive in units of 100 ms
-        BinaryPrimitives.WriteUInt16LittleEndian(page[514..], NvmfLimits.QueueEntries);
-        BinaryPrimitives.WriteUInt32LittleEndian(page[536..], 1 | 1 << 20 | 1 << 21); // SGLs, in capsules too
+        BinaryPrimitives.WriteUInt16LittleEndian(page[514..],
+            (ushort)(isRdma ? NvmfLimits.RdmaEntries : NvmfLimits.QueueEntries));
+        // SGLs, in capsules too; otherwise with keys, or moved by the transport
+        BinaryPrimitives.WriteUInt32LittleEndian(page[536..], 1 | 1 << 20 | (isRdma ? 1u << 2 : 1u << 21));
         _ = Encoding.ASCII.GetBytes(subsystem.Nqn, page[768..1024]);
         if (isDiscovery) { return; }
         page[76] = 1 << 0 | 1 << 1 | 1 << 3; // several ports and controllers; ANA
@@ -70,7 +73,8 @@ internal static class IdentifyPages
         page[522] = offers.CompareAndWrite ? (byte)1 : (byte)0;
         page[525] = 3 << 1; // no write cache: what is answered is durable; a flush can name all volumes
         BinaryPrimitives.WriteUInt32LittleEndian(page[540..], ClusterLimits.MaxNamespaces);
-        BinaryPrimitives.WriteUInt32LittleEndian(page[1792..], (64 + NvmfLimits.CapsuleDataBytes) / 16);
+        int capsuleBytes = isRdma ? NvmfLimits.RdmaCapsuleDataBytes : NvmfLimits.CapsuleDataBytes;
+        BinaryPrimitives.WriteInt32LittleEndian(page[1792..], (64 + capsuleBytes) / 16);
         BinaryPrimitives.WriteUInt32LittleEndian(page[1796..], 1);
         page[1803] = 1; // one SGL descriptor
     }

@@ -35,6 +35,16 @@ internal static class NvmfLimits
     /// <summary>Connections of one core. Further ones are closed at once.</summary>
     public const int Connections = 512;
 
+    /// <summary>Those of them that are over RDMA. All their requests fit one completion queue, and their slots lock at
+    /// most 82 MiB.</summary>
+    public const int RdmaConnections = 160;
+
+    /// <summary>Entries of a queue over RDMA.</summary>
+    public const int RdmaEntries = 128;
+
+    /// <summary>Data that a command may bring with itself over RDMA. Linux 5.4 to 5.12 damages more.</summary>
+    public const int RdmaCapsuleDataBytes = (int)(4 * Units.KiB);
+
     /// <summary>Connections of one core that have ended, but not all of their I/O.</summary>
     public const int Lingering = 8 * Connections;
 

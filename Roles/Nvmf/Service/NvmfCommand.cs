@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Text;
@@ -14,7 +15,7 @@ using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Nvmf.Service;
 
-/// <summary><c>fastblock nvmf</c>: serves volumes over NVMe/TCP until it is told to stop.</summary>
+/// <summary><c>fastblock nvmf</c>: serves volumes over NVMe/TCP and NVMe/RDMA until it is told to stop.</summary>
 internal static class NvmfCommand
 {
     private const ushort PortDefault = 4420;
@@ -29,8 +30,9 @@ internal static class NvmfCommand
         };
         Option<string[]> listen = new("--listen")
         {
-            Description = "Address at which hosts connect; may be given several times. Default: [nvmf] listen of the "
-                + "configuration, else 127.0.0.1:4420 and, for discovery, 127.0.0.1:8009.",
+            Description = "Address at which hosts connect; may be given several times. With rdma:// before it they "
+                + "connect over RDMA. Default: [nvmf] listen of the configuration, else 127.0.0.1:4420 and, for "
+                + "discovery, 127.0.0.1:8009.",
             HelpName = "ADDR:PORT",
         };
         Option<string?> nqn = new("--nqn")
@@ -66,9 +68,10 @@ internal static class NvmfCommand
             Description = "HTTP address for /metrics and /health.",
             HelpName = "ADDR:PORT",
         };
-        ManualCommand nvmf = new("nvmf", "Serve volumes over NVMe/TCP, until SIGINT or SIGTERM.",
+        ManualCommand nvmf = new("nvmf", "Serve volumes over NVMe/TCP and NVMe/RDMA, until SIGINT or SIGTERM.",
             "fastblock nvmf vol/demo", "fastblock nvmf --listen 192.0.2.11:4420 --listen 192.0.2.11:8009",
-            "fastblock nvmf vol/demo --listen 192.0.2.11:4420 --read-only");
+            "fastblock nvmf vol/demo --listen 192.0.2.11:4420 --read-only",
+            "fastblock nvmf --listen 192.0.2.11:4420 --listen rdma://192.0.2.11:4420");
         nvmf.Arguments.Add(image);
         foreach (Option option in (Option[])[listen, nqn, readOnly, name, cores, poll, rpc, metrics,
             CommonOptions.ImageKey])
@@ -87,7 +90,8 @@ internal static class NvmfCommand
                 Nqn = NqnOf(parsed.GetValue(nqn)),
                 ReadOnly = parsed.GetValue(readOnly),
                 Name = ImageSpec.ParseName(given.Length > 0 ? given : HostName.Full, "gateway"),
-                Listen = AddressesOf(parsed.GetValue(listen) ?? [], config),
+                Listen = AddressesOf(parsed.GetValue(listen) ?? [], config, out List<NetAddress> rdma),
+                RdmaListen = rdma,
                 CoreMask = parsed.GetValue(cores) is string mask ? CoreMask.Parse(mask) : config.Nvmf.CoreMask,
                 Poll = parsed.GetValue(poll) is string how ? PollOf(how) : config.Nvmf.Poll,
                 RpcSocket = SocketOf(parsed.GetValue(rpc) ?? ""),
@@ -104,14 +108,17 @@ internal static class NvmfCommand
         });
     }
 
-    private static List<NetAddress> AddressesOf(string[] listen, FastblockConfig config)
+    private static List<NetAddress> AddressesOf(string[] listen, FastblockConfig config, out List<NetAddress> rdma)
     {
+        rdma = [];
         List<NetAddress> addresses = [];
         foreach (string text in listen.Length > 0 ? listen : config.Nvmf.Listen)
         {
-            addresses.Add(CommonOptions.Address(text, PortDefault, "--listen"));
+            bool isRdma = text.StartsWith(NetAddress.RdmaScheme, StringComparison.Ordinal);
+            string address = isRdma ? text[NetAddress.RdmaScheme.Length..] : text;
+            (isRdma ? rdma : addresses).Add(CommonOptions.Address(address, PortDefault, "--listen"));
         }
-        return addresses.Count > 0 ? addresses
+        return addresses.Count + rdma.Count > 0 ? addresses
             : throw new OperatorException(ExitCode.Usage, "there is no address to listen on");
     }
 

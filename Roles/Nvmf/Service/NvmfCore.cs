@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Numerics;
 using Fastblock.Native.Linux;
+using Fastblock.Native.Rdma;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nvmf.Paths;
@@ -18,7 +19,7 @@ internal sealed class NvmfCore : IDisposable
 
     private readonly ClientCore? _own; // the first one belongs to the command
 
-    private NvmfCore(ClusterSession session, ClientCore? own, int index, bool isShared)
+    private NvmfCore(ClusterSession session, ClientCore? own, int index, bool isShared, bool hasRdma)
     {
         _own = own;
         Reactor reactor = own?.Reactor ?? session.Reactor;
@@ -32,7 +33,10 @@ internal sealed class NvmfCore : IDisposable
             MaxQueuedBytes = int.MaxValue,
             KeepAliveSeconds = KeepAliveSeconds,
         });
-        Target = new TargetCore(reactor, index, Streams);
+        Target = new TargetCore(reactor, index, Streams)
+        {
+            Rdma = hasRdma ? new RdmaHub(reactor) : null,
+        };
     }
 
     public Reactor Reactor => Target.Reactor;
@@ -44,7 +48,7 @@ internal sealed class NvmfCore : IDisposable
 
     /// <summary>Creates the cores of a mask, the first one last: threads that a bound thread creates would be bound,
     /// too.</summary>
-    public static List<NvmfCore> CreateAll(ClusterSession session, ulong mask, WaitStrategy poll)
+    public static List<NvmfCore> CreateAll(ClusterSession session, ulong mask, WaitStrategy poll, bool hasRdma)
     {
         List<NvmfCore> cores = [];
         int first = mask == 0 ? -1 : BitOperations.TrailingZeroCount(mask);
@@ -54,13 +58,13 @@ internal sealed class NvmfCore : IDisposable
             int index = cores.Count + 1;
             ClientCore own = new(session, BitOperations.TrailingZeroCount(left), $"nvmf-{index}", poll,
                 FrontEndBuffers.Classes);
-            NvmfCore core = new(session, own, index, isShared: true);
+            NvmfCore core = new(session, own, index, isShared: true, hasRdma);
             cores.Add(core);
             own.Start();
             core.Reactor.Post(new Posted(own.Mon.Start));
         }
         if (first >= 0) { _ = CoreSet.PinThisThread(first); }
-        cores.Insert(0, new NvmfCore(session, null, 0, isShared: cores.Count > 0));
+        cores.Insert(0, new NvmfCore(session, null, 0, isShared: cores.Count > 0, hasRdma));
         return cores;
     }
 
@@ -72,5 +76,6 @@ internal sealed class NvmfCore : IDisposable
         if (_own is null) { return; }
         _own.Dispose(); // ends the ring before the memory that it points to
         Streams.Dispose();
+        Target.Rdma?.Dispose();
     }
 }

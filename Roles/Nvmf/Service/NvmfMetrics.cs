@@ -21,6 +21,7 @@ internal sealed class NvmfMetrics(MetricsRegistry metrics, Gateway gateway)
             KeyValuePair<string, object?> label = new("core", core.Index);
             metrics.AddGauge("fastblock_nvmf_queues", "Connections now: one for each queue of a host.",
                 () => core.QueueCount, label);
+            metrics.AddGauge("fastblock_nvmf_rdma_queues", "Connections over RDMA now.", () => core.RdmaCount, label);
             metrics.AddCounter("fastblock_nvmf_connections", "Connections accepted.", () => core.Stats.Connections,
                 label);
             metrics.AddCounter("fastblock_nvmf_protocol_errors", "Connections closed because of what the host sent.",

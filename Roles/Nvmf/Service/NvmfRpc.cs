@@ -170,7 +170,7 @@ internal sealed class NvmfRpc : IRpcMethods
         foreach (PortRecord one in _gateway.Ports)
         {
             bool isSame = one.Address.Address.ToString() == host && one.Address.Port.ToString() == port;
-            if (isSame && kind.Equals("TCP", StringComparison.OrdinalIgnoreCase)) { return True; }
+            if (isSame && kind.Equals(one.IsRdma ? "RDMA" : "TCP", StringComparison.OrdinalIgnoreCase)) { return True; }
         }
         throw Refused($"no gateway listens at {host}:{port} by {kind}: start one with 'fastblock nvmf --listen'");
     }

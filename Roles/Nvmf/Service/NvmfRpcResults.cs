@@ -99,7 +99,7 @@ internal static class NvmfRpcResults
         {
             bool isSix = port.Address.Address.AddressFamily == AddressFamily.InterNetworkV6;
             json.WriteStartObject();
-            json.WriteString("trtype", "TCP");
+            json.WriteString("trtype", port.IsRdma ? "RDMA" : "TCP");
             json.WriteString("adrfam", isSix ? "IPv6" : "IPv4");
             json.WriteString("traddr", port.Address.Address.ToString());
             json.WriteString("trsvcid", port.Address.Port.ToString(CultureInfo.InvariantCulture));

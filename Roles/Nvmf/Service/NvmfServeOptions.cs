@@ -21,8 +21,11 @@ internal sealed record NvmfServeOptions
     /// <summary>Name of the gateway in the cluster.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Addresses to listen on, at least one.</summary>
+    /// <summary>TCP addresses to listen on.</summary>
     public required IReadOnlyList<NetAddress> Listen { get; init; }
+
+    /// <summary>The same for RDMA. Both lists together have at least one.</summary>
+    public IReadOnlyList<NetAddress> RdmaListen { get; init; } = [];
 
     /// <summary>Cores that serve, one bit each; 0 = one reactor that the kernel may place.</summary>
     public ulong CoreMask { get; init; }

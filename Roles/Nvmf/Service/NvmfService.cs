@@ -34,6 +34,7 @@ internal sealed class NvmfService : IRunnable
     private readonly ClusterSession _session;
     private readonly NvmfServeOptions _options;
     private readonly ReactorSignal<bool> _ended = new();
+    private readonly List<RdmaListener> _rdma = [];
     private Registration? _registration;
     private string _lost = "";
 
@@ -59,7 +60,8 @@ internal sealed class NvmfService : IRunnable
         using EndSignals signals = new(OnSignal);
         ClusterMap map = await _session.MapAsync();
         SubsystemInfo? only = _options.Image is { } spec ? SubsystemFor(map, spec) : null;
-        List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll);
+        List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll,
+            hasRdma: _options.RdmaListen.Count > 0);
         _options.Reload.Follow(log, _session.MonNames,
             ("nvmf.poll", config => cores.ForEach(core => core.Reactor.Strategy = config.Nvmf.Poll)));
         new RefusalReport(_session.Reactor, _session.Mon, log).Start();
@@ -74,17 +76,25 @@ internal sealed class NvmfService : IRunnable
             };
             gateway.Keeper = new PathKeeper(_session.Reactor, _session.Mon, _session.Instance, gateway, log);
             List<PortRecord> ports = Listen(cores[0], gateway);
+            for (int i = 0; i < _options.RdmaListen.Count; i++)
+            {
+                _rdma.Add(new RdmaListener(gateway, _options.RdmaListen[i], log));
+                ReactorSignal<bool> started = new();
+                string? failure = null;
+                _rdma[i].Start(why => started.Set((failure = why) is null));
+                _ = await started;
+                ports.Add(PortOf(_rdma[i], ports.Count + 1, failure));
+            }
             List<PortRecord> offered = OfferedOf(ports);
             RpcServer? rpc = Manage(cores[0], gateway); // before the monitors hear of a gateway that cannot start
             if (only is null)
             {
                 WarnIfOnlyLocal(offered, log);
-                _registration = new Registration(_session, _options.Name, offered.ConvertAll(port => port.Address),
-                    number =>
-                    {
-                        gateway.Options = gateway.Options with { Number = number };
-                        log.Info($"gateway '{_options.Name}' has number {number}");
-                    }, OnLost, log);
+                _registration = new Registration(_session, _options.Name, offered, number =>
+                {
+                    gateway.Options = gateway.Options with { Number = number };
+                    log.Info($"gateway '{_options.Name}' has number {number}");
+                }, OnLost, log);
                 await _registration.StartAsync();
                 if (_ended.IsSet) { return await StopAsync(gateway, cores); }
             }
@@ -93,10 +103,10 @@ internal sealed class NvmfService : IRunnable
             RecordFollower records = new(_session.Reactor, _session.Mon, gateway, counters,
                 new SecretFollower(_session.Reactor, _session.Mon, gateway, log), only, offered);
             records.Start();
-            foreach (PortRecord port in ports) { log.Info($"listening at {port.Address}"); }
+            foreach (PortRecord port in ports) { log.Info($"listening at {port.Text}"); }
             if (only is not null)
             {
-                log.Info($"image {_options.Image}: {ConnectLine(offered[0].Address, only.Nqn)}");
+                log.Info($"image {_options.Image}: {ConnectLine(offered[0], only.Nqn)}");
                 WarnIfInUse(map, only, log);
             }
             if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
@@ -115,8 +125,8 @@ internal sealed class NvmfService : IRunnable
     }
 
     /// <summary>Returns the command by which a Linux host connects.</summary>
-    private static string ConnectLine(NetAddress address, string nqn) =>
-        $"nvme connect -t tcp -a {address.Address} -s {address.Port} -n {nqn}";
+    private static string ConnectLine(PortRecord port, string nqn) =>
+        $"nvme connect -t {(port.IsRdma ? "rdma" : "tcp")} -a {port.Address.Address} -s {port.Address.Port} -n {nqn}";
 
     private void WarnIfInUse(ClusterMap map, SubsystemInfo only, Log log)
     {
@@ -172,6 +182,19 @@ internal sealed class NvmfService : IRunnable
         return ports;
     }
 
+    /// <summary>Returns the address of a listener that has started, which lets hosts in from now on.</summary>
+    /// <param name="failure">Why it has not; null = it listens.</param>
+    private PortRecord PortOf(RdmaListener listener, int number, string? failure)
+    {
+        PortRecord record = new((ushort)number, listener.Address, IsRdma: true);
+        if (failure is not null)
+        {
+            throw new OperatorException(ExitCode.Failed, $"cannot listen on {record.Text}: {failure}");
+        }
+        listener.Record = record with { Address = ReachableOf(record.Address) };
+        return record;
+    }
+
     /// <summary>Opens the management socket, if there is to be one.</summary>
     private RpcServer? Manage(NvmfCore first, Gateway gateway)
     {
@@ -209,6 +232,7 @@ internal sealed class NvmfService : IRunnable
 
     private async ReactorTask<ExitCode> StopAsync(Gateway gateway, List<NvmfCore> cores)
     {
+        foreach (RdmaListener listener in _rdma) { listener.Close(); }
         ReactorSignal<bool> done = new();
         CallbackTimer late = new(_ => done.Set(false));
         _session.Reactor.Arm(late, _session.Reactor.NowNanos + StopNanos);

@@ -72,9 +72,11 @@ internal sealed class RecordFollower(Reactor reactor, MonClient mon, Gateway gat
         foreach (GatewayInfo one in fabrics.Gateways)
         {
             int number = (int)one.Number * PortsOfGateway;
-            foreach (NetAddress address in one.IsStopped ? [] : one.Addresses)
+            for (int i = 0; i < (one.IsStopped ? 0 : one.Addresses.Count + one.RdmaAddresses.Count); i++)
             {
-                if (++number % PortsOfGateway != 0) { ports.Add(new PortRecord((ushort)number, address)); }
+                bool isRdma = i >= one.Addresses.Count;
+                NetAddress address = isRdma ? one.RdmaAddresses[i - one.Addresses.Count] : one.Addresses[i];
+                if (++number % PortsOfGateway != 0) { ports.Add(new PortRecord((ushort)number, address, isRdma)); }
             }
         }
         return ports.Count > 0 ? ports : own;

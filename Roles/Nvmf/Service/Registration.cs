@@ -4,7 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
+using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
@@ -12,10 +12,10 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Nvmf.Service;
 
 /// <summary>Tells the monitors that this gateway is there, and gets its number from them.</summary>
-/// <param name="addresses">Addresses at which hosts reach the gateway.</param>
+/// <param name="ports">Addresses at which hosts reach the gateway.</param>
 /// <param name="onNumber">Called with the gateway's number, also when it changes: the gateway was forgotten.</param>
 /// <param name="onLost">Called once if another process has taken the gateway's name.</param>
-internal sealed class Registration(ClusterSession session, string name, IReadOnlyList<NetAddress> addresses,
+internal sealed class Registration(ClusterSession session, string name, IReadOnlyList<PortRecord> ports,
     Action<int> onNumber, Action<string> onLost, Log log)
 {
     private const long AnswerNanos = 10 * Units.NanosPerSecond;
@@ -103,7 +103,10 @@ internal sealed class Registration(ClusterSession session, string name, IReadOnl
             Host = HostName.Full,
             Stopping = isStopping,
         };
-        foreach (NetAddress address in addresses) { request.Addresses.Add(address.ToString()); }
+        foreach (PortRecord port in ports)
+        {
+            (port.IsRdma ? request.RdmaAddresses : request.Addresses).Add(port.Address.ToString());
+        }
         return session.Mon.RequestAsync(new ControlRequest { GatewayAnnounce = request }, timeoutNanos);
     }
 }

@@ -42,7 +42,7 @@ internal sealed partial class AdminCommands
                 else
                 {
                     uint most = Math.Min(value & 0xFFFF, value >> 16);
-                    Controller.QueuesGranted = gateway.QueuesFor((int)most + 1);
+                    Controller.QueuesGranted = gateway.QueuesFor((int)most + 1, Controller.IsRdma);
                     most = (uint)Controller.QueuesGranted - 1;
                     queue.Complete(request, NvmeStatus.Success, most << 16 | most);
                 }

@@ -108,8 +108,9 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
     private (ushort Status, ulong Value) PropertyOf(uint offset, bool isLong) => (offset, isLong) switch
     {
         // Entries of a queue, zero-based; queues are contiguous; 7.5 s to become ready; the NVM command set.
-        (NvmeProperty.Capabilities, true) =>
-            (NvmeStatus.Success, (NvmfLimits.QueueEntries - 1) | 1UL << 16 | 15UL << 24 | 1UL << 37),
+        (NvmeProperty.Capabilities, true) => (NvmeStatus.Success,
+            (Controller.IsRdma ? NvmfLimits.RdmaEntries - 1UL : NvmfLimits.QueueEntries - 1UL)
+                | 1UL << 16 | 15UL << 24 | 1UL << 37),
         (NvmeProperty.Version, false) => (NvmeStatus.Success, IdentifyPages.Version),
         (NvmeProperty.Configuration, false) => (NvmeStatus.Success, Controller.Configuration),
         (NvmeProperty.Status, false) => (NvmeStatus.Success, Controller.Status),
@@ -128,7 +129,7 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
         {
             case Whole:
                 IdentifyPages.WriteController(bytes, Controller.Subsystem, Controller.Id, gateway.Options.Version,
-                    Controller.IsDiscovery, gateway.Offers);
+                    Controller.IsDiscovery, gateway.Offers, Controller.IsRdma);
                 break;
             case One when !Controller.IsDiscovery && view is not null:
                 IdentifyPages.WriteNamespace(bytes, view.Facts, gateway.Offers);

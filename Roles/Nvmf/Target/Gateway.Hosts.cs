@@ -23,13 +23,13 @@ internal sealed partial class Gateway
     private const uint WithoutFlowControl = 1 << 2;
 
     private readonly LogLineLimit _refusedLines = new();
+    private readonly LogLineLimit _rdmaLines = new();
     private ushort _lastController;
 
     /// <summary>Judges a Connect.</summary>
     /// <param name="place">For a refusal: place of the wrong parameter.</param>
     public ushort Connect(NvmeQueue queue, in NvmeCommand command, ConnectData data, out QueueSeat seat, out uint place)
     {
-        const uint EntriesAt = 44, QueueAt = 42;
         (seat, place) = (default, 0);
         ushort queueId = (ushort)(command.Cdw10 >> 16);
         int entries = (int)(command.Cdw11 & 0xFFFF) + 1;
@@ -38,7 +38,7 @@ internal sealed partial class Gateway
         if (!_isServing || _isStopping) { return NvmeStatus.ConnectBusy; }
         if (entries is < 2 or > NvmfLimits.QueueEntries)
         {
-            place = EntriesAt;
+            place = ConnectData.PlaceOfEntries;
             return NvmeStatus.ConnectParameters;
         }
         if (data.Host.Length == 0)
@@ -58,7 +58,8 @@ internal sealed partial class Gateway
         else
         {
             if (!_controllers.TryGetValue(data.Controller, out controller) || controller.Host.Host != data.Host
-                || controller.Host.Subsystem != data.Subsystem || controller.IsDiscovery)
+                || controller.Host.Subsystem != data.Subsystem || controller.IsDiscovery
+                || controller.IsRdma != (queue.Port?.IsRdma ?? false))
             {
                 // Not for good: the association may just have ended, here or with the process before this one.
                 place = ConnectData.PlaceOfController | InData;
@@ -68,7 +69,7 @@ internal sealed partial class Gateway
             if ((controller.Status & NvmeProperty.Ready) == 0) { return NvmeStatus.SequenceError; }
             if (queueId > controller.QueuesGranted || (controller.QueuesInUse >> queueId & 1) != 0)
             {
-                place = QueueAt;
+                place = ConnectData.PlaceOfQueue;
                 return NvmeStatus.ConnectParameters;
             }
             ushort status = FindSecrets(queue, controller.Subsystem, data, out secrets);
@@ -94,13 +95,24 @@ internal sealed partial class Gateway
         }));
     }
 
+    /// <summary>Any core: called when a connection over RDMA has failed, or could not be made.</summary>
+    public void OnRdmaFailed(string peer, string why) => First.Reactor.Post(new Posted(() =>
+    {
+        if (!_rdmaLines.ShouldSay(First.Reactor.NowNanos, out _)) { return; }
+        _log.Warn($"a host at {peer} has lost a connection over RDMA: {why}");
+    }));
+
     /// <summary>Returns how many I/O queues a host may connect: fewer while the connections are scarce, so that there
     /// are some for the next hosts.</summary>
-    public int QueuesFor(int wanted)
+    public int QueuesFor(int wanted, bool isRdma)
     {
         const int HostsToCome = 16;
         int free = 0;
-        foreach (TargetCore core in _cores) { free += NvmfLimits.Connections - core.QueueCount; }
+        foreach (TargetCore core in _cores)
+        {
+            int any = NvmfLimits.Connections - core.QueueCount;
+            free += isRdma ? Math.Min(any, NvmfLimits.RdmaConnections - core.RdmaCount) : any;
+        }
         return Math.Clamp(Math.Min(wanted, free / HostsToCome), 1, NvmfLimits.Queues);
     }
 

@@ -101,7 +101,7 @@ internal sealed partial class Gateway
             return NvmeStatus.ConnectBusy;
         }
         if (secrets.Tls is null || queue.Proved.Subsystem == subsystem.Nqn) { return NvmeStatus.Success; }
-        SayRefused(queue.Peer, data, "it has to connect by TLS: 'nvme connect --tls'");
+        SayRefused(queue.Peer, data, "it has to connect by TLS: 'nvme connect -t tcp --tls'");
         return NvmeStatus.ConnectHost;
     }
 

@@ -53,11 +53,11 @@ internal sealed partial class Gateway
     public TcpQueue Connect() => new(this, First);
 
     /// <summary>Any core: called when a connection was refused because the core has the most.</summary>
-    public void OnFull()
+    public void OnFull(int most)
     {
         if (_hasRefused) { return; }
         _hasRefused = true;
-        _log.Warn($"a host was refused: one core has {NvmfLimits.Connections} connections, which is the most");
+        _log.Warn($"a host was refused: one core has {most} connections, which is the most");
     }
 
     /// <summary>Ends all connections, waits for the I/O in flight, and closes the volumes.</summary>

@@ -43,6 +43,12 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
     /// <summary>Offset within the command's data of the next awaited byte.</summary>
     public int AwaitedAt { get; set; }
 
+    /// <summary>Over RDMA: key of the host's memory for the command's data.</summary>
+    public uint HostKey { get; set; }
+
+    /// <summary>True if the answer invalidates that key.</summary>
+    public bool EndsHostKey { get; set; }
+
     /// <summary>I/Os that have not ended.</summary>
     public int IosInFlight { get; set; }
 

@@ -1,6 +1,8 @@
 using System.Collections.Generic;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Native.Rdma;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Net.Transport.Tls;
@@ -29,6 +31,7 @@ internal sealed class TargetCore : IIterationHook
     private readonly RingQueue<NvmeRequest> _withoutBuffer = new(4);
     private readonly CallbackTimer _retry;
     private uint _lastChallenge;
+    private int _rdmaCount;
 
     /// <param name="index">Number among the gateway's cores; the first one is 0.</param>
     /// <param name="streams">Sockets of this reactor; null in tests, which bring streams of their own.</param>
@@ -47,6 +50,9 @@ internal sealed class TargetCore : IIterationHook
     public int Index { get; }
     public CoreStats Stats { get; } = new();
 
+    /// <summary>RDMA of this reactor; null if the gateway has no such address.</summary>
+    public RdmaHub? Rdma { get; init; }
+
     /// <summary>Buffers for the data of reads and of large writes.</summary>
     public ByteBudget Budget { get; } = new((FrontEndBuffers.BudgetBytes - CapsuleBytes) / 4, GuaranteedBytes);
 
@@ -63,6 +69,9 @@ internal sealed class TargetCore : IIterationHook
     /// <summary>Any thread: number of connections, at most a moment old.</summary>
     public int QueueCount => _queues.Count - Lingering;
 
+    /// <summary>Any thread: number of connections over RDMA, from their request until their memory is free.</summary>
+    public int RdmaCount => Volatile.Read(ref _rdmaCount);
+
     /// <summary>Connections that have ended, but not all of their I/O.</summary>
     public int Lingering { get; set; }
 
@@ -77,7 +86,7 @@ internal sealed class TargetCore : IIterationHook
         if (IsFull)
         {
             _ = Libc.close(fd);
-            gateway.OnFull();
+            gateway.OnFull(NvmfLimits.Connections);
             return;
         }
         TcpQueue queue = new(gateway, this) { Port = port };
@@ -125,6 +134,16 @@ internal sealed class TargetCore : IIterationHook
             queue.Continue(tls, in seat);
         }));
     }
+
+    /// <summary>Counts a connection over RDMA before it comes here, if there is room. From the first core.</summary>
+    public bool TryCountRdma()
+    {
+        if (IsFull || RdmaCount >= NvmfLimits.RdmaConnections) { return false; }
+        _ = Interlocked.Increment(ref _rdmaCount);
+        return true;
+    }
+
+    public void OnRdmaClosed() => Interlocked.Decrement(ref _rdmaCount);
 
     /// <summary>Ends the connections of a controller; null = all of this core.</summary>
     /// <param name="keepsAdmin">True to leave the admin queue alone.</param>

@@ -15,6 +15,9 @@ internal sealed record ConnectData(Guid HostId, ushort Controller, string Subsys
 
     public const ushort AnyController = 0xFFFF;
 
+    /// <summary>Bytes of the command itself in which fields begin, for an answer that names the wrong one.</summary>
+    public const uint PlaceOfQueue = 42, PlaceOfEntries = 44;
+
     private const int ControllerAt = 16;
     private const int SubsystemAt = 256;
     private const int HostAt = 512;

@@ -20,6 +20,9 @@ internal struct NvmeCommand
     [FieldOffset(4)] public byte FabricsType;
     [FieldOffset(24)] public ulong SglAddress;
     [FieldOffset(32)] public uint SglBytes;
+
+    /// <summary>Key of a keyed block, whose length has only the three bytes before it.</summary>
+    [FieldOffset(35)] public uint SglKey;
     [FieldOffset(39)] public byte SglType;
     [FieldOffset(40)] public uint Cdw10;
     [FieldOffset(44)] public uint Cdw11;
@@ -39,6 +42,17 @@ internal struct NvmeCommand
 
     /// <summary>Data that the transport moves on its own.</summary>
     public const byte SglTransport = 0x5A;
+
+    /// <summary>Block of the host's memory that RDMA reaches by a key.</summary>
+    public const byte SglKeyed = 0x40;
+
+    /// <summary>The same, and the answer invalidates the key.</summary>
+    public const byte SglKeyedOnce = 0x4F;
+
+    public const uint KeyedBytesMax = 0xFF_FFFF;
+
+    /// <summary>True if data goes to the host, as one bit of every opcode says.</summary>
+    public readonly bool Reads => ((Opcode == NvmeOpcode.Fabrics ? FabricsType : Opcode) & 2) != 0;
 
     public readonly int Fuse => Flags & 3;
 

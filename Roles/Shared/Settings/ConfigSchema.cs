@@ -151,8 +151,9 @@ internal static class ConfigSchema
             (c, v) => c with { Vhost = c.Vhost with { MetricsKeys = v } }),
 
         ConfigKey.TextList("nvmf", "listen",
-            "TCP addresses at which hosts connect. All of them answer discovery, too.",
-            c => c.Nvmf.Listen, (c, v) => c with { Nvmf = c.Nvmf with { Listen = v } }, Address),
+            "Addresses at which hosts connect: over TCP, or with rdma:// before it over RDMA. All of them answer "
+                + "discovery, too.",
+            c => c.Nvmf.Listen, (c, v) => c with { Nvmf = c.Nvmf with { Listen = v } }, AddressOfHosts),
         ConfigKey.Text("nvmf", "name",
             "Name of this gateway in the cluster; empty = that of the machine.",
             c => c.Nvmf.Name, (c, v) => c with { Nvmf = c.Nvmf with { Name = v } }),
@@ -191,6 +192,10 @@ internal static class ConfigSchema
     /// <summary>Checks an address or a host name. Names are resolved when they are needed.</summary>
     private static string? AddressOrName(string text) =>
         MonNames.TrySplit(text, out _, out _) ? null : Address(text);
+
+    private static string? AddressOfHosts(string text) =>
+        Address(text.StartsWith(NetAddress.RdmaScheme, StringComparison.Ordinal)
+            ? text[NetAddress.RdmaScheme.Length..] : text);
 
     private static string? AddressOrNone(string text) => text.Length == 0 ? null : Address(text);
 

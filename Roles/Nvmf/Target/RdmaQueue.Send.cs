@@ -1,0 +1,188 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Rdma;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Nvmf.Pages;
+using Fastblock.Roles.Nvmf.Wire;
+using Fastblock.Roles.Shared.Client.Images;
+
+namespace Fastblock.Roles.Nvmf.Target;
+
+/// <content>The sending side. The device does the work of one connection in order: an answer follows its data, and a
+/// completion stands for all work before it.</content>
+internal sealed unsafe partial class RdmaQueue
+{
+    /// <summary>Size of the send queue. Further work waits, bounded by the budgets and the number of
+    /// commands.</summary>
+    private const int SendEntries = 64;
+
+    private readonly RingQueue<RdmaWork> _works = new(16);
+    private readonly Stack<RdmaWork> _freeWorks = new();
+    private ulong _done; // works that have ended, which is the id of the first of the others
+    private int _posted; // works that the device has
+    private int _unpostedAnswers;
+    private int _copiedBytes;
+
+    public override void Complete(NvmeRequest request, ushort status, ulong result = 0)
+    {
+        Answer(request.Command.Cid, status, result, request.HostKey, request.EndsHostKey);
+        Free(request);
+    }
+
+    public override void CompleteRead(NvmeRequest request, ImageIo io)
+    {
+        int at = 0;
+        foreach (ref readonly ReadPiece piece in IsGone ? [] : io.Pieces)
+        {
+            PooledBuffer buffer = piece.Buffer ?? Core.Zeros;
+            for (int end = at + piece.Length; at < end;)
+            {
+                int bytes = Math.Min(end - at, buffer.Capacity);
+                _ = Move(RdmaWork.Kind.Result, request, at, buffer, piece.IsHole ? 0 : piece.Offset, bytes);
+                at += bytes;
+            }
+        }
+        if (IsGone) { Core.Budget.Give(Share, request.ReadBytes); }
+        Complete(request, NvmeStatus.Success);
+    }
+
+    public override void CompleteWith(NvmeRequest request, ReadOnlySpan<byte> data)
+    {
+        for (int at = 0; at < data.Length && !IsGone; at += NvmfLimits.PieceBytes)
+        {
+            int bytes = Math.Min(data.Length - at, NvmfLimits.PieceBytes);
+            if (Core.Reactor.Buffers.TryRent(bytes) is not { } buffer)
+            {
+                Complete(request, NvmeStatus.TransportError); // the host repeats the command
+                return;
+            }
+            data.Slice(at, bytes).CopyTo(buffer.Span(0, bytes));
+            _ = Move(RdmaWork.Kind.Copy, request, at, buffer, 0, bytes);
+            buffer.Release();
+            _copiedBytes += bytes;
+        }
+        Complete(request, NvmeStatus.Success);
+    }
+
+    public override void AskForData(NvmeRequest request, int at)
+    {
+        request.AwaitedBytes = request.DataBytes;
+        if (IsGone) { return; }
+        Move(RdmaWork.Kind.Data, request, at, request.Buffer!, request.DataAt, request.DataBytes).Request = request;
+    }
+
+    protected override void SendResponse(ushort cid, ushort status, ulong result) =>
+        Answer(cid, status, result, _key, _endsKey);
+
+    private void Answer(ushort cid, ushort status, ulong result, uint key, bool endsKey)
+    {
+        if (IsGone) { return; }
+        RdmaWork work = Add(RdmaWork.Kind.Answer);
+        (work.Cid, work.Status, work.Result, work.HostKey, work.EndsKey) = (cid, status, result, key, endsKey);
+        _unpostedAnswers++;
+    }
+
+    /// <param name="at">Offset within the command's data.</param>
+    private RdmaWork Move(RdmaWork.Kind kind, NvmeRequest request, int at, PooledBuffer buffer, int offset, int bytes)
+    {
+        RdmaWork work = Add(kind);
+        buffer.Retain();
+        (work.Buffer, work.Offset, work.Bytes) = (buffer, offset, bytes);
+        (work.HostAddress, work.HostKey) = (request.Command.SglAddress + (ulong)at, request.HostKey);
+        return work;
+    }
+
+    private RdmaWork Add(RdmaWork.Kind kind)
+    {
+        RdmaWork work = _freeWorks.TryPop(out RdmaWork? free) ? free : new RdmaWork();
+        (work.What, work.Bytes, work.HostAddress, work.HostKey) = (kind, 0, 0, 0);
+        _works.PushBack(work);
+        Wake();
+        return work;
+    }
+
+    private void PostWorks()
+    {
+        int most = IsGone ? 0 : Math.Min(_works.Count, SendEntries) - _posted, count = 0;
+        if (most == 0) { return; }
+        SendWork* chain = stackalloc SendWork[most];
+        Segment* segments = stackalloc Segment[most];
+        for (; count < most && TryDescribe(chain + count, segments + count); count++) { _posted++; }
+        if (count > 0)
+        {
+            chain[count - 1].Next = null;
+            chain[count - 1].Flags = SendWork.Signaled;
+            Errno error = _endpoint.PostSend(chain);
+            if (error != Errno.None) { Fail($"the device takes no request: {ErrnoText.Of(error)}"); }
+        }
+        if (count == most || IsGone) { return; }
+        // A part of the pool is used for the first time, and is being registered.
+        if (_endpoint.Device!.Pool.Failure is { } why) { Fail(why); }
+        else { Core.Reactor.Arm(this, Core.Reactor.NowNanos + BufferRetryNanos); }
+    }
+
+    /// <summary>Describes the first work that is not posted.</summary>
+    /// <returns>False if its buffer has no key yet.</returns>
+    private bool TryDescribe(SendWork* send, Segment* segment)
+    {
+        RdmaWork work = _works[_posted];
+        bool reads = work.What is RdmaWork.Kind.Data or RdmaWork.Kind.Slot;
+        *send = new SendWork
+        {
+            Id = _done + (ulong)_posted,
+            Next = send + 1,
+            Segments = segment,
+            SegmentCount = work.What == RdmaWork.Kind.Probe ? 0 : 1,
+            Opcode = reads ? SendWork.RdmaRead : SendWork.RdmaWrite,
+            Flags = reads ? SendWork.Signaled : 0,
+            RemoteAddress = work.HostAddress,
+            RemoteKey = work.HostKey,
+        };
+        if (work.Buffer is { } buffer)
+        {
+            return _endpoint.Device!.Pool.TryDescribe(buffer, work.Offset, work.Bytes, out *segment);
+        }
+        if (work.What != RdmaWork.Kind.Answer)
+        {
+            *segment = _memory!.SegmentAt(_next * SlotBytes + NvmeCommand.SizeBytes, work.Bytes);
+            return true;
+        }
+        *segment = _memory!.SegmentAt(slots * SlotBytes + (int)(send->Id % SendEntries) * NvmeCompletion.SizeBytes,
+            NvmeCompletion.SizeBytes);
+        NvmeCompletion.Write(new Span<byte>(segment->Address, segment->Length), work.Result, Head, queueId, work.Cid,
+            work.Status);
+        send->Opcode = work.EndsKey ? SendWork.SendAndInvalidate : SendWork.Send;
+        send->InvalidatedKey = work.HostKey;
+        _unpostedAnswers--;
+        return true;
+    }
+
+    /// <summary>Ends all work up to the one that the device has reported.</summary>
+    private void OnDone(ulong id)
+    {
+        while (_done <= id && !IsGone)
+        {
+            RdmaWork work = _works.PopFront();
+            (_done, _posted) = (_done + 1, _posted - 1);
+            Core.Reactor.PolledBytes += work.Bytes;
+            if (work.What == RdmaWork.Kind.Slot) { (_isPaused, _isFetched) = (false, true); }
+            NvmeRequest? request = work.Request;
+            Release(work);
+            if (request is null) { continue; }
+            request.AwaitedBytes = 0;
+            Commands!.OnData(request);
+        }
+        if (_arrived > 0 || _works.Count > _posted) { Wake(); }
+    }
+
+    private void Release(RdmaWork work)
+    {
+        (RdmaWork.Kind kind, int bytes) = (work.What, work.Bytes);
+        work.Buffer?.Release();
+        (work.Buffer, work.Request) = (null, null);
+        _freeWorks.Push(work);
+        if (kind == RdmaWork.Kind.Copy) { _copiedBytes -= bytes; }
+        if (kind == RdmaWork.Kind.Result) { Core.Budget.Give(Share, bytes); }
+    }
+}
