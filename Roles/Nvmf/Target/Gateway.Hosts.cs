@@ -104,7 +104,7 @@ internal sealed partial class Gateway
 
     /// <summary>Returns how many I/O queues a host may connect: fewer while the connections are scarce, so that there
     /// are some for the next hosts.</summary>
-    public int QueuesFor(int wanted, bool isRdma)
+    public int QueuesFor(int wanted, bool isRdma = false)
     {
         const int HostsToCome = 16;
         int free = 0;
