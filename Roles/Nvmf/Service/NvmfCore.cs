@@ -35,7 +35,8 @@ internal sealed class NvmfCore : IDisposable
         });
         Target = new TargetCore(reactor, index, Streams)
         {
-            Rdma = hasRdma ? new RdmaHub(reactor) : null,
+            Rdma = !hasRdma ? null
+                : new RdmaHub(reactor) { AllowedDevices = session.Config.Net.ToRdmaOptions().Devices },
         };
     }
 
