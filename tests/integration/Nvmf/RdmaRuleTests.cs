@@ -159,6 +159,7 @@ public sealed class RdmaRuleTests : IDisposable
         Assert.Equal([0, 0, 6, 0], _bench.Verbs.LastRefusal);
         _bench.UntilSaid("one core has 160 connections");
         _ = _bench.Host();
+        Assert.Equal((9, 32), (_bench.Gateway.QueuesFor(32, isRdma: true), _bench.Gateway.QueuesFor(32)));
         _bench.Clock.NowNanos += 10 * Units.NanosPerSecond;
         _bench.Until(() => _bench.Cores[1].RdmaCount == 0);
         _ = _bench.Host(number: 2, queues: 2);
