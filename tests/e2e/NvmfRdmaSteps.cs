@@ -12,7 +12,8 @@ internal static class NvmfRdmaSteps
 
     /// <summary>Makes the image vol/rdma and a subsystem, starts a gateway, uses it and stops it.</summary>
     /// <param name="guest">Has rxe0, no NVMe disk, and a running cluster with the pool vol.</param>
-    /// <param name="config">Path in the guest of the cluster's configuration, for FASTBLOCK_CONFIG.</param>
+    /// <param name="config">Path in the guest of the cluster's configuration, for FASTBLOCK_CONFIG. It has no
+    /// section [nvmf].</param>
     /// <param name="address">Address of rxe0 for the gateway, whose ports 4420 and 9420 are free.</param>
     public static void Run(NvmfGuest guest, string config, string address = "192.0.2.5")
     {
@@ -20,6 +21,9 @@ internal static class NvmfRdmaSteps
         string target = $"-t rdma -a {address} -s 4420 --hostnqn={Nqn}-host";
         _ = Do($"fastblock image create vol/rdma --size 32M && fastblock subsystem create {Nqn} --allow any && "
             + $"fastblock subsystem add {Nqn} vol/rdma");
+        Assert.Contains("cannot listen on rdma://10.0.2.15:4420: no RDMA device has the address",
+            Do($"(cat {config}; echo '[nvmf]'; echo 'listen = [\"rdma://10.0.2.15\"]') > {config}.nvmf; "
+                + $"! fastblock nvmf --name rdma -c {config}.nvmf"), StringComparison.Ordinal);
         _ = Do($"(fastblock nvmf --name rdma --core-mask 0x3 --poll sleep --listen {address}:4420 "
             + $"--listen rdma://{address}:4420 --metrics {address}:9420 & echo $! > /tmp/nvmf.pid; wait $!; "
             + "echo $? > /tmp/nvmf.code) > /tmp/nvmf.log 2>&1 &");

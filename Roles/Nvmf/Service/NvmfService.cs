@@ -8,6 +8,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
+using Fastblock.Roles.Nvmf.Rdma;
 using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;

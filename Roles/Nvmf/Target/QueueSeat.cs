@@ -1,3 +1,4 @@
+using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.HostKeys;
 
 namespace Fastblock.Roles.Nvmf.Target;

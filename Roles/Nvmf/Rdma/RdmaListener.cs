@@ -5,9 +5,10 @@ using Fastblock.Native.Rdma;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Nvmf.Pages;
+using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Nvmf.Wire;
 
-namespace Fastblock.Roles.Nvmf.Target;
+namespace Fastblock.Roles.Nvmf.Rdma;
 
 /// <summary>An address at which hosts connect over RDMA; belongs to the first core. A request names its queue, and goes
 /// to that queue's core before anything is allocated for it. A listener whose device is removed begins anew, until the

@@ -2,9 +2,10 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Rdma;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Pages;
+using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Nvmf.Wire;
 
-namespace Fastblock.Roles.Nvmf.Target;
+namespace Fastblock.Roles.Nvmf.Rdma;
 
 /// <summary>A queue over RDMA. Commands arrive in slots of the connection's own. All larger data goes between the
 /// host's memory and pooled buffers, by reads and writes that this side starts: no key of ours leaves the process.

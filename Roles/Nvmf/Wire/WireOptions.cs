@@ -1,4 +1,4 @@
-namespace Fastblock.Roles.Nvmf.Target;
+namespace Fastblock.Roles.Nvmf.Wire;
 
 /// <summary>What host and controller agreed on in ICReq and ICResp.</summary>
 /// <param name="AlignBytes">Alignment that the host wants for data, from the start of the PDU.</param>

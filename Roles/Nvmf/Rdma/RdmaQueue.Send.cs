@@ -4,10 +4,11 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Rdma;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Pages;
+using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Images;
 
-namespace Fastblock.Roles.Nvmf.Target;
+namespace Fastblock.Roles.Nvmf.Rdma;
 
 /// <content>The sending side. The device does the work of one connection in order: an answer follows its data, and a
 /// completion stands for all work before it.</content>

@@ -1,6 +1,7 @@
 using Fastblock.Native.Reactor;
+using Fastblock.Roles.Nvmf.Target;
 
-namespace Fastblock.Roles.Nvmf.Target;
+namespace Fastblock.Roles.Nvmf.Rdma;
 
 /// <summary>One request for the send queue of an <see cref="RdmaQueue"/>, which pools them. It outlives the command
 /// that it answers: the host may send the next command before the device has reported this answer.</summary>

@@ -1,9 +1,10 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Nvmf.Pages;
+using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Nvmf.Wire;
 
-namespace Fastblock.Roles.Nvmf.Target;
+namespace Fastblock.Roles.Nvmf.Rdma;
 
 /// <content>The receiving side. The device fills the slots in turn, and each is posted again once its command is taken.
 /// Data in a capsule is copied for that: pooled buffers in the slots of idle hosts would empty the pool.</content>
