@@ -8,7 +8,7 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>Commands of an admin queue. All of them end at once, but for requests for events.</summary>
-internal sealed partial class AdminCommands(TcpQueue queue, Gateway gateway) : IQueueCommands
+internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : IQueueCommands
 {
     private const uint InactiveNamespace = 0;
 
@@ -108,8 +108,9 @@ internal sealed partial class AdminCommands(TcpQueue queue, Gateway gateway) : I
     private (ushort Status, ulong Value) PropertyOf(uint offset, bool isLong) => (offset, isLong) switch
     {
         // Entries of a queue, zero-based; queues are contiguous; 7.5 s to become ready; the NVM command set.
-        (NvmeProperty.Capabilities, true) =>
-            (NvmeStatus.Success, (NvmfLimits.QueueEntries - 1) | 1UL << 16 | 15UL << 24 | 1UL << 37),
+        (NvmeProperty.Capabilities, true) => (NvmeStatus.Success,
+            (Controller.IsRdma ? NvmfLimits.RdmaEntries - 1UL : NvmfLimits.QueueEntries - 1UL)
+                | 1UL << 16 | 15UL << 24 | 1UL << 37),
         (NvmeProperty.Version, false) => (NvmeStatus.Success, IdentifyPages.Version),
         (NvmeProperty.Configuration, false) => (NvmeStatus.Success, Controller.Configuration),
         (NvmeProperty.Status, false) => (NvmeStatus.Success, Controller.Status),
@@ -128,7 +129,7 @@ internal sealed partial class AdminCommands(TcpQueue queue, Gateway gateway) : I
         {
             case Whole:
                 IdentifyPages.WriteController(bytes, Controller.Subsystem, Controller.Id, gateway.Options.Version,
-                    Controller.IsDiscovery, gateway.Offers);
+                    Controller.IsDiscovery, gateway.Offers, Controller.IsRdma);
                 break;
             case One when !Controller.IsDiscovery && view is not null:
                 IdentifyPages.WriteNamespace(bytes, view.Facts, gateway.Offers);

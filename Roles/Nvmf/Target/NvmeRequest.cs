@@ -7,13 +7,13 @@ namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>One command in flight; pooled by its connection.</summary>
 /// <param name="tag">Index in the connection's table, by which the host's data names the command.</param>
-internal sealed class NvmeRequest(TcpQueue queue, ushort tag) : IBudgetWaiter
+internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
 {
     private uint[] _crcs = [];
     private int _crcCount;
 
     public ushort Tag => tag;
-    public TcpQueue Queue => queue;
+    public NvmeQueue Queue => queue;
 
     public NvmeCommand Command;
 
@@ -42,6 +42,12 @@ internal sealed class NvmeRequest(TcpQueue queue, ushort tag) : IBudgetWaiter
 
     /// <summary>Offset within the command's data of the next awaited byte.</summary>
     public int AwaitedAt { get; set; }
+
+    /// <summary>Over RDMA: key of the host's memory for the command's data.</summary>
+    public uint HostKey { get; set; }
+
+    /// <summary>True if the answer invalidates that key.</summary>
+    public bool EndsHostKey { get; set; }
 
     /// <summary>I/Os that have not ended.</summary>
     public int IosInFlight { get; set; }

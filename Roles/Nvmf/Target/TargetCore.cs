@@ -1,6 +1,8 @@
 using System.Collections.Generic;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Native.Rdma;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Net.Transport.Tls;
@@ -24,11 +26,12 @@ internal sealed class TargetCore : IIterationHook
     private const long BufferRetryNanos = Units.NanosPerMilli;
 
     private readonly TcpStreams? _streams;
-    private readonly List<TcpQueue> _queues = [];
+    private readonly List<NvmeQueue> _queues = [];
     private readonly RingQueue<TcpQueue> _watched = new(16);
     private readonly RingQueue<NvmeRequest> _withoutBuffer = new(4);
     private readonly CallbackTimer _retry;
     private uint _lastChallenge;
+    private int _rdmaCount;
 
     /// <param name="index">Number among the gateway's cores; the first one is 0.</param>
     /// <param name="streams">Sockets of this reactor; null in tests, which bring streams of their own.</param>
@@ -47,6 +50,9 @@ internal sealed class TargetCore : IIterationHook
     public int Index { get; }
     public CoreStats Stats { get; } = new();
 
+    /// <summary>RDMA of this reactor; null if the gateway has no such address.</summary>
+    public RdmaHub? Rdma { get; init; }
+
     /// <summary>Buffers for the data of reads and of large writes.</summary>
     public ByteBudget Budget { get; } = new((FrontEndBuffers.BudgetBytes - CapsuleBytes) / 4, GuaranteedBytes);
 
@@ -58,10 +64,13 @@ internal sealed class TargetCore : IIterationHook
     /// <summary>Zeros from which holes are sent.</summary>
     public PooledBuffer Zeros { get; }
 
-    public IReadOnlyList<TcpQueue> Queues => _queues;
+    public IReadOnlyList<NvmeQueue> Queues => _queues;
 
     /// <summary>Any thread: number of connections, at most a moment old.</summary>
     public int QueueCount => _queues.Count - Lingering;
+
+    /// <summary>Any thread: number of connections over RDMA, from their request until their memory is free.</summary>
+    public int RdmaCount => Volatile.Read(ref _rdmaCount);
 
     /// <summary>Connections that have ended, but not all of their I/O.</summary>
     public int Lingering { get; set; }
@@ -77,7 +86,7 @@ internal sealed class TargetCore : IIterationHook
         if (IsFull)
         {
             _ = Libc.close(fd);
-            gateway.OnFull();
+            gateway.OnFull(NvmfLimits.Connections);
             return;
         }
         TcpQueue queue = new(gateway, this) { Port = port };
@@ -126,6 +135,16 @@ internal sealed class TargetCore : IIterationHook
         }));
     }
 
+    /// <summary>Counts a connection over RDMA before it comes here, if there is room. From the first core.</summary>
+    public bool TryCountRdma()
+    {
+        if (IsFull || RdmaCount >= NvmfLimits.RdmaConnections) { return false; }
+        _ = Interlocked.Increment(ref _rdmaCount);
+        return true;
+    }
+
+    public void OnRdmaClosed() => Interlocked.Decrement(ref _rdmaCount);
+
     /// <summary>Ends the connections of a controller; null = all of this core.</summary>
     /// <param name="keepsAdmin">True to leave the admin queue alone.</param>
     public void AbortQueuesOf(NvmfController? controller, bool keepsAdmin = false)
@@ -145,7 +164,7 @@ internal sealed class TargetCore : IIterationHook
     public int WritesInFlight(NamespaceView view)
     {
         int count = 0;
-        foreach (TcpQueue queue in _queues) { count += (queue.Commands as IoCommands)?.WritesInFlight(view) ?? 0; }
+        foreach (NvmeQueue queue in _queues) { count += (queue.Commands as IoCommands)?.WritesInFlight(view) ?? 0; }
         return count;
     }
 
@@ -153,7 +172,7 @@ internal sealed class TargetCore : IIterationHook
     public int ForbiddenWrites(GatewayVolume volume)
     {
         int count = 0;
-        foreach (TcpQueue queue in _queues)
+        foreach (NvmeQueue queue in _queues)
         {
             foreach (NamespaceView? view in queue.Commands is IoCommands ? queue.Seat.Controller.Views : [])
             {
@@ -164,16 +183,16 @@ internal sealed class TargetCore : IIterationHook
         return count;
     }
 
-    public void Add(TcpQueue queue)
+    public void Add(NvmeQueue queue)
     {
         Stats.Connections++;
         queue.Index = _queues.Count;
         _queues.Add(queue);
     }
 
-    public void Remove(TcpQueue queue)
+    public void Remove(NvmeQueue queue)
     {
-        TcpQueue last = _queues[^1];
+        NvmeQueue last = _queues[^1];
         _queues[queue.Index] = last;
         last.Index = queue.Index;
         _queues.RemoveAt(_queues.Count - 1);
