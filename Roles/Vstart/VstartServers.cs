@@ -137,6 +137,4 @@ internal sealed class VstartServers(VstartDirectory directory)
         }
         return stopped;
     }
-
-    /// <summary>Returns the path of this executable. The link /proc/self/exe would name the
-    /// child when the child opens it.</summary>}
+}

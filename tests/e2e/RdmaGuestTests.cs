@@ -29,6 +29,7 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
             WritesGoByRdma();
             LoadSurvives();
             RequiredRdmaIsWaitedFor();
+            NvmfRdmaSteps.Run(_guest, Config);
         }
         catch
         {

@@ -7,6 +7,7 @@ namespace Fastblock.Roles.Shared.Hosting;
 /// <summary>The executable of this process, for commands that run others.</summary>
 internal static class OwnExecutable
 {
+    /// <summary>The link /proc/self/exe would name the child when the child opens it.</summary>
     public static string Path => Environment.ProcessPath
         ?? throw new OperatorException(ExitCode.Failed, "the path of this executable is not known (is /proc mounted?)");
 
