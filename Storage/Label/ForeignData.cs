@@ -19,12 +19,9 @@ internal sealed record ForeignData(string What, long Offset)
     /// <summary>The first bytes of a blobstore of SPDK.</summary>
     public static ReadOnlySpan<byte> BlobStoreMagic => "SPDKBLOB"u8;
 
-    /// <summary>True if a signature says what the data is.</summary>
-    public bool IsKnown => What != Unknown;
-
     /// <summary>True if the data is a shard's superblock. <see cref="What"/> assumes that its labels are gone.
     /// </summary>
-    public bool IsOurs => Offset == HeaderBlock.AreaBytes + 8 && IsKnown;
+    public bool IsOurs => Offset == HeaderBlock.AreaBytes + 8 && What != Unknown;
 
     /// <summary>Pages of 4, 8, 16 and 64 KiB.</summary>
     private static ReadOnlySpan<int> SwapPages => [4096, 8192, 16384, 65536];

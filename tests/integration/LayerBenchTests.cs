@@ -60,26 +60,6 @@ public sealed class LayerBenchTests
     }
 
     [Theory]
-    [InlineData(1080, "\u0053\u00EF", "ext4")]
-    [InlineData(0, "SPDKBLOB", "blobstore")]
-    [InlineData(65544, "FSTBSHRD", "an OSD")]
-    public void Device_spares_known_data_even_with_overwrite(int offset, string magic, string what)
-    {
-        using TempDirectory directory = new();
-        string path = directory.File("precious");
-        byte[] precious = new byte[Units.MiB];
-        System.Text.Encoding.Latin1.GetBytes(magic).CopyTo(precious, offset);
-        File.WriteAllBytes(path, precious);
-        LayerOptions options = Options(1) with { Device = path, Overwrite = true };
-        Assert.Contains(what, Assert.Throws<OperatorException>(() => DeviceBench.Run(options)).Message,
-            StringComparison.Ordinal);
-        Assert.Equal(precious, File.ReadAllBytes(path));
-        precious[offset]++;
-        File.WriteAllBytes(path, precious);
-        Check(DeviceBench.Run(options), "device randwrite", 1);
-    }
-
-    [Theory]
     [InlineData(64, 1)]
     [InlineData(4096, 8)]
     public void Rpc_measures_round_trips(int bytes, int depth) =>

@@ -1,6 +1,5 @@
 using System;
 using System.Net;
-using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Rdma;
 

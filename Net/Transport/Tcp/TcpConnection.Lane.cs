@@ -11,10 +11,15 @@ namespace Fastblock.Net.Transport.Tcp;
 internal sealed partial class TcpConnection : ILaneOwner, ILaneReader
 {
     private LaneSwitch? _switch;
+    private LaneState? _inLane, _outLane;
     private int _stuckTicks;
     private bool _isCounted;
 
-    private bool IsOnLane => _in != _stream;
+    private IFrameStream In => (IFrameStream?)_inLane ?? _stream;
+
+    private IFrameStream Out => (IFrameStream?)_outLane ?? _stream;
+
+    private bool IsOnLane => _inLane is not null;
 
     /// <summary>The peer as logs and health name it.</summary>
     private string PeerName => (_peerHello.Role is PeerRole.Osd ? $"osd.{_peerHello.NodeId}"
@@ -25,13 +30,13 @@ internal sealed partial class TcpConnection : ILaneOwner, ILaneReader
         if (SendFrame(FrameType.Lane, body, default, 0) is Errno.Again) { Close(Errno.NoBuffers); }
     }
 
-    void ILaneOwner.MoveSends(LaneState lane) => _out = lane;
+    void ILaneOwner.MoveSends(LaneState lane) => _outLane = lane;
 
     void ILaneOwner.MoveReceives(LaneState lane)
     {
         Count(-1);
         _stream.Pause(); // ends the reader's loop
-        _in = lane;
+        _inLane = lane;
         lane.Begin(this, _transport.Options.Streams.StagingBytes, _transport.Reactor.NowNanos);
         if (_stage is Stage.AwaitingLane) { GoUp(); }
         else { Count(1); }

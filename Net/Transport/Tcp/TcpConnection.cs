@@ -23,7 +23,6 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     private readonly Hello _ownHello;
     private IConnectionHandler? _handler;
     private TcpStream _stream = null!;
-    private IFrameStream _in = null!, _out = null!; // the socket, or a lane
     private Hello _peerHello;
     private Stage _stage;
     private IKeyRing? _keys;       // of this process, when the connection was begun
@@ -48,9 +47,9 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
 
     public bool IsUp => _stage is Stage.Up && _stream.IsOpen;
 
-    public int QueuedBytes => _out.QueuedBytes;
+    public int QueuedBytes => Out.QueuedBytes;
 
-    public long HeardNanos => _in.IsPaused ? _transport.Reactor.NowNanos : _in.LastReceivedNanos;
+    public long HeardNanos => In.IsPaused ? _transport.Reactor.NowNanos : In.LastReceivedNanos;
 
     public object? Tag { get; set; }
 
@@ -78,7 +77,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     /// <summary>Starts on a stream that is connecting.</summary>
     internal void BeginConnecting(TcpStream stream, NetAddress address)
     {
-        _in = _out = _stream = stream;
+        _stream = stream;
         _keys = _transport.Keys;
         _key = KeyRules.KeyFor(_keys, address);
         _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + _transport.Options.ConnectTimeoutNanos);
@@ -88,7 +87,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     /// acceptor adopt this connection.</summary>
     internal void BeginAccepted(TcpStream stream, in Hello peer, Admission? admission)
     {
-        _in = _out = _stream = stream;
+        _stream = stream;
         _peerHello = peer with { IsOnThisMachine = IsOnThisMachine(in peer) };
         _admission = admission;
         _reader.Seal = admission?.Receives;
@@ -203,7 +202,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
 
     /// <summary>Tries again to get a buffer: some may have come back.</summary>
     /// <returns>False if there still is none for this connection.</returns>
-    internal bool TryFeed() => _reader.WantedBytes == 0 || !_stream.IsOpen || _reader.TryResume(_in);
+    internal bool TryFeed() => _reader.WantedBytes == 0 || !_stream.IsOpen || _reader.TryResume(In);
 
     /// <summary>Ends a connection that is not up in time. Afterwards handles the keep-alive. It counts ticks instead of
     /// reading the clock, so that a pause of this process is not taken for the peer's death.</summary>
@@ -217,7 +216,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         }
         // Two peers would wait for ever if all their buffers hold data for one another.
         bool isStarved = _reader is { WantedBytes: > 0, Use: not BufferUse.Client }
-            && _in.LastReceivedNanos == _seenReceivedNanos;
+            && In.LastReceivedNanos == _seenReceivedNanos;
         _starvedTicks = isStarved ? _starvedTicks + 1 : 0;
         if (_starvedTicks * _transport.Options.PingIntervalNanos >= _transport.Options.DeadAfterNanos)
         {
@@ -225,8 +224,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
             Close(Errno.NoBuffers);
             return;
         }
-        bool isHeard = _in.LastReceivedNanos != _seenReceivedNanos || _in.IsPaused;
-        _seenReceivedNanos = _in.LastReceivedNanos;
+        bool isHeard = In.LastReceivedNanos != _seenReceivedNanos || In.IsPaused;
+        _seenReceivedNanos = In.LastReceivedNanos;
         _silentTicks = isHeard ? 0 : _silentTicks + 1;
         if (_silentTicks * _transport.Options.PingIntervalNanos >= _transport.Options.DeadAfterNanos)
         {
@@ -367,7 +366,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     private Errno SendFrame(FrameType type, ReadOnlySpan<byte> body, ReadOnlySpan<PayloadPart> payload,
         int payloadBytes)
     {
-        Errno status = FrameWriter.TrySend(_out, _admission?.Sends, type, body, payload, payloadBytes);
+        Errno status = FrameWriter.TrySend(Out, _admission?.Sends, type, body, payload, payloadBytes);
         if (status is Errno.None)
         {
             _transport.Counters.FramesSent++;

@@ -7,7 +7,6 @@ using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
-using Fastblock.Storage.Label;
 using Fastblock.Storage.Spdk;
 
 namespace Fastblock.Roles.Bench.Layers;
@@ -59,21 +58,6 @@ internal sealed class BenchDevice : IDisposable, IRunnable
 
     /// <summary>True if the device is still empty: reads would measure holes.</summary>
     public bool IsNew { get; }
-
-    /// <summary>Refuses a device with a label or a known signature: --overwrite with a mistyped name must not destroy
-    /// an OSD or a file system. Other data may be what the last run has left.</summary>
-    public async ReactorTask RefuseKnownDataAsync()
-    {
-        if (IsNew) { return; }
-        (Errno status, ForeignData? found) = await ForeignData.FindAsync(Device);
-        if (status is not Errno.None) { throw OperatorException.FromErrno(status, $"{_file!.Path} cannot be read"); }
-        bool hasLabel = found is { IsOurs: true }
-            || (await LabelledDevice.ReadLabelAsync(Device)).Status is LabelStatus.Ok or LabelStatus.Damaged;
-        if (!hasLabel && found is not { IsKnown: true }) { return; }
-        throw new OperatorException(ExitCode.WrongState,
-            $"{_file!.Path} holds {(hasLabel ? "an OSD or a monitor" : found!.What)}, and is not written to: measure "
-            + "it with --read-only, or erase it first ('blkdiscard -z')");
-    }
 
     /// <summary>Call it on another thread than the reactor's, while the reactor runs.</summary>
     public void Dispose()

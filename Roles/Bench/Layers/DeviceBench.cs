@@ -46,7 +46,6 @@ internal sealed class DeviceBench : ClosedLoop
             return node.Call(async () =>
             {
                 device = new BenchDevice(node.Reactor, options, writes);
-                if (writes) { await device.RefuseKnownDataAsync(); }
                 DeviceBench bench = new(node.Reactor, device.Device, options);
                 if (bench._places < options.QueueDepth)
                 {

@@ -82,7 +82,8 @@ public sealed class LaneTests
         List<PooledBuffer> all = [];
         while (rig.Buffers.TryRent(1) is { } buffer) { all.Add(buffer); }
         int sent = 0;
-        while (client.Connection.TrySend(FrameType.Raft, [1], [new PayloadPart(part, 0, 4096)]) is Errno.None) { sent++; }
+        PayloadPart block = new(part, 0, 4096);
+        while (client.Connection.TrySend(FrameType.Raft, [1], [block]) is Errno.None) { sent++; }
         rig.Until(() => rig.Verbs.SharedBytes >= LaneLimits.OwnCredits * LaneLimits.MessageBytes);
 
         Assert.Equal(Errno.None, other.Connection.TrySend(FrameType.Raft, [2]));
