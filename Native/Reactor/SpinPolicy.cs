@@ -32,6 +32,10 @@ internal sealed class SpinPolicy
     /// this one.</summary>
     private const long EnoughBytes = Units.MiB;
 
+    /// <summary>Difference that is more than chance with an eighth of these bytes. Requests at depth 1 would otherwise
+    /// go the far worse way for three trials.</summary>
+    private const double ClearGain = 0.35;
+
     /// <summary>Maximum last pause after which spinning is worth another try, as a multiple of the spin time. The pause
     /// includes the time to wake up, which spinning would save.</summary>
     private const int TryAgainBelow = 2;
@@ -110,10 +114,11 @@ internal sealed class SpinPolicy
     private void Judge()
     {
         long most = Math.Max(_bytes[0], _bytes[1]);
-        bool isEnough = most >= EnoughBytes && _nanos[0] > 0 && _nanos[1] > 0;
-        if (most >= LoadBytes && !isEnough) { return; }
         double sleeping = (double)_bytes[0] / _nanos[0], spinning = (double)_bytes[1] / _nanos[1];
         double gain = (spinning - sleeping) / Math.Max(spinning, sleeping);
+        bool isEnough = _nanos[0] > 0 && _nanos[1] > 0
+            && most >= (Math.Abs(gain) >= ClearGain ? EnoughBytes / 8 : EnoughBytes);
+        if (most >= LoadBytes && !isEnough) { return; }
         _gain = isEnough ? ((_gain ?? gain) + gain) / 2 : null; // one trial can be off by several per cent
         Array.Clear(_bytes);
         Array.Clear(_nanos);
