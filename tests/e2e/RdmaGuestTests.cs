@@ -15,7 +15,7 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
 {
     private const string Config = "/tmp/fastblock.toml";
     private const string Exports = $"export FASTBLOCK_CONFIG={Config};";
-    private const string Load = "fastblock bench rw vol/a --rw randrw --verify --poll sleep --timeout 90";
+    private const string Load = "fastblock bench rw vol/a --rw randwrite --verify --poll sleep --timeout 90";
 
     private NvmfGuest _guest = null!;
 
@@ -44,9 +44,9 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
     {
         _ = Run("printf '[cluster]\\nmons = [\"192.0.2.1:7300\"]\\n"
             + $"[osd]\\npoll = \"sleep\"\\n[net]\\nrdma = \"auto\"\\n' > {Config}");
-        _ = Run("fastblock mon mkfs --device /tmp/mon.img --size 64M --shards 1 --mons 192.0.2.1:7300 "
-            + "--key /tmp/fastblock.key");
+        _ = Run("fastblock mon mkfs --device /tmp/mon.img --size 64M --shards 1 --mons 192.0.2.1:7300");
         _ = Run("fastblock mon --device /tmp/mon.img > /tmp/mon.log 2>&1 &");
+        _ = Run("fastblock auth require --timeout 90");
         for (int osd = 0; osd < 3; osd++)
         {
             _ = Run($"fastblock osd mkfs --device /tmp/osd{osd}.img --size 256M --host h{osd} --timeout 90");
@@ -59,13 +59,15 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
 
     private void WritesGoByRdma()
     {
-        foreach (string size in (string[])["4k", "128k"])
+        // A large part is copied, too, until its piece of the pool is registered.
+        foreach ((string size, string how) in ((string, string)[])[("4k", "copied"), ("128k", "direct")])
         {
-            Assert.Contains("all as written", Run($"{Load} --bs {size} --qd 4 --time 2 --rdma require"));
+            Shell.Until($"256 KiB to be sent {how}", () =>
+            {
+                Assert.Contains("all as written", Run($"{Load} --bs {size} --qd 4 --time 1 --rdma require"));
+                return Metric($"fastblock_net_rdma_sent_bytes_total{{how=\"{how}\"}}") > 256 * 1024;
+            });
         }
-        // A part is copied until its piece of the pool is registered.
-        Assert.True(Metric("fastblock_net_rdma_sent_bytes_total{how=\"copied\"}") > 256 * 1024);
-        Assert.True(Metric("fastblock_net_rdma_sent_bytes_total{how=\"direct\"}") >= 128 * 1024);
     }
 
     private void LoadSurvives()

@@ -69,6 +69,17 @@ public sealed class SpinPolicyTests
         Assert.Equal(spins ? 1 : 0, Load(PeriodNanos - TrialNanos, bytesSpinning, bytesSleeping));
     }
 
+    /// <summary>A trial moves 300 KB in its better half.</summary>
+    [Theory]
+    [InlineData(50, true)]
+    [InlineData(30, false)]
+    public void One_small_trial_counts_only_if_its_outcome_is_clear(int bytesSpinning, bool spins)
+    {
+        _now = 6 * PeriodNanos;
+        Load(TrialNanos, bytesSpinning, 60);
+        Assert.Equal(spins ? 1 : 0, Load(PeriodNanos - TrialNanos, bytesSpinning, 60));
+    }
+
     [Fact]
     public void In_a_trial_it_spins_half_of_the_time()
     {
