@@ -29,6 +29,9 @@ internal sealed partial class MonServer
     private KnownKeys? _reviewed;
     private long _reviewAt;
 
+    /// <summary>True if the cluster requires keys. Any thread.</summary>
+    public bool RequiresKeys => _keys is { AdmitsPlain: false };
+
     /// <summary>Administrator that the device names: see <see cref="AdminRecovery"/>.</summary>
     private AdminKeyMark? _newAdmin;
 

@@ -17,7 +17,8 @@ internal static class OsdMetrics
         Log log)
     {
         server.OnStarted = () => Register(registry, server);
-        return MetricsEndpoint.TryServe(address, registry, () => HealthOf(server), keys, log);
+        return MetricsEndpoint.TryServe(address, registry, () => HealthOf(server),
+            keys with { AreKeysRequired = () => server.Keys is { AdmitsPlain: false } }, log);
     }
 
     private static (bool IsHealthy, string Text) HealthOf(OsdServer server) =>

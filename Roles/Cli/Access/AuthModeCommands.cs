@@ -171,8 +171,18 @@ internal static class AuthModeCommands
     private static async ReactorTask<ExitCode> SetAsync(ClusterSession session, AuthMode mode, bool force, string doing,
         NewKey? made)
     {
+        // Asked first: afterwards this client may be shut out.
+        ControlReply? health = mode is not AuthMode.AuthRequired ? null
+            : await session.Mon.RequestAsync(new ControlRequest { Health = new HealthRequest() }, session.LeftNanos);
         AuthModeRequest request = new() { Mode = mode, Force = force };
         _ = await session.AskAsync(new ControlRequest { AuthMode = request }, doing);
+        foreach (HealthItem item in health?.HealthResult?.Items ?? [])
+        {
+            if (item.Code != "METRICS_OPEN") { continue; }
+            Console.Error.WriteLine("fastblock: these show no metrics until they have a metrics_token_file: "
+                + $"{string.Join(", ", item.Details)}. The same holds for nbd, vhost and nvmf, unless their metrics "
+                + "are at a loopback address");
+        }
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();

@@ -87,7 +87,8 @@ internal static class MonCommand
         using MetricsRegistry registry = new();
         server.OnStarted = () => MonMetrics.Register(registry, server);
         using MetricsServer? endpoint = MetricsEndpoint.TryServe(metrics, registry,
-            () => server.HasFailed ? (false, "failed") : (true, "ok"), config.Mon.MetricsKeys, log);
+            () => server.HasFailed ? (false, "failed") : (true, "ok"),
+            config.Mon.MetricsKeys with { AreKeysRequired = () => server.RequiresKeys }, log);
         return process.Run(() => StartAsync(server, store),
             () =>
             {

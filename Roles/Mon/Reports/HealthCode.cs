@@ -156,9 +156,8 @@ internal sealed class HealthCode
         "they get one by themselves, seconds after their start: upgrade and start them, and install OpenSSL 3 there");
 
     public static readonly HealthCode MetricsOpen = new("METRICS_OPEN", HealthLevel.HealthOk,
-        "{0} monitors and OSDs show their metrics to everybody who reaches them",
-        "set metrics_token_file in their configuration and start them again, or use an address that only Prometheus "
-            + "reaches");
+        "{0} monitors and OSDs show their metrics to everybody, or to nobody if keys are required",
+        "set metrics_token_file in their configuration and start them again, or use a loopback address");
 
     public static readonly HealthCode RdmaMissing = new("RDMA_MISSING", HealthLevel.HealthWarn,
         "{0} connections carry no I/O, since RDMA is required and does not work",

@@ -27,7 +27,7 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     private readonly Lock _lock = new();
     private bool _isReading;
     private volatile State _state;
-    private volatile Nodes _nodes = new([], [], false);
+    private volatile Nodes _nodes = new([], [], false, false);
 
     /// <exception cref="OperatorException">The user has named a key that cannot be used.</exception>
     public ClientKeys(KeyPlaces places)
@@ -49,6 +49,9 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
 
     /// <summary>True if the map says so. Nodes insist on it, too.</summary>
     public bool Encrypts => _nodes.Encrypts;
+
+    /// <summary>True if the map says that the cluster requires keys.</summary>
+    public bool AreRequired => _nodes.RequireKeys;
 
     /// <summary>The key in use; null = none.</summary>
     public FoundKey? Key => _state.Key;
@@ -77,7 +80,8 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
         {
             keys[NodeKeys.NameOf(PeerRole.Mon, mon.Id.Value)] = mon.Key;
         }
-        _nodes = new Nodes(plain, keys, map.Cluster?.Has(ClusterFlag.Encrypt) ?? false);
+        _nodes = new Nodes(plain, keys, map.Cluster?.Has(ClusterFlag.Encrypt) ?? false,
+            map.Cluster is { Auth: AuthMode.AuthRequired });
     }
 
     public string? Judge(Certificate certificate, out PeerIdentity? identity)
@@ -205,5 +209,6 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     /// <param name="Missing">Why OpenSSL, and so the key, cannot be used.</param>
     private sealed record State(FoundKey? Key, OwnKey? Own, string? Missing, IReadOnlyList<FoundKey> Keys);
 
-    private sealed record Nodes(HashSet<NetAddress> Plain, Dictionary<string, PublicKey> Keys, bool Encrypts);
+    private sealed record Nodes(HashSet<NetAddress> Plain, Dictionary<string, PublicKey> Keys, bool Encrypts,
+        bool RequireKeys);
 }

@@ -21,13 +21,16 @@ internal sealed class MetricsAccess
     private readonly Lock _lock = new();
     private readonly string _path;
     private readonly Log _log;
+    private readonly Func<bool>? _isShut;
     private string? _token;
     private long _stamp;
 
     /// <summary>Reads the token and the keys. Throws an <see cref="OperatorException"/> if they cannot be
     /// used.</summary>
-    public MetricsAccess(MetricsKeys keys, Log log)
+    /// <param name="isOpen">True if other machines reach the address, and there is no token.</param>
+    public MetricsAccess(MetricsKeys keys, Log log, bool isOpen = false)
     {
+        _isShut = isOpen ? keys.AreKeysRequired : null;
         (Section, _path, _log) = (keys.Section, keys.TokenFile, log);
         if (keys.TlsFolder.Length > 0)
         {
@@ -52,7 +55,7 @@ internal sealed class MetricsAccess
     /// password, which browsers send.</summary>
     public bool Admits(string authorization)
     {
-        if (!NeedsToken) { return true; }
+        if (!NeedsToken) { return _isShut?.Invoke() != true; }
         string[] words = authorization.Split(' ', 2, StringSplitOptions.TrimEntries);
         if (words.Length < 2) { return false; }
         if (words[0].Equals("Bearer", StringComparison.OrdinalIgnoreCase)) { return IsToken(words[1]); }

@@ -12,12 +12,13 @@ namespace Fastblock.Roles.Shared.Metrics;
 /// <summary>The HTTP endpoint of a role, as named by its option or setting.</summary>
 internal static class MetricsEndpoint
 {
-    /// <summary>True if everybody who reaches the address may read the metrics.</summary>
+    /// <summary>True if other machines reach the address, and there is no token. Then everybody may read the
+    /// metrics, or nobody while the cluster requires keys.</summary>
     public static bool IsOpen(string address, MetricsKeys keys) => address.Length > 0 && keys.TokenFile.Length == 0
         && !IPAddress.IsLoopback(CommonOptions.Address(address, 0, "metrics address").Address);
 
     /// <summary>Starts to serve. Returns null, and serves nothing, if <paramref name="address"/> is empty.</summary>
-    /// <param name="log">Gets a warning if everybody can read the metrics.</param>
+    /// <param name="log">Gets a warning if the address <see cref="IsOpen"/>.</param>
     public static MetricsServer? TryServe(string address, MetricsRegistry registry,
         Func<(bool IsHealthy, string Text)> health, MetricsKeys keys, Log log)
     {
@@ -25,10 +26,12 @@ internal static class MetricsEndpoint
         KeyMetrics.Register(registry);
         RdmaMetrics.Register(registry);
         NetAddress at = CommonOptions.Address(address, 0, "metrics address");
-        MetricsAccess access = new(keys, log);
-        if (IsOpen(address, keys))
+        bool isOpen = IsOpen(address, keys);
+        MetricsAccess access = new(keys, log, isOpen);
+        if (isOpen)
         {
-            log.Warn($"everybody who reaches {at} can read the metrics: set {keys.Section}.metrics_token_file");
+            log.Warn($"everybody who reaches {at} can read the metrics, or nobody if the cluster requires keys: "
+                + $"set {keys.Section}.metrics_token_file");
         }
         try
         {

@@ -212,6 +212,10 @@ internal sealed class MetricsServer : IDisposable
                 Send(connection, isHealthy ? "200 OK" : "503 Service Unavailable", "text/plain",
                     isAdmitted ? line + "\n" : "", !isHead);
                 break;
+            case not null when !isAdmitted && !_access!.NeedsToken:
+                Send(connection, "403 Forbidden", "text/plain", "the cluster requires keys, and this server has no "
+                    + $"token for its metrics: set {_access.Section}.metrics_token_file\n", !isHead);
+                break;
             case not null when !isAdmitted:
                 Send(connection, "401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"fastblock\"", "text/plain",
                     $"a token is needed: that of {_access!.Section}.metrics_token_file\n", !isHead);

@@ -184,7 +184,8 @@ internal static class ConfigSchema
     private static ConfigKey MetricsToken(string section, Func<FastblockConfig, MetricsKeys> get,
         Func<FastblockConfig, MetricsKeys, FastblockConfig> set) =>
         ConfigKey.Text(section, "metrics_token_file",
-            "File with a token that readers of the metrics must show; empty = everybody may read them.",
+            "File with a token that readers of the metrics must show; empty = everybody may read them, but only at a "
+                + "loopback address if the cluster requires keys.",
             c => get(c).TokenFile, (c, v) => set(c, get(c) with { TokenFile = v }));
 
     private static ConfigKey MetricsTls(string section, Func<FastblockConfig, MetricsKeys> get,

@@ -29,7 +29,13 @@ internal sealed class ClusterSession
     private ClusterSession(FastblockConfig config, bool json, TimeSpan timeout, Reactor reactor, TcpTransport transport,
         ClientKeys keys)
     {
-        Config = config;
+        MetricsKeys Follow(MetricsKeys readers) => readers with { AreKeysRequired = () => keys.AreRequired };
+        Config = config with
+        {
+            Nbd = config.Nbd with { MetricsKeys = Follow(config.Nbd.MetricsKeys) },
+            Vhost = config.Vhost with { MetricsKeys = Follow(config.Vhost.MetricsKeys) },
+            Nvmf = config.Nvmf with { MetricsKeys = Follow(config.Nvmf.MetricsKeys) },
+        };
         ImageKeys = new ImageKeyring(new SecretPlace(config.Client.ImageKeys));
         Keys = keys;
         _log = new Log("client", reactor.Clock, new StderrLogOutput(), config.Log.Level);
