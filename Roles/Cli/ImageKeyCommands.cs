@@ -153,7 +153,7 @@ internal static class ImageKeyCommands
     private static async ReactorTask<ExitCode> ChangeAsync(ClusterSession session, ImageSpec spec, SecretPlace next,
         string? note, bool isRotation)
     {
-        (ImageInfo image, ImageKeyRecord record) = await SlotsAsync(session, spec);
+        (ImageInfo image, ImageKeyRecord record) = await SlotsAsync(session, spec, "--manage");
         OpenedSlot opened = await OpenAsync(session, spec, image, record);
         if (isRotation && opened.Number == 0)
         {
@@ -181,7 +181,7 @@ internal static class ImageKeyCommands
 
     private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, ImageSpec spec, uint number)
     {
-        (ImageInfo image, _) = await SlotsAsync(session, spec);
+        (ImageInfo image, _) = await SlotsAsync(session, spec, "--manage");
         ImageKeyChangeRequest request = new() { Image = image.Id.Value };
         request.Remove.Add(number);
         _ = await session.AskAsync(new ControlRequest { ImageKeyChange = request },
@@ -213,9 +213,9 @@ internal static class ImageKeyCommands
     }
 
     private static async ReactorTask<(ImageInfo Image, ImageKeyRecord Slots)> SlotsAsync(ClusterSession session,
-        ImageSpec spec)
+        ImageSpec spec, string right = "--read")
     {
-        (_, ImageInfo image) = ImageShowCommands.Find(await session.MapAsync(), spec);
+        (_, ImageInfo image) = ImageShowCommands.Find(session, await session.MapAsync(), spec, right);
         if (image.Encryption is null)
         {
             throw new OperatorException(ExitCode.WrongState, $"image '{spec}' is not encrypted");

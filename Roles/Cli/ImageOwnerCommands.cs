@@ -65,7 +65,7 @@ internal static class ImageOwnerCommands
 
     private static async ReactorTask<List<SessionStatus>> SessionsOfAsync(ClusterSession session, ImageSpec spec)
     {
-        (_, ImageInfo image) = ImageShowCommands.Find(await session.MapAsync(), spec);
+        (_, ImageInfo image) = ImageShowCommands.Find(session, await session.MapAsync(), spec);
         ControlReply reply = await session.AskAsync(new ControlRequest { SessionList = new SessionListRequest() },
             "sessions");
         List<SessionStatus> sessions = [];
@@ -81,7 +81,7 @@ internal static class ImageOwnerCommands
     private static async ReactorTask<ExitCode> FenceAsync(ClusterSession session, ImageSpec spec, Guid instance,
         FenceTime how)
     {
-        (_, ImageInfo before) = ImageShowCommands.Find(await session.MapAsync(), spec);
+        (_, ImageInfo before) = ImageShowCommands.Find(session, await session.MapAsync(), spec, "--write");
         if (before.OwnerGeneration == 0)
         {
             throw new OperatorException(ExitCode.WrongState, $"image '{spec}' has never had an owner");

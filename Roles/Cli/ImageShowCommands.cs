@@ -41,9 +41,12 @@ internal static class ImageShowCommands
     }
 
     /// <summary>Finds the image in the map. Throws if it does not exist.</summary>
-    internal static (PoolInfo Pool, ImageInfo Image) Find(ClusterMap map, ImageSpec spec)
+    /// <param name="right">Option of 'auth rights' that the command needs.</param>
+    internal static (PoolInfo Pool, ImageInfo Image) Find(ClusterSession session, ClusterMap map, ImageSpec spec,
+        string right = "--read")
     {
-        PoolInfo pool = FindPool(map, spec.Pool);
+        string unseen = session.Mon.Unseen($"{right} {spec}");
+        PoolInfo pool = FindPool(map, spec.Pool, unseen);
         if (!map.TryGetImage(pool.Id, spec.Image, out ImageInfo? image))
         {
             List<string> names = [];
@@ -53,26 +56,30 @@ internal static class ImageShowCommands
             }
             string hint = NearestName.Hint(spec.Image, names);
             throw new OperatorException(ExitCode.NotFound,
-                $"there is no image '{spec}'{(hint.Length > 0 ? hint : $": 'fastblock image ls {spec.Pool}' lists them")}");
+                $"there is no image '{spec}'{(hint.Length > 0 ? hint : $": 'fastblock image ls {spec.Pool}' lists them")}"
+                    + unseen);
         }
         return (pool, image);
     }
 
     /// <summary>Finds the pool in the map. Throws if it does not exist.</summary>
-    internal static PoolInfo FindPool(ClusterMap map, string name)
+    internal static PoolInfo FindPool(ClusterSession session, ClusterMap map, string name) =>
+        FindPool(map, name, session.Mon.Unseen($"--read {name}"));
+
+    private static PoolInfo FindPool(ClusterMap map, string name, string unseen)
     {
         if (map.TryGetPool(name, out PoolInfo? pool)) { return pool; }
         List<string> names = [];
         foreach (PoolInfo known in map.Pools) { names.Add(known.Name); }
         string hint = NearestName.Hint(name, names);
         throw new OperatorException(ExitCode.NotFound,
-            $"there is no pool '{name}'{(hint.Length > 0 ? hint : ": 'fastblock pool ls' lists them")}");
+            $"there is no pool '{name}'{(hint.Length > 0 ? hint : ": 'fastblock pool ls' lists them")}{unseen}");
     }
 
     private static async ReactorTask<ExitCode> ListAsync(ClusterSession session, string? pool, bool all)
     {
         ClusterMap map = await session.MapAsync();
-        if (pool is not null) { _ = FindPool(map, pool); }
+        if (pool is not null) { _ = FindPool(session, map, pool); }
         List<(ImageInfo Image, PoolInfo Pool)> images = [];
         foreach (ImageInfo image in map.Images)
         {
@@ -102,7 +109,7 @@ internal static class ImageShowCommands
 
     private static async ReactorTask<ExitCode> InfoAsync(ClusterSession session, ImageSpec spec)
     {
-        (PoolInfo pool, ImageInfo image) = Find(await session.MapAsync(), spec);
+        (PoolInfo pool, ImageInfo image) = Find(session, await session.MapAsync(), spec);
         CommandOutput.Print(session.Json, json => WriteJson(json, image, pool),
             output => WriteText(output, image, pool));
         return ExitCode.Ok;
@@ -160,7 +167,7 @@ internal static class ImageShowCommands
     private static async ReactorTask<ExitCode> UsageAsync(ClusterSession session, ImageSpec spec)
     {
         ClusterMap map = await session.MapAsync();
-        (PoolInfo pool, ImageInfo image) = Find(map, spec);
+        (PoolInfo pool, ImageInfo image) = Find(session, map, spec);
         long allocated = 0;
         HashSet<ulong> counted = [];
         ControlRequest request = new() { ImageUsage = new ImageUsageRequest { Image = image.Id.Value } };

@@ -61,7 +61,8 @@ internal static class PgCommand
         PoolInfo? pool = null;
         if (poolName is not null && !map.TryGetPool(poolName, out pool))
         {
-            throw new OperatorException(ExitCode.NotFound, $"there is no pool '{poolName}'");
+            throw new OperatorException(ExitCode.NotFound,
+                $"there is no pool '{poolName}'{session.Mon.Unseen($"--read {poolName}")}");
         }
         ControlReply reply = await session.AskAsync(
             new ControlRequest { PgStats = new PgStatsRequest { Pool = pool?.Id.Value ?? 0 } }, "pg ls");
@@ -131,7 +132,7 @@ internal static class PgCommand
         uint objectIndex = 0;
         if (spec is not null)
         {
-            (PoolInfo pool, ImageInfo image) = ImageShowCommands.Find(map, spec);
+            (PoolInfo pool, ImageInfo image) = ImageShowCommands.Find(session, map, spec);
             if (offset >= image.SizeBytes)
             {
                 throw new OperatorException(ExitCode.Usage,
@@ -142,7 +143,7 @@ internal static class PgCommand
         }
         if (!map.TryGetPg(id, out PgInfo? pg))
         {
-            throw new OperatorException(ExitCode.NotFound, $"there is no PG {id}");
+            throw new OperatorException(ExitCode.NotFound, $"there is no PG {id}{session.Mon.Unseen("--read POOL")}");
         }
         CommandOutput.Print(session.Json, json =>
         {

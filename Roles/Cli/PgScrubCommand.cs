@@ -52,7 +52,7 @@ internal static class PgScrubCommand
         ClusterMap map = await session.MapAsync();
         if (pg is { } one && !map.TryGetPg(one, out _))
         {
-            throw new OperatorException(ExitCode.NotFound, $"there is no PG {one}");
+            throw new OperatorException(ExitCode.NotFound, $"there is no PG {one}{session.Mon.Unseen("--may admin")}");
         }
         SortedDictionary<ulong, PgStatus> before = await StatsAsync(session, pg);
         List<string> refused = [];

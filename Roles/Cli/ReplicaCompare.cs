@@ -35,7 +35,7 @@ internal sealed class ReplicaCompare(ClusterSession session)
     public async ReactorTask<ExitCode> RunAsync(string? poolName)
     {
         ClusterMap map = await session.MapAsync();
-        PoolInfo? pool = poolName is null ? null : ImageShowCommands.FindPool(map, poolName);
+        PoolInfo? pool = poolName is null ? null : ImageShowCommands.FindPool(session, map, poolName);
         List<PgInfo> pgs = [];
         foreach (PgInfo pg in map.Pgs)
         {

@@ -53,7 +53,8 @@ internal static class SubsystemCommand
     }
 
     /// <summary>Finds a subsystem in the map. Throws if it does not exist.</summary>
-    internal static SubsystemInfo Find(ClusterMap map, string name)
+    /// <param name="right">The right that the command needs, as in "--read POOL".</param>
+    internal static SubsystemInfo Find(ClusterSession session, ClusterMap map, string name, string right)
     {
         Guid cluster = map.Cluster!.Uuid;
         if (Nqns.Resolve(cluster, name) is { } nqn && map.Fabrics.TryGetSubsystem(nqn, out SubsystemInfo? found))
@@ -65,7 +66,8 @@ internal static class SubsystemCommand
         string hint = names.Count == 0 ? $": 'fastblock subsystem create {name}' makes it"
             : NearestName.Hint(name, names);
         throw new OperatorException(ExitCode.NotFound,
-            $"there is no subsystem '{name}'{(hint.Length > 0 ? hint : ": 'fastblock subsystem ls' lists them")}");
+            $"there is no subsystem '{name}'{(hint.Length > 0 ? hint : ": 'fastblock subsystem ls' lists them")}"
+                + session.Mon.Unseen(right));
     }
 
     // ---- create, rm ----
@@ -165,8 +167,8 @@ internal static class SubsystemCommand
     private static async ReactorTask<ExitCode> AddAsync(ClusterSession session, string name, ImageSpec spec, uint nsid)
     {
         ClusterMap map = await session.MapAsync();
-        _ = Find(map, name);
-        (_, ImageInfo image) = ImageShowCommands.Find(map, spec);
+        _ = Find(session, map, name, $"--manage {spec.Pool}");
+        (_, ImageInfo image) = ImageShowCommands.Find(session, map, spec, "--manage");
         NamespaceAddRequest request = new() { Subsystem = name, Pool = spec.Pool, Image = spec.Image, Nsid = nsid };
         ControlReply reply = await session.AskAsync(new ControlRequest { NamespaceAdd = request },
             $"'{spec}' was not added");

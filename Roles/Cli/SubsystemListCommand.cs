@@ -29,7 +29,7 @@ internal static class SubsystemListCommand
     {
         ClusterMap map = await session.MapAsync();
         IReadOnlyCollection<SubsystemInfo> subsystems =
-            name is null ? map.Fabrics.Subsystems : [SubsystemCommand.Find(map, name)];
+            name is null ? map.Fabrics.Subsystems : [SubsystemCommand.Find(session, map, name, "--read POOL")];
         CommandOutput.Print(session.Json, json => WriteJson(json, map, subsystems),
             output => WriteText(output, map, subsystems));
         return ExitCode.Ok;

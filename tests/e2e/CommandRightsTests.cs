@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
 using System.Linq;
+using System.Text.RegularExpressions;
 using System.Threading.Tasks;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
@@ -145,20 +146,55 @@ public sealed class CommandRightsTests
                     ExitCode code = Run($"{command} --config {config} --key {key} --timeout 10", out string said);
                     bool isRefused = code is ExitCode.Permission || (code is ExitCode.NotFound && line[0] == '?'
                         && !Strangers.Contains(kind, StringComparison.Ordinal));
-                    if (MayRun(who, kind) == isRefused || code is ExitCode.Timeout or ExitCode.NoConnection)
+                    if (MayRun(who, kind) == isRefused || code is ExitCode.Timeout or ExitCode.NoConnection
+                        || (isRefused && !Advises(said, kind, key)))
                     {
                         lock (wrong) { wrong.Add($"{kind}: {line}: {code}: {said}"); }
                     }
                 }
             }
-            Console.SetOut(output);
             Assert.True(wrong.Count == 0, string.Join("\n", wrong));
+            FollowAdvice(config, keys, folder.FullName);
         }
         finally
         {
             Console.SetOut(output);
             Console.SetError(errors);
             folder.Delete(recursive: true);
+        }
+    }
+
+    /// <summary>True if a refusal names the key file, and the command that ends the refusal. Each known client has the
+    /// name of its kind.</summary>
+    private static bool Advises(string said, string kind, string key) =>
+        said.Contains(kind == "none" ? "--key FILE" : $"key file {key}", StringComparison.Ordinal)
+        && said.Contains(Strangers.Contains(kind, StringComparison.Ordinal) ? "'fastblock auth add'"
+            : $"'fastblock auth rights {kind} --add --", StringComparison.Ordinal);
+
+    /// <summary>Images that a key cannot see. The advised command gives the right, and takes none away.</summary>
+    private static void FollowAdvice(string config, Dictionary<string, string> keys, string folder)
+    {
+        string Said(ExitCode code, string line, string kind)
+        {
+            ExitCode got = Run($"{line} --config {config} --key {keys[kind]}", out string said);
+            Assert.True(got == code, $"{line}: {got}: {said}");
+            return said;
+        }
+
+        const string Write = "bench rw vol/read --rw randwrite --time 0.1";
+        string hidden = Said(ExitCode.NotFound, $"nbd vol/read --listen {folder}/s", "write");
+        Assert.True(Advises(hidden, "write", keys["write"]), hidden);
+        Assert.Equal(hidden.Replace("read", "none", StringComparison.Ordinal),
+            Said(ExitCode.NotFound, $"nbd vol/none --listen {folder}/s", "write"));
+        _ = Said(ExitCode.Ok, Regex.Match(hidden, "'fastblock (auth rights [^']+)'").Groups[1].Value, "admin");
+        _ = Said(ExitCode.Ok, Write, "write");
+        _ = Said(ExitCode.Ok, "image info vol/write", "write");
+
+        _ = Said(ExitCode.Ok, "auth rights read --add --read *", "admin");
+        foreach (string kind in (string[])["read", "admin"])
+        {
+            string absent = Said(ExitCode.NotFound, "image info vol/none", kind);
+            Assert.DoesNotContain("key", absent, StringComparison.Ordinal);
         }
     }
 

@@ -21,15 +21,18 @@ internal static class AuthChangeCommands
         Argument<string> name = NameArgument();
         RightsOptions rights = new();
         ManualCommand command = new("rights", "Replace all rights of a client. Open connections follow at once.",
-            "fastblock auth rights vm1 --write vol/vm1");
+            "fastblock auth rights vm1 --write vol/vm1", "fastblock auth rights vm1 --add --read vol/golden");
+        Option<bool> add = new("--add") { Description = "Keep the present rights, and add these." };
         command.Arguments.Add(name);
         rights.AddTo(command);
+        command.Options.Add(add);
         return command.Does(parsed =>
         {
             (ulong may, List<AuthGrantName> grants) = rights.Of(parsed);
             AuthRightsRequest request = new() { Name = parsed.GetRequiredValue(name), May = may };
             request.Grants.AddRange(grants);
-            string done = $"{request.Name} may now: {RightsOptions.Show(may, grants)}";
+            request.Add = parsed.GetValue(add);
+            string done = $"{request.Name} may now{(request.Add ? " also" : "")}: {RightsOptions.Show(may, grants)}";
             return ClusterSession.Run(parsed, session =>
                 ChangeAsync(session, new ControlRequest { AuthRights = request }, "auth rights", done));
         });

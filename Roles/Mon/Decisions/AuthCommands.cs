@@ -45,7 +45,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
             EndsMs = request.ForMs > 0 ? wallMillis + request.ForMs : 0,
             Keys = { new AuthKey { PublicKey = request.PublicKey, CreatedMs = wallMillis } },
         };
-        if (SetRights(record, request.May, request.Grants) is { } wrong) { return wrong; }
+        if (AddRights(record, request.May, request.Grants) is { } wrong) { return wrong; }
         MonChanges changes = new(facts.Store);
         changes.Put(record);
         return Done(changes);
@@ -82,7 +82,12 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
     public async ReactorTask<MonVerdict> SetRightsAsync(AuthRightsRequest request)
     {
         if (!TryRead(request.Name, out AuthRecord record)) { return NoSuchClient(request.Name); }
-        if (SetRights(record, request.May, request.Grants) is { } wrong) { return wrong; }
+        if (!request.Add)
+        {
+            record.May = 0;
+            record.Grants.Clear();
+        }
+        if (AddRights(record, request.May, request.Grants) is { } wrong) { return wrong; }
         Invariant.Require(ClientInfo.TryRead(record.ToByteArray(), Map.Epoch, out ClientInfo now));
         if (WhyNotWithout(Map.Clients.TryGet(request.Name, out ClientInfo? old) ? old : now, now) is { } last)
         {
@@ -211,7 +216,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         return row;
     }
 
-    private MonVerdict? SetRights(AuthRecord record, ulong may, RepeatedField<AuthGrantName> grants)
+    private MonVerdict? AddRights(AuthRecord record, ulong may, RepeatedField<AuthGrantName> grants)
     {
         if ((may & ~KnownRights) != 0) { return Invalid("the rights are admin, add-osds and see-status"); }
         if (may == 0 && grants.Count == 0)
@@ -219,19 +224,19 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
             return Invalid("a client needs a right: --read, --write or --manage POOL[/IMAGE], or --may admin, "
                 + $"add-osds or see-status; 'fastblock auth rm {record.Name}' takes all away");
         }
-        if (grants.Count > ClusterLimits.MaxGrants)
-        {
-            return Invalid($"a client has at most {ClusterLimits.MaxGrants} rights: give it whole pools");
-        }
-        record.May = may;
-        record.Grants.Clear();
+        if (grants.Count > ClusterLimits.MaxGrants) { return TooManyRights(); }
+        record.May |= may;
         foreach (AuthGrantName name in grants)
         {
             if (_names.TryResolve(name, out AuthGrant grant) is { } wrong) { return wrong; }
             if (!record.Grants.Contains(grant)) { record.Grants.Add(grant); }
+            if (record.Grants.Count > ClusterLimits.MaxGrants) { return TooManyRights(); }
         }
         return null;
     }
+
+    private static MonVerdict TooManyRights() =>
+        Invalid($"a client has at most {ClusterLimits.MaxGrants} rights: give it whole pools");
 
     /// <summary>Refuses a change that leaves nobody who could administrate the cluster.</summary>
     private MonVerdict? WhyNotWithout(ClientInfo client, ClientInfo? now)

@@ -14,7 +14,6 @@ namespace Fastblock.Roles.Mon.Decisions;
 internal sealed class CommandAccess(MonFacts facts)
 {
     private readonly CommandTargets _targets = new(facts);
-    private readonly GrantNames _names = new(facts);
 
     private ClusterMap Map => facts.Map;
 
@@ -86,7 +85,7 @@ internal sealed class CommandAccess(MonFacts facts)
             : Refuse(ControlStatus.StatusPermission, $"{asker.Name} may not ask this: it has the key of a node");
     }
 
-    private MonVerdict? Needs(ClientInfo client, AuthRight right, string doing) => client.Has(right) ? null
+    private static MonVerdict? Needs(ClientInfo client, AuthRight right, string doing) => client.Has(right) ? null
         : Refusal(client, doing, $"--may {GrantNames.WordFor(right)}");
 
     private MonVerdict? WhyNotImages(ControlRequest request, ClientInfo client, CommandRight right)
@@ -122,7 +121,7 @@ internal sealed class CommandAccess(MonFacts facts)
         return client.IsAdmin;
     }
 
-    private MonVerdict Refusal(ClientInfo client, string doing, string option) =>
-        Refuse(ControlStatus.StatusPermission, $"{client.Name} may not {doing}: an administrator can allow it with "
-            + $"'{_names.CommandFor(client, option)}'");
+    private static MonVerdict Refusal(ClientInfo client, string doing, string option) =>
+        Refuse(ControlStatus.StatusPermission,
+            $"{client.Name} may not {doing}: {RightsAdvice.Grant(client.Name, option)}");
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
@@ -9,9 +8,6 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// does not cover a new image with the old name.</summary>
 internal sealed class GrantNames(MonFacts facts)
 {
-    /// <summary>Maximum number of rights in the advice of a refusal.</summary>
-    private const int MostAdvised = 8;
-
     private ClusterMap Map => facts.Map;
 
     /// <summary>Finds what a right names.</summary>
@@ -51,24 +47,6 @@ internal sealed class GrantNames(MonFacts facts)
         if (!Map.TryGetImage(number, out ImageInfo? image)) { return null; }
         name.Image = image.Name;
         return name;
-    }
-
-    /// <summary>Returns the command that gives a client one more right. The command replaces all rights, so it names
-    /// the present ones, too.</summary>
-    /// <param name="more">As in "--read vol/golden".</param>
-    public string CommandFor(ClientInfo client, string more)
-    {
-        StringBuilder command = new($"fastblock auth rights {client.Name}");
-        if (client.Grants.Count > MostAdvised) { return $"{command} ... {more}"; }
-        foreach (AuthRight right in (AuthRight[])[AuthRight.Admin, AuthRight.AddOsds, AuthRight.SeeStatus])
-        {
-            if ((client.May & (ulong)right) != 0) { _ = command.Append($" --may {WordFor(right)}"); }
-        }
-        foreach (AccessGrant grant in client.Grants)
-        {
-            if (NameOf(grant) is { } name) { _ = command.Append($" {OptionFor(name.Level, name.Pool, name.Image)}"); }
-        }
-        return $"{command} {more}";
     }
 
     public static string OptionFor(AuthLevel level, string pool, string image) =>

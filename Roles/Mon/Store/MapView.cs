@@ -38,7 +38,8 @@ internal sealed class MapView
     public string Signature { get; private set; }
 
     /// <summary>Tells views apart for watchers that come back; 0 = all is seen.</summary>
-    public ulong Number => SeesAll ? 0 : (1UL << 32) | Crc32C.Compute(Encoding.UTF8.GetBytes(Signature));
+    public ulong Number => SeesAll ? 0
+        : (1UL << 32) | (_allImages ? MapKeys.ViewOfAllImages : 0) | Crc32C.Compute(Encoding.UTF8.GetBytes(Signature));
 
     /// <summary>Equal for views with the same pools.</summary>
     public string PoolSignature { get; private set; } = "";

@@ -28,9 +28,12 @@ internal sealed partial class OsdShard
             AnswerAsync(connection, message.Id, message.Request).Start();
             return;
         }
-        string who = connection.PeerHello.Identity?.Name ?? "a client without a key";
+        string? who = connection.PeerHello.Identity?.Name;
+        // The client may not learn the name of an image that it has given by its number.
+        string option = message.Request.ImageUsage is null ? "--may admin" : "--read POOL/IMAGE";
         _ = ControlCodec.TrySendReply(connection, message.Id, ControlCodec.Reply(ControlStatus.StatusPermission,
-            $"{who} has no right to ask osd.{Identity.Id.Value} that"));
+            $"{who ?? "a client without a key"} has no right to ask osd.{Identity.Id.Value} that: "
+                + RightsAdvice.Grant(who, option)));
     }
 
     private async ReactorTask AnswerAsync(IConnection connection, ulong id, ControlRequest request)

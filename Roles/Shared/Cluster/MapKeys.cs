@@ -8,6 +8,9 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// is the order of the numbers. docs/internals/wire-protocol-control.md lists them.</summary>
 internal static class MapKeys
 {
+    /// <summary>Bit of the number of a view: the view hides no pool and no image.</summary>
+    public const ulong ViewOfAllImages = 1UL << 33;
+
     public const string Prefix = "map/";
     public const string Cluster = "map/cluster";
     public const string Eras = "map/eras";

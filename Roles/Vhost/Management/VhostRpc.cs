@@ -265,7 +265,8 @@ internal sealed class VhostRpc : IRpcMethods
         ClusterMap map = _server.Session.Mon.Map;
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool))
         {
-            throw new OperatorException(ExitCode.NotFound, $"there is no pool '{spec.Pool}'");
+            throw new OperatorException(ExitCode.NotFound,
+                $"there is no pool '{spec.Pool}'{_server.Session.Mon.Unseen($"--write {spec}")}");
         }
         if (poolId is { } id && id != (long)pool.Id.Value)
         {

@@ -103,7 +103,7 @@ public sealed class MonKeysTests
         world.RequireConverged();
         Assert.Equal(ControlStatus.StatusOk, world.Ask(NewImage("last"), 60, vm1).Status);
         Assert.Contains(replies, box => box[0].Status is ControlStatus.StatusPermission
-            && box[0].Text.Contains("'fastblock auth rights vm1 --read vol --manage vol'", StringComparison.Ordinal));
+            && box[0].Text.Contains("'fastblock auth rights vm1 --add --manage vol'", StringComparison.Ordinal));
         foreach (ImageInfo image in world.Leader!.Server!.Store.Map.Images)
         {
             Assert.DoesNotContain(without, span => image.Changed.Value > span.From && image.Changed.Value < span.To);

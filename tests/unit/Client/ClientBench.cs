@@ -29,6 +29,7 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
     public ImageClient Client { get; }
     public List<ImageIo> Completed { get; } = [];
     public Errno Fault { get; private set; }
+    public string FaultText { get; private set; } = "";
 
     public static ClientBench Opened(FakeCluster? cluster = null, ImageClientOptions? options = null)
     {
@@ -122,5 +123,5 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
         Completed.Add(io);
     }
 
-    void IImageFaultListener.OnImageFault(Errno status, string text) => Fault = status;
+    void IImageFaultListener.OnImageFault(Errno status, string text) => (Fault, FaultText) = (status, text);
 }

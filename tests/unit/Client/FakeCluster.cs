@@ -505,6 +505,8 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         return (Errno.None, new ImageKeyRecord { Image = image.Value }, "");
     }
 
+    string IImageAuthority.Advice(string option) => $"advice for {option}";
+
     public ulong LastGeneration { get; set; }
 
     /// <summary>Owner that the last request named.</summary>

@@ -20,6 +20,19 @@ public sealed class OwnershipTests
         return bench;
     }
 
+    [Theory]
+    [InlineData(true, "may not read vol/demo: advice for --read vol/demo")]
+    [InlineData(false, "may not write to vol/demo: advice for --write vol/demo")]
+    public void Io_that_an_osd_refuses_names_the_missing_right(bool isRead, string text)
+    {
+        ClientBench bench = ClientBench.Opened();
+        Assert.Equal(Errno.None, bench.Write(0, new byte[4096]));
+        bench.Cluster.Script = (_, _, _) => DataStatus.NotPermitted;
+        Assert.Equal(Errno.NotPermitted,
+            isRead ? bench.Run(ImageOp.Read, 0, 4096).Status : bench.Write(0, new byte[4096]));
+        Assert.EndsWith(text, bench.FaultText, StringComparison.Ordinal);
+    }
+
     private static ImageOpenResult Own(ClientBench bench, ImageOpenMode mode = ImageOpenMode.Write, Guid from = default,
         Action? meanwhile = null)
     {

@@ -23,6 +23,12 @@ internal interface IImageAuthority
     /// <summary>Why no monitor is connected, in words; empty = one is, or nothing is known.</summary>
     string Refusal => "";
 
+    /// <inheritdoc cref="Monitors.MonClient.Advice"/>
+    string Advice(string option) => "";
+
+    /// <inheritdoc cref="Monitors.MonClient.Unseen"/>
+    string Unseen(string option, string doing = "see it") => "";
+
     /// <summary>Asks for the wrapped data key of an encrypted image.</summary>
     /// <returns>The key slots, or the reason why there are none.</returns>
     ReactorTask<(Errno Status, ImageKeyRecord? Slots, string Text)> KeysAsync(ImageId image, long deadlineNanos);

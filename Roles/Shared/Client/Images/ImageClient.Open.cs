@@ -36,13 +36,14 @@ internal sealed partial class ImageClient
         long deadline = Reactor.NowNanos + timeoutNanos;
         ImageOpenResult ready = await WaitForMapAsync(deadline);
         if (!ready.IsOk) { return ready; }
+        string unseen = _authority.Unseen(RightTo(mode == ImageOpenMode.ReadOnly));
         if (!Map.TryGetPool(pool, out PoolInfo? poolInfo))
         {
-            return new ImageOpenResult(Errno.NotFound, $"there is no pool '{pool}'");
+            return new ImageOpenResult(Errno.NotFound, $"there is no pool '{pool}'{unseen}");
         }
         if (!Map.TryGetImage(poolInfo.Id, image, out ImageInfo? info))
         {
-            return new ImageOpenResult(Errno.NotFound, $"there is no image '{image}' in pool '{pool}'");
+            return new ImageOpenResult(Errno.NotFound, $"there is no image '{image}' in pool '{pool}'{unseen}");
         }
         if (mode != ImageOpenMode.Fence) // which reads and writes nothing
         {
@@ -252,7 +253,7 @@ internal sealed partial class ImageClient
         Errno status = await _authority.RenewAsync(ImageId, claim, Reactor.NowNanos + _ttlNanos);
         _isRenewing = false;
         if (_fault != Errno.None || _isClosing) { return; }
-        if (status == Errno.Stale && claim == Claim) { OnStale("another client owns the image now"); }
+        if (status == Errno.Stale && claim == Claim) { OnStale($"another client owns the image now{OrNoRight()}"); }
         if (_fault == Errno.None) { ArmRenewal(); }
     }
 

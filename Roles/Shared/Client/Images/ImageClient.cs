@@ -171,11 +171,17 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     internal void OnNotPermitted(bool isRead)
     {
         string who = Transport.Keys?.Own?.Certificate.Name ?? "a client without a key";
-        string text = $"{who} may not {(isRead ? "read" : "write to")} {Name}: an administrator can give it that right "
-            + $"with 'fastblock auth rights'";
+        string text = $"{who} may not {(isRead ? "read" : "write to")} {Name}: "
+            + _authority.Advice(RightTo(isRead));
         // a client that may still read goes on with that
         if (!isRead && Options.ReadsOn && _isOpened) { OnStale(text); } else { Fence(Errno.NotPermitted, text); }
     }
+
+    /// <summary>Returns the option of 'auth rights' that allows I/O to this image.</summary>
+    private string RightTo(bool isRead) => $"--{(isRead ? "read" : "write")} {Name}";
+
+    /// <summary>Returns the other reason for a lost ownership: the monitors end it with the right to write.</summary>
+    private string OrNoRight() => _authority.Unseen(RightTo(isRead: false), "write to it any more");
 
     /// <summary>Ends all I/O, now and later, with <paramref name="status"/>.</summary>
     internal void Fence(Errno status, string text)
@@ -205,12 +211,12 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         if (_pool is null || _fault != Errno.None) { return; }
         if (!Map.TryGetImage(ImageId, out ImageInfo? image) || image.State == ImageState.Purging)
         {
-            Fence(Errno.NotFound, "the image was removed");
+            Fence(Errno.NotFound, "the image was removed" + _authority.Unseen(RightTo(IsReadOnly)));
             return;
         }
         if (Claim != 0 && image.OwnerGeneration > Claim)
         {
-            OnStale($"another client owns the image now: {image.OwnerDescription}");
+            OnStale($"another client owns the image now: {image.OwnerDescription}{(image.Owned ? "" : OrNoRight())}");
             if (_fault != Errno.None) { return; }
         }
         TakeSize(image);

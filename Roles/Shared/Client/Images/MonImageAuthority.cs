@@ -42,6 +42,10 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     public string Refusal => _mons.IsConnected ? "" : _mons.NoConnectionText();
 
+    public string Advice(string option) => _mons.Advice(option);
+
+    public string Unseen(string option, string doing) => _mons.Unseen(option, doing);
+
     public void AddListener(IRouteListener listener) => _listeners.Add(listener);
 
     public void RemoveListener(IRouteListener listener) => _listeners.Remove(listener);

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Monitors;
@@ -30,6 +31,17 @@ internal sealed partial class MonClient
 
     /// <summary>True if all of the map came from monitors that have proved who they are.</summary>
     private bool _isMapProved;
+
+    /// <summary>Returns the end of a refusal: the command that gives the right, and the key file.</summary>
+    /// <param name="option">The missing right, as in "--read vol/golden".</param>
+    public string Advice(string option) =>
+        RightsAdvice.Grant(_transport.Keys?.Own?.Certificate.Name, option) + _options.Keys?.Blame;
+
+    /// <summary>Returns the end of an error about something that the map lacks; empty if the key sees all images. The
+    /// text does not tell whether the thing exists.</summary>
+    /// <inheritdoc cref="Advice"/>
+    public string Unseen(string option, string doing = "see it") =>
+        _view == 0 || (_view & MapKeys.ViewOfAllImages) != 0 ? "" : $"; or this key may not {doing}: {Advice(option)}";
 
     private async ReactorTask WatchAsync(ControlChannel channel)
     {

@@ -272,7 +272,7 @@ internal sealed partial class MonClient : IControlChannelOwner
                 bool isNew = why == KeyRules.NoKeyHere && _options.Role is PeerRole.Osd;
                 bool isOver = isNew || why == ClientKeys.NotSigned || HasOldKey(channel);
                 if (isOver) { _mons.OnUnreachable(channel.Address, why); }
-                else { _mons.OnRefused(channel.Address, why + _options.Keys?.Blame); }
+                else { _mons.OnRefused(channel.Address, why + AdviceForStranger(why) + _options.Keys?.Blame); }
                 break;
             case Errno.Protocol when channel.PeerHello is { Role: PeerRole.Mon, Version: < Hello.CurrentVersion } older:
                 _mons.OnOlder(channel.Address, older.Version, Hello.CurrentVersion);
@@ -282,6 +282,12 @@ internal sealed partial class MonClient : IControlChannelOwner
                 break;
         }
     }
+
+    /// <summary>Tells a client how to get a key, if the refusal is about its key. Servers get theirs
+    /// otherwise.</summary>
+    private string AdviceForStranger(string why) =>
+        _options.Keys is not null && why.Contains(" key ", StringComparison.Ordinal) && why != KeyRules.NoKeyHere
+            ? $"; {RightsAdvice.NewKey}" : "";
 
     private Hello MakeHello() => new()
     {

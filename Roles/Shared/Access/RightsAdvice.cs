@@ -1,0 +1,14 @@
+namespace Fastblock.Roles.Shared.Access;
+
+/// <summary>The commands that refusals recommend, whether a monitor, an OSD or the client itself refuses.</summary>
+internal static class RightsAdvice
+{
+    /// <summary>Advice for a client whose key the cluster does not know, or that has none.</summary>
+    public const string NewKey = "an administrator can make a key with 'fastblock auth add'";
+
+    /// <summary>Names the command that gives a client one more right.</summary>
+    /// <param name="client">Null = it has no key.</param>
+    /// <param name="option">As in "--read vol/golden".</param>
+    public static string Grant(string? client, string option) => client is null ? NewKey
+        : $"an administrator can allow it with 'fastblock auth rights {client} --add {option}'";
+}
