@@ -1,28 +1,72 @@
 #!/usr/bin/env python3
 """Upgrades a cluster of an older release under load, one process at a time, and then introduces keys.
 
-Three monitors and three OSDs on files. A client of each release writes and verifies all the while; any failed I/O ends it with an error.
+Three monitors and three OSDs on files. Two NBD servers, one of each release, carry the load: fio writes through
+them and verifies, pass after pass. The old one is stopped before keys are required. The new one starts without a key,
+finds its file after 'auth add', and works until after 'auth require'. Each load must finish a further pass after
+each step, and any failed I/O ends the script with an error.
 --old is the executable of the older release; the new one is out/fastblock or $FASTBLOCK_BINARY."""
 
 import argparse
 import os
+import shutil
 import subprocess
+import threading
 
 import cluster as servers
 
 NEW = servers.BINARY
 
 
-def load(cluster, binary, image, seconds):
-    return subprocess.Popen([binary, "bench", "rw", image, "--rw", "randrw", "--bs", "4k", "--qd", "4", "--time", str(seconds), "--verify",
-                             "--config", cluster.config], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+class Load(threading.Thread):
+    """An NBD server that is never restarted, and passes of fio through it."""
+
+    def __init__(self, cluster, name, binary, image):
+        super().__init__(name=name, daemon=True)
+        self.cluster, self.passes, self.failure, self.goes_on = cluster, 0, None, True
+        # A folder of its own: the key of the administrator will lie beside the cluster's configuration.
+        folder = cluster.path(name)
+        os.mkdir(folder)
+        self.key, sock = os.path.join(folder, "fastblock.key"), os.path.join(folder, "nbd.sock")
+        cluster.commands[name] = [binary, "nbd", image, "--listen", sock,
+                                  "--config", shutil.copy(cluster.config, folder)]
+        cluster.restart(name)
+        cluster.until(lambda: os.path.exists(sock), f"the export of {image}")
+        self.uri = f"nbd+unix:///{image}?socket={sock}"
+        self.start()
+
+    def run(self):
+        while self.goes_on and not self.failure:
+            done = subprocess.run(["fio", "--name=v", "--ioengine=nbd", f"--uri={self.uri}", "--rw=randwrite",
+                                   "--bs=4k", "--iodepth=4", "--size=16m", "--verify=crc32c", "--verify_fatal=1",
+                                   "--verify_state_save=0", f"--randseed={self.passes + 1}"],
+                                  capture_output=True, text=True)
+            if done.returncode != 0:
+                self.failure = done.stdout + done.stderr
+            else:
+                self.passes += 1
+
+    def check(self):
+        if self.failure or self.cluster.processes[self.name].poll() is not None:
+            raise RuntimeError(f"the {self.name} client failed: {self.failure}; logs are in {self.cluster.folder}")
+
+    def outlast(self, step):
+        """Waits for a whole pass that began after the step."""
+        wanted = self.passes + 2
+        self.cluster.until(lambda: self.check() or self.passes >= wanted, f"I/O of the {self.name} client after {step}")
+
+    def finish(self):
+        self.goes_on = False
+        self.join()
+        self.check()
+        self.cluster.stop(self.name)
+        print(f"the {self.name} client: {self.passes} verified passes", flush=True)
 
 
-def finish(client, name):
-    output, _ = client.communicate()
-    if client.returncode != 0:
-        raise RuntimeError(f"the {name} client ended with {client.returncode}: {output}")
-    print(f"the {name} client: {output.strip().splitlines()[-1].strip()}", flush=True)
+def done(step, *loads):
+    for load in loads:
+        load.outlast(step)
+    print(f"{step}: done under load", flush=True)
 
 
 def upgrade(cluster, name):
@@ -30,13 +74,11 @@ def upgrade(cluster, name):
     cluster.commands[name][0] = NEW
     cluster.restart(name)
     cluster.until(cluster.is_whole, f"all PGs to be clean after {name}")
-    print(f"{name} upgraded", flush=True)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--old", required=True)
-    parser.add_argument("--seconds", type=int, default=45)
     options = parser.parse_args()
     servers.BINARY = options.old
     cluster = servers.Cluster(mons=3, osds=3, size="700M", network=False)
@@ -46,17 +88,25 @@ def main():
         for image in ("vol/a", "vol/b"):
             cluster.cli("image", "create", image, "--size", "64M")
         cluster.until(cluster.is_whole, "all PGs to be clean")
-        old, new = load(cluster, options.old, "vol/a", options.seconds), load(cluster, NEW, "vol/b", options.seconds)
+        old, new = Load(cluster, "old", options.old, "vol/a"), Load(cluster, "new", NEW, "vol/b")
+        done("the start", old, new)
         servers.BINARY = NEW
         for name in cluster.nodes:
             upgrade(cluster, name)
-        admin = os.path.join(cluster.folder, "fastblock.key")  # beside the configuration, where commands look
-        cluster.cli("auth", "enable", "--out", admin)
-        finish(old, "old")
-        finish(new, "new")
-        cluster.cli("auth", "require")
+            done(f"the upgrade of {name}", old, new)
+        cluster.cli("auth", "enable", "--out", cluster.path("fastblock.key"))  # where commands look
+        done("auth enable", old, new)
+        cluster.cli("auth", "add", "new", "--write", "vol/b", "--out", new.key)
+        cluster.until(lambda: '"last_seen_ms":null' not in cluster.cli("auth", "ls", "new", "--json").replace(" ", ""),
+                      "the new client to come with its key")
+        done("auth add", old, new)
+        old.finish()  # its release knows no keys
+        # Refused for as long as a connection without a key is left.
+        cluster.until(lambda: "required" in cluster.cli("auth", "require", check=False), "keys to be required")
+        done("auth require", new)
         if cluster.cli("status", "--key", "none", "--timeout", "3", check=False):
             raise RuntimeError("a client without a key was let in")
+        new.finish()
         print(cluster.cli("health").strip())
         keep = False
     finally:
