@@ -27,21 +27,12 @@ public sealed class NvmfSecretTests
     public void Hosts_with_secrets_prove_who_they_are()
     {
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4");
-        cluster.Cli("image", "create", "vol/disk", "--size", "16M").Ok();
-        cluster.Cli("subsystem", "create", "db").Ok();
-        cluster.Cli("subsystem", "add", "db", "vol/disk").Ok();
         using NvmfProcess gateway = new(cluster, "a", "--core-mask", "0x3");
-        cluster.Cli("subsystem", "allow", "db", Host.Nqn, "--secret-file", Keep(cluster, "host", Secret),
-            "--controller-secret-file", Keep(cluster, "own", Own)).Ok();
-        cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn, "--tls-key-file", Keep(cluster, "tls", Tls)).Ok();
-        string nqn = cluster.Cli("subsystem", "ls", "--json").Json().GetProperty("subsystems")[0]
-            .GetProperty("nqn").GetString()!;
+        string nqn = MakeSubsystem(cluster, gateway);
         IPEndPoint address = new(IPAddress.Loopback, gateway.Port);
         List<SocketWire> wires = [];
         try
         {
-            Shell.Until("the gateway to know the secret",
-                () => HostQueue.Over(Connect()).Connect(Host, nqn).Status == 0);
             HostController host = HostController.Connect(Connect, Host, nqn, queues: 3, keepAliveMillis: 0,
                 proof: new ProvingHost(Host.Nqn, nqn, Secret, Own) { Groups = [2] });
             foreach (HostQueue one in host.Queues) { _ = one.Run(NvmeCommand.Write(1, 0, 8), new byte[4096]).Ok(); }
@@ -57,7 +48,6 @@ public sealed class NvmfSecretTests
             Tls.Replace(":01:", ":00:", StringComparison.Ordinal));
         Assert.Contains("ESTABLISHED", right, StringComparison.Ordinal);
         Assert.DoesNotContain("ESTABLISHED", wrong, StringComparison.Ordinal);
-        if (Shell.Has(Spdk)) { TrySpdk(cluster, gateway, nqn); }
 
         SocketWire Connect()
         {
@@ -67,8 +57,13 @@ public sealed class NvmfSecretTests
         }
     }
 
-    private static void TrySpdk(VstartCluster cluster, NvmfProcess gateway, string nqn)
+    [Needs]
+    public void The_initiator_of_SPDK_proves_who_it_is()
     {
+        if (!Shell.Has(Spdk)) { throw new CannotRunHereException($"{Spdk} is not in the PATH: no package has it"); }
+        using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4");
+        using NvmfProcess gateway = new(cluster, "a", "--core-mask", "0x3");
+        string nqn = MakeSubsystem(cluster, gateway);
         string secret = Path.Combine(cluster.Root, "host"), other = Path.Combine(cluster.Root, "own");
         string tls = Path.Combine(cluster.Root, "tls"), wrong = Keep(cluster, "wrong",
             Tls.Replace(":01:", ":00:", StringComparison.Ordinal));
@@ -83,6 +78,26 @@ public sealed class NvmfSecretTests
             "--no-huge", "-s", "512", "-q", "4", "-o", "4096", "-w", "randread", "-t", "1", "-c", "0x1", "-r",
             $"trtype:TCP adrfam:IPv4 traddr:127.0.0.1 trsvcid:{gateway.Port} subnqn:{nqn} hostnqn:{host.Nqn}",
             .. proof]).Output.Contains("IOPS", StringComparison.Ordinal);
+    }
+
+    /// <summary>Makes a subsystem for two hosts with secrets, and waits until the gateway knows it.</summary>
+    /// <returns>Its NQN.</returns>
+    private static string MakeSubsystem(VstartCluster cluster, NvmfProcess gateway)
+    {
+        cluster.Cli("image", "create", "vol/disk", "--size", "16M").Ok();
+        cluster.Cli("subsystem", "create", "db").Ok();
+        cluster.Cli("subsystem", "add", "db", "vol/disk").Ok();
+        cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn, "--tls-key-file", Keep(cluster, "tls", Tls)).Ok();
+        cluster.Cli("subsystem", "allow", "db", Host.Nqn, "--secret-file", Keep(cluster, "host", Secret),
+            "--controller-secret-file", Keep(cluster, "own", Own)).Ok();
+        string nqn = cluster.Cli("subsystem", "ls", "--json").Json().GetProperty("subsystems")[0]
+            .GetProperty("nqn").GetString()!;
+        Shell.Until("the gateway to know the secret", () =>
+        {
+            using SocketWire wire = new(new IPEndPoint(IPAddress.Loopback, gateway.Port));
+            return HostQueue.Over(wire).Connect(Host, nqn).Status == 0;
+        });
+        return nqn;
     }
 
     /// <summary>Begins with TLS as the host would, and ends.</summary>
