@@ -3,12 +3,14 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.IO;
 using System.Linq;
+using System.Net;
 using System.Net.Http;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using Fastblock.Native.Base;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Unit.Nvmf.Kit;
 using Fastblock.Tests.Unit.Tls;
 using Xunit;
 using FreePorts = Fastblock.Roles.Vstart.FreePorts;
@@ -64,7 +66,7 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         Assert.Contains("Images are identical", same.Output, StringComparison.Ordinal);
     }
 
-    [Needs("nbdcopy", "qemu-img", "openssl")]
+    [Needs("nbdcopy", "nbdinfo", "qemu-img", "openssl")]
     public void Libnbd_and_qemu_prove_who_they_are_by_certificates_and_secrets()
     {
         using TlsFiles files = new();
@@ -77,6 +79,9 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         Shell.Run("nbdcopy", $"nbds+unix://{TlsFiles.PskName}@{place}&tls-psk-file={files.At("keys.psk")}", back.Path)
             .Ok();
         Assert.Equal(source.Digest(), back.Digest());
+        Assert.Contains("with TLS",
+            Shell.Run("nbdinfo", $"nbds+unix://{place}&tls-certificates={files.Folder}").Ok().Output,
+            StringComparison.Ordinal);
         foreach (string keys in (string[])["tls-creds-x509", $"tls-creds-psk,username={TlsFiles.PskName}"])
         {
             CommandResult same = Shell.Run("qemu-img", "compare", "--image-opts", "--object",
@@ -109,6 +114,73 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         _cluster.Cli("image", "rm", "vol/secret"); // refused while it is served: the key stays
         Assert.Single(_cluster.Cli("image", "key", "ls", "vol/secret", "--json").Json().EnumerateArray());
     }
+
+    /// <summary>Goal: each key that an image has opens the same data in each server, and no other key does.</summary>
+    [Needs("nbdcopy", "setpriv")]
+    public void Keys_of_an_encrypted_image_change_and_every_server_keeps_them_secret()
+    {
+        const string Name = "vol/keys";
+        string At(string name) => Path.Combine(_cluster.Root, $"{name}.imagekey");
+        CommandResult Read(string key) =>
+            _cluster.Cli("bench", "rw", Name, "--rw", "read", "--time", "0.1", "--image-key", At(key));
+        using TemporaryFile source = TemporaryFile.Random(1L << 20);
+        _cluster.Cli("image", "create", Name, "--size", "1M", "--encrypt", "--image-key", At("first")).Ok();
+        using (NbdServerProcess writer = NbdServerProcess.Start(_cluster, Name, "--image-key", At("first")))
+        {
+            Shell.Run("nbdcopy", source.Path, writer.Uri).Ok();
+        }
+        string added = _cluster.Cli("image", "key", "add", Name, "--image-key", At("first"), "--new-key", At("added"),
+            "--json").Json().GetProperty("added").GetRawText();
+        string last = _cluster.Cli("image", "key", "rotate", Name, "--image-key", At("first"), "--new-key", At("last"),
+            "--json").Json().GetProperty("added").GetRawText();
+        _cluster.Cli("image", "key", "export", Name, At("safe"), "--image-key", At("added")).Ok();
+        _cluster.Cli("image", "key", "rm", Name, added).Ok();
+        _cluster.Cli("image", "key", "rm", Name, last).Refused(5, "last");
+        Assert.Equal((8, 8), (Read("first").Code, Read("added").Code));
+        using (NbdServerProcess reader = NbdServerProcess.Start(_cluster, Name, "--image-key", At("safe")))
+        {
+            Assert.Equal(source.Digest(), reader.Digest(), ignoreCase: true);
+        }
+
+        string[] secrets = [.. ((string[])["last", "safe"]).Select(key => File.ReadAllLines(At(key))[1].Split(' ')[1])];
+        void AssertSecret(int pid, string written)
+        {
+            Assert.False(MayDumpCore(pid));
+            string shown = written + File.ReadAllText($"/proc/{pid}/cmdline");
+            Assert.All(secrets, secret => Assert.DoesNotContain(secret, shown, StringComparison.OrdinalIgnoreCase));
+        }
+
+        string start = Environment.IsPrivilegedProcess ? "setpriv --regid 1 --clear-groups" : "";
+        using (VhostProcess vhost = VhostProcess.By(start, _cluster, "--image-key", At("last")))
+        {
+            Assert.True(MayDumpCore(vhost.Pid));
+            vhost.Disk("create", "one", Name).Ok();
+            string disks = File.ReadAllText(vhost.SocketOf(".disks.json"));
+            Assert.Contains("keys", disks, StringComparison.Ordinal);
+            AssertSecret(vhost.Pid, disks + vhost.Log);
+        }
+        const string Nqn = "nqn.2026-01.io.fastblock:keys";
+        using NvmfProcess gateway =
+            NvmfProcess.By(start, _cluster, "a", Name, "--nqn", Nqn, "--image-key", At("last"));
+        List<SocketWire> wires = [];
+        try
+        {
+            HostController host = HostController.Connect(() =>
+            {
+                wires.Add(new SocketWire(new IPEndPoint(IPAddress.Loopback, gateway.Port)));
+                return wires[^1];
+            }, HostName.Number(1), Nqn, keepAliveMillis: 0);
+            Assert.Equal(File.ReadAllBytes(source.Path)[..4096],
+                host.Queues[0].Run(NvmeCommand.Read(1, 0, 8)).Ok().Received);
+        }
+        finally { wires.ForEach(wire => wire.Dispose()); }
+        AssertSecret(gateway.Pid, gateway.Log);
+    }
+
+    /// <summary>True if a process of another group than root's is dumpable. Otherwise its files in /proc belong to
+    /// root's group.</summary>
+    private static bool MayDumpCore(int pid) =>
+        Shell.Run("stat", "-c", "%g", $"/proc/{pid}/status").Ok().Output.Trim() != "0";
 
     [NeedsTheory("fio")]
     [InlineData("4k", "--bs=4k")]

@@ -12,6 +12,7 @@ namespace Fastblock.Tests.E2e.Kit;
 internal sealed class NvmfProcess : IDisposable
 {
     private readonly VstartCluster _cluster;
+    private readonly string _starter;
     private readonly string _options;
     private readonly string _log = Path.GetTempFileName();
     private Process _process;
@@ -19,12 +20,21 @@ internal sealed class NvmfProcess : IDisposable
     /// <param name="name">Name of the gateway.</param>
     /// <param name="options">Further options.</param>
     public NvmfProcess(VstartCluster cluster, string name, params string[] options)
+        : this("", cluster, name, options)
+    {
+    }
+
+    private NvmfProcess(string starter, VstartCluster cluster, string name, string[] options)
     {
         using (FreePorts ports = new()) { Port = ports.Take(4420); }
-        _cluster = cluster;
+        (_starter, _cluster) = (starter, cluster);
         _options = $"--name {name} --listen 127.0.0.1:{Port} --metrics 127.0.0.1:0 {string.Join(' ', options)}";
         _process = Start();
     }
+
+    /// <inheritdoc cref="VhostProcess.By"/>
+    public static NvmfProcess By(string starter, VstartCluster cluster, string name, params string[] options) =>
+        new(starter, cluster, name, options);
 
     public int Port { get; }
 
@@ -68,8 +78,8 @@ internal sealed class NvmfProcess : IDisposable
     {
         int before = Log.Length;
         Process process = Shell.Start("sh", "-c",
-            $"exec '{Binary.Path}' nvmf {_options} --config '{Path.Combine(_cluster.Root, "fastblock.toml")}' "
-                + $"2>> '{_log}'");
+            $"exec {_starter} '{Binary.Path}' nvmf {_options} "
+                + $"--config '{Path.Combine(_cluster.Root, "fastblock.toml")}' 2>> '{_log}'");
         Shell.Until("the gateway to listen", () => process.HasExited
             || Log.IndexOf("listening at", before, StringComparison.Ordinal) >= 0);
         return process.HasExited ? throw new InvalidOperationException(Log) : process;

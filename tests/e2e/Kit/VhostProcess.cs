@@ -16,21 +16,33 @@ namespace Fastblock.Tests.E2e.Kit;
 internal sealed class VhostProcess : IDisposable
 {
     private readonly VstartCluster _cluster;
+    private readonly string _starter;
     private readonly string _options;
     private readonly string _folder = Directory.CreateTempSubdirectory("fbv").FullName;
     private Process _process;
 
     public VhostProcess(VstartCluster cluster, params string[] options)
+        : this("", cluster, options)
     {
-        (_cluster, _options) = (cluster, string.Join(' ', options));
+    }
+
+    private VhostProcess(string starter, VstartCluster cluster, string[] options)
+    {
+        (_starter, _cluster, _options) = (starter, cluster, string.Join(' ', options));
         _process = Start();
     }
+
+    /// <summary>Starts the server through another program, which must replace itself with the server.</summary>
+    public static VhostProcess By(string starter, VstartCluster cluster, params string[] options) =>
+        new(starter, cluster, options);
 
     /// <summary>What its logs say, those of killed ones too.</summary>
     public string Log => File.ReadAllText(Path.Combine(_folder, "log"));
 
     /// <summary>Its /metrics page.</summary>
     public Uri Metrics => new(Regex.Matches(Log, "metrics at (\\S+)")[^1].Groups[1].Value);
+
+    public int Pid => _process.Id;
 
     public string SocketOf(string disk) => Path.Combine(_folder, disk);
 
@@ -93,7 +105,7 @@ internal sealed class VhostProcess : IDisposable
     {
         // Its stderr goes to a file: nobody has to read it while the test does other things.
         Process process = Shell.Start("sh", "-c",
-            $"exec '{Binary.Path}' vhost --socket-dir '{_folder}' --metrics 127.0.0.1:0 {_options} --config "
+            $"exec {_starter} '{Binary.Path}' vhost --socket-dir '{_folder}' --metrics 127.0.0.1:0 {_options} --config "
                 + $"'{Path.Combine(_cluster.Root, "fastblock.toml")}' 2>> '{_folder}/log'");
         Shell.Until("vhost to answer", () => process.HasExited || Disk("ls").Code == 0);
         return process.HasExited ? throw new InvalidOperationException(Log) : process;
