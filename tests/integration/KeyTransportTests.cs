@@ -151,13 +151,17 @@ public sealed class KeyTransportTests
         }
     }
 
-    [Fact]
-    public void Dates_of_certificates_do_not_matter()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Dates_of_certificates_do_not_matter(bool isOfFuture)
     {
         using TransportRig rig = new(protection: Protection.Tags);
         byte[] der = rig.ClientKeys.Own!.Certificate.Der.ToArray();
         int end = der.AsSpan().IndexOf("99991231235959Z"u8);
-        "19700101000001Z"u8.CopyTo(der.AsSpan(end)); // its own signature is wrong now, but nobody relies on that
+        // Its own signature becomes wrong, but nobody relies on that.
+        if (isOfFuture) { "99990101000000Z"u8.CopyTo(der.AsSpan(der.AsSpan().IndexOf("19700101000000Z"u8))); }
+        else { "19700101000001Z"u8.CopyTo(der.AsSpan(end)); }
         rig.ClientKeys.Own = rig.ClientKeys.Own with { Certificate = Certificate.TryRead(der)! };
         Assert.Equal("up", Outcome(Connect(rig)));
     }
@@ -186,6 +190,25 @@ public sealed class KeyTransportTests
         }
         while (!Connect(rig).IsUp) { Assert.False(crowd.All(peer => peer.IsClosed)); }
         rig.Rig.Until(() => crowd.All(peer => peer.IsClosed));
+
+        // A peer that never stops is gone before its first message is whole. Frames go on between its bytes.
+        TransportRig.Peer client = Connect(rig);
+        while (!client.IsUp) { client = Connect(rig); } // a slow machine may miss the time limit
+        TransportRig.Peer server = rig.Accepted[^1];
+        RawPeer slow = new();
+        slow.Stream = raw.Connect(StreamAddress.OfInternet(rig.Address), slow);
+        rig.Rig.Until(() => slow.IsConnected);
+        int firstBytes = 5 + (tap.FromClient[3] << 8) + tap.FromClient[4], sent = 0;
+        while (!slow.IsClosed)
+        {
+            Assert.True(sent < firstBytes - 1, "bytes that trickle keep a handshake alive");
+            _ = slow.Stream.TrySend([tap.FromClient[sent++]]);
+            long next = rig.Rig.Reactor.NowNanos + (20 * Units.NanosPerMilli);
+            Assert.Equal(Errno.None, client.Connection.TrySend(FrameType.DataRequest, "a command"u8));
+            rig.Rig.Until(() => server.Frames == sent && rig.Rig.Reactor.NowNanos >= next);
+        }
+        Assert.Empty(slow.Received); // not refused for its bytes
+        Assert.Equal((0, 0), (client.Closed, server.Closed));
     }
 
     [Theory]

@@ -1,4 +1,5 @@
 using System;
+using System.Security.Cryptography;
 using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Secure;
@@ -95,10 +96,14 @@ public sealed class FrameSealTests
         Assert.True(Takes(receives, first));
         sends.Skip(FrameSeal.FramesPerKey - 2);
         receives.Skip(FrameSeal.FramesPerKey - 2);
+        byte[] nextSecret = HKDF.Expand(HashAlgorithmName.SHA256, Secret, Secret.Length, [.. "fastblock next"u8]);
+        using FrameSeal next = new(nextSecret, receives: false, seals);
         for (int i = 0; i < 3; i++)
         {
             byte[] frame = Send(sends);
             Assert.NotEqual(first, frame);
+            // After the last frame of the first key, all is as on a new connection with the next secret.
+            if (i > 0) { Assert.Equal(Send(next), frame); }
             Assert.True(Takes(receives, frame), $"frame {i}");
         }
     }
