@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -18,7 +19,7 @@ public sealed class NvmfGuestTests
     [Needs("qemu-system-x86_64", "busybox", "cpio", "mkfs.ext4", "nvme", "udevadm", "gcc")]
     public void Linux_lives_on_volumes()
     {
-        using VstartCluster cluster = VstartCluster.Start("--size", "1G", "--pgs", "16");
+        using VstartCluster cluster = VstartCluster.Start("--size", "1G", "--pgs", "16", "--nvmf");
         cluster.Cli("image", "create", "vol/disk", "--size", "128M").Ok();
         cluster.Cli("image", "create", "vol/shared", "--size", "16M").Ok();
         cluster.Cli("subsystem", "create", "db", "--allow", "any").Ok();
@@ -65,7 +66,22 @@ public sealed class NvmfGuestTests
         _ = guest.Run("nvme disconnect-all");
         host.Connect("");
         Reserve(guest, host, new NvmfHost(guest, nqn, gateway.Port, 2));
+        FollowVstart(cluster, guest);
         Assert.DoesNotContain("I/O error", guest.Run("dmesg"), StringComparison.Ordinal);
+    }
+
+    /// <summary>Runs the line that vstart prints, as it is.</summary>
+    private static void FollowVstart(VstartCluster cluster, NvmfGuest guest)
+    {
+        Match line = Regex.Match(cluster.Said, "(?m)^ +sudo (nvme connect .*)$");
+        Assert.True(line.Success, cluster.Said);
+        _ = guest.Run("nvme disconnect-all && ! test -e /dev/nvme0");
+        _ = guest.Run(line.Groups[1].Value);
+        string disk = guest.UntilRuns("ls /dev/nvme*n1");
+        _ = guest.Run($"mkfs.ext4 -q -E lazy_itable_init=1,lazy_journal_init=1 {disk} && mount {disk} /data");
+        _ = guest.Run("cd /data && head -c 100000 /dev/urandom > f && sha256sum f > sums && cd / && umount /data");
+        Verify(guest, disk);
+        Assert.True(Used(cluster, "vol/nvme") >= 100_000, "the file system is on another image");
     }
 
     private static void LivesOnExt4(VstartCluster cluster, NvmfGuest guest, string disk)
@@ -84,8 +100,8 @@ public sealed class NvmfGuestTests
         _ = guest.Run($"echo 3 > /proc/sys/vm/drop_caches; mount {disk} /data && "
             + "(cd /data && sha256sum -c sums) && umount /data");
 
-    private static long Used(VstartCluster cluster) =>
-        cluster.Cli("image", "du", "vol/disk", "--json").Json().GetProperty("used_bytes").GetInt64();
+    private static long Used(VstartCluster cluster, string image = "vol/disk") =>
+        cluster.Cli("image", "du", image, "--json").Json().GetProperty("used_bytes").GetInt64();
 
     private static void Reports(NvmfGuest guest, string disk)
     {

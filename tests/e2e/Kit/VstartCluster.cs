@@ -29,6 +29,9 @@ internal sealed class VstartCluster : IDisposable
     public string Root { get; }
     public string NbdSocket => Path.Combine(Root, "nbd.sock");
 
+    /// <summary>Output of the last run of vstart.</summary>
+    public string Said { get; private set; } = "";
+
     /// <summary>As NBD clients name the export vol/demo.</summary>
     public string NbdUri => $"nbd+unix:///vol/demo?socket={NbdSocket}";
 
@@ -63,6 +66,7 @@ internal sealed class VstartCluster : IDisposable
     {
         CommandResult result = Shell.Fastblock([.. _arguments]);
         Assert.True(result.Code == 0, $"{result.Line}\n{result.Error}{Logs()}");
+        Said = result.Output;
     }
 
     public void Stop() => Shell.Fastblock("vstart", "stop", "--dir", Root).Ok();
