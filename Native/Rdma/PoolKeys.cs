@@ -16,6 +16,7 @@ internal sealed unsafe class PoolKeys
     private readonly BufferPool _pool;
     private readonly RdmaMemory?[] _pieces;
     private readonly bool[] _isAsked;
+    private readonly string?[] _failures;
 
     internal PoolKeys(RdmaHub hub, RdmaDevice device)
     {
@@ -24,13 +25,21 @@ internal sealed unsafe class PoolKeys
         _pool = hub.Reactor.Buffers;
         _pieces = new RdmaMemory?[(_pool.RegionBytes + PieceBytes - 1) / PieceBytes];
         _isAsked = new bool[_pieces.Length];
+        _failures = new string?[_pieces.Length];
     }
 
-    /// <summary>Called when a registration has ended, in success or with <see cref="Failure"/>.</summary>
+    /// <summary>Called when a registration has ended, in success or failure.</summary>
     public Action? OnRegistered { get; set; }
 
-    /// <summary>Why a piece could not be registered; null = none has failed. It is not tried again.</summary>
-    public string? Failure { get; private set; }
+    /// <summary>Returns why the piece with a buffer of the pool could not be registered; null = it has not failed. Its
+    /// next use tries again.</summary>
+    public string? TakeFailure(PooledBuffer buffer)
+    {
+        int piece = PieceOf(buffer);
+        if (_failures[piece] is not { } failure) { return null; }
+        (_failures[piece], _isAsked[piece]) = (null, false);
+        return failure;
+    }
 
     /// <summary>True for a buffer of the pool. Others, such as those in a guest's memory, never get a key.</summary>
     public bool Holds(PooledBuffer buffer) =>
@@ -42,7 +51,7 @@ internal sealed unsafe class PoolKeys
     {
         segment = default;
         if (!Holds(buffer)) { return false; }
-        int piece = (int)((buffer.Pointer - _pool.Region) / PieceBytes);
+        int piece = PieceOf(buffer);
         if (_pieces[piece] is not { } memory)
         {
             if (!_isAsked[piece]) { Register(piece); }
@@ -51,6 +60,8 @@ internal sealed unsafe class PoolKeys
         segment = memory.SegmentAt(buffer.Pointer + offset - memory.Start, length);
         return true;
     }
+
+    private int PieceOf(PooledBuffer buffer) => (int)((buffer.Pointer - _pool.Region) / PieceBytes);
 
     private void Register(int piece)
     {
@@ -64,8 +75,7 @@ internal sealed unsafe class PoolKeys
             return whyNot;
         }, failure =>
         {
-            _pieces[piece] = memory;
-            Failure ??= failure;
+            (_pieces[piece], _failures[piece]) = (memory, failure);
             OnRegistered?.Invoke();
         }, isUrgent: true);
     }

@@ -43,6 +43,9 @@ internal sealed unsafe class RdmaDevice
     /// <summary>Known once the device is open.</summary>
     public DeviceLimits Limits { get; private set; }
 
+    /// <summary>True if a send may end a key of the peer. Otherwise the peer does that itself.</summary>
+    public bool CanInvalidate => (Limits.Abilities & DeviceLimits.MemoryExtensions) != 0;
+
     public PoolKeys Pool { get; }
 
     /// <summary>True from the first queue pair until the last endpoint leaves.</summary>

@@ -23,6 +23,7 @@ internal static class CompareCommand
     {
         Option<string?> image = Text("--image", "POOL/IMAGE",
             "TCP against RDMA: reads of an image that is filled. Its OSDs need net.rdma = \"auto\".");
+        Option<string?> range = Text("--range", "SIZE", "How much of the image is read, from its start; at most 1T.");
         Option<string?> address = Text("--address", "IP",
             "TCP against RDMA without a cluster: messages within this machine, through the card with this address.");
         Option<string?> device = Text("--device", "PATH", "io_uring against SPDK: reads of this disk by the kernel.");
@@ -42,37 +43,40 @@ internal static class CompareCommand
         ManualCommand command = new("compare", "Say whether RDMA and SPDK pay on this hardware. Writes nothing.",
             "fastblock bench compare --image vol/bench",
             "fastblock bench compare --address 10.0.0.1 --device /dev/nvme1n1 --spdk spdk:0000:5e:00.0");
-        foreach (Option option in (Option[])[image, address, device, spdk, DeviceFile.NoIommuOption, time, rounds])
+        foreach (Option option in (Option[])[image, range, CommonOptions.ImageKey, address, device, spdk,
+            DeviceFile.NoIommuOption, time, rounds])
         {
             command.Options.Add(option);
         }
         return command.Does(parsed =>
         {
             _ = BenchCommand.Seconds(parsed.GetValue(time));
-            string[] each = ["--json", "--time", parsed.GetValue(time).ToString(CultureInfo.InvariantCulture)];
             (string? spec, string? ip) = (parsed.GetValue(image), parsed.GetValue(address));
             (string? disk, string? twin) = (parsed.GetValue(device), parsed.GetValue(spdk));
             int count = parsed.GetValue(rounds);
             Check(spec, ip, disk, twin, count);
-            List<Comparison> done = [];
+            List<Plan> plans = [];
             if (spec is not null)
             {
-                string[] reads = ["rw", spec, "--rw", "randread", .. ClusterOptions(parsed), .. each, "--rdma"];
-                done.Add(Measure(new("TCP", "RDMA"), "read", count, [.. reads, "off"], [.. reads, "require"]));
+                string[] reads = ["rw", spec, "--rw", "randread", .. ClusterOptions(parsed, range), "--rdma"];
+                plans.Add(new(new("TCP", "RDMA"), "read", [.. reads, "off"], [.. reads, "require"]));
             }
             if (ip is not null)
             {
-                string[] messages = ["rpc", "--address", ip, .. each];
-                done.Add(Measure(new("TCP", "RDMA"), "message", count, messages, [.. messages, "--rdma"]));
+                string[] messages = ["rpc", "--address", ip];
+                plans.Add(new(new("TCP", "RDMA"), "message", messages, [.. messages, "--rdma"]));
             }
             if (disk is not null)
             {
-                string[] reads = ["device", "--read-only", .. each];
+                string[] reads = ["device", "--read-only"];
                 string[] iommu = parsed.GetValue(DeviceFile.NoIommuOption) ? [DeviceFile.NoIommuOption.Name] : [];
-                done.Add(Measure(new("io_uring", "SPDK"), "disk read", count, [.. reads, "--device", disk],
+                plans.Add(new(new("io_uring", "SPDK"), "disk read", [.. reads, "--device", disk],
                     [.. reads, .. iommu, "--device", twin!]));
             }
-            Print(parsed.GetValue(CommonOptions.Json), done);
+            // A step of the set-up that is missing must not show only after minutes.
+            plans.ForEach(plan => Array.ForEach(plan.Ways, way => Run(["bench", .. way, "--time", "0.1"])));
+            string seconds = parsed.GetValue(time).ToString(CultureInfo.InvariantCulture);
+            Print(parsed.GetValue(CommonOptions.Json), plans.ConvertAll(plan => Measure(plan, count, seconds)));
             return ExitCode.Ok;
         });
     }
@@ -93,29 +97,29 @@ internal static class CompareCommand
         if (wrong is not null) { throw new OperatorException(ExitCode.Usage, wrong); }
     }
 
-    /// <summary>Returns the options that name the cluster, for a run.</summary>
-    private static List<string> ClusterOptions(ParseResult parsed)
+    /// <summary>Returns the options that name the cluster and the image, for a run.</summary>
+    private static List<string> ClusterOptions(ParseResult parsed, Option<string?> range)
     {
         List<string> given =
             [CommonOptions.Timeout.Name, parsed.GetValue(CommonOptions.Timeout).ToString(CultureInfo.InvariantCulture)];
         foreach (Option<string?> option in (Option<string?>[])[CommonOptions.Config, CommonOptions.Mon,
-            CommonOptions.Key])
+            CommonOptions.Key, CommonOptions.ImageKey, range])
         {
             if (parsed.GetValue(option) is { } value) { given.AddRange([option.Name, value]); }
         }
         return given;
     }
 
-    /// <param name="ways">Arguments of 'bench' for each of the two ways.</param>
-    private static Comparison Measure(Comparison comparison, string what, int rounds, params string[][] ways)
+    private static Comparison Measure(Plan plan, int rounds, string seconds)
     {
         foreach (string[] load in Loads)
         {
-            string name = $"{what} {load[0].ToUpperInvariant()} QD{load[1]}";
+            string name = $"{plan.What} {load[0].ToUpperInvariant()} QD{load[1]}";
             Console.Error.WriteLine($"measuring: {name}");
-            comparison.Measure(name, rounds, way => Run(["bench", .. ways[way], "--bs", load[0], "--qd", load[1]]));
+            string[] options = ["--json", "--time", seconds, "--bs", load[0], "--qd", load[1]];
+            plan.Comparison.Measure(name, rounds, way => Run(["bench", .. plan.Ways[way], .. options]));
         }
-        return comparison;
+        return plan.Comparison;
     }
 
     private static string Run(string[] arguments)
@@ -139,4 +143,14 @@ internal static class CompareCommand
         table.WriteTo(output);
         output.WriteLine($"use {string.Join(" and ", comparisons.ConvertAll(one => one.Advice))}");
     });
+
+    /// <param name="ways">Arguments of 'bench' for each of the two ways.</param>
+    private sealed class Plan(Comparison comparison, string what, params string[][] ways)
+    {
+        public Comparison Comparison => comparison;
+
+        public string What => what;
+
+        public string[][] Ways => ways;
+    }
 }

@@ -1,4 +1,5 @@
 using System;
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
 using Fastblock.Native.Base;
@@ -62,7 +63,8 @@ internal sealed unsafe class BlobStore : IDisposable
         store.Open(access);
         bool isNew = !store.TryLocate(name, extents);
         if (isNew) { store.MakeBlob(name, access.NewBlobBytes, extents); }
-        store._device.DropsWrites = !isNew; // closing rewrites the lists of used clusters, changed or not
+        // Closing rewrites the lists of used clusters, changed or not.
+        if (!isNew) { store._device.DropsWritesBefore = long.MaxValue; }
         store._api.spdk_bs_unload(store._store, OnDone, null);
         _ = store.Wait("closed");
         return isNew;
@@ -83,6 +85,8 @@ internal sealed unsafe class BlobStore : IDisposable
         Require(_disk.Transfer(IoKind.Read, 0, head.Pointer, head.Bytes), "read");
         if (head.Span(0, head.Bytes).StartsWith(ForeignData.BlobStoreMagic))
         {
+            // A store that was not closed gets new lists while it is loaded. They are not read back.
+            if (access.NewBlobBytes == 0) { _device.DropsWritesBefore = EndOfLists(head.Span(0, head.Bytes)); }
             _api.spdk_bs_load(_device.Table, null, OnHandle, null);
             _store = Wait("read");
             return;
@@ -95,6 +99,14 @@ internal sealed unsafe class BlobStore : IDisposable
                 + "a blobstore of the whole disk, and its data is lost");
         }
         MakeStore(access.NewBlobBytes);
+    }
+
+    /// <summary>Returns where the pages of blobs begin, after the superblock and its lists.</summary>
+    private static long EndOfLists(ReadOnlySpan<byte> superblock)
+    {
+        const int FirstPageAt = 48, PageBytesAt = 92;
+        int pageBytes = Math.Max(Units.BlockBytes, BinaryPrimitives.ReadInt32LittleEndian(superblock[PageBytesAt..]));
+        return BinaryPrimitives.ReadUInt32LittleEndian(superblock[FirstPageAt..]) * (long)pageBytes;
     }
 
     private void MakeStore(long blobBytes)

@@ -37,8 +37,8 @@ internal sealed unsafe class BlobStoreDevice : IDisposable
 
     public BlobDeviceTable* Table { get; }
 
-    /// <summary>True if writes succeed without reaching the disk.</summary>
-    public bool DropsWrites { get; set; }
+    /// <summary>Offset before which writes succeed without reaching the disk.</summary>
+    public long DropsWritesBefore { get; set; }
 
     /// <summary>First error of the disk. The blobstore itself passes over a blob that it cannot read.</summary>
     public Errno Failure { get; private set; }
@@ -51,7 +51,7 @@ internal sealed unsafe class BlobStoreDevice : IDisposable
     public bool RunNoted()
     {
         if (!_noted.TryPopFront(out Noted? call)) { return false; }
-        Errno status = call.Kind is IoKind.Write && DropsWrites ? Errno.None
+        Errno status = call.Kind is IoKind.Write && call.Offset < DropsWritesBefore ? Errno.None
             : _disk.Transfer(call.Kind, call.Offset, call.Memory, call.Bytes);
         if (Failure is Errno.None) { Failure = status; }
         Answer(call.Callback, status is Errno.None ? 0 : -(int)Errno.Io);

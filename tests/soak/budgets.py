@@ -85,7 +85,7 @@ def write_latency_in_both_modes(cluster, name, device, local):
 
 def relay(folder, mode, size, depth):
     """Requests per second that the messages alone allow: the median over the places that the leader of a PG may have.
-    vstart puts osd.0 and osd.2 on core 0 and osd.1 on core 1."""
+    Two OSDs share core 0, and the third has core 1 with the client."""
     program = os.path.join(folder, "relay")
     subprocess.run(["cc", "-O2", "-o", program, os.path.join(HERE, "relay.c")], check=True)
     return statistics.median(float(subprocess.run([program, mode, *cores, str(size), str(depth)], check=True,

@@ -2,7 +2,7 @@
    A write goes from the client to a leader, which sends it on to two followers and answers when the first of them has answered;
    each of the three keeps it in a gigabyte of memory, one write behind the other. A read is answered by the leader alone, from
    that memory. 'pass' reads through a gateway on core 0, which only hands requests and answers on. All look for work and give way, and take and send whatever has come together by one system call each. The client is on core 1,
-   as that of 'bench rw --core 1'; 'fastblock vstart' has its OSDs on cores 0, 1 and 0. Prints the requests per second.
+   as that of 'bench rw --core 1'. Prints the requests per second.
    cc -O2 -o relay relay.c && ./relay read|write|pass LEADER_CORE FOLLOWER_CORE FOLLOWER_CORE BYTES DEPTH */
 #define _GNU_SOURCE
 #include <errno.h>

@@ -137,7 +137,7 @@ internal sealed unsafe partial class RdmaLane : ILaneWire, IRunnable
         {
             return Succeeds(_pairs[ForParts]!.PostReceive(PartReceived, segment));
         }
-        if (_port!.Pool.Failure is { } failure)
+        if (_port!.Pool.TakeFailure(part.Buffer) is { } failure)
         {
             _lanes.Refusal = failure;
             Fail(failure);

@@ -53,15 +53,11 @@ internal sealed unsafe partial class RdmaQueue
         for (int at = 0; at < data.Length && !IsGone; at += NvmfLimits.PieceBytes)
         {
             int bytes = Math.Min(data.Length - at, NvmfLimits.PieceBytes);
-            if (Core.Reactor.Buffers.TryRent(bytes) is not { } buffer)
-            {
-                Complete(request, NvmeStatus.TransportError); // the host repeats the command
-                return;
-            }
-            data.Slice(at, bytes).CopyTo(buffer.Span(0, bytes));
-            _ = Move(RdmaWork.Kind.Copy, request, at, buffer, 0, bytes);
-            buffer.Release();
-            _copiedBytes += bytes;
+            // It gets its buffer when it is posted. The command has had its effects, and must not fail for want of one.
+            RdmaWork work = Add(RdmaWork.Kind.Copy);
+            (work.Copy, work.Offset, work.Bytes) = (data.Slice(at, bytes).ToArray(), 0, bytes);
+            (work.HostAddress, work.HostKey) = (request.Command.SglAddress + (ulong)at, request.HostKey);
+            _copiedBytes += ChargeFor(bytes);
         }
         Complete(request, NvmeStatus.Success);
     }
@@ -75,6 +71,9 @@ internal sealed unsafe partial class RdmaQueue
 
     protected override void SendResponse(ushort cid, ushort status, ulong result) =>
         Answer(cid, status, result, _key, _endsKey);
+
+    /// <summary>Returns the memory that a copy takes: at least a buffer.</summary>
+    private static int ChargeFor(int bytes) => Math.Max(bytes, Units.BlockBytes);
 
     private void Answer(ushort cid, ushort status, ulong result, uint key, bool endsKey)
     {
@@ -118,13 +117,14 @@ internal sealed unsafe partial class RdmaQueue
             if (error != Errno.None) { Fail($"the device takes no request: {ErrnoText.Of(error)}"); }
         }
         if (count == most || IsGone) { return; }
-        // A part of the pool is used for the first time, and is being registered.
-        if (_endpoint.Device!.Pool.Failure is { } why) { Fail(why); }
+        // The pool is empty, or a part of it is used for the first time and is being registered.
+        PooledBuffer? buffer = _works[_posted].Buffer;
+        if (buffer is not null && _endpoint.Device!.Pool.TakeFailure(buffer) is { } why) { Fail(why); }
         else { Core.Reactor.Arm(this, Core.Reactor.NowNanos + BufferRetryNanos); }
     }
 
     /// <summary>Describes the first work that is not posted.</summary>
-    /// <returns>False if its buffer has no key yet.</returns>
+    /// <returns>False if it has no buffer yet, or its buffer no key.</returns>
     private bool TryDescribe(SendWork* send, Segment* segment)
     {
         RdmaWork work = _works[_posted];
@@ -140,6 +140,12 @@ internal sealed unsafe partial class RdmaQueue
             RemoteAddress = work.HostAddress,
             RemoteKey = work.HostKey,
         };
+        if (work.Copy is { } copy)
+        {
+            if ((work.Buffer = Core.Reactor.Buffers.TryRent(copy.Length)) is null) { return false; }
+            copy.CopyTo(work.Buffer.Span(0, copy.Length));
+            work.Copy = null;
+        }
         if (work.Buffer is { } buffer)
         {
             return _endpoint.Device!.Pool.TryDescribe(buffer, work.Offset, work.Bytes, out *segment);
@@ -153,7 +159,7 @@ internal sealed unsafe partial class RdmaQueue
             NvmeCompletion.SizeBytes);
         NvmeCompletion.Write(new Span<byte>(segment->Address, segment->Length), work.Result, Head, queueId, work.Cid,
             work.Status);
-        send->Opcode = work.EndsKey ? SendWork.SendAndInvalidate : SendWork.Send;
+        send->Opcode = work.EndsKey && _endpoint.Device!.CanInvalidate ? SendWork.SendAndInvalidate : SendWork.Send;
         send->InvalidatedKey = work.HostKey;
         _unpostedAnswers--;
         return true;
@@ -181,9 +187,9 @@ internal sealed unsafe partial class RdmaQueue
     {
         (RdmaWork.Kind kind, int bytes) = (work.What, work.Bytes);
         work.Buffer?.Release();
-        (work.Buffer, work.Request) = (null, null);
+        (work.Buffer, work.Request, work.Copy) = (null, null, null);
         _freeWorks.Push(work);
-        if (kind == RdmaWork.Kind.Copy) { _copiedBytes -= bytes; }
+        if (kind == RdmaWork.Kind.Copy) { _copiedBytes -= ChargeFor(bytes); }
         if (kind == RdmaWork.Kind.Result) { Core.Budget.Give(Share, bytes); }
     }
 }

@@ -32,6 +32,9 @@ internal sealed class RdmaWork
 
     /// <summary>Buffer on which the work holds a reference until the device has let go of it.</summary>
     public PooledBuffer? Buffer;
+
+    /// <summary>Data that has no buffer yet.</summary>
+    public byte[]? Copy;
     public int Offset;
     public int Bytes;
     public NvmeRequest? Request;

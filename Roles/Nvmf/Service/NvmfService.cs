@@ -155,7 +155,8 @@ internal sealed class NvmfService : IRunnable
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool)
             || !map.TryGetImage(pool.Id, spec.Image, out ImageInfo? image))
         {
-            throw new OperatorException(ExitCode.NotFound, $"there is no image '{spec}'");
+            throw new OperatorException(ExitCode.NotFound,
+                $"there is no image '{spec}'{_session.Mon.Unseen($"--write {spec}")}");
         }
         string name = $"{spec.Pool}.{spec.Image}";
         return new SubsystemInfo
@@ -188,11 +189,12 @@ internal sealed class NvmfService : IRunnable
     private PortRecord PortOf(RdmaListener listener, int number, string? failure)
     {
         PortRecord record = new((ushort)number, listener.Address, IsRdma: true);
+        if (record.Address.IsWildcard) { failure ??= "hosts have to be told the address of a card: name it"; }
         if (failure is not null)
         {
             throw new OperatorException(ExitCode.Failed, $"cannot listen on {record.Text}: {failure}");
         }
-        listener.Record = record with { Address = ReachableOf(record.Address) };
+        listener.Record = record;
         return record;
     }
 

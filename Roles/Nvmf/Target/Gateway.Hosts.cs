@@ -111,7 +111,8 @@ internal sealed partial class Gateway
         foreach (TargetCore core in _cores)
         {
             int any = NvmfLimits.Connections - core.QueueCount;
-            free += isRdma ? Math.Min(any, NvmfLimits.RdmaConnections - core.RdmaCount) : any;
+            // The first core has every admin queue, and is full first.
+            free += isRdma ? Math.Min(any, NvmfLimits.RdmaConnections - First.RdmaCount) : any;
         }
         return Math.Clamp(Math.Min(wanted, free / HostsToCome), 1, NvmfLimits.Queues);
     }

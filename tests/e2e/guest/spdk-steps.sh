@@ -93,7 +93,6 @@ expect 1 "raise vm.nr_hugepages by 18" inspect spdk:$disk $unsafe
 echo 32 > /proc/sys/vm/nr_hugepages
 expect 3 "has no namespace 2" inspect spdk:$disk/2 $unsafe
 expect 5 "is not empty: a fastblock device" osd mkfs --device spdk:$disk/blob=a --size 300M $unsafe
-expect 5 "holds an OSD" bench device --device spdk:$disk --overwrite $unsafe
 expect 0 "randread 4K QD32" bench device --device spdk:$disk --read-only --time 0.2 --qd 1,32 $unsafe
 say "missing steps are named"
 
@@ -154,6 +153,10 @@ start O_DIRECT /dev/dm-0
 verified "a blob is checked and served by the kernel"
 kill $osd; ended 0 stopping
 until dmsetup remove blob --noudevsync; do sleep 0.1; done
+# As a killed program leaves the store: its flag "clean" is 0. That changes the same bits of every superblock's CRC.
+crc=$(($(dd if=$node bs=4 skip=1023 count=1 2> /dev/null | od -An -tu4) ^ 0x78369db2))
+printf '\0' | dd of=$node bs=1 seek=16 conv=fsync 2> /dev/null
+printf "$(for bits in 0 8 16 24; do printf '\\%03o' $((crc >> bits & 255)); done)" | dd of=$node bs=1 seek=4092 conv=fsync 2> /dev/null
 bind $disk vfio-pci
 start "SPDK with an IOMMU" spdk:$disk/blob=b
 echo "qemu: device_del disk2"

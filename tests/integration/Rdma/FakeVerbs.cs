@@ -170,6 +170,7 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
             *(DeviceLimits*)limits = new DeviceLimits
             {
                 QueueEntries = 16384,
+                Abilities = DeviceLimits.MemoryExtensions,
                 Segments = 16,
                 CompletionEntries = 1 << 22,
                 OwnReads = 16,

@@ -31,7 +31,8 @@ internal sealed unsafe class LaneEnd : ILaneWire, ILaneReader, IFrameSink, IDisp
     private readonly byte[] _message = new byte[LaneLimits.MessageBytes];
     private readonly long[] _lastArrival = new long[2];
     private readonly long _longestDelay, _longestHold;
-    private int _freeSends, _lendable, _lent, _lastSlot;
+    private readonly int _lendable;
+    private int _freeSends, _lent, _lastSlot;
     private bool _isRegistered, _isDirty;
 
     public LaneEnd(SimWorld world)

@@ -22,8 +22,8 @@ public sealed class RdmaLayoutTests
     [InlineData(typeof(QueuePairChange), "144: State 0, NotReadyTimer 128")]
     [InlineData(typeof(QueuePair), "160: Number 52")]
     [InlineData(typeof(SharedQueueShape), "24: Receives 8, Segments 12")]
-    [InlineData(typeof(DeviceLimits), "232: QueueEntries 112, Segments 120, CompletionEntries 132, OwnReads 156, "
-        + "SharedQueueEntries 216")]
+    [InlineData(typeof(DeviceLimits), "232: QueueEntries 112, Abilities 116, Segments 120, CompletionEntries 132, "
+        + "OwnReads 156, SharedQueueEntries 216")]
     [InlineData(typeof(MemoryRegion), "48: Key 36")]
     [InlineData(typeof(CompletionChannel), "16: Fd 8")]
     [InlineData(typeof(CmId), "416: Context 0, QueuePair 24, Own 32, Peer 160")]
