@@ -111,8 +111,9 @@ internal sealed partial class Gateway
         foreach (TargetCore core in _cores)
         {
             int any = NvmfLimits.Connections - core.QueueCount;
-            // The first core has every admin queue, and is full first.
-            free += isRdma ? Math.Min(any, NvmfLimits.RdmaConnections - First.RdmaCount) : any;
+            // No core is of more use than the first, which has every admin queue.
+            int byRdma = NvmfLimits.RdmaConnections - Math.Max(core.RdmaCount, First.RdmaCount);
+            free += isRdma ? Math.Min(any, byRdma) : any;
         }
         return Math.Clamp(Math.Min(wanted, free / HostsToCome), 1, NvmfLimits.Queues);
     }

@@ -1,7 +1,9 @@
 using System;
 using System.Buffers.Binary;
+using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Xunit;
@@ -148,6 +150,35 @@ public sealed class RdmaRuleTests : IDisposable
             for (int round = 0; round < 3; round++) { _bench.Pump(); }
         }
         _bench.UntilSaid("more commands than it may");
+        _bench.AssertAtRest();
+    }
+
+    [Fact]
+    public void Small_answers_that_a_host_does_not_take_keep_few_buffers()
+    {
+        HostQueue admin = _bench.Host().Admin;
+        _bench.Settle();
+        int before = _bench.Cores[0].Reactor.Buffers.Outstanding;
+        ((RdmaWire)admin.Wire).TakesAnswers = false;
+        for (int i = 0; i < 160; i++)
+        {
+            _ = admin.Submit(NvmeCommand.GetLog(2, 4));
+            for (int round = 0; round < 3; round++) { _bench.Pump(); }
+        }
+        Assert.InRange(_bench.Cores[0].Reactor.Buffers.Outstanding - before, 1, 17);
+        _bench.AssertAtRest();
+    }
+
+    [Fact]
+    public void An_admin_command_waits_for_a_buffer()
+    {
+        HostQueue admin = _bench.Host().Admin;
+        List<PooledBuffer> all = [];
+        while (_bench.Cores[0].Reactor.Buffers.TryRent(1) is { } buffer) { all.Add(buffer); }
+        HostIo identify = admin.Submit(NvmeCommand.Identify(1));
+        _bench.Settle();
+        all.ForEach(buffer => buffer.Release());
+        _ = admin.Finish(identify).Ok();
         _bench.AssertAtRest();
     }
 
