@@ -176,7 +176,7 @@ public sealed class RdmaRuleTests : IDisposable
         List<PooledBuffer> all = [];
         while (_bench.Cores[0].Reactor.Buffers.TryRent(1) is { } buffer) { all.Add(buffer); }
         HostIo identify = admin.Submit(NvmeCommand.Identify(1));
-        _bench.Settle();
+        for (int round = 0; round < 100; round++) { _bench.Pump(); }
         all.ForEach(buffer => buffer.Release());
         _ = admin.Finish(identify).Ok();
         _bench.AssertAtRest();
