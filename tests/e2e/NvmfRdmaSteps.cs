@@ -14,7 +14,7 @@ internal static class NvmfRdmaSteps
     /// <param name="guest">Has rxe0, no NVMe disk, and a running cluster with the pool vol.</param>
     /// <param name="config">Path in the guest of the cluster's configuration, for FASTBLOCK_CONFIG. It has no
     /// section [nvmf].</param>
-    /// <param name="address">Address of rxe0 for the gateway, whose ports 4420 and 9420 are free.</param>
+    /// <param name="address">Address of rxe0 for the gateway, whose port 4420 is free.</param>
     public static void Run(NvmfGuest guest, string config, string address = "192.0.2.5")
     {
         string Do(string line) => guest.Run($"export FASTBLOCK_CONFIG={config}; {line}");
@@ -25,7 +25,7 @@ internal static class NvmfRdmaSteps
             Do($"(cat {config}; echo '[nvmf]'; echo 'listen = [\"rdma://10.0.2.15\"]') > {config}.nvmf; "
                 + $"! fastblock nvmf --name rdma -c {config}.nvmf"), StringComparison.Ordinal);
         _ = Do($"(fastblock nvmf --name rdma --core-mask 0x3 --poll sleep --listen {address}:4420 "
-            + $"--listen rdma://{address}:4420 --metrics {address}:9420 & echo $! > /tmp/nvmf.pid; wait $!; "
+            + $"--listen rdma://{address}:4420 --metrics 127.0.0.1:9420 & echo $! > /tmp/nvmf.pid; wait $!; "
             + "echo $? > /tmp/nvmf.code) > /tmp/nvmf.log 2>&1 &");
         _ = guest.UntilRuns("grep 'metrics at' /tmp/nvmf.log || test -e /tmp/nvmf.code");
         Assert.Contains($"listening at rdma://{address}:4420", Do("cat /tmp/nvmf.log"), StringComparison.Ordinal);
@@ -35,7 +35,7 @@ internal static class NvmfRdmaSteps
         Assert.Matches($@"trtype: +rdma\n(.+\n){{5}}subnqn: +{Nqn}\n(.+\n)+?rdma_qptype: +connected\n", log);
         _ = Do($"nvme connect {target} -n {Nqn} --nr-io-queues=2");
         string disk = guest.UntilRuns("ls /dev/nvme*n1");
-        Assert.Matches("""rdma_queues\{core="1"\} 1\b""", Do($"wget -q -O - http://{address}:9420/metrics"));
+        Assert.Matches("""rdma_queues\{core="1"\} 1\b""", Do("wget -q -O - http://127.0.0.1:9420/metrics"));
 
         // In capsules and by RDMA READ, aligned or not; what follows the data is a hole.
         _ = Do("head -c 1048576 /dev/urandom > /tmp/data");

@@ -186,7 +186,7 @@ internal sealed class NvmfService : IRunnable
 
     /// <summary>Returns the address of a listener that has started, which lets hosts in from now on.</summary>
     /// <param name="failure">Why it has not; null = it listens.</param>
-    private PortRecord PortOf(RdmaListener listener, int number, string? failure)
+    private static PortRecord PortOf(RdmaListener listener, int number, string? failure)
     {
         PortRecord record = new((ushort)number, listener.Address, IsRdma: true);
         if (record.Address.IsWildcard) { failure ??= "hosts have to be told the address of a card: name it"; }
