@@ -7,6 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Bench;
 using Fastblock.Roles.Bench.Measure;
+using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
@@ -51,7 +52,10 @@ internal sealed class GuestBench : IStreamListener
             DurationNanos = (long)(double.Parse(seconds, CultureInfo.InvariantCulture) * Units.NanosPerSecond),
         };
         int count = int.Parse(rounds, CultureInfo.InvariantCulture);
-        return (int)ClusterSession.Run(ConfigReader.Load(config), json: false, TimeSpan.FromSeconds(30),
+        FastblockConfig settings = ConfigReader.Load(config);
+        KeyPlaces keys = new() { ConfigFile = config, Mons = settings.Cluster.Mons };
+        settings = settings with { Cluster = settings.Cluster with { KeyPlaces = keys } };
+        return (int)ClusterSession.Run(settings, json: false, TimeSpan.FromSeconds(30),
             session => RunAsync(session, ImageSpec.Parse(image), options, count), FrontEndBuffers.Classes);
     }
 
