@@ -73,10 +73,12 @@ internal static class CompareCommand
                 plans.Add(new(new("io_uring", "SPDK"), "disk read", [.. reads, "--device", disk],
                     [.. reads, .. iommu, "--device", twin!]));
             }
+            // Reads that require RDMA would wait for ever without it.
+            TimeSpan limit = CommonOptions.TimeoutOf(parsed) + TimeSpan.FromSeconds(2 * parsed.GetValue(time));
             // A step of the set-up that is missing must not show only after minutes.
-            plans.ForEach(plan => Array.ForEach(plan.Ways, way => Run(["bench", .. way, "--time", "0.1"])));
+            plans.ForEach(plan => Array.ForEach(plan.Ways, way => Run(limit, ["bench", .. way, "--time", "0.1"])));
             string seconds = parsed.GetValue(time).ToString(CultureInfo.InvariantCulture);
-            Print(parsed.GetValue(CommonOptions.Json), plans.ConvertAll(plan => Measure(plan, count, seconds)));
+            Print(parsed.GetValue(CommonOptions.Json), plans.ConvertAll(plan => Measure(plan, count, seconds, limit)));
             return ExitCode.Ok;
         });
     }
@@ -110,21 +112,21 @@ internal static class CompareCommand
         return given;
     }
 
-    private static Comparison Measure(Plan plan, int rounds, string seconds)
+    private static Comparison Measure(Plan plan, int rounds, string seconds, TimeSpan limit)
     {
         foreach (string[] load in Loads)
         {
             string name = $"{plan.What} {load[0].ToUpperInvariant()} QD{load[1]}";
             Console.Error.WriteLine($"measuring: {name}");
             string[] options = ["--json", "--time", seconds, "--bs", load[0], "--qd", load[1]];
-            plan.Comparison.Measure(name, rounds, way => Run(["bench", .. plan.Ways[way], .. options]));
+            plan.Comparison.Measure(name, rounds, way => Run(limit, ["bench", .. plan.Ways[way], .. options]));
         }
         return plan.Comparison;
     }
 
-    private static string Run(string[] arguments)
+    private static string Run(TimeSpan limit, string[] arguments)
     {
-        (int code, string output, string error) = OwnExecutable.Run(arguments);
+        (int code, string output, string error) = OwnExecutable.Run(limit, arguments);
         if (code == 0) { return output; }
         Console.Error.Write(error);
         throw new OperatorException(code <= (int)ExitCode.Permission ? (ExitCode)code : ExitCode.Failed,

@@ -1,5 +1,7 @@
 using System;
 using System.Diagnostics;
+using System.Threading;
+using System.Threading.Tasks;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Shared.Hosting;
@@ -12,16 +14,22 @@ internal static class OwnExecutable
         ?? throw new OperatorException(ExitCode.Failed, "the path of this executable is not known (is /proc mounted?)");
 
     /// <summary>Runs a command with its outputs captured.</summary>
-    public static (int Code, string Output, string Error) Run(params string[] arguments)
+    public static (int Code, string Output, string Error) Run(params string[] arguments) =>
+        Run(Timeout.InfiniteTimeSpan, arguments);
+
+    /// <summary>The same, but a command that takes longer than <paramref name="limit"/> is killed, and has the code of
+    /// a time-out.</summary>
+    public static (int Code, string Output, string Error) Run(TimeSpan limit, string[] arguments)
     {
         using Process process = Process.Start(new ProcessStartInfo(Path, arguments)
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         })!;
-        System.Threading.Tasks.Task<string> error = process.StandardError.ReadToEndAsync();
-        string output = process.StandardOutput.ReadToEnd();
+        Task<string> error = process.StandardError.ReadToEndAsync(), output = process.StandardOutput.ReadToEndAsync();
+        bool hasEnded = process.WaitForExit(limit);
+        if (!hasEnded) { process.Kill(); }
         process.WaitForExit();
-        return (process.ExitCode, output, error.Result);
+        return (hasEnded ? process.ExitCode : (int)ExitCode.Timeout, output.Result, error.Result);
     }
 }
