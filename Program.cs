@@ -11,6 +11,7 @@ using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Nvmf.Service;
 using Fastblock.Roles.Osd.Commands;
+using Fastblock.Roles.Setup.Manual;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
@@ -85,6 +86,6 @@ internal static class Program
         StatusCommand.Create(), HealthCommand.Create(), DfCommand.Create(), ClusterCommand.Create(),
         PoolCommand.Create(), ImageCommand.Create(), SubsystemCommand.Create(), SessionCommand.Create(),
         PgCommand.Create(), AuthCommand.Create(), ConfigCommand.Create(), LogCommand.Create(),
-        InspectCommand.Create(), FsckCommand.Create(),
+        InspectCommand.Create(), FsckCommand.Create(), ManPagesCommand.Create(), CompleteCommand.Create(),
     ];
 }

@@ -30,6 +30,7 @@ internal enum Errno
     /// <summary>The operation is not supported by this build, kernel or peer: EOPNOTSUPP.</summary>
     NotSupported = 95,
     AddressInUse = 98,
+    AddressNotAvailable = 99,
     ConnectionReset = 104,
     NoBuffers = 105,
     NotConnected = 107,

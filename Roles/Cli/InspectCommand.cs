@@ -27,6 +27,11 @@ internal static class InspectCommand
             HelpName = "N",
             DefaultValueFactory = _ => -1,
         };
+        Option<bool> udev = new("--udev")
+        {
+            Description = "Only the owner, as NAME=VALUE lines for udev; nothing without a label. The device may be "
+                + "in use.",
+        };
         ManualCommand inspect = new("inspect",
             "Show what is on a device: labels and superblocks, and what the options ask for. One line "
             + "each, or one JSON list.",
@@ -34,12 +39,22 @@ internal static class InspectCommand
             "fastblock inspect mon.img --pairs");
         inspect.Arguments.Add(device);
         foreach (Option option in (Option[])[log, records, pairs, objects, shard]) { inspect.Options.Add(option); }
+        inspect.Options.Add(udev);
         inspect.Options.Add(DeviceFile.NoIommuOption);
         return inspect.Does(parsed =>
         {
             Wish wish = new(parsed.GetValue(log) || parsed.GetValue(records), parsed.GetValue(records),
                 parsed.GetValue(pairs), parsed.GetValue(objects), parsed.GetValue(shard));
             bool json = parsed.GetValue(CommonOptions.Json);
+            if (parsed.GetValue(udev))
+            {
+                if (json || wish.NeedsShard || wish.Shard >= 0)
+                {
+                    throw new OperatorException(ExitCode.Usage, "--udev shows only the owner: give no other option");
+                }
+                Console.Out.Write(UdevProperties.Of(parsed.GetRequiredValue(device)));
+                return ExitCode.Ok;
+            }
             return OfflineDevice.Read(parsed.GetRequiredValue(device), "inspect", async offline =>
             {
                 using RowPrinter printer = new(json);

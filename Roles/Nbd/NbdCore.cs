@@ -45,6 +45,8 @@ internal sealed class NbdCore : IDisposable
         return null;
     });
 
+    public Reactor Reactor => _core.Reactor;
+
     /// <summary>Number of I/Os in flight, at most a moment old.</summary>
     public long Outstanding => _image.Outstanding;
 

@@ -45,6 +45,8 @@ internal sealed class NbdCores(NbdServer first) : IDisposable
         return null;
     }
 
+    public List<Reactor> Reactors => _cores.ConvertAll(core => core.Reactor);
+
     /// <summary>Number of I/Os in flight on these cores.</summary>
     public long Outstanding
     {

@@ -9,6 +9,7 @@ using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Shared.Tls.Keys;
@@ -119,7 +120,8 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
         if (_tls is not null) { new TlsExpiryCheck(reactor, _tls.Keys, log).Start(); }
         new RefusalReport(reactor, _session.Mon, log).Start();
         if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
-        Errno outcome = await _ended;
+        Errno outcome;
+        using (ServiceManager.Ready([reactor, .. others.Reactors], Health)) { outcome = await _ended; }
         if (outcome == Errno.None) { log.Info("stopping"); }
         bool inTime = await WithinAsync(StopAsync(server, others, image));
         if (inTime)

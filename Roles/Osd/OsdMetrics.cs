@@ -21,7 +21,8 @@ internal static class OsdMetrics
             keys with { AreKeysRequired = () => server.Keys is { AdmitsPlain: false } }, log);
     }
 
-    private static (bool IsHealthy, string Text) HealthOf(OsdServer server) =>
+    /// <summary>Returns the line of /health; from any thread.</summary>
+    public static (bool IsHealthy, string Text) HealthOf(OsdServer server) =>
         server.Failure != Errno.None ? (false, $"failed: {server.Failure}")
         : server.WaitsFor is { Length: > 0 } why ? (false, $"the monitors do not let this OSD in yet: {why}")
             : (true, "ok");

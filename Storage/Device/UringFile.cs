@@ -219,7 +219,7 @@ internal sealed unsafe class UringFile : IDeviceFile
         return fd;
     }
 
-    private static long SizeOf(int fd, bool isBlockDevice)
+    internal static long SizeOf(int fd, bool isBlockDevice)
     {
         if (isBlockDevice)
         {

@@ -98,7 +98,8 @@ public sealed class CommandRightsTests
         ("bench ring", Offline), ("bench device", Offline), ("bench rpc", Offline), ("bench store", Offline),
         ("bench raft", Offline), ("auth show", Offline), ("auth recover", Offline), ("config show", Offline),
         ("bench compare", Offline), // it runs 'bench rw'
-        ("inspect", Offline),
+        ("inspect", Offline), ("manual", Offline),
+        ("complete", Offline), // it offers the names that the key may see, and never fails
         ("fsck", Offline),
     ];
 

@@ -70,10 +70,14 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
         bound = address;
         Errno error = _streams.Listen(StreamAddress.OfInternet(address), new Listener(this, gate),
             out TcpListener? listener);
+        ListenError = error;
         if (error is not Errno.None) { return error; }
         bound = listener!.Bound.Internet!;
         return Errno.None;
     }
+
+    /// <summary>Outcome of the last <see cref="Listen"/>.</summary>
+    public Errno ListenError { get; private set; }
 
     /// <summary>Wakes connections that wait for a buffer, the longest-waiting first. Clients wait in a line of their
     /// own. The remaining buffers may be too few for them and enough for a peer, on whose messages their progress

@@ -86,8 +86,8 @@ internal static class MonCommand
         };
         using MetricsRegistry registry = new();
         server.OnStarted = () => MonMetrics.Register(registry, server);
-        using MetricsServer? endpoint = MetricsEndpoint.TryServe(metrics, registry,
-            () => server.HasFailed ? (false, "failed") : (true, "ok"),
+        process.Health = () => server.HasFailed ? (false, "failed") : (true, "ok");
+        using MetricsServer? endpoint = MetricsEndpoint.TryServe(metrics, registry, process.Health,
             config.Mon.MetricsKeys with { AreKeysRequired = () => server.RequiresKeys }, log);
         return process.Run(() => StartAsync(server, store),
             () =>

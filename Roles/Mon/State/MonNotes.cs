@@ -6,11 +6,8 @@ namespace Fastblock.Roles.Mon.State;
 /// <summary>Texts for the operator when a monitor does not start.</summary>
 internal static class MonNotes
 {
-    /// <summary>EADDRNOTAVAIL: no interface of this machine has the address.</summary>
-    private const Errno NotOfThisMachine = (Errno)99;
-
     public static string CannotListen(NetAddress address, Errno status) =>
-        $"cannot listen on {address}: {ErrnoText.Of(status)}{(status is NotOfThisMachine
+        $"cannot listen on {address}: {ErrnoText.Of(status)}{(status is Errno.AddressNotAvailable
         ? "; the others know this monitor by an address that this machine does not have: give --listen ADDR:PORT if they reach it there all the same, "
             + "else see 'Monitors with new addresses' in docs/operations.md" : "")}";
 }

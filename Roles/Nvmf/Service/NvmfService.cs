@@ -57,7 +57,7 @@ internal sealed class NvmfService : IRunnable
         _session.Reactor.Strategy = _options.Poll;
         using MetricsRegistry metrics = new();
         using MetricsServer? endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, metrics,
-            () => (!_ended.IsSet, _ended.IsSet ? "ending" : "serving"), _session.Config.Nvmf.MetricsKeys, log);
+            Health, _session.Config.Nvmf.MetricsKeys, log);
         using EndSignals signals = new(OnSignal);
         ClusterMap map = await _session.MapAsync();
         SubsystemInfo? only = _options.Image is { } spec ? SubsystemFor(map, spec) : null;
@@ -112,7 +112,7 @@ internal sealed class NvmfService : IRunnable
             }
             if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
             if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
-            _ = await _ended;
+            using (ServiceManager.Ready(cores.ConvertAll(core => core.Reactor), Health)) { _ = await _ended; }
             log.Info("stopping");
             records.Stop();
             rpc?.Close();
@@ -124,6 +124,8 @@ internal sealed class NvmfService : IRunnable
             foreach (NvmfCore core in cores) { core.Dispose(); }
         }
     }
+
+    private (bool IsHealthy, string Text) Health() => (!_ended.IsSet, _ended.IsSet ? "ending" : "serving");
 
     /// <summary>Returns the command by which a Linux host connects.</summary>
     private static string ConnectLine(PortRecord port, string nqn) =>

@@ -167,6 +167,7 @@ internal static class OsdCommand
             ProcessRequests = request => Answer(request, log, process),
         };
         device.WhenLost(server.OnDeviceLost);
+        process.Health = () => OsdMetrics.HealthOf(server);
         using MetricsRegistry registry = new();
         using MetricsServer? endpoint = OsdMetrics.TryServe(server, registry, metrics,
             reload.AtStart.Osd.MetricsKeys, log);

@@ -21,7 +21,8 @@ internal sealed class ManualHelp(SynchronousCommandLineAction page) : Synchronou
           0 ok, 1 failed, 2 wrong usage, 3 not found, 4 exists already, 5 wrong state, 6 timeout, 7 no connection,
           8 no permission
 
-        'fastblock COMMAND --help' explains a command; docs/operations.md explains the rest.
+        'fastblock COMMAND --help' explains a command; docs/operations.md explains the rest. The package has that
+        page in /usr/share/doc/fastblock.
         """;
 
     public override bool ClearsParseErrors => true;

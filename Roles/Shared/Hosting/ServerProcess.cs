@@ -44,6 +44,9 @@ internal sealed class ServerProcess : IDisposable
     /// All rings have the same.</summary>
     public string RingFeatures { get; private set; } = "";
 
+    /// <summary>The line of /health, for a service manager; called from any thread.</summary>
+    public Func<(bool IsHealthy, string Text)> Health { get; set; } = () => (true, "ok");
+
     /// <summary>Frees the resources of the process. Call it after <see cref="Run"/>,
     /// when the threads have ended.</summary>
     public void Dispose() => _end.Dispose();
@@ -88,10 +91,7 @@ internal sealed class ServerProcess : IDisposable
         {
             foreach (ReactorThread thread in _threads) { thread.Start(); }
             bool hasStarted = RunOnFirst(start, Timeout.InfiniteTimeSpan, out string? wrong);
-            if (wrong is not null)
-            {
-                throw new OperatorException(_refusal is null ? ExitCode.WrongState : _refusalCode, wrong);
-            }
+            if (wrong is not null) { throw new OperatorException(CodeOfFailedStart(), wrong); }
             // A start that was cut short has opened only a part of the server: there is nothing to shut down cleanly.
             if (hasStarted) { ServeUntilEnd(started, stop); }
         }
@@ -103,10 +103,16 @@ internal sealed class ServerProcess : IDisposable
         return ExitCode.Ok;
     }
 
+    /// <summary>The units do not repeat a start that ends with "wrong state". At boot the network may be late, so a
+    /// missing address gets another code there.</summary>
+    private ExitCode CodeOfFailedStart() => _refusal is not null ? _refusalCode
+        : ServiceManager.IsPresent && _seats[0].Transport.ListenError is Errno.AddressNotAvailable
+            ? ExitCode.NoConnection : ExitCode.WrongState;
+
     private void ServeUntilEnd(Action started, Func<ReactorTask> stop)
     {
         started();
-        _end.Wait();
+        using (ServiceManager.Ready(_seats.ConvertAll(seat => seat.Reactor), Health)) { _end.Wait(); }
         if (_failure is not null) { throw new OperatorException(ExitCode.Failed, _failure); }
         _ = RunOnFirst(() => StopAsync(stop), StopTimeout, out _);
     }

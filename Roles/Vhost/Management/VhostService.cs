@@ -8,6 +8,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Management;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 
@@ -42,8 +43,7 @@ internal sealed class VhostService : IRunnable
         _session.Reactor.Strategy = _session.Config.Vhost.Poll;
         using MetricsRegistry metrics = new();
         using MetricsServer? endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress,
-            metrics, () => (!_ended.IsSet, _ended.IsSet ? "ending" : "serving"), _session.Config.Vhost.MetricsKeys,
-            log);
+            metrics, Health, _session.Config.Vhost.MetricsKeys, log);
         using EndSignals signals = new(OnSignal);
         _ = Directory.CreateDirectory(_options.Folder);
         List<VhostCore> cores = MakeCores();
@@ -62,7 +62,7 @@ internal sealed class VhostService : IRunnable
             server.Restore();
             log.Info($"managed at {_options.RpcSocket}");
             if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
-            _ = await _ended;
+            using (ServiceManager.Ready(cores.ConvertAll(core => core.Reactor), Health)) { _ = await _ended; }
             log.Info("stopping");
             rpc.Close();
             ReactorSignal<bool> done = new();
@@ -81,6 +81,8 @@ internal sealed class VhostService : IRunnable
             foreach (VhostCore core in cores) { core.Dispose(); }
         }
     }
+
+    private (bool IsHealthy, string Text) Health() => (!_ended.IsSet, _ended.IsSet ? "ending" : "serving");
 
     private static async ReactorTask StopAsync(VhostServer server, ReactorSignal<bool> done)
     {

@@ -1,0 +1,82 @@
+using System;
+using System.CommandLine;
+using System.IO;
+using System.Threading;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Setup.Manual;
+
+/// <summary><c>fastblock complete</c>: answers the scripts in Roles/Setup/files/completion.</summary>
+internal static class CompleteCommand
+{
+    /// <summary>The line that lets the shell offer files.</summary>
+    internal const string Files = "<files>";
+
+    /// <summary>Time for the cluster's answer, unless the line has --timeout.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
+
+    public static Command Create()
+    {
+        Argument<string> line = new("LINE") { Description = "The command line up to the cursor." };
+        ManualCommand complete = new("complete",
+            "List the words that can end a command line, for the completion in bash, zsh and fish. Names of pools, "
+                + "images and OSDs are left out if the cluster needs more than 0.3 s, or than --timeout in the line.",
+            "fastblock complete \"fastblock image info vol/\"");
+        complete.Arguments.Add(line);
+        return complete.Does(parsed =>
+        {
+            Command root = parsed.RootCommandResult.Command;
+            Completion completion = new(root, parsed.GetRequiredValue(line));
+            completion.Find(() => TryMap(root.Parse([.. completion.CommonWords, "status"])));
+            CommandOutput.Print(parsed.GetValue(CommonOptions.Json), writer =>
+            {
+                writer.WriteStartObject();
+                writer.WriteBoolean("files", completion.TakesFiles);
+                writer.WriteStartArray("words");
+                foreach ((string word, _) in completion.Words) { writer.WriteStringValue(word); }
+                writer.WriteEndArray();
+                writer.WriteEndObject();
+            }, output =>
+            {
+                if (completion.TakesFiles) { output.WriteLine(Files); }
+                foreach ((string word, string about) in completion.Words)
+                {
+                    output.WriteLine(about.Length > 0 ? $"{word}\t{about}" : word);
+                }
+            });
+            return ExitCode.Ok;
+        });
+    }
+
+    /// <summary>Asks on a thread of its own: a name server or a key file may hang, and the terminal must not.</summary>
+    private static ClusterMap? TryMap(ParseResult parsed)
+    {
+        if (parsed.Errors.Count > 0) { return null; }
+        double seconds = parsed.GetResult(CommonOptions.Timeout) is { Implicit: false }
+            ? parsed.GetValue(CommonOptions.Timeout) : Patience.TotalSeconds;
+        if (seconds is not (> 0 and <= 86_400)) { return null; }
+        TimeSpan limit = TimeSpan.FromSeconds(seconds);
+        ClusterMap? map = null;
+        Thread asker = new(() =>
+        {
+            try
+            {
+                _ = ClusterSession.Run(CommonOptions.ConfigOf(parsed), json: false, limit, async session =>
+                {
+                    map = await session.MapAsync();
+                    return ExitCode.Ok;
+                });
+            }
+            catch (Exception failure) when (failure is OperatorException or IOException or UnauthorizedAccessException)
+            {
+                map = null; // the command itself will say what is wrong
+            }
+        })
+        { IsBackground = true };
+        asker.Start();
+        return asker.Join(limit) ? map : null;
+    }
+}

@@ -1,0 +1,171 @@
+using System;
+using System.Collections.Generic;
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Setup.Manual;
+
+/// <summary>Finds the words that can end a command line. The name of a value in the help, such as POOL/IMAGE or
+/// file|mem, says what to offer for it.</summary>
+internal sealed class Completion
+{
+    /// <summary>Most words that are offered. A shell's list is useless long before.</summary>
+    public const int WordsMax = 10_000;
+
+    private readonly List<Option> _options = [];
+    private readonly string _word;
+    private Command _command;
+    private Command? _parent;
+    private Option? _open;
+    private int _arguments;
+
+    /// <summary>Beginning of the word before its value, as in --device=.</summary>
+    private string _prefix = "";
+
+    /// <param name="line">The line up to the cursor, beginning with the name of the program.</param>
+    public Completion(Command root, string line)
+    {
+        _command = root;
+        _options.AddRange(root.Options);
+        List<string> words = [.. CommandLineParser.SplitCommandLine(line.Replace('\'', '"'))];
+        if (words.Count < 2 || char.IsWhiteSpace(line[^1])) { words.Add(""); }
+        for (int i = 1; i < words.Count - 1; i++) { Take(words[i]); }
+        _word = words[^1];
+        if (_open is null && _word.IndexOf('=', StringComparison.Ordinal) is > 0 and int at
+            && OptionOf(_word[..at]) is { } option)
+        {
+            (_open, _prefix) = (option, _word[..(at + 1)]);
+        }
+    }
+
+    /// <summary>Options of the line that every command takes, each followed by its value. They name the
+    /// cluster.</summary>
+    public List<string> CommonWords { get; } = [];
+
+    /// <summary>Words with their descriptions, after <see cref="Find"/>.</summary>
+    public List<(string Word, string About)> Words { get; } = [];
+
+    /// <summary>True if the word may be the name of a file, after <see cref="Find"/>.</summary>
+    public bool TakesFiles { get; private set; }
+
+    /// <param name="map">Asks the cluster; null = no answer. Called at most once, and only for names.</param>
+    public void Find(Func<ClusterMap?> map)
+    {
+        if (_open is not null)
+        {
+            OfferValues(_open.HelpName ?? "", map);
+            return;
+        }
+        if (!_word.StartsWith('-'))
+        {
+            foreach (Command sub in _command.Subcommands)
+            {
+                if (_arguments == 0) { Offer(sub.Name, Roff.Summary(sub.Description)); }
+            }
+            if (NextArgument() is { } argument)
+            {
+                OfferValues(argument.Name, map);
+                return;
+            }
+            if (Words.Count > 0) { return; }
+        }
+        foreach (Option option in _options) { Offer(option.Name, Roff.Summary(option.Description)); }
+    }
+
+    private void Take(string word)
+    {
+        string[] parts = word.Split('=', 2);
+        if (_open is not null) { TakeValue(word); }
+        else if (word.StartsWith('-'))
+        {
+            _open = OptionOf(parts[0]) is { Arity.MinimumNumberOfValues: > 0 } option ? option : null;
+            if (_open is not null && parts.Length > 1) { TakeValue(parts[1]); }
+        }
+        else if (_arguments == 0 && SubcommandOf(word) is { } sub)
+        {
+            (_parent, _command) = (_command, sub);
+            _ = _options.RemoveAll(option => !option.Recursive);
+            _options.InsertRange(0, sub.Options);
+        }
+        else { _arguments++; }
+    }
+
+    private void TakeValue(string value)
+    {
+        if (_open!.Name is "--config" or "--mon" or "--key" or "--timeout")
+        {
+            // The shell has not expanded the line yet.
+            bool isInHome = value.StartsWith("~/", StringComparison.Ordinal);
+            CommonWords.Add(_open.Name);
+            CommonWords.Add(isInHome ? Environment.GetEnvironmentVariable("HOME") + value[1..] : value);
+        }
+        _open = null;
+    }
+
+    private Option? OptionOf(string name) =>
+        _options.Find(option => option.Name == name || option.Aliases.Contains(name));
+
+    private Command? SubcommandOf(string name)
+    {
+        foreach (Command sub in _command.Subcommands)
+        {
+            if (sub.Name == name) { return sub; }
+        }
+        return null;
+    }
+
+    private Argument? NextArgument()
+    {
+        int before = _arguments;
+        foreach (Argument argument in _command.Arguments)
+        {
+            if (before < argument.Arity.MaximumNumberOfValues) { return argument; }
+            before -= argument.Arity.MaximumNumberOfValues;
+        }
+        return null;
+    }
+
+    private void OfferValues(string valueName, Func<ClusterMap?> ask)
+    {
+        ClusterMap? map = null;
+        bool isAsked = false, isNew = _command.Name == "create" && _parent?.Name is ("pool" or "image");
+        string[] kinds = valueName.Split('|');
+        foreach (string kind in kinds)
+        {
+            bool isOsd = kind == "ID" && _open is null && _parent?.Name == "osd";
+            if (kind is "PATH" or "FILE" or "PROGRAM" or "DIR" or "FOLDER") { TakesFiles = true; }
+            else if (kinds.Length > 1 && char.IsLower(kind[0])) { Offer(_prefix + kind); }
+            else if (isOsd || kind == "POOL/IMAGE" || (kind == "POOL" && !isNew))
+            {
+                if (!isAsked) { (map, isAsked) = (ask(), true); }
+                if (map is null) { continue; }
+                if (isOsd) { map.Osds.ForEach(osd => Offer($"{osd.Id.Value}", osd.Host)); }
+                else { OfferNames(map, kind == "POOL", isNew); }
+            }
+        }
+    }
+
+    /// <summary>Offers images like files: first their pool with a slash, then the images in it.</summary>
+    private void OfferNames(ClusterMap map, bool wantsPool, bool isNew)
+    {
+        if (!_word.Contains('/', StringComparison.Ordinal))
+        {
+            foreach (PoolInfo pool in map.Pools) { Offer($"{_prefix}{pool.Name}{(wantsPool ? "" : "/")}"); }
+            return;
+        }
+        if (wantsPool || isNew) { return; }
+        foreach (ImageInfo image in map.Images)
+        {
+            if (image.State is not ImageState.Purging && map.TryGetPool(image.Pool, out PoolInfo? pool))
+            {
+                Offer($"{_prefix}{pool.Name}/{image.Name}");
+            }
+        }
+    }
+
+    private void Offer(string word, string about = "")
+    {
+        if (Words.Count < WordsMax && word.StartsWith(_word, StringComparison.Ordinal)) { Words.Add((word, about)); }
+    }
+}

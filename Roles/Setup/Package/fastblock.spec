@@ -1,0 +1,60 @@
+# Packs the files that pack.sh has laid out, as they are.
+%global __os_install_post %{nil}
+%global debug_package %{nil}
+%global _build_id_links none
+%global _buildhost fastblock
+%global _binary_payload w6.gzdio
+%global use_source_date_epoch_as_buildtime 1
+%global clamp_mtime_to_source_date_epoch 1
+
+Name: fastblock
+Version: @VERSION@
+Release: 1
+Summary: Replicated block storage for virtual machines
+License: Apache-2.0
+AutoReqProv: no
+Requires: libc.so.6(GLIBC_@GLIBC@)(64bit), libssl.so.3()(64bit)
+Requires(post): /usr/bin/systemd-sysusers
+Suggests: nvme-cli
+
+%description
+fastblock keeps disk images on the flash of several machines, and serves them
+over vhost-user, NVMe over Fabrics and NBD. One executable is the monitor, the
+storage server, the front ends and the command line.
+
+Installing or upgrading this package starts and restarts no server.
+
+%install
+cp -a %{tree}/. %{buildroot}
+
+%post
+systemd-sysusers fastblock.conf
+if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
+if [ -S /run/udev/control ]; then
+    udevadm control --reload || :
+    # The first installation names the disks that have a label already.
+    [ "$1" != 1 ] || udevadm trigger --subsystem-match=block --action=change || :
+fi
+
+%preun
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+    systemctl stop fastblock-vhost.service fastblock-nvmf.service 'fastblock-osd@*.service' fastblock-mon.service || :
+fi
+
+%postun
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
+
+%files
+%defattr(-,root,root,-)
+%dir /etc/fastblock
+%dir /var/lib/fastblock
+/usr/bin/fastblock
+/usr/lib/systemd/system/*
+/usr/lib/sysusers.d/*
+/usr/lib/udev/rules.d/*
+/usr/share/bash-completion/completions/*
+/usr/share/fish/vendor_completions.d/*
+/usr/share/zsh/site-functions/*
+/usr/share/fastblock
+%doc /usr/share/doc/fastblock
+%doc /usr/share/man/man?/*
