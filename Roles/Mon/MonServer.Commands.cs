@@ -225,6 +225,7 @@ internal sealed partial class MonServer
                 Address = mon.Address.ToString(),
                 Leader = isSelf,
                 InQuorum = mon.IsMember && (isSelf || seen[..count].Contains(new NodeId(mon.Id.Value))),
+                UpToDate = isSelf || IsUpToDate(mon),
                 State = mon.State,
                 OpenMetrics = (features & OpenMetrics) != 0,
             });

@@ -23,6 +23,9 @@ namespace Fastblock.Roles.Mon;
 /// </summary>
 internal sealed partial class MonServer
 {
+    /// <summary>Committed entries that a monitor may lack and still count as up to date.</summary>
+    private const ulong EntriesInFlight = 8;
+
     private readonly Roster _roster = new();
     private long _seekAt;
     private bool _isSeeking;
@@ -53,6 +56,15 @@ internal sealed partial class MonServer
         int count = _group!.CopyMembersSeen(seen);
         return seen[..count].Contains(id) && _group.TryGetProgress(id, out LogIndex match, out bool needsState)
             && !needsState && match >= _group.CommittedMembersIndex;
+    }
+
+    /// <summary>True if the monitor could help to decide the next change at once.</summary>
+    private bool IsUpToDate(MonInfo mon)
+    {
+        NodeId id = new(mon.Id.Value);
+        return IsFit(mon) && _host!.FindLink(id) is { IsUp: true }
+            && _group!.TryGetProgress(id, out LogIndex match, out _)
+            && match.Value + EntriesInFlight >= _group.Commit.Value;
     }
 
     // ---- who the others are ----

@@ -354,6 +354,11 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     void IControlService.OnSessionClosed(ControlSession session)
     {
         _facts.PeersSeen.Saw(in session.Connection.PeerHello, _reactor.NowNanos);
+        ref readonly Hello peer = ref session.Connection.PeerHello;
+        if (peer.Role is PeerRole.Osd && _facts.TryGetReport(new OsdId(peer.NodeId), out OsdReport? report))
+        {
+            report!.OnDisconnected();
+        }
         _ = _sessions.Remove(session);
     }
 

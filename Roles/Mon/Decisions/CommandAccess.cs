@@ -59,7 +59,9 @@ internal sealed class CommandAccess(MonFacts facts)
         return right switch
         {
             CommandRight.None => null,
-            CommandRight.SeeStatus => Needs(client, AuthRight.SeeStatus, "see the status of the cluster"),
+            CommandRight.SeeServers when WhyNotImages(request, client, CommandRight.Manage) is null => null,
+            CommandRight.SeeStatus or CommandRight.SeeServers =>
+                Needs(client, AuthRight.SeeStatus, "see the status of the cluster"),
             CommandRight.AddOsds => Needs(client, AuthRight.AddOsds, "add OSDs"),
             CommandRight.Admin => IsQuestion(request) ? null : Needs(client, AuthRight.Admin, "change the cluster"),
             CommandRight.Read or CommandRight.Write or CommandRight.Manage => WhyNotImages(request, client, right),

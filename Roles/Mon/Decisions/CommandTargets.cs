@@ -31,6 +31,7 @@ internal sealed class CommandTargets(MonFacts facts)
             Image(request.ImageRenew.Generation > 0 ? "write to" : "read", request.ImageRenew.Image),
         CommandOneofCase.Reservation => Image("write to", request.Reservation.Image),
         CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway without writing to", null, null, "POOL")],
+        CommandOneofCase.Turn => [new CommandTarget("restart hosts without managing", NoPool, null, "*")],
         CommandOneofCase.SubsystemCreate => [new CommandTarget("make subsystems without", null, null, "POOL")],
         CommandOneofCase.SubsystemRemove => Volumes("remove a subsystem with", request.SubsystemRemove.Subsystem),
         CommandOneofCase.SubsystemHost => Volumes("show hosts", request.SubsystemHost.Subsystem),

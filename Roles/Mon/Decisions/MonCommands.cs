@@ -27,6 +27,7 @@ internal sealed class MonCommands
     private readonly OsdAdminCommands _osdAdmin;
     private readonly OsdRemoval _osdRemoval;
     private readonly ClusterCommands _cluster;
+    private readonly RestartCommands _restarts;
     private readonly PoolCommands _pools;
     private readonly LostMajority _lostMajority;
     private readonly ImageCommands _images;
@@ -50,6 +51,7 @@ internal sealed class MonCommands
         _osdAdmin = new OsdAdminCommands(facts, upkeep.Osds);
         _osdRemoval = new OsdRemoval(facts, upkeep.Leaderless, pgMaker);
         _cluster = new ClusterCommands(facts);
+        _restarts = new RestartCommands(facts);
         _pools = new PoolCommands(facts, pgMaker, ids, prng);
         _lostMajority = new LostMajority(facts, upkeep.Leaderless, pgMaker);
         _images = new ImageCommands(facts, upkeep.Images, ids);
@@ -146,6 +148,8 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.ClusterElection => _cluster.SetElectionTime(request.ClusterElection),
             ControlRequest.CommandOneofCase.MonAdd => _cluster.MonAdd(request.MonAdd),
             ControlRequest.CommandOneofCase.MonRemove => _cluster.MonRemove(request.MonRemove),
+            ControlRequest.CommandOneofCase.Turn => _restarts.Turn(request.Turn, nowNanos, wallMillis),
+            ControlRequest.CommandOneofCase.OkToStop => await _restarts.OkToStopAsync(request.OkToStop, nowNanos),
             ControlRequest.CommandOneofCase.PoolCreate => await _pools.CreateAsync(request.PoolCreate, wallMillis),
             ControlRequest.CommandOneofCase.PoolRemove => _pools.Remove(request.PoolRemove),
             ControlRequest.CommandOneofCase.PgRecover =>

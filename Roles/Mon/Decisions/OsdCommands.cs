@@ -219,7 +219,11 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         report.Epoch = request.Epoch;
         report.OnPeers(request.HeardPeers, request.SilentPeers);
         bool wantFull = !request.Full && !report.HasStats;
-        if (!wantFull) { facts.OsdReports.Take(report, request, Map); }
+        if (!wantFull)
+        {
+            facts.OsdReports.Take(report, request, Map);
+            report.StatsNanos = nowNanos;
+        }
         if (request.StoreFull) { report.NoRoomUntilNanos = nowNanos + MonLimits.NoRoomNanos; }
         return Answer(new ControlReply { OsdHeartbeatResult = new OsdHeartbeatResult { WantFull = wantFull } });
     }

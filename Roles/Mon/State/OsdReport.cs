@@ -21,6 +21,10 @@ internal sealed class OsdReport
     /// <summary>Time of the last boot at this monitor; far in the past if that was before this monitor led.</summary>
     public long BootedNanos { get; private set; } = long.MinValue / 2;
 
+    /// <summary>Time of the last statistics, which no grace period moves. Far in the past if there are none, or if
+    /// the OSD has closed a connection since.</summary>
+    public long StatsNanos { get; set; } = long.MinValue / 2;
+
     /// <summary>True if a full heartbeat has arrived since this monitor began to lead and since the OSD
     /// booted.</summary>
     public bool HasStats { get; private set; }
@@ -104,6 +108,9 @@ internal sealed class OsdReport
         HasStats = false;
         IsBack = true;
     }
+
+    /// <summary>Called when a connection of the OSD has ended: its process may have ended, too.</summary>
+    public void OnDisconnected() => StatsNanos = long.MinValue / 2;
 
     /// <summary>Stores the OSD's view of its peers. A list with more entries than there can be OSDs is
     /// ignored.</summary>

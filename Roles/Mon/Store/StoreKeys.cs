@@ -28,6 +28,9 @@ internal static class StoreKeys
     /// keys.</summary>
     public const string AuthorityWanted = "secret/wanted";
 
+    /// <summary>TurnRecord: the process that may restart servers now.</summary>
+    public const string Turn = "turn";
+
     /// <summary>Outcomes of commands, by number.</summary>
     public const string Requests = "req/";
 

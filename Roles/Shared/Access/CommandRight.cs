@@ -9,6 +9,9 @@ internal enum CommandRight
     /// <summary>AuthRight.SeeStatus.</summary>
     SeeStatus,
 
+    /// <summary>AuthRight.SeeStatus, or to manage all pools, as the key of a host does.</summary>
+    SeeServers,
+
     /// <summary>AuthRight.AddOsds.</summary>
     AddOsds,
 

@@ -31,6 +31,9 @@ internal static class CommandRights
         CommandOneofCase.MonRemove => CommandRight.Admin,
         CommandOneofCase.MonRecover => CommandRight.Admin,
 
+        CommandOneofCase.Turn => CommandRight.Manage, // all pools: the key of a host
+        CommandOneofCase.OkToStop => CommandRight.SeeServers,
+
         CommandOneofCase.PoolCreate => CommandRight.Admin,
         CommandOneofCase.PoolRemove => CommandRight.Admin,
         CommandOneofCase.PgRecover => CommandRight.Admin,
