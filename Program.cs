@@ -7,6 +7,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Roles.Bench;
 using Fastblock.Roles.Cli;
 using Fastblock.Roles.Cli.Access;
+using Fastblock.Roles.Cli.Life;
 using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Nvmf.Service;
@@ -87,5 +88,6 @@ internal static class Program
         PoolCommand.Create(), ImageCommand.Create(), SubsystemCommand.Create(), SessionCommand.Create(),
         PgCommand.Create(), AuthCommand.Create(), ConfigCommand.Create(), LogCommand.Create(),
         InspectCommand.Create(), FsckCommand.Create(), ManPagesCommand.Create(), CompleteCommand.Create(),
+        OkToStopCommand.Create(), VersionsCommand.Create(),
     ];
 }

@@ -30,7 +30,7 @@ internal sealed partial class MonServer
 
     /// <summary>Time that new numbers wait for the first report of an OSD. Running OSDs report sooner, and the others
     /// are down by then.</summary>
-    private long FirstWordNanos => _options.OsdDownAfterNanos;
+    private long FirstWordNanos => _facts.Options.OsdDownAfterNanos;
 
     private readonly SortedDictionary<uint, (NetAddress Address, ulong Epoch)> _refusedOsds = [];
     private ulong _believedEpoch;

@@ -68,7 +68,8 @@ internal sealed partial class MonServer
             return;
         }
         if (TakesAsBehind(session, id, request, asker)) { return; }
-        if (request.CommandCase is ControlRequest.CommandOneofCase.OsdHeartbeat)
+        if (request.CommandCase is ControlRequest.CommandOneofCase.OsdHeartbeat
+            or ControlRequest.CommandOneofCase.ServerReport)
         {
             OnHeartbeat(session, id, request, asker);
             return;
@@ -110,8 +111,8 @@ internal sealed partial class MonServer
         if (session.IsUp) { session.Reply(id, reply.Revision > 0 ? reply : Redirect()); }
     }
 
-    /// <summary>Answers a heartbeat without the queue, because it changes nothing that is replicated. The next tick
-    /// acts on it.</summary>
+    /// <summary>Answers a heartbeat or a report without the queue, because it changes nothing that is replicated. The
+    /// next tick acts on it.</summary>
     private void OnHeartbeat(ControlSession session, ulong id, ControlRequest request, Asker asker)
     {
         ControlReply reply = _commands.Evaluate(request, asker, _reactor.NowNanos, _reactor.Clock.WallMillis).Reply;
@@ -226,6 +227,7 @@ internal sealed partial class MonServer
                 Leader = isSelf,
                 InQuorum = mon.IsMember && (isSelf || seen[..count].Contains(new NodeId(mon.Id.Value))),
                 UpToDate = isSelf || IsUpToDate(mon),
+                Reports = (features & Reports) != 0,
                 State = mon.State,
                 OpenMetrics = (features & OpenMetrics) != 0,
             });

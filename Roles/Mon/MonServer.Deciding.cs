@@ -84,6 +84,8 @@ internal sealed partial class MonServer
             or ControlRequest.CommandOneofCase.Health
             or ControlRequest.CommandOneofCase.MonRemove
             or ControlRequest.CommandOneofCase.OkToStop
+            or ControlRequest.CommandOneofCase.Versions
+            or ControlRequest.CommandOneofCase.ConfigList
             or ControlRequest.CommandOneofCase.SubsystemCreate
             or ControlRequest.CommandOneofCase.AuthMode)
         {

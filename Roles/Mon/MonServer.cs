@@ -32,7 +32,7 @@ namespace Fastblock.Roles.Mon;
 /// The leader decides one command after another. A transaction carries the revision that it was decided at, and has no
 /// effect if another one was committed first. The command is then decided again. Other monitors answer commands with
 /// the leader's address, and serve watches themselves. Files: Commands and Deciding (the queue), Machine (raft's side),
-/// Watches, Peers (founding), Members, StateTransfer, Behind and Recover.
+/// Watches, Peers (founding), Members, StateTransfer, Behind, Recover and Report.
 /// </summary>
 internal sealed partial class MonServer : IControlService, IConnectionAcceptor, IHelloGate, IStateMachine, IDisposable
 {
@@ -47,8 +47,12 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     /// metrics.</summary>
     private const ulong OpenMetrics = 1UL << 19;
 
+    /// <summary>Bit of Hello.Features between monitors: sends and takes reports about versions and settings.</summary>
+    private const ulong Reports = 1UL << 24;
+
     /// <summary>Everything that this version announces to other monitors.</summary>
-    private const ulong AllAbilities = RaisedRevisions | FabricsRecords | KeyRecords | DataAbilities.EncryptedImages;
+    private const ulong AllAbilities =
+        RaisedRevisions | FabricsRecords | KeyRecords | Reports | DataAbilities.EncryptedImages;
 
     /// <summary>The monitors' group.</summary>
     private static readonly PgId GroupId = new(0);
@@ -266,6 +270,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         SeekWhenAlone(nowNanos);
         TendOwnKey(nowNanos);
         TendNewAdmin(nowNanos);
+        TendReport(nowNanos);
         ReviewPeers(nowNanos);
         if (_group.IsLeader || !_group.LeaderHint.IsNone) { _leaderSeen = nowNanos; }
         if (_group.IsReady) { EnqueueTickSoon(); }
@@ -358,7 +363,9 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         if (peer.Role is PeerRole.Osd && _facts.TryGetReport(new OsdId(peer.NodeId), out OsdReport? report))
         {
             report!.OnDisconnected();
+            _facts.Servers.ForgetNode($"osd.{peer.NodeId}");
         }
+        if (peer.Role is PeerRole.Client) { _facts.Servers.ForgetClient(peer.Instance); }
         _ = _sessions.Remove(session);
     }
 

@@ -75,7 +75,7 @@ internal static class NbdCommand
         }
         return nbd.Does(parsed =>
         {
-            using ConfigReload reload = new(parsed, "net", "client", "nbd");
+            using ConfigReload reload = new(parsed, "nbd");
             FastblockConfig config = reload.AtStart;
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
             NbdServeOptions options = new()

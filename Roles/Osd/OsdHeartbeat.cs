@@ -9,6 +9,7 @@ using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Osd;
@@ -189,6 +190,7 @@ internal sealed class OsdHeartbeat
             DeviceUuid = UuidBytes.ToBytes(_identity.Device),
             Boots = _boots,
             Epoch = KnownEpoch().Value,
+            Version = ThisAssembly.Version,
             SizeBytes = TotalSize(),
             Full = !_isComplete.AsSpan().Contains(false),
             OpenMetrics = _options.HasOpenMetrics,

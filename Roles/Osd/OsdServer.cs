@@ -11,8 +11,10 @@ using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Client.Monitors;
+using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd;
@@ -33,6 +35,9 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     private OsdHeartbeat? _heartbeat;
     private MonClient? _mons;
     private OwnKeyKeeper? _ownKey;
+
+    /// <summary>The options with the settings that have changed since the start; null = none has.</summary>
+    private OsdOptions? _tuned;
 
     /// <param name="seatsFor">Returns one seat for each of the given number of shards. Called with 1 first,
     /// to read the device's label.</param>
@@ -70,6 +75,9 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     /// <summary>Answers requests that concern the process (log level, waiting); set by
     /// the creator of this server.</summary>
     public Func<ControlRequest, ControlReply>? ProcessRequests { get; set; }
+
+    /// <summary>Settings of the process; null = there is none, and this OSD reports none.</summary>
+    public ConfigReload? Settings { get; init; }
 
     /// <summary>Called once when all shards are open; set by the creator of this server.</summary>
     public Action? OnStarted { get; set; }
@@ -223,6 +231,22 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             OnRefused = text => OnRefused?.Invoke(text),
         };
         _heartbeat.RunAsync().Start();
+        TuneShards(); // those that were opened since
+        if (Settings is not null) { new ServerReporter(Reactor, _mons, Settings, _log.Name).Start(); }
+    }
+
+    /// <summary>Applies the settings that can change at run time; from any thread.</summary>
+    public void Tune(OsdConfig config) => Reactor.Post(new Call(() =>
+    {
+        _tuned = _options.With(config);
+        PlacesOut.Limit = PlacesIn.Limit = _tuned.MaxRecoveries;
+        TuneShards();
+    }));
+
+    private void TuneShards()
+    {
+        if (_tuned is not { } options) { return; }
+        foreach (OsdShard shard in _shards) { shard.Reactor.Post(new Call(() => shard.Tune(options))); }
     }
 
     /// <summary>Time that a clean stop may spend on handing the leadership of this OSD's PGs to others.</summary>
@@ -341,6 +365,11 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         if (_ownKey is not null && Keys is { IsCertified: true }) { Reactor.Post(new RenewalCall(_ownKey)); }
         else { (reply.Status, reply.Text) = (ControlStatus.StatusWrongState, "this OSD has no certificate yet"); }
         return reply;
+    }
+
+    private sealed class Call(Action action) : IRunnable
+    {
+        public void Run() => action();
     }
 
     private sealed class RenewalCall(OwnKeyKeeper key) : IRunnable

@@ -59,31 +59,28 @@ internal static class MonCommand
         }
         string listen = parsed.GetValue(ListenOption) ?? config.Mon.Listen;
         string metrics = parsed.GetValue(MetricsOption) ?? config.Mon.MetricsAddress;
-        MonOptions options = new()
+        MonOptions options = new MonOptions
         {
             Contacts = ContactsOf(config),
             Listen = listen.Length == 0 ? null : CommonOptions.Address(listen, MonNames.PortDefault, "listen address"),
             ClockMayStop = Machine.IsVirtual,
-            OsdDownAfterNanos = config.Mon.DownAfterMillis * Units.NanosPerMilli,
-            OsdOutAfterNanos = config.Mon.OutAfterSeconds * Units.NanosPerSecond,
-            MinInPercent = config.Mon.MinInPercent,
-            MaxRecoveries = config.Mon.MaxRecoveries,
             Secrets = KernelSecrets.Instance,
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, config.Mon.MetricsKeys),
-        };
+        }.With(config.Mon);
         using UringFile opened = DeviceFile.Open(device, "mon ('fastblock mon mkfs' prepares a device)");
         using ServerProcess process = new(new ServerProcessOptions { Name = "mon" });
         ReactorContext seat = process.Seats[0];
         Log log = new("mon", new BootClock(), new StderrLogOutput(), config.Log.Level);
-        reload.Follow(log);
         seat.Transport.Log = log;
         UringDevice store = new(seat.Reactor, opened);
         using MonServer server = new(options, seat.Reactor, seat.Transport, store, log)
         {
             OnFailed = process.Fail,
             OnRemoved = text => process.Refuse(text, ExitCode.WrongState),
-            ProcessRequests = request => ProcessSettings.Apply(request.LogLevel, log, process),
+            ProcessRequests = request => ProcessSettings.Apply(request.LogLevel, log, process, reload),
+            Settings = reload,
         };
+        reload.Follow(log, ConfigReload.Each(RunTimeSettings.OfMonitors, changed => server.Tune(changed.Mon)));
         using MetricsRegistry registry = new();
         server.OnStarted = () => MonMetrics.Register(registry, server);
         process.Health = () => server.HasFailed ? (false, "failed") : (true, "ok");

@@ -46,7 +46,11 @@ internal sealed class GatewayCommands(MonFacts facts)
         };
         if (!isRenewal) { now = now with { Earlier = EarlierOf(before), StartedMillis = wallMillis }; }
         if (request.Stopping) { facts.Gateways.Forget(now.Number); }
-        else { facts.Gateways.Heard(now.Number, nowNanos); }
+        else
+        {
+            facts.Gateways.Heard(now.Number, nowNanos);
+            facts.Servers.Saw(instance, $"nvmf.{now.Name}", now.Host, request.Version, nowNanos);
+        }
         ControlReply reply = new()
         {
             GatewayAnnounceResult = new GatewayAnnounceResult

@@ -28,6 +28,7 @@ internal sealed class MonCommands
     private readonly OsdRemoval _osdRemoval;
     private readonly ClusterCommands _cluster;
     private readonly RestartCommands _restarts;
+    private readonly ConfigCommands _config;
     private readonly PoolCommands _pools;
     private readonly LostMajority _lostMajority;
     private readonly ImageCommands _images;
@@ -52,6 +53,7 @@ internal sealed class MonCommands
         _osdRemoval = new OsdRemoval(facts, upkeep.Leaderless, pgMaker);
         _cluster = new ClusterCommands(facts);
         _restarts = new RestartCommands(facts);
+        _config = new ConfigCommands(facts);
         _pools = new PoolCommands(facts, pgMaker, ids, prng);
         _lostMajority = new LostMajority(facts, upkeep.Leaderless, pgMaker);
         _images = new ImageCommands(facts, upkeep.Images, ids);
@@ -150,6 +152,11 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.MonRemove => _cluster.MonRemove(request.MonRemove),
             ControlRequest.CommandOneofCase.Turn => _restarts.Turn(request.Turn, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.OkToStop => await _restarts.OkToStopAsync(request.OkToStop, nowNanos),
+            ControlRequest.CommandOneofCase.Versions => Answer(
+                new ControlReply { VersionsResult = ServerList.Versions(_facts, View(rights), nowNanos) }),
+            ControlRequest.CommandOneofCase.ServerReport => _config.Report(request.ServerReport, asker, nowNanos),
+            ControlRequest.CommandOneofCase.ConfigSet => await _config.SetAsync(request.ConfigSet),
+            ControlRequest.CommandOneofCase.ConfigList => await _config.ListAsync(request.ConfigList, nowNanos),
             ControlRequest.CommandOneofCase.PoolCreate => await _pools.CreateAsync(request.PoolCreate, wallMillis),
             ControlRequest.CommandOneofCase.PoolRemove => _pools.Remove(request.PoolRemove),
             ControlRequest.CommandOneofCase.PgRecover =>

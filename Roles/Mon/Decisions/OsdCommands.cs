@@ -217,6 +217,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         OsdReport report = facts.OsdReports.Of(osd.Id);
         report.HeardNanos = nowNanos;
         report.Epoch = request.Epoch;
+        report.Version = ServersSeen.Clean(request.Version);
         report.OnPeers(request.HeardPeers, request.SilentPeers);
         bool wantFull = !request.Full && !report.HasStats;
         if (!wantFull)

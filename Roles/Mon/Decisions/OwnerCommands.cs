@@ -108,6 +108,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
                 : $"image {image.Name} is no longer owned by this client");
         }
         facts.ImageUsers.Renewed(image!.Id, nowNanos);
+        facts.Servers.Saw(image.OwnerInstance, "client", image.OwnerDescription, request.Version, nowNanos);
         return Answer(new ControlReply());
     }
 
@@ -124,6 +125,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         {
             return Refuse(ControlStatus.StatusFailed, $"the monitors remember at most {MonLimits.Readers} readers");
         }
+        if (!request.Closed) { facts.Servers.Saw(instance, "client", request.Description, request.Version, nowNanos); }
         return Answer(new ControlReply
         {
             ImageAcquireResult = new ImageAcquireResult

@@ -81,6 +81,13 @@ internal sealed class RestartCommands(MonFacts facts)
             return Refuse(ControlStatus.StatusNotFound,
                 $"there is no mon.{unknown.Min}: 'fastblock mon ls' lists them");
         }
+        foreach (MonStatus mon in request.Hosts.Count > 0 ? facts.Mons : [])
+        {
+            if (mon is { UpToDate: true, Reports: true } && facts.Servers.OfNode($"mon.{mon.Id}") is null)
+            {
+                return Refuse(ControlStatus.StatusAgain, $"mon.{mon.Id} has not reported its host yet");
+            }
+        }
         foreach (string host in request.Hosts)
         {
             if (request.Hosts.Count > 1) { await facts.Steps.RestAsync(); }
@@ -106,11 +113,21 @@ internal sealed class RestartCommands(MonFacts facts)
         },
     };
 
-    /// <summary>Adds the OSDs that count for a host or run on it, and the monitors at their addresses.</summary>
+    /// <summary>Adds the OSDs that count for a host or run on it, and the monitors that run on it or have the
+    /// address of such an OSD.</summary>
     /// <returns>False if the host has no server.</returns>
     private bool TryAddHost(string host, SortedSet<uint> osds, SortedSet<uint> mons)
     {
         bool isKnown = false;
+        foreach (MonStatus mon in facts.Mons)
+        {
+            if (facts.Servers.OfNode($"mon.{mon.Id}") is not { } report || !HostName.IsNameOf(host, report.Host))
+            {
+                continue;
+            }
+            isKnown = true;
+            _ = mons.Add(mon.Id);
+        }
         foreach (OsdInfo osd in facts.Map.Osds)
         {
             if (osd.Host != host && !HostName.IsNameOf(host, osd.RunsOn)) { continue; }

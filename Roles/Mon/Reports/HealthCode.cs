@@ -163,6 +163,11 @@ internal sealed class HealthCode
         "{0} connections carry no I/O, since RDMA is required and does not work",
         "remove the cause that each line names, or set net.rdma = \"auto\" on both sides and start them again");
 
+    // For information: scripts wait for HEALTH_OK between the steps of an upgrade, however long ago it began.
+    public static readonly HealthCode VersionOld = new("VERSION_OLD", HealthLevel.HealthOk,
+        "{0} servers and clients run an old version",
+        "install the new version on their hosts, then run 'fastblock restart' there; 'fastblock versions' lists all");
+
     private HealthCode(string name, HealthLevel level, string summary, string advice)
     {
         (Name, Level, Summary, Advice) = (name, level, summary, advice);

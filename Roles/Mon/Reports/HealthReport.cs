@@ -41,6 +41,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         CheckKeys(result);
         CheckMetrics(result);
         CheckRdma(result);
+        CheckVersions(result, view, nowNanos);
         foreach (HealthItem item in result.Items)
         {
             if (item.Level > result.Level) { result.Level = item.Level; }
@@ -119,6 +120,18 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             foreach (string line in report!.WithoutRdma) { waiting.Add($"osd.{osd.Id.Value} with {line}"); }
         }
         AddItem(result, HealthCode.RdmaMissing, waiting);
+    }
+
+    private void CheckVersions(HealthResult result, MapView view, long nowNanos)
+    {
+        List<string> old = [];
+        foreach (ServerVersion server in ServerList.Versions(facts, view, nowNanos).Servers)
+        {
+            if (!server.Old) { continue; }
+            old.Add($"{server.Name}{(server.Host.Length > 0 ? $" ({server.Host})" : "")} runs {server.Version}"
+                + (server.Replaced ? ", and its executable has been replaced since it started" : ""));
+        }
+        AddItem(result, HealthCode.VersionOld, old);
     }
 
     private async ReactorTask CheckGatewaysAsync(HealthResult result, MapView view, long nowNanos)

@@ -76,6 +76,15 @@ internal static class MonLimits
     /// <summary>Maximum number of readers of images that are remembered.</summary>
     public const int Readers = 4096;
 
+    /// <summary>Maximum number of front ends and other clients whose versions are remembered.</summary>
+    public const int ClientsListed = 4096;
+
+    /// <summary>Largest report of a server about its version and settings.</summary>
+    public const int ReportBytes = (int)(8 * Units.KiB);
+
+    /// <summary>Maximum number of roles and servers for which settings are kept.</summary>
+    public const int ConfigTargets = 1024;
+
     /// <summary>Maximum number of peers without a key that a status names.</summary>
     public const int PlainPeersListed = 256;
 

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Mon.Settings;
 
@@ -73,4 +74,13 @@ internal sealed record MonOptions
 
     /// <summary>Election timeout of the monitors' own group.</summary>
     public long ElectionTimeoutNanos { get; init; } = 500 * Units.NanosPerMilli;
+
+    /// <summary>Returns these options with the settings that can change at run time.</summary>
+    public MonOptions With(MonConfig mon) => this with
+    {
+        OsdDownAfterNanos = mon.DownAfterMillis * Units.NanosPerMilli,
+        OsdOutAfterNanos = mon.OutAfterSeconds * Units.NanosPerSecond,
+        MinInPercent = mon.MinInPercent,
+        MaxRecoveries = mon.MaxRecoveries,
+    };
 }

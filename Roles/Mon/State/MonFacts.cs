@@ -16,7 +16,10 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
 {
     public MonStore Store { get; } = store;
     public ClusterMap Map => Store.Map;
-    public MonOptions Options { get; } = options;
+
+    /// <summary>Replaced as a whole, from any thread, when a setting changes.</summary>
+    public MonOptions Options { get; set; } = options;
+
     public OsdReports OsdReports { get; init; } = new();
     public ImageUsers ImageUsers { get; } = new(options.OwnerTtlNanos);
     public GatewayTimes Gateways { get; } = new(options.OwnerTtlNanos);
@@ -46,6 +49,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public bool MonsKnowKeys { get; set; } = true;
 
     public PeersSeen PeersSeen { get; } = new();
+    public ServersSeen Servers { get; } = new();
 
     /// <inheritdoc cref="OsdReports.SinceNanos"/>
     public long SinceNanos => OsdReports.SinceNanos;
@@ -58,6 +62,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         ImageUsers.Reset(nowNanos);
         Gateways.Reset(nowNanos);
         ImageMoves.Reset();
+        Servers.Reset();
     }
 
     /// <summary>Renews the grace period after this monitor itself was away (paused, or overloaded). The silence of

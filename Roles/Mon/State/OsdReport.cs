@@ -58,6 +58,9 @@ internal sealed class OsdReport
     /// <summary>Epoch of the map whose keys and rights are in force at the OSD.</summary>
     public ulong Epoch { get; set; }
 
+    /// <summary>Version of fastblock that the OSD runs; empty = it was not heard since its boot.</summary>
+    public string Version { get; set; } = "";
+
     public uint Corruptions { get; set; }
 
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
@@ -105,6 +108,7 @@ internal sealed class OsdReport
         Impostor = Guid.Empty;
         Pgs = new OrderedTable<ulong, PgStat>();
         Strangers.Clear();
+        Version = "";
         HasStats = false;
         IsBack = true;
     }

@@ -31,6 +31,9 @@ internal static class StoreKeys
     /// <summary>TurnRecord: the process that may restart servers now.</summary>
     public const string Turn = "turn";
 
+    /// <summary>SettingList, by role or server: what `config set` has stored.</summary>
+    public const string Config = "config/";
+
     /// <summary>Outcomes of commands, by number.</summary>
     public const string Requests = "req/";
 

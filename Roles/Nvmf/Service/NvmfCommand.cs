@@ -80,7 +80,7 @@ internal static class NvmfCommand
         }
         return nvmf.Does(parsed =>
         {
-            using ConfigReload reload = new(parsed, "net", "client", "nvmf");
+            using ConfigReload reload = new(parsed, "nvmf");
             FastblockConfig config = reload.AtStart;
             string? only = parsed.GetValue(image);
             string given = parsed.GetValue(name) ?? config.Nvmf.Name;

@@ -36,14 +36,14 @@ internal static class NvmfRpcResults
 
     public static void Version(Utf8JsonWriter json)
     {
-        System.Version version = System.Version.Parse(ThisAssembly.Version);
+        (System.Version version, string suffix) = ProductVersion.Split(ThisAssembly.Version);
         json.WriteStartObject();
         json.WriteString("version", $"fastblock {ThisAssembly.Version}");
         json.WriteStartObject("fields");
         json.WriteNumber("major", version.Major);
         json.WriteNumber("minor", version.Minor);
         json.WriteNumber("patch", Math.Max(0, version.Build));
-        json.WriteString("suffix", "");
+        json.WriteString("suffix", suffix);
         json.WriteEndObject();
         json.WriteEndObject();
     }

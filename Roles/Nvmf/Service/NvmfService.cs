@@ -66,6 +66,7 @@ internal sealed class NvmfService : IRunnable
         _options.Reload.Follow(log, _session.MonNames,
             ("nvmf.poll", config => cores.ForEach(core => core.Reactor.Strategy = config.Nvmf.Poll)));
         new RefusalReport(_session.Reactor, _session.Mon, log).Start();
+        new ServerReporter(_session.Reactor, _session.Mon, _options.Reload, $"nvmf.{_options.Name}").Start();
         try
         {
             MapBackend backend = new(_session.Mon, _session.Instance, cores.ConvertAll(core => core.Volumes),

@@ -7,6 +7,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Nvmf.Service;
@@ -102,6 +103,7 @@ internal sealed class Registration(ClusterSession session, string name, IReadOnl
             Instance = UuidBytes.ToBytes(session.Instance),
             Host = HostName.Full,
             Stopping = isStopping,
+            Version = ThisAssembly.Version,
         };
         foreach (PortRecord port in ports)
         {

@@ -80,7 +80,7 @@ internal static class OsdCommand
 
     private static ExitCode Run(ParseResult parsed)
     {
-        using ConfigReload reload = new(parsed, "net", "osd");
+        using ConfigReload reload = new(parsed, "osd");
         FastblockConfig config = reload.AtStart;
         OsdConfig osd = config.Osd;
         string device = parsed.GetValue(DeviceOption) ?? osd.Device;
@@ -96,7 +96,7 @@ internal static class OsdCommand
             ?? (osd.ClusterAddress.Length > 0 ? osd.ClusterAddress : publicText);
         string metrics = parsed.GetValue(MetricsOption) ?? osd.MetricsAddress;
         MonNames mons = new(config);
-        OsdOptions options = new()
+        OsdOptions options = new OsdOptions
         {
             Mons = mons.Addresses,
             MonNames = mons,
@@ -110,14 +110,8 @@ internal static class OsdCommand
             GreetFirstNanos = Units.NanosPerSecond,
             Lease = osd.Lease != LeaseMode.Off,
             ClockMayStop = osd.Lease == LeaseMode.Auto && Machine.IsVirtual,
-            ScrubIntervalNanos = osd.ScrubIntervalHours * 3600L * Units.NanosPerSecond,
-            ScrubBytesPerSecond = osd.ScrubMibPerSecond * Units.MiB,
             ChecksumCacheBytes = osd.ChecksumCacheMib * Units.MiB,
-            SlowOpNanos = osd.SlowOpMillis * Units.NanosPerMilli,
-            MaxRecoveries = osd.MaxRecoveries,
-            RecoveryFloorBytesPerSecond = osd.RecoveryMinMibPerSecond * Units.MiB,
-            RecoverySlowdownPercent = osd.RecoverySlowdownPercent,
-        };
+        }.With(osd);
         using OsdDevice opened = OsdDevice.Open(device, new DeviceAccess
         {
             Reactors = Math.Max(1, BitOperations.PopCount(mask)),
@@ -153,7 +147,6 @@ internal static class OsdCommand
         OsdMkfs.Registered? format, string metrics, ConfigReload reload)
     {
         Log log = new("osd", new BootClock(), new StderrLogOutput(), reload.AtStart.Log.Level);
-        reload.Follow(log, options.MonNames!, ("osd.poll", config => process.SetPoll(config.Osd.Poll)));
         foreach (ReactorContext seat in process.Seats)
         {
             seat.Transport.Log = log;
@@ -164,8 +157,18 @@ internal static class OsdCommand
         {
             OnFailed = process.Fail,
             OnRefused = process.Refuse,
-            ProcessRequests = request => Answer(request, log, process),
+            ProcessRequests = request => Answer(request, log, process, reload),
+            Settings = reload,
         };
+        reload.Follow(log, options.MonNames!,
+        [
+            ("osd.poll", config => process.SetPoll(config.Osd.Poll)),
+            .. ConfigReload.Each(RunTimeSettings.OfOsds, config =>
+            {
+                process.SetSpin(config.Osd.SpinMicros * Units.NanosPerMicro);
+                server.Tune(config.Osd);
+            }),
+        ]);
         device.WhenLost(server.OnDeviceLost);
         process.Health = () => OsdMetrics.HealthOf(server);
         using MetricsRegistry registry = new();
@@ -213,7 +216,7 @@ internal static class OsdCommand
         return await server.StartAsync();
     }
 
-    private static ControlReply Answer(ControlRequest request, Log log, ServerProcess process)
+    private static ControlReply Answer(ControlRequest request, Log log, ServerProcess process, ConfigReload reload)
     {
         if (request.CommandCase != ControlRequest.CommandOneofCase.LogLevel)
         {
@@ -223,6 +226,6 @@ internal static class OsdCommand
                 Text = "an OSD does not answer that request",
             };
         }
-        return ProcessSettings.Apply(request.LogLevel, log, process);
+        return ProcessSettings.Apply(request.LogLevel, log, process, reload);
     }
 }

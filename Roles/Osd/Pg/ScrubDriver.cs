@@ -38,6 +38,9 @@ internal sealed partial class ScrubDriver
         public long DueNanos { get; set; }
         public bool IsWanted { get; set; }
 
+        /// <summary>The interval for which the plan was made; -1 = none yet.</summary>
+        public long IntervalNanos { get; set; } = -1;
+
         /// <summary>True if the pass must begin again: an operator wants all objects compared as they are
         /// now.</summary>
         public bool IsAnew { get; set; }
@@ -49,8 +52,8 @@ internal sealed partial class ScrubDriver
 
     private readonly PgShard _shard;
     private readonly Log _log;
-    private readonly long _intervalNanos;
-    private readonly long _bytesPerSecond;
+    private long _intervalNanos;
+    private long _bytesPerSecond;
     private readonly SortedDictionary<ulong, Plan> _plans = [];
     private readonly Queue<ReactorSignal<bool>> _waiting = new();
     private readonly TickTimer _timer;
@@ -61,9 +64,15 @@ internal sealed partial class ScrubDriver
     public ScrubDriver(PgShard shard, OsdOptions options, Log log)
     {
         (_shard, _log) = (shard, log);
+        _timer = new TickTimer(this);
+        Tune(options);
+    }
+
+    /// <summary>Applies the settings that can change at run time.</summary>
+    public void Tune(OsdOptions options)
+    {
         _intervalNanos = options.ScrubIntervalNanos;
         _bytesPerSecond = Math.Max(1, options.ScrubBytesPerSecond);
-        _timer = new TickTimer(this);
     }
 
     public void Start() => _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + TickNanos);
@@ -128,13 +137,14 @@ internal sealed partial class ScrubDriver
 
     private Plan PlanOf(PgReplica pg)
     {
-        if (!_plans.TryGetValue(pg.Id.Value, out Plan? plan))
+        if (!_plans.TryGetValue(pg.Id.Value, out Plan? plan)) { _plans.Add(pg.Id.Value, plan = new Plan()); }
+        if (plan.IntervalNanos != _intervalNanos && !plan.IsWanted)
         {
             long period = PeriodOf(pg);
             long now = _shard.Reactor.NowNanos;
             Prng random = new(pg.Id.Value ^ unchecked((ulong)now));
-            plan = new Plan { DueNanos = period == long.MaxValue ? period : now + random.Between(0, period) };
-            _plans.Add(pg.Id.Value, plan);
+            plan.DueNanos = period == long.MaxValue ? period : now + random.Between(0, period);
+            plan.IntervalNanos = _intervalNanos;
         }
         return plan;
     }

@@ -52,6 +52,10 @@ internal sealed class ShardRecovery : IRunnable
     /// class.</summary>
     public long BytesPerSecond => _pace.BytesPerSecond == RecoveryThrottle.Unlimited ? 0 : _pace.BytesPerSecond;
 
+    /// <summary>Applies the settings that can change at run time.</summary>
+    public void Tune(OsdOptions options) =>
+        _pace.Tune(options.RecoveryFloorBytesPerSecond, options.RecoverySlowdownPercent);
+
     /// <summary>Leader: returns true if a state transfer may begin now. Otherwise it is remembered, and requested again
     /// when another one has ended.</summary>
     /// <param name="isUrgent">True if clients wait for the state transfer. These may use twice as many places.</param>

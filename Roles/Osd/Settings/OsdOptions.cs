@@ -103,4 +103,15 @@ internal sealed record OsdOptions
     public int RecoverySlowdownPercent { get; init; } = 25;
 
     public DiskLogOptions Log { get; init; } = new();
+
+    /// <summary>Returns these options with the settings that can change at run time.</summary>
+    public OsdOptions With(OsdConfig osd) => this with
+    {
+        ScrubIntervalNanos = osd.ScrubIntervalHours * 3600L * Units.NanosPerSecond,
+        ScrubBytesPerSecond = osd.ScrubMibPerSecond * Units.MiB,
+        SlowOpNanos = osd.SlowOpMillis * Units.NanosPerMilli,
+        MaxRecoveries = osd.MaxRecoveries,
+        RecoveryFloorBytesPerSecond = osd.RecoveryMinMibPerSecond * Units.MiB,
+        RecoverySlowdownPercent = osd.RecoverySlowdownPercent,
+    };
 }

@@ -29,7 +29,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     private readonly List<PgReplica> _pumping = [];
     private readonly List<ClientLink> _clients = [];
     private readonly List<ClientLink> _withWaitingReads = [];
-    private readonly OsdOptions _options;
+    private OsdOptions _options;
     private readonly IShardOwner _owner;
     private readonly CallbackTimer _retryMap;
     private readonly CallbackTimer _settleOn;
@@ -172,6 +172,14 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     /// <summary>Moves home the objects that have blocks in a part of the log, to repair a damaged one there.</summary>
     /// <returns>Busy if the cleaner is at work.</returns>
     public override ReactorTask<Errno> MoveHomeAsync(LogRange range) => _mover!.MoveHomeAsync([range]);
+
+    /// <summary>Applies the settings that can change at run time.</summary>
+    public void Tune(OsdOptions options)
+    {
+        _options = options;
+        Scrubs.Tune(options);
+        Recovery.Tune(options);
+    }
 
     /// <summary>Called when an operation of a client has ended.</summary>
     public override void OnClientOp(PgId pg, string what, ObjectId target, in ServerTimes times)

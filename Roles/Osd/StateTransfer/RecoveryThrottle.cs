@@ -67,7 +67,8 @@ internal sealed class RecoveryThrottle(long floor, int slowdownPercent, Func<int
     /// <summary>Maximum wait: a follower's answer is expected within a few seconds.</summary>
     private const long MaxWaitNanos = 2 * Units.NanosPerSecond;
 
-    private readonly long _floor = Math.Max(1, floor);
+    private long _floor = Math.Max(1, floor);
+    private int _slowdownPercent = slowdownPercent;
     private readonly LatencyProfile _quiet = new();
     private LatencyProfile _latest = new();
     private LatencyProfile _former = new();
@@ -99,6 +100,14 @@ internal sealed class RecoveryThrottle(long floor, int slowdownPercent, Func<int
     /// <summary>Duration from which an operation counts as slow, in nanoseconds;
     /// long.MaxValue = not known yet.</summary>
     internal long LimitNanos => _limit;
+
+    /// <summary>Changes floor and percentage, also for the state transfers that are under way.</summary>
+    public void Tune(long newFloor, int newPercent)
+    {
+        (_floor, _slowdownPercent) = (Math.Max(1, newFloor), newPercent);
+        BytesPerSecond = Math.Max(BytesPerSecond, _floor);
+        if (_limit != long.MaxValue) { SetLimit(); }
+    }
 
     /// <summary>Called when a state transfer begins, in or out.</summary>
     public void Begin(long now)
@@ -166,7 +175,7 @@ internal sealed class RecoveryThrottle(long floor, int slowdownPercent, Func<int
         _quiet.Add(_latest);
         _limit = _quiet.Count < KnownOps
             ? long.MaxValue
-            : Math.Max(UnnoticedNanos, Stretch(_quiet.Percentile99(), slowdownPercent));
+            : Math.Max(UnnoticedNanos, Stretch(_quiet.Percentile99(), _slowdownPercent));
     }
 
     private static long Stretch(long nanos, long percent) => nanos + (nanos / 100 * percent);
@@ -240,7 +249,7 @@ internal sealed class RecoveryThrottle(long floor, int slowdownPercent, Func<int
         if (_credit < 0 && _slow > 0) { return true; }
         if (_limit == long.MaxValue || _window.Count < EnoughOps) { return false; }
         return _cappedSum / _window.Count
-            > Math.Max(UnnoticedNanos / 2, Stretch(_quiet.MeanNanos, 2L * slowdownPercent));
+            > Math.Max(UnnoticedNanos / 2, Stretch(_quiet.MeanNanos, 2L * _slowdownPercent));
     }
 
     private void StartListening() => _listens = SettleWindows + ListenWindows;

@@ -12,9 +12,16 @@ namespace Fastblock.Roles.Osd.StateTransfer;
 /// begin the next one.</para> </summary>
 internal sealed class TransferSlots(int limit)
 {
-    private readonly int _limit = Math.Max(1, limit);
+    private int _limit = Math.Max(1, limit);
     private readonly ConcurrentQueue<Action> _line = new();
     private int _taken;
+
+    /// <summary>Number of places. State transfers that are under way go on when it is lowered.</summary>
+    public int Limit
+    {
+        get => Volatile.Read(ref _limit);
+        set => Volatile.Write(ref _limit, Math.Max(1, value));
+    }
 
     /// <summary>Number of places that are taken or reserved.</summary>
     public int Taken => Volatile.Read(ref _taken);
@@ -22,7 +29,7 @@ internal sealed class TransferSlots(int limit)
     /// <param name="isUrgent">True if clients wait for the state transfer. These may use twice as many places.</param>
     public bool TryTake(bool isUrgent)
     {
-        int most = isUrgent ? 2 * _limit : _limit;
+        int most = isUrgent ? 2 * Limit : Limit;
         int taken = Volatile.Read(ref _taken);
         while (taken < most)
         {

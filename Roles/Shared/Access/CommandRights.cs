@@ -33,6 +33,10 @@ internal static class CommandRights
 
         CommandOneofCase.Turn => CommandRight.Manage, // all pools: the key of a host
         CommandOneofCase.OkToStop => CommandRight.SeeServers,
+        CommandOneofCase.Versions => CommandRight.SeeServers,
+        CommandOneofCase.ServerReport => CommandRight.None, // about itself
+        CommandOneofCase.ConfigSet => CommandRight.Admin,
+        CommandOneofCase.ConfigList => CommandRight.Admin,
 
         CommandOneofCase.PoolCreate => CommandRight.Admin,
         CommandOneofCase.PoolRemove => CommandRight.Admin,

@@ -5,33 +5,49 @@ using System.Runtime.InteropServices;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Shared.Hosting;
 
-/// <summary>The settings of a server, read again on SIGHUP. Settings that can change in a running server take effect;
-/// the log names the others. A server creates this before anything else: until then the signal ends the
-/// process.</summary>
+/// <summary>The settings of a server: its file, read again on SIGHUP, over those that the monitors keep. Settings that
+/// can change in a running server take effect; the log names the others. A server creates this before anything else:
+/// until then the signal ends the process.</summary>
 internal sealed class ConfigReload : IDisposable
 {
+    /// <summary>Length at which a value is cut in a report.</summary>
+    private const int ReportedChars = 200;
+
+    /// <summary>Held while the file is read. Reactors take only <see cref="_lock"/>, and never wait for a disk.</summary>
+    private readonly Lock _reading = new();
     private readonly Lock _lock = new();
     private readonly PosixSignalRegistration _registration;
     private readonly Func<FastblockConfig> _read;
     private readonly string[] _sections;
     private readonly Dictionary<string, Action<FastblockConfig>> _live = [];
+
+    /// <summary>Values that the command line, and 'fastblock log level', have given; by the name of the setting.</summary>
+    private readonly Dictionary<string, string> _options = [], _commands = [];
+
+    private Dictionary<string, Setting> _cluster = [];
+    private FastblockConfig _file;
     private FastblockConfig _last;
+    private List<Setting> _used = [];
+    private (uint Taken, uint Used) _stamps;
+    private ulong _revision;
     private Log? _log;
     private bool _isAsked;
 
-    /// <param name="sections">Sections with settings of this server, in addition to [cluster] and [log].</param>
-    public ConfigReload(ParseResult parsed, params string[] sections) : this(ReaderOf(parsed), sections) { }
+    /// <param name="role">The command that runs the server, as "osd".</param>
+    public ConfigReload(ParseResult parsed, string role) : this(ReaderOf(parsed), role) =>
+        _options = SettingOptions.Of(parsed, role);
 
-    internal ConfigReload(Func<FastblockConfig> read, params string[] sections)
+    internal ConfigReload(Func<FastblockConfig> read, string role = "osd")
     {
         _read = read;
-        _sections = ["cluster", "log", .. sections];
+        _sections = RunTimeSettings.SectionsOf(role);
         EndSignals.TakeHangUps();
         _registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
         {
@@ -40,7 +56,7 @@ internal sealed class ConfigReload : IDisposable
         });
         try
         {
-            AtStart = _last = read();
+            AtStart = _file = _last = read();
         }
         catch
         {
@@ -63,6 +79,7 @@ internal sealed class ConfigReload : IDisposable
             _log = log;
             _live.Add("log.level", config => log.Level = config.Log.Level);
             foreach ((string name, Action<FastblockConfig> apply) in live) { _live.Add(name, apply); }
+            ListUsed();
             isAsked = _isAsked;
         }
         if (isAsked) { ReadAgain(); }
@@ -79,22 +96,80 @@ internal sealed class ConfigReload : IDisposable
         Follow(log, [("cluster.mons", config => mons.Change(config.Cluster.Mons)), .. live]);
     }
 
+    /// <summary>Returns rows for <c>Follow</c>: several settings that the same code applies.</summary>
+    public static (string Name, Action<FastblockConfig> Apply)[] Each(string[] names, Action<FastblockConfig> apply) =>
+        Array.ConvertAll(names, name => (name, apply));
+
     /// <summary>Reads the settings again, as the signal does; from any thread.</summary>
     internal void ReadAgain()
     {
-        lock (_lock)
+        lock (_reading)
         {
-            _isAsked = true;
-            if (_log is null) { return; }
+            lock (_lock)
+            {
+                _isAsked = true;
+                if (_log is null) { return; }
+            }
             try
             {
-                Apply(_read(), _log);
+                TakeFile(_read(), _log);
             }
             catch (OperatorException mistake)
             {
                 _log.Warn($"the configuration is wrong, and all settings stay as they are: {mistake.Message}");
             }
         }
+    }
+
+    /// <summary>Applies the settings that the monitors keep for this server; after <c>Follow</c>.</summary>
+    /// <param name="settings">Of two with the same name the later one counts.</param>
+    /// <param name="revision">Revision of the store that they come from. An older one than before has no effect.</param>
+    /// <returns>True if they differ from the last ones.</returns>
+    public bool TakeFromCluster(IEnumerable<Setting> settings, ulong revision)
+    {
+        uint stamp = RunTimeSettings.StampOf(settings);
+        lock (_lock)
+        {
+            if (revision < _revision) { return false; }
+            _revision = revision;
+            if (stamp == _stamps.Taken) { return false; }
+            Dictionary<string, Setting> before = _cluster;
+            (_cluster, _stamps.Taken) = ([], stamp);
+            foreach (Setting setting in settings) { _cluster[setting.Name] = setting; }
+            List<string> changed = Apply(before);
+            if (changed.Count > 0) { _log!.Info($"changed by the cluster's settings: {string.Join(", ", changed)}"); }
+            return true;
+        }
+    }
+
+    /// <summary>Notes a word that 'fastblock log level' has applied. It stays until the setting changes.</summary>
+    public void NoteCommand(string name, string word)
+    {
+        lock (_lock)
+        {
+            _commands[name] = ConfigKey.Quote(word);
+            ListUsed();
+        }
+    }
+
+    /// <summary>Describes this process for the monitors.</summary>
+    /// <param name="name">The server, as in osd.3.</param>
+    /// <param name="known">Stamp of the settings that the monitor has; they are not listed again.</param>
+    public ServerReport Describe(string name, uint? known = null)
+    {
+        ServerReport report = new()
+        {
+            Name = name,
+            Host = HostName.Full,
+            Version = ThisAssembly.Version,
+            Replaced = OwnExecutable.IsReplaced,
+        };
+        lock (_lock)
+        {
+            (report.Taken, report.Stamp) = _stamps;
+            if (report.Stamp != known) { report.Settings.AddRange(_used); }
+        }
+        return report;
     }
 
     public void Dispose() => _registration.Dispose();
@@ -107,21 +182,19 @@ internal sealed class ConfigReload : IDisposable
         return () => CommonOptions.ConfigOf(parsed, path ?? CommonOptions.FileOf(parsed));
     }
 
-    /// <summary>Applies the changes. A level set by 'fastblock log level' stays until the level in the file
-    /// changes.</summary>
-    private void Apply(FastblockConfig config, Log log)
+    private void TakeFile(FastblockConfig file, Log log)
     {
-        List<string> changed = [], waiting = [];
+        List<string> changed, waiting = [];
+        lock (_lock)
+        {
+            _file = file;
+            changed = Apply(_cluster);
+        }
         foreach (ConfigKey key in ConfigSchema.Keys)
         {
-            if (Array.IndexOf(_sections, key.Section) < 0) { continue; }
-            bool isLive = _live.TryGetValue(key.FullName, out Action<FastblockConfig>? apply);
-            string value = key.Show(config);
-            if (value == key.Show(isLive ? _last : AtStart)) { continue; }
-            apply?.Invoke(config);
-            (isLive ? changed : waiting).Add($"{key.FullName} = {value}");
+            if (Array.IndexOf(_sections, key.Section) < 0 || _live.ContainsKey(key.FullName)) { continue; }
+            if (key.Show(file) != key.Show(AtStart)) { waiting.Add($"{key.FullName} = {key.Show(file)}"); }
         }
-        _last = config;
         log.Info(
             $"the configuration was read again; "
                 + $"{(changed.Count > 0 ? $"changed: {string.Join(", ", changed)}" : "nothing changed")}");
@@ -129,5 +202,58 @@ internal sealed class ConfigReload : IDisposable
         {
             log.Warn($"these settings count from the next start of this server: {string.Join(", ", waiting)}");
         }
+    }
+
+    /// <summary>Applies the changes. A value set by 'fastblock log level' stays until the value in the file changes, or
+    /// the cluster's one that counts here.</summary>
+    /// <param name="before">The cluster's settings until now.</param>
+    private List<string> Apply(Dictionary<string, Setting> before)
+    {
+        FastblockConfig config = _file;
+        foreach (ConfigKey key in ConfigSchema.Keys)
+        {
+            if (FromCluster(key) is { } setting) { (config, _) = RunTimeSettings.TrySet(key, config, setting.Value); }
+        }
+        List<string> changed = [];
+        foreach (ConfigKey key in ConfigSchema.Keys)
+        {
+            string name = key.FullName, value = key.Show(config);
+            if (!_live.TryGetValue(name, out Action<FastblockConfig>? apply) || _options.ContainsKey(name)) { continue; }
+            bool isSetAgain = _commands.ContainsKey(name) && FromCluster(key) is { } setting
+                && !setting.Equals(before.GetValueOrDefault(name));
+            if (value == key.Show(_last) && !isSetAgain) { continue; }
+            apply(config);
+            _ = _commands.Remove(name);
+            changed.Add($"{name} = {value}");
+        }
+        _last = config;
+        ListUsed();
+        return changed;
+    }
+
+    /// <summary>Returns the cluster's value if it counts here. A newer monitor may keep one that this version does not
+    /// take.</summary>
+    private Setting? FromCluster(ConfigKey key) =>
+        _cluster.TryGetValue(key.FullName, out Setting? setting) && RunTimeSettings.Has(key.FullName)
+        && _live.ContainsKey(key.FullName) && !_file.IsInFile(key)
+        && RunTimeSettings.TrySet(key, _file, setting.Value).WhyNot is null ? setting : null;
+
+    private void ListUsed()
+    {
+        _used = [];
+        foreach (ConfigKey key in ConfigSchema.Keys)
+        {
+            string name = key.FullName;
+            if (Array.IndexOf(_sections, key.Section) < 0 || name == "cluster.key") { continue; } // it may be a secret
+            FastblockConfig config = _live.ContainsKey(name) ? _last : AtStart;
+            (string value, string source) = _commands.TryGetValue(name, out string? given)
+                ? (given, RunTimeSettings.Command)
+                : _options.TryGetValue(name, out given) ? (given, RunTimeSettings.Option)
+                : FromCluster(key) is { } setting ? (key.Show(config), $"{RunTimeSettings.Cluster} {setting.Source}")
+                : (key.Show(config), config.IsInFile(key) ? RunTimeSettings.File : RunTimeSettings.Default);
+            value = value.Length > ReportedChars ? $"{value[..ReportedChars]}..." : value;
+            _used.Add(new Setting { Name = name, Value = value, Source = source });
+        }
+        _stamps.Used = RunTimeSettings.StampOf(_used);
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Diagnostics;
+using System.IO;
 using System.Threading;
 using System.Threading.Tasks;
 using Fastblock.Roles.Shared.Errors;
@@ -12,6 +13,24 @@ internal static class OwnExecutable
     /// <summary>The link /proc/self/exe would name the child when the child opens it.</summary>
     public static string Path => Environment.ProcessPath
         ?? throw new OperatorException(ExitCode.Failed, "the path of this executable is not known (is /proc mounted?)");
+
+    /// <summary>True if the file has been replaced or deleted since this process started, as by an upgrade of the
+    /// package.</summary>
+    public static bool IsReplaced
+    {
+        get
+        {
+            try
+            {
+                string path = new FileInfo("/proc/self/exe").LinkTarget ?? "";
+                return path.EndsWith(" (deleted)", StringComparison.Ordinal);
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                return false;
+            }
+        }
+    }
 
     /// <summary>Runs a command with its outputs captured.</summary>
     public static (int Code, string Output, string Error) Run(params string[] arguments) =>

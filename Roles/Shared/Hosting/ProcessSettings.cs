@@ -9,7 +9,7 @@ namespace Fastblock.Roles.Shared.Hosting;
 internal static class ProcessSettings
 {
     /// <summary>Applies a request as a whole, or changes nothing and returns the reason.</summary>
-    public static ControlReply Apply(LogLevelRequest request, Log log, ServerProcess process)
+    public static ControlReply Apply(LogLevelRequest request, Log log, ServerProcess process, ConfigReload settings)
     {
         LogLevel level = log.Level;
         if (request.Level.Length > 0 && !ConfigKey.TryChoice(request.Level, out level))
@@ -26,7 +26,12 @@ internal static class ProcessSettings
             poll = named;
         }
         log.Level = level;
-        if (poll is { } strategy) { process.SetPoll(strategy); }
+        if (request.Level.Length > 0) { settings.NoteCommand("log.level", ConfigKey.Lower(level)); }
+        if (poll is { } strategy)
+        {
+            process.SetPoll(strategy);
+            settings.NoteCommand("osd.poll", ConfigKey.Lower(strategy));
+        }
         return new ControlReply();
     }
 

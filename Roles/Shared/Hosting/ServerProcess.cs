@@ -57,6 +57,12 @@ internal sealed class ServerProcess : IDisposable
         foreach (ReactorContext seat in _seats) { seat.Reactor.Strategy = strategy; }
     }
 
+    /// <summary>Changes how long adaptive reactors spin; from any thread.</summary>
+    public void SetSpin(long nanos)
+    {
+        foreach (ReactorContext seat in _seats) { seat.Reactor.SpinNanos = nanos; }
+    }
+
     /// <summary>Ends the process with an error; from any thread.</summary>
     public void Fail(string text)
     {

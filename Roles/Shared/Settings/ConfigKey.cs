@@ -107,7 +107,7 @@ internal sealed record ConfigKey(string Section, string Name, string Help,
 
     public static string Lower<T>(T value) where T : struct, Enum => value.ToString().ToLowerInvariant();
 
-    private static string ListOf(IEnumerable<string> texts)
+    public static string ListOf(IEnumerable<string> texts)
     {
         List<string> quoted = [];
         foreach (string text in texts) { quoted.Add(Quote(text)); }
@@ -117,7 +117,7 @@ internal sealed record ConfigKey(string Section, string Name, string Help,
     private static string Expected(string what, TomlNode node) => $"must be {what}, not {node.KindText}";
 
     /// <summary>Returns a TOML basic string.</summary>
-    private static string Quote(string text)
+    public static string Quote(string text)
     {
         StringBuilder quoted = new("\"");
         foreach (char c in text)

@@ -86,7 +86,7 @@ internal static class ConfigReader
             if (key is null) { whyNot = $"unknown key '{name}' in [{section}]{NearestName.Hint(name, keyNames)}"; }
             else
             {
-                (config, whyNot) = key.TrySet(config, node!);
+                (config, whyNot) = key.TrySet(config with { InFile = [.. config.InFile, key.FullName] }, node!);
                 whyNot = whyNot is null ? null : $"{key.FullName}: {whyNot}";
             }
             if (whyNot is not null) { mistakes.Add(new TomlError(node!.Line, node.Column, whyNot)); }

@@ -1,3 +1,5 @@
+using System;
+
 namespace Fastblock.Roles.Shared.Settings;
 
 /// <summary>The effective configuration of a process: one record per section of fastblock.toml, every value with its
@@ -15,4 +17,9 @@ internal sealed record FastblockConfig
     public NbdConfig Nbd { get; init; } = new();
     public VhostConfig Vhost { get; init; } = new();
     public NvmfConfig Nvmf { get; init; } = new();
+
+    /// <summary>Settings that the file names, also with their default values, as "osd.poll".</summary>
+    public string[] InFile { get; init; } = [];
+
+    public bool IsInFile(ConfigKey key) => Array.IndexOf(InFile, key.FullName) >= 0;
 }

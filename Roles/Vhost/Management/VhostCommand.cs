@@ -55,7 +55,7 @@ internal static class VhostCommand
         vhost.Subcommands.Add(VhostDiskCommands.Create());
         return vhost.Does(parsed =>
         {
-            using ConfigReload reload = new(parsed, "net", "client", "vhost");
+            using ConfigReload reload = new(parsed, "vhost");
             FastblockConfig config = reload.AtStart;
             string where = FolderOf(parsed);
             VhostServeOptions options = new()

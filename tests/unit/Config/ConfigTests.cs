@@ -162,6 +162,7 @@ public sealed class ConfigTests
             # fastblock.toml: the settings of all roles, with their defaults. Every line may be left out.
             # TOML 1.0. An unknown key is an error. Where a command-line option says the same, the option wins.
             # Looked for in: --config FILE, $FASTBLOCK_CONFIG, ./fastblock.toml, /etc/fastblock/fastblock.toml.
+            # Settings behind a '#' can be changed by 'fastblock config set', unless this file gives them a value.
 
             """);
         string section = "";
@@ -173,7 +174,8 @@ public sealed class ConfigTests
                 section = key.Section;
                 text.Append($"\n[{section}]\n");
             }
-            text.Append($"# {key.Help}\n{key.Name} = {key.Show(defaults)}\n");
+            string off = RunTimeSettings.Has(key.FullName) ? "# " : "";
+            text.Append($"# {key.Help}\n{off}{key.Name} = {key.Show(defaults)}\n");
         }
         return text.ToString();
     }

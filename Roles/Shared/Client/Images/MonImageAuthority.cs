@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 
@@ -105,6 +106,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             ImageRenew = new ImageRenewRequest
             {
                 Image = image.Value,
+                Version = ThisAssembly.Version,
                 Instance = UuidBytes.ToBytes(_instance),
                 Generation = generation,
             },
@@ -123,6 +125,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             ImageRenew = new ImageRenewRequest
             {
                 Image = image.Value,
+                Version = ThisAssembly.Version,
                 Instance = UuidBytes.ToBytes(_instance),
                 Description = description,
                 Closed = !isOpen,

@@ -1,0 +1,63 @@
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
+
+namespace Fastblock.Roles.Mon;
+
+/// <summary>This monitor's own settings and its report. It takes the cluster's settings from its own store, so it has
+/// them before it leads. A report costs a connection, and is sent only if it has changed, or the leader has.</summary>
+internal sealed partial class MonServer
+{
+    /// <summary>Time between two checks for a changed report, and after a failure.</summary>
+    private const long ReportNanos = 400 * Units.NanosPerMilli, ReportRetryNanos = 2 * Units.NanosPerSecond;
+
+    private ServerReport? _reported;
+    private ulong _reportedTerm;
+    private ulong _settingsRevision;
+    private long _reportAt;
+
+    /// <summary>Settings of the process; null = there is none, and this monitor reports nothing.</summary>
+    public ConfigReload? Settings { get; init; }
+
+    private string Name => $"mon.{Id.Value}";
+
+    /// <summary>Applies the settings that can change at run time; from any thread, one call at a time.</summary>
+    public void Tune(MonConfig config) => _facts.Options = _options.With(config);
+
+    private void TendReport(long nowNanos)
+    {
+        if (Settings is null) { return; }
+        if (_settingsRevision != _store.Revision && _installing is null)
+        {
+            _settingsRevision = _store.Revision;
+            _ = Settings.TakeFromCluster(StoredSettings.For(_store, Name).Settings, _store.Revision);
+        }
+        if (nowNanos < _reportAt) { return; }
+        _reportAt = nowNanos + ReportNanos;
+        if (IsLeader)
+        {
+            _ = _facts.Servers.Take(Settings.Describe(Name), client: null, nowNanos);
+            return;
+        }
+        // The next leader, and this one after its next election, know nothing.
+        if (_group!.IsLeader || _group.LeaderHint.IsNone || AddressOf(_group.LeaderHint) is not { } leader) { return; }
+        if (_host!.FindLink(_group.LeaderHint)?.Features is not { } features || (features & Reports) == 0) { return; }
+        ServerReport report = Settings.Describe(Name);
+        if (_reportedTerm != _group.Term.Value || !report.Equals(_reported)) { ReportAsync(leader, report).Start(); }
+    }
+
+    private async ReactorTask ReportAsync(NetAddress leader, ServerReport report)
+    {
+        ulong term = _group!.Term.Value;
+        _reportAt = long.MaxValue;
+        ControlReply reply = await AskPeerOnceAsync(leader, new ControlRequest { ServerReport = report },
+            _reactor.NowNanos + ReportRetryNanos);
+        if (reply.Status is ControlStatus.StatusOk) { (_reported, _reportedTerm) = (report, term); }
+        bool isSoon = reply.Status is ControlStatus.StatusOk or ControlStatus.StatusNotLeader;
+        _reportAt = _reactor.NowNanos + (isSoon ? ReportNanos : ReportRetryNanos);
+    }
+}

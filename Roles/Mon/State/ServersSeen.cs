@@ -1,0 +1,121 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Shared.CommandLine;
+
+namespace Fastblock.Roles.Mon.State;
+
+/// <summary>The reports of servers about their versions and settings. Only the leading monitor keeps them: a new
+/// leader hears them again.</summary>
+internal sealed class ServersSeen
+{
+    /// <summary>Reports per second that the leader asks of all servers together.</summary>
+    private const int ReportsPerSecond = 1000;
+
+    /// <summary>Time for which a client counts as running after its next report was due.</summary>
+    private const long PatienceNanos = 10 * Units.NanosPerSecond;
+
+    private readonly Dictionary<string, Entry> _nodes = []; // looked up only
+    private readonly SortedDictionary<string, Entry> _clients = new(StringComparer.Ordinal);
+    private long _sweptNanos;
+
+    /// <summary>Time between two reports of a server.</summary>
+    public uint IntervalMillis => (uint)Math.Max(1000, (_nodes.Count + _clients.Count) * 1000 / ReportsPerSecond);
+
+    /// <inheritdoc cref="MonFacts.Reset"/>
+    public void Reset()
+    {
+        _nodes.Clear();
+        _clients.Clear();
+    }
+
+    /// <summary>Returns the report of a monitor or an OSD, as "osd.3"; null = there is none.</summary>
+    public ServerReport? OfNode(string name) => _nodes.GetValueOrDefault(name)?.Report;
+
+    public void ForgetNode(string name) => _ = _nodes.Remove(name);
+
+    public void ForgetClient(Guid instance) => _ = _clients.Remove(instance.ToString());
+
+    /// <summary>Returns the front ends and other clients that were heard lately.</summary>
+    public List<ServerReport> Clients(long nowNanos)
+    {
+        Sweep(nowNanos);
+        List<ServerReport> reports = [];
+        foreach (Entry entry in _clients.Values) { reports.Add(entry.Report); }
+        return reports;
+    }
+
+    /// <summary>Keeps a report. One that lists no settings has those of the one before.</summary>
+    /// <param name="client">The process of a front end; null for a monitor or an OSD.</param>
+    /// <returns>False if the settings are missing.</returns>
+    public bool Take(ServerReport report, Guid? client, long nowNanos)
+    {
+        string key = client?.ToString() ?? report.Name;
+        Entry? entry = client is null ? _nodes.GetValueOrDefault(key) : _clients.GetValueOrDefault(key);
+        if (report.Settings.Count == 0)
+        {
+            if (entry is null || entry.Report.Settings.Count == 0 || entry.Report.Stamp != report.Stamp)
+            {
+                return false;
+            }
+            report.Settings.AddRange(entry.Report.Settings);
+        }
+        if (client is null) { _nodes[key] = new Entry(report); }
+        else if (entry is not null || HasRoom(nowNanos)) { _clients[key] = new Entry(report) { HeardNanos = nowNanos }; }
+        return true;
+    }
+
+    /// <summary>Notes a client that has renewed an image or a gateway. A report of its own says more.</summary>
+    /// <param name="version">As the request gives it: empty from a version that tells none.</param>
+    public void Saw(Guid client, string name, string host, string version, long nowNanos)
+    {
+        string key = client.ToString();
+        if (!_clients.TryGetValue(key, out Entry? entry))
+        {
+            if (!HasRoom(nowNanos)) { return; }
+            _clients[key] = entry = new Entry(new ServerReport { Name = name, Host = host, Version = Clean(version) });
+        }
+        else if (entry.Report.Name == "client" && name != "client")
+        {
+            (entry.Report.Name, entry.Report.Host) = (name, host);
+        }
+        entry.HeardNanos = nowNanos;
+    }
+
+    /// <summary>Returns a version from a request in a form that may be kept and printed.</summary>
+    public static string Clean(string version)
+    {
+        if (version.Length == 0) { return ProductVersion.Unreported; }
+        foreach (char c in version)
+        {
+            if (c is <= ' ' or > '~') { return "invalid"; }
+        }
+        return version[..Math.Min(version.Length, ProductVersion.MaxChars)];
+    }
+
+    private bool HasRoom(long nowNanos)
+    {
+        if (nowNanos - _sweptNanos >= PatienceNanos) { Sweep(nowNanos); }
+        return _clients.Count < MonLimits.ClientsListed;
+    }
+
+    private void Sweep(long nowNanos)
+    {
+        _sweptNanos = nowNanos;
+        long oldest = nowNanos - PatienceNanos - (IntervalMillis * Units.NanosPerMilli);
+        List<string> gone = [];
+        foreach ((string key, Entry entry) in _clients)
+        {
+            if (entry.HeardNanos < oldest) { gone.Add(key); }
+        }
+        foreach (string key in gone) { _ = _clients.Remove(key); }
+    }
+
+    private sealed class Entry(ServerReport report)
+    {
+        public ServerReport Report { get; } = report;
+        public long HeardNanos { get; set; }
+    }
+}

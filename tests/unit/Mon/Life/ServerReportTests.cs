@@ -1,0 +1,146 @@
+using System;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Settings;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.Mon.Life;
+
+/// <summary>Versions, and the settings that the monitors keep.</summary>
+public sealed class ServerReportTests
+{
+    private readonly MonFixture _mon = new MonFixture().WithOsds(3).WithPool();
+
+    [Theory]
+    [InlineData("0.1.0", "0.2.0")]
+    [InlineData("0.9.0", "0.10.0")]
+    [InlineData("0.3.0-rc1", "0.3.0")]
+    [InlineData("0.3.0-rc1", "0.3.0-rc2")]
+    [InlineData("nonsense", "0.1.0")]
+    public void Versions_have_an_order(string older, string newer) =>
+        Assert.Equal((true, false), (ProductVersion.IsOlder(older, newer), ProductVersion.IsOlder(newer, older)));
+
+    [Fact]
+    public void Old_and_replaced_servers_are_named_and_the_cluster_stays_healthy()
+    {
+        _ = Report("vhost.h0", version: "9.0.0"); // a client does not make the others old
+        Assert.False(_mon.HasHealth("VERSION_OLD"));
+        Upgrade(0);
+        Upgrade(1);
+        _ = Report("osd.1", replaced: true);
+        ulong image = _mon.CreateImage().ImageCreateResult.Id;
+        Guid owner = new("bbbb0000-0000-0000-0000-000000000001");
+        _ = _mon.Renew(image, owner, _mon.Acquire(image, owner).ImageAcquireResult.Generation);
+        HealthResult health = _mon.Health();
+        Assert.Equal(HealthLevel.HealthOk, health.Level);
+        Assert.Equal(
+        [
+            "osd.1 (h1) runs 0.2.0, and its executable has been replaced since it started", "osd.2 (h2) runs 0.1.0",
+            "client (client bbbb) runs 0.1.0",
+        ], health.Items.Single(item => item.Code == "VERSION_OLD").Details);
+
+        _mon.Now += 12 * Units.NanosPerSecond; // the clients have ended
+        Upgrade(2);
+        _ = Report("osd.1");
+        Assert.False(_mon.HasHealth("VERSION_OLD"));
+        _mon.Facts.Reset(_mon.Now);
+        Assert.All(_mon.Do(new ControlRequest { Versions = new() }).VersionsResult.Servers,
+            server => Assert.Equal(("", false), (server.Version, server.Old)));
+    }
+
+    [Theory]
+    [InlineData("osd", "spin_us", "10001", "osd.spin_us must be 0 to 10000")]
+    [InlineData("osd", "spin_us", "1.5", "must be an integer")]
+    [InlineData("osd", "poll", "fast", "must be one of")]
+    [InlineData("osd", "pol", "busy", "did you mean 'poll'?")]
+    [InlineData("osd", "mon.out_after_s", "1", "osd has no setting")]
+    [InlineData("osd", "core_mask", "3", "counts only when a server starts")]
+    [InlineData("nbd", "tls_clients", "a:read", "before it reaches the monitors")]
+    [InlineData("odd", "poll", "busy", "did you mean 'osd'?")]
+    [InlineData("osd.", "poll", "busy", "is no role")]
+    [InlineData("osd.9", "poll", "busy", "there is no osd.9")]
+    [InlineData("osd.01", "poll", "busy", "there is no osd.01")]
+    [InlineData("vhost.a\nb", "poll", "busy", "not valid")]
+    public void A_wrong_setting_is_refused_with_the_reason(string target, string name, string value, string reason)
+    {
+        ulong revision = _mon.Store.Revision;
+        ControlReply reply = Set(target, name, value);
+        Assert.NotEqual(ControlStatus.StatusOk, reply.Status);
+        Assert.Contains(reason, reply.Text, StringComparison.Ordinal);
+        Assert.Equal(revision, _mon.Store.Revision);
+    }
+
+    [Fact]
+    public void Servers_get_their_settings_and_those_that_use_others_are_named()
+    {
+        Upgrade(0);
+        Upgrade(1);
+        _ = Set("osd", "poll", "BUSY");
+        _ = Set("osd.1", "log.level", "debug");
+        _ = Set("mon", "max_recoveries", "9");
+        SettingList first = Report("osd.0").SettingList, second = Report("osd.1").SettingList;
+        Assert.Equal(["osd.poll \"busy\" osd", "log.level \"debug\" osd.1"],
+            second.Settings.Select(setting => $"{setting.Name} {setting.Value} {setting.Source}"));
+        Assert.Equal(["osd.0", "osd.1"], List("osd").Pending);
+        _ = Report("osd.0", taken: first, source: "cluster osd");
+        _ = Report("osd.1", taken: second, source: "file");
+        ConfigListResult list = List("osd");
+        Assert.Equal((2, 0), (list.Stored.Count, list.Pending.Count));
+        Assert.Equal(["osd.1 uses osd.poll = \"sleep\", from its file", "osd.2 runs 0.1.0, which uses only its file"],
+            list.Exceptions);
+
+        _ = _mon.Do(new ControlRequest { ConfigSet = new() { Target = "osd", Name = "osd.poll", Unset = true } });
+        Assert.Empty(Report("osd.0").SettingList.Settings);
+        Assert.False(_mon.Store.TryGet("config/osd", out _));
+    }
+
+    [Fact]
+    public void Reports_and_settings_have_limits()
+    {
+        Assert.Equal(ControlStatus.StatusInvalid, Report("osd.0", role: PeerRole.Client).Status);
+        Assert.Equal(ControlStatus.StatusInvalid, Report("osd.7").Status);
+        Assert.Equal(ControlStatus.StatusInvalid, Report("vhost.a", source: new string('x', 9000)).Status);
+        Assert.Equal(ControlStatus.StatusInvalid, Report("vhost.a", source: "\u001b[2J").Status);
+        for (int i = 0; i <= MonLimits.ClientsListed; i++) { _ = Report($"vhost.h{i}"); }
+        Assert.Equal(MonLimits.ClientsListed, _mon.Facts.Servers.Clients(_mon.Now).Count);
+        Assert.True(Report("osd.0").SettingList.NextMs > 4000);
+        for (int i = 0; i < MonLimits.ConfigTargets; i++) { _ = Set($"vhost.h{i}", "poll", "busy"); }
+        Assert.Equal(ControlStatus.StatusFailed, Set("osd", "poll", "busy").Status);
+        Assert.Equal(ControlStatus.StatusOk, Set("vhost.h7", "log.level", "warn").Status);
+    }
+
+    private void Upgrade(uint osd)
+    {
+        OsdHeartbeatRequest heartbeat = _mon.HeartbeatOf(osd);
+        heartbeat.Version = "0.2.0";
+        _ = _mon.Do(new ControlRequest { OsdHeartbeat = heartbeat });
+    }
+
+    private ControlReply Set(string target, string name, string value) =>
+        _mon.Do(new ControlRequest { ConfigSet = new() { Target = target, Name = name, Value = value } });
+
+    private ConfigListResult List(string target) =>
+        _mon.Do(new ControlRequest { ConfigList = new() { Target = target } }).ConfigListResult;
+
+    private ControlReply Report(string name, string version = "0.2.0", bool replaced = false, SettingList? taken = null,
+        string source = "default", PeerRole? role = null)
+    {
+        bool isOsd = RunTimeSettings.RoleOf(name) == "osd";
+        Asker asker = new(role ?? (isOsd ? PeerRole.Osd : PeerRole.Client), isOsd ? (uint)(name[^1] - '0') : 0, "",
+            default, Guid.NewGuid(), false);
+        ServerReport report = new()
+        {
+            Name = name,
+            Version = version,
+            Replaced = replaced,
+            Taken = RunTimeSettings.StampOf(taken?.Settings ?? []),
+            Settings = { new Setting { Name = "osd.poll", Value = "\"sleep\"", Source = source } },
+        };
+        return _mon.Commands.Evaluate(new ControlRequest { ServerReport = report }, asker, _mon.Now, 0).Reply;
+    }
+}
