@@ -12,6 +12,7 @@ using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Nvmf.Service;
 using Fastblock.Roles.Osd.Commands;
+using Fastblock.Roles.Setup.Doctor;
 using Fastblock.Roles.Setup.Manual;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -89,5 +90,6 @@ internal static class Program
         PgCommand.Create(), AuthCommand.Create(), ConfigCommand.Create(), LogCommand.Create(),
         InspectCommand.Create(), FsckCommand.Create(), ManPagesCommand.Create(), CompleteCommand.Create(),
         OkToStopCommand.Create(), VersionsCommand.Create(),
+        DoctorCommand.Create(),
     ];
 }

@@ -50,6 +50,9 @@ internal sealed partial class MonServer
             case ControlRequest.CommandOneofCase.StoreInstall:
                 OnStoreInstall(session, id, request.StoreInstall);
                 return;
+            case ControlRequest.CommandOneofCase.Probe:
+                session.Reply(id, WhyNotNow(request, asker) ?? Probes.Answer(request.Probe));
+                return;
             case ControlRequest.CommandOneofCase.LogLevel when ProcessRequests is not null:
                 session.Reply(id, WhyNotNow(request, asker) ?? ProcessRequests(request));
                 return;

@@ -38,6 +38,9 @@ internal sealed partial class DiskLog
     private long _lastActivityNanos;
     private bool _closed;
 
+    /// <summary>Times that the device took to make the last small writes durable.</summary>
+    public RecentDurations SmallWrites { get; } = new();
+
     /// <summary>Newest durable batch. Everything before it is durable, too.</summary>
     public ulong DurableSequence { get; private set; }
 
@@ -116,6 +119,7 @@ internal sealed partial class DiskLog
     {
         _inFlight--;
         _bytesInFlight -= ended.LengthBytes;
+        if (ended.LengthBytes < SmallBytes) { SmallWrites.Add(_reactor.NowNanos - ended.SubmittedNanos); }
         _lastActivityNanos = _reactor.NowNanos;
         while (_queue.Count > 0 && _submitted > 0 && _queue[0].IsDone)
         {
@@ -195,6 +199,7 @@ internal sealed partial class DiskLog
         _statistics.Writes++;
         _statistics.Batches += write.BatchCount;
         _statistics.BytesWritten += write.LengthBytes;
+        write.SubmittedNanos = _reactor.NowNanos;
         _device.Submit(write);
     }
 

@@ -41,6 +41,9 @@ internal sealed unsafe class LogWrite : IoRequest
 
     public Errno Status { get; set; }
 
+    /// <summary>Time of the iteration that handed the write to the device.</summary>
+    public long SubmittedNanos { get; set; }
+
     /// <summary>Number of payloads that are still being written outside the log. This write goes to the device after
     /// them.</summary>
     public int PayloadsUnderWay { get; set; }

@@ -106,6 +106,8 @@ public sealed class CommandRightsTests
         ("bench compare", Offline), // it runs 'bench rw'
         ("inspect", Offline), ("manual", Offline),
         ("complete", Offline), // it offers the names that the key may see, and never fails
+        ("doctor", Offline), // it reports a refusal as something that it could not check
+        ("inspect", Offline),
         ("fsck", Offline),
     ];
 

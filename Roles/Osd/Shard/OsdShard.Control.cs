@@ -45,6 +45,7 @@ internal sealed partial class OsdShard
             ControlRequest.CommandOneofCase.PgReplica => DescribeReplica(new PgId(request.PgReplica.Pg)),
             ControlRequest.CommandOneofCase.PgScrub => BeginScrub(new PgId(request.PgScrub.Pg)),
             ControlRequest.CommandOneofCase.OsdMap => MapPage(request.OsdMap),
+            ControlRequest.CommandOneofCase.Probe => AnswerProbe(request.Probe),
             _ => _owner.OnProcessRequest(request),
         };
         if (connection.IsUp && ControlCodec.TrySendReply(connection, id, reply) != Errno.None)
@@ -90,6 +91,19 @@ internal sealed partial class OsdShard
             }
         }
         return new ControlReply { ImageUsageResult = result };
+    }
+
+    private ControlReply AnswerProbe(ProbeRequest request)
+    {
+        ControlReply reply = Probes.Answer(request);
+        if (request.Describe && reply.ProbeResult is { } result)
+        {
+            long micros = (SharedLog.SmallWrites.MedianNanos() + Units.NanosPerMicro - 1) / Units.NanosPerMicro;
+            result.LogWriteUs = uint.CreateSaturating(micros);
+            result.NeverSleeps = Reactor.Strategy is WaitStrategy.Busy;
+            result.TrustsClock = _options.Lease && !_options.ClockMayStop;
+        }
+        return reply;
     }
 
     private ControlReply BeginScrub(PgId id)

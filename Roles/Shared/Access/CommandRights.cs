@@ -69,6 +69,7 @@ internal static class CommandRights
         CommandOneofCase.PgDigest => CommandRight.Admin,
         CommandOneofCase.PgScrub => CommandRight.Admin,
         CommandOneofCase.PgReplica => CommandRight.Admin,
+        CommandOneofCase.Probe => CommandRight.None,
         CommandOneofCase.OsdMap => CommandRight.Monitor,
 
         CommandOneofCase.MonJoin => CommandRight.Monitor,

@@ -1,0 +1,81 @@
+using System.Collections.Generic;
+using static Fastblock.Roles.Setup.Doctor.DoctorReport;
+
+namespace Fastblock.Roles.Setup.Doctor;
+
+/// <summary>Checks of the ways to monitors and OSDs: REACH, PATH_MTU and ROUND_TRIP.</summary>
+internal sealed class NetworkChecks(HostSurvey host, DoctorReport report)
+{
+    private const long RoundTripMicros = 200;
+
+    /// <summary>Bytes by which the options of TCP can make two segment sizes differ.</summary>
+    private const long OptionBytes = 40;
+
+    /// <summary>Segment size from which the receiver's first window may be its limit, and not an MTU.</summary>
+    private const long HugeSegmentBytes = 16_384;
+
+    public void Run()
+    {
+        if (host.WhyNoCluster is { } why)
+        {
+            foreach (string code in (string[])[Reach, PathMtu, RoundTrip]) { report.Skip(code, why); }
+        }
+        HashSet<string> hosts = [];
+        foreach (Peer peer in host.Peers)
+        {
+            if (peer.Reach != Peer.Reached) { AddUnreached(peer); }
+            else if (hosts.Add(peer.Host)) { CheckWay(host.Peers.FindAll(other => other.Host == peer.Host)); }
+        }
+    }
+
+    private void AddUnreached(Peer peer)
+    {
+        string server = $"{peer.Name} at {peer.Address}", port = peer.Address[(peer.Address.LastIndexOf(':') + 1)..];
+        string open = $"open TCP port {port} in the firewalls on the way";
+        (string found, string advice) = peer.Reach switch
+        {
+            Peer.Refused => ($"{server} refuses connections", peer.IsLocal ? "start it" : $"start it, or {open}"),
+            Peer.Silent => ($"{server} does not answer", $"see whether its host runs, and {open}"),
+            Peer.Mute => ($"{server} accepts connections and says nothing",
+                "see whether it hangs, and whether another program has its port"),
+            _ => ($"{server} cannot be reached ({peer.Reach})", $"check this host's route to it, and {open}"),
+        };
+        report.Add(Reach, found, advice);
+    }
+
+    /// <param name="peers">All servers at one address.</param>
+    private void CheckWay(List<Peer> peers)
+    {
+        Peer peer = peers.Find(one => one.Large != 0) ?? peers.Find(one => one.Reach == Peer.Reached)!;
+        string own = $"{peer.Interface} has MTU {host.Files.Number($"/sys/class/net/{peer.Interface}/mtu")}";
+        if (peer.Large < 0)
+        {
+            report.Add(PathMtu, $"{peer.Host} answers small requests, but 64 KiB get lost ({own})",
+                "give both hosts and all switches between them the same MTU");
+        }
+        else if (!peer.IsLocal && peer.Segment is > 0 and < HugeSegmentBytes
+            && peer.Segment + OptionBytes < peer.OwnSegment)
+        {
+            report.Add(PathMtu, $"packets to {peer.Host} carry {peer.Segment} bytes, not {peer.OwnSegment} ({own})",
+                "give all hosts of this network the same MTU");
+        }
+        if (peer.Large == 0 && host.WhyNoCluster is null)
+        {
+            string reason = peers.Find(one => one.WhyNotAsked.Length > 0)?.WhyNotAsked ?? "a server does not answer";
+            report.Skip(PathMtu, reason);
+            report.Skip(RoundTrip, reason);
+        }
+        else if (peer.Large != 0 && peer.RoundTripMicros == 0)
+        {
+            report.Skip(RoundTrip, peer.Large < 0 ? "a path loses large packets" : "a monitor is too old to be timed");
+        }
+        else if (peer.RoundTripMicros > RoundTripMicros)
+        {
+            report.Add(RoundTrip,
+                $"a request to {peer.Name} at {peer.Host} takes {peer.RoundTripMicros} us, more than {RoundTripMicros}",
+                peer.IsLocal ? "see whether this host is overloaded, or its cores sleep deeply"
+                    : $"check interrupt coalescing ('ethtool -c {peer.Interface}'), the switches, and idle states and "
+                        + "load at both ends");
+        }
+    }
+}
