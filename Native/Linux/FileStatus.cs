@@ -2,17 +2,21 @@ using System.Runtime.InteropServices;
 
 namespace Fastblock.Native.Linux;
 
-/// <summary>The fields in use of struct stat on x86-64.</summary>
+/// <summary>The fields in use of struct stat. It has 144 bytes on x86-64 and 128 on arm64, where the fields between
+/// inode and size lie elsewhere.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 144)]
 internal struct FileStatus
 {
     [FieldOffset(0)] public ulong Device;
     [FieldOffset(8)] public ulong Inode;
-    [FieldOffset(24)] public uint Mode;
+    [FieldOffset(16)] public uint ModeArm64;
+    [FieldOffset(24)] public uint ModeX64;
     [FieldOffset(48)] public long SizeBytes;
 
     /// <summary>Space that the file really takes, in units of 512 bytes.</summary>
     [FieldOffset(64)] public long Sectors;
+
+    public readonly uint Mode => Libc.IsArm64 ? ModeArm64 : ModeX64;
 
     public readonly bool IsBlockDevice => (Mode & Libc.S_IFMT) == Libc.S_IFBLK;
 

@@ -24,10 +24,11 @@ internal static unsafe class LargeMemory
     }
 
     /// <summary>Asks for huge pages for other memory, still untouched, that will be used throughout: tables and
-    /// buffers. Small pieces stay as they are.</summary>
+    /// buffers. Small pieces stay as they are. So does all memory of an arm64 kernel with pages of 16 or 64 KiB: its
+    /// huge pages have 32 or 512 MiB, and zeroing one would stall the reactor that touches it.</summary>
     public static void Advise(void* memory, long bytes)
     {
-        if (bytes < HugePageBytes) { return; }
+        if (bytes < HugePageBytes || Environment.SystemPageSize != Units.BlockBytes) { return; }
         long toPage = -(long)memory & (Units.BlockBytes - 1);
         // Only a request: a refusal does no harm.
         _ = Libc.madvise((byte*)memory + toPage, (nuint)(bytes - toPage), Libc.MADV_HUGEPAGE);

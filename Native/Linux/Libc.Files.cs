@@ -9,7 +9,8 @@ internal static unsafe partial class Libc
     public const int O_CREAT = 0x40;
     public const int O_EXCL = 0x80;
     public const int O_NONBLOCK = 0x800;
-    public const int O_DIRECT = 0x4000;
+    public const int O_DIRECT_X64 = 0x4000;
+    public const int O_DIRECT_ARM64 = 0x10000;
     public const int O_CLOEXEC = 0x80000;
     public const int O_PATH = 0x200000;
     public const int F_OFD_SETLK = 37;
@@ -25,6 +26,8 @@ internal static unsafe partial class Libc
     public const nuint BLKGETSIZE64 = 0x80081272;
     public const nuint BLKDISCARD = 0x1277;
     public const int EFD_CLOEXEC = 0x80000;
+
+    public static int O_DIRECT => IsArm64 ? O_DIRECT_ARM64 : O_DIRECT_X64;
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int open(string path, int flags, uint mode);

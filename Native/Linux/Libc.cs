@@ -3,9 +3,10 @@ using Fastblock.Native.Base;
 
 namespace Fastblock.Native.Linux;
 
-/// <summary>The calls of the C library in use, named as in their man pages, for 64-bit Linux. After a negative result
-/// <see cref="LastErrno"/> gives the reason. Grouped by concern in Libc.*.cs. The constants were printed by a C
-/// program, and <c>LinuxLayoutTests</c> pins the structs.</summary>
+/// <summary>The calls of the C library in use, named as in their man pages, on x86-64 and arm64. After a negative
+/// result <see cref="LastErrno"/> gives the reason. Grouped by concern in Libc.*.cs. <c>CHeaderTests</c> compares the
+/// constants with the headers of both processors, and <c>LinuxLayoutTests</c> pins the structs. A constant that differs
+/// is there twice, ending in _X64 and _ARM64.</summary>
 internal static unsafe partial class Libc
 {
     public const int CLOCK_BOOTTIME = 7;
@@ -22,6 +23,9 @@ internal static unsafe partial class Libc
     public const int MADV_DONTNEED = 4;
     public const int MADV_HUGEPAGE = 14;
     public const int MADV_POPULATE_WRITE = 23;
+
+    /// <summary>True on arm64, false on x86-64. The compiler of the executable knows the answer.</summary>
+    public static bool IsArm64 => RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
 
     /// <summary>Result of mmap if it fails.</summary>
     public static void* MAP_FAILED => unchecked((void*)-1);

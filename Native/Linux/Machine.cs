@@ -18,23 +18,44 @@ internal static class Machine
     /// run on.</summary>
     public static bool IsVirtual { get; } = HasHypervisor();
 
-    /// <summary>Detects a hypervisor. Intel and AMD reserve this bit of ECX for hypervisors, and all of them set it.
-    /// Other processors have no such bit. There, a kernel that could be a host itself (it has KVM) runs on the
-    /// machine, not on another kernel.</summary>
+    /// <summary>Detects a hypervisor on arm64, which has no bit for it. Only a kernel that could be a host itself (it
+    /// has KVM) counts as physical. A guest with nested virtualization has KVM, too, but its firmware names its
+    /// maker. A wrong "virtual" only slows reads; a wrong "physical" may serve old data.</summary>
+    /// <param name="root">Folder that holds sys; empty = this machine's.</param>
+    internal static bool LooksVirtual(string root)
+    {
+        if (!Directory.Exists($"{root}/sys/class/misc/kvm")) { return true; }
+        string names = ReadOrEmpty($"{root}/sys/class/dmi/id/sys_vendor")
+            + ReadOrEmpty($"{root}/sys/class/dmi/id/product_name")
+            + ReadOrEmpty($"{root}/sys/firmware/devicetree/base/compatible")
+            + ReadOrEmpty($"{root}/sys/hypervisor/type");
+        foreach (string sign in (string[])
+            ["virt", "qemu", "kvm", "xen", "vmware", "parallels", "hypervisor", "openstack", "compute engine"])
+        {
+            if (names.Contains(sign, StringComparison.OrdinalIgnoreCase)) { return true; }
+        }
+        return names.Length == 0
+            || (names.Contains("Amazon EC2", StringComparison.Ordinal)
+                && !names.Contains(".metal", StringComparison.Ordinal));
+    }
+
+    /// <summary>Intel and AMD reserve this bit of ECX for hypervisors, and all of them set it.</summary>
     private static bool HasHypervisor() => X86Base.IsSupported
         ? (X86Base.CpuId(FeaturesLeaf, 0).Ecx >> HypervisorBit & 1) != 0
-        : Directory.Exists("/sys/hypervisor") || !Directory.Exists("/sys/class/misc/kvm");
+        : LooksVirtual("");
 
-    private static Guid ReadBootId()
+    private static Guid ReadBootId() =>
+        Guid.TryParse(ReadOrEmpty("/proc/sys/kernel/random/boot_id").Trim(), out Guid boot) ? boot : Guid.Empty;
+
+    private static string ReadOrEmpty(string path)
     {
         try
         {
-            return Guid.TryParse(File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim(), out Guid boot) ? boot
-                : Guid.Empty;
+            return File.ReadAllText(path);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            return Guid.Empty;
+            return "";
         }
     }
 }

@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 using Fastblock.Native.Base;
+using Arm = System.Runtime.Intrinsics.Arm;
 
 namespace Fastblock.Native.OpenSsl;
 
@@ -47,7 +48,7 @@ internal sealed unsafe class GcmTags : IDisposable
     }
 
     /// <summary>True if this processor multiplies polynomials; all that run AES in hardware do.</summary>
-    public static bool IsSupported => Pclmulqdq.IsSupported && Ssse3.IsSupported;
+    public static bool IsSupported => (Pclmulqdq.IsSupported && Ssse3.IsSupported) || Arm.Aes.IsSupported;
 
     /// <summary>Computes the tag of one message, which is a head and a body.</summary>
     /// <param name="number">Number of the message.</param>
@@ -96,8 +97,12 @@ internal sealed unsafe class GcmTags : IDisposable
         return product.Take();
     }
 
-    private static Vector128<ulong> Load(byte* from) =>
-        Ssse3.Shuffle(Vector128.Load(from), Reversed).AsUInt64();
+    /// <summary>Picks bytes by their places. Place 128 gives a zero.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<byte> Shuffle(Vector128<byte> bytes, Vector128<byte> places) =>
+        Ssse3.IsSupported ? Ssse3.Shuffle(bytes, places) : Arm.AdvSimd.Arm64.VectorTableLookup(bytes, places);
+
+    private static Vector128<ulong> Load(byte* from) => Shuffle(Vector128.Load(from), Reversed).AsUInt64();
 
     /// <summary>Loads the last bytes of a longer body, followed by zeros.</summary>
     private static Vector128<ulong> LoadLast(byte* from, int bytes)
@@ -108,14 +113,14 @@ internal sealed unsafe class GcmTags : IDisposable
             15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0,
         ];
         Vector128<byte> order = Vector128.LoadUnsafe(ref MemoryMarshal.GetReference(places), (nuint)bytes);
-        return Ssse3.Shuffle(Vector128.Load(from + bytes - BlockBytes), order).AsUInt64();
+        return Shuffle(Vector128.Load(from + bytes - BlockBytes), order).AsUInt64();
     }
 
     private static Vector128<ulong> LoadOnly(byte* from, int bytes)
     {
         Vector128<byte> whole = default;
         Buffer.MemoryCopy(from, &whole, BlockBytes, bytes);
-        return Ssse3.Shuffle(whole, Reversed).AsUInt64();
+        return Shuffle(whole, Reversed).AsUInt64();
     }
 
     /// <summary>Computes the first powers of the hash key, each multiplied by x. So products need no shift.</summary>
@@ -142,7 +147,7 @@ internal sealed unsafe class GcmTags : IDisposable
     {
         if (number < _firstMask || number - _firstMask >= Ahead) { MakeMasks(number); }
         Vector128<byte> mask = Vector128.Load(_masks + ((number - _firstMask) * BlockBytes));
-        (Ssse3.Shuffle(sum.AsByte(), Reversed) ^ mask).CopyTo(tag);
+        (Shuffle(sum.AsByte(), Reversed) ^ mask).CopyTo(tag);
     }
 
     private void MakeMasks(ulong number)
@@ -173,23 +178,36 @@ internal sealed unsafe class GcmTags : IDisposable
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public void Add(Vector128<ulong> block, Vector128<ulong> power)
         {
-            _low ^= Pclmulqdq.CarrylessMultiply(block, power, 0x00);
-            _high ^= Pclmulqdq.CarrylessMultiply(block, power, 0x11);
-            _middle ^= Pclmulqdq.CarrylessMultiply(block, power, 0x01)
-                ^ Pclmulqdq.CarrylessMultiply(block, power, 0x10);
+            _low ^= LowByLow(block, power);
+            _high ^= HighByHigh(block, power);
+            _middle ^= HighByLow(block, power) ^ HighByLow(power, block);
         }
 
         /// <summary>Returns the remainder, and begins again with 0.</summary>
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public Vector128<ulong> Take()
         {
-            _middle ^= Swap(_low) ^ Pclmulqdq.CarrylessMultiply(Polynomial, _low, 0x01);
-            Vector128<ulong> rest = _high ^ Swap(_middle) ^ Pclmulqdq.CarrylessMultiply(Polynomial, _middle, 0x01);
+            _middle ^= Swap(_low) ^ HighByLow(Polynomial, _low);
+            Vector128<ulong> rest = _high ^ Swap(_middle) ^ HighByLow(Polynomial, _middle);
             this = default;
             return rest;
         }
 
-        private static Vector128<ulong> Swap(Vector128<ulong> value) =>
-            Sse2.Shuffle(value.AsUInt32(), 0x4E).AsUInt64();
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private static Vector128<ulong> Swap(Vector128<ulong> value) => Sse2.IsSupported
+            ? Sse2.Shuffle(value.AsUInt32(), 0x4E).AsUInt64() : Arm.AdvSimd.ExtractVector128(value, value, 1);
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private static Vector128<ulong> LowByLow(Vector128<ulong> a, Vector128<ulong> b) => Pclmulqdq.IsSupported
+            ? Pclmulqdq.CarrylessMultiply(a, b, 0x00)
+            : Arm.Aes.PolynomialMultiplyWideningLower(a.GetLower(), b.GetLower());
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private static Vector128<ulong> HighByHigh(Vector128<ulong> a, Vector128<ulong> b) => Pclmulqdq.IsSupported
+            ? Pclmulqdq.CarrylessMultiply(a, b, 0x11) : Arm.Aes.PolynomialMultiplyWideningUpper(a, b);
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private static Vector128<ulong> HighByLow(Vector128<ulong> a, Vector128<ulong> b) => Pclmulqdq.IsSupported
+            ? Pclmulqdq.CarrylessMultiply(a, b, 0x01) : LowByLow(Swap(a), b);
     }
 }

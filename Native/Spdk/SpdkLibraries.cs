@@ -12,7 +12,8 @@ internal static unsafe class SpdkLibraries
     private const string Driver = "libspdk_nvme.so";
     private const string DriverVersion = ".18.0";
 
-    private const string Folders = "/usr/local/lib:/usr/local/lib64:/usr/lib:/usr/lib64:/usr/lib/x86_64-linux-gnu";
+    private const string Folders =
+        "/usr/local/lib:/usr/local/lib64:/usr/lib:/usr/lib64:/usr/lib/x86_64-linux-gnu:/usr/lib/aarch64-linux-gnu";
 
     /// <summary>SPDK's libraries need these, but do not name them.</summary>
     private static readonly string[] Dpdk =

@@ -85,12 +85,16 @@ internal sealed unsafe class PciDisk : IDisposable
     public void RequireMemory(int mib)
     {
         const string Pages = "/sys/kernel/mm/hugepages/hugepages-";
-        long free = (NumberOf(TextOf($"{_root}{Pages}2048kB/free_hugepages")) * 2)
-            + (NumberOf(TextOf($"{_root}{Pages}1048576kB/free_hugepages")) * 1024);
+        long free = 0;
+        foreach (int pageMib in (ReadOnlySpan<int>)[2, 32, 512, 1024]) // 32 and 512 on arm64 only
+        {
+            free += NumberOf(TextOf($"{_root}{Pages}{pageMib * 1024}kB/free_hugepages")) * pageMib;
+        }
+        long usualMib = Math.Max(2, NumberOf(WordAfter(TextOf($"{_root}/proc/meminfo"), "Hugepagesize:")) / 1024);
         if (NeedsHugePages && free < mib)
         {
             throw new SpdkException(Errno.NoMemory, $"SPDK needs {mib} MiB of huge pages, and {free} MiB are free: "
-                + $"raise vm.nr_hugepages by {(mib - free + 1) / 2} ('sysctl')");
+                + $"raise vm.nr_hugepages by {(mib - free + usualMib - 1) / usualMib} ('sysctl')");
         }
         string limit = WordAfter(TextOf($"{_root}/proc/self/limits"), "Max locked memory");
         bool mayLock = limit == "unlimited" || NumberOf(limit) >= mib * Units.MiB

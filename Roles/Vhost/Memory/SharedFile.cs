@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 
@@ -8,7 +9,8 @@ namespace Fastblock.Roles.Vhost.Memory;
 /// docs/decisions/guest-memory.md.</summary>
 internal static unsafe class SharedFile
 {
-    private const int GuardBytes = Units.BlockBytes;
+    /// <summary>One page: 4 KiB on x86-64; 4, 16 or 64 KiB on arm64.</summary>
+    private static int GuardBytes => Environment.SystemPageSize;
 
     /// <summary>Maps [offset, offset + bytes) for reading and writing, with an inaccessible page on either side. A
     /// faulty access then ends this process instead of reaching another guest.</summary>
@@ -17,7 +19,7 @@ internal static unsafe class SharedFile
     public static string? TryMap(int fd, ulong offset, ulong bytes, out byte* map)
     {
         map = null;
-        if (bytes == 0 || offset % Units.BlockBytes != 0 || offset > long.MaxValue || bytes > long.MaxValue - offset)
+        if (bytes == 0 || offset % (ulong)GuardBytes != 0 || offset > long.MaxValue || bytes > long.MaxValue - offset)
         {
             return $"a stretch of {bytes} bytes at offset {offset} cannot be mapped";
         }

@@ -17,7 +17,9 @@ internal sealed unsafe class RingPart(ulong userAddress, ulong bytes)
     /// <returns>False if it was never found.</returns>
     public bool TryLocate(GuestMemory memory)
     {
-        if (memory.TryFindUser(userAddress, bytes, out GuestRegion? region, out ulong within))
+        // A region may claim to begin at an odd address. On arm64, an acquire or release there ends the process.
+        if (memory.TryFindUser(userAddress, bytes, out GuestRegion? region, out ulong within)
+            && within % sizeof(ushort) == 0)
         {
             region.Hold();
             Release();

@@ -48,7 +48,7 @@ internal abstract unsafe class VirtRing(GuestMemory memory, VirtRingSetup setup,
         {
             return "a part of it is not aligned";
         }
-        return Relocate() ? Begin() : "a part of it is not in the guest's memory";
+        return Relocate() ? Begin() : "a part of it is not in the guest's memory, or not aligned there";
     }
 
     /// <summary>Locates the ring again after the front end has sent a new memory layout. It is usually the same memory,

@@ -1,6 +1,8 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Vhost.Block;
+using Fastblock.Roles.Vhost.Memory;
+using Fastblock.Roles.Vhost.Virtio;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Vhost;
@@ -37,6 +39,20 @@ public sealed class RingTests
         Assert.True(load.Model.AsSpan().SequenceEqual(bench.Image.Data.AsSpan(0, RingBench.ImageBytes)));
         Assert.Equal(0, bench.Reactor.Buffers.Outstanding);
         Assert.Equal(0, bench.Port.Stats.Errors);
+    }
+
+    /// <summary>The addresses of the ring are even, but its region begins at an odd one. On arm64 the first look at
+    /// such a ring would end the process, with the disks of all guests.</summary>
+    [Fact]
+    public void A_ring_that_lies_at_an_odd_place_of_its_region_is_refused()
+    {
+        using GuestRig rig = new();
+        GuestMemory memory = new();
+        GuestRegionPlace place = GuestRig.Places[0];
+        Assert.Null(memory.TryAdd(rig.Fd, place with { UserAddress = place.UserAddress - 1 }));
+        SplitRing ring = new(memory, new SplitDriver(rig, 64, true).Setup(0), null);
+        Assert.Contains("not aligned", ring.Open(), StringComparison.Ordinal);
+        memory.Clear();
     }
 
     /// <summary>Its first descriptors are in the ring, and the last of them leads to a table with the others.</summary>
