@@ -12,7 +12,7 @@ using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Cli.Life;
 
-/// <summary><c>fastblock config show</c>: the effective values here or in a running server, and their sources.</summary>
+/// <summary><c>fastblock config show</c>: the values here or in a running server, and their sources.</summary>
 internal static class ConfigShowCommand
 {
     public static Command Create()

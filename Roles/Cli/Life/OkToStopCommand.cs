@@ -54,8 +54,8 @@ internal static class OkToStopCommand
         {
             ControlRequest asked = new() { OkToStop = request };
             result = (await NewRequest.AskAsync(session, asked, "ok-to-stop")).OkToStopResult;
-            // the last question needs time, too
-            if (!waits || result.Verdict is not StopVerdict.StopWait || session.LeftNanos < 3 * AskAgainNanos) { break; }
+            bool hasTime = session.LeftNanos >= 3 * AskAgainNanos; // the last question needs some, too
+            if (!waits || result.Verdict is not StopVerdict.StopWait || !hasTime) { break; }
             foreach (StopObstacle obstacle in result.Obstacles)
             {
                 if (hasTold || obstacle.Lasting) { continue; }

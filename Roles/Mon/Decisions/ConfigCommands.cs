@@ -30,7 +30,7 @@ internal sealed class ConfigCommands(MonFacts facts)
     public MonVerdict Report(ServerReport report, Asker asker, long nowNanos)
     {
         bool isClient = asker.Role is PeerRole.Client;
-        bool isOwn = isClient ? RunTimeSettings.RoleOf(report.Name) is "nbd" or "vhost" or "nvmf"
+        bool isOwn = isClient ? IsFrontEnd(report.Name)
             : report.Name == NodeKeys.NameOf(asker.Role, asker.NodeId) && IsKnownNode(report.Name);
         if (!isOwn || WhyNoTarget(report.Name) is not null || !IsPrintable(report))
         {
@@ -57,8 +57,7 @@ internal sealed class ConfigCommands(MonFacts facts)
         int place = IndexOf(list.Settings, setting.Name);
         // a setting that only a newer version knows can be unset
         if (key is null && !(request.Unset && place >= 0)) { return Invalid(whyNot); }
-        if (place < 0 && target.Contains('.', StringComparison.Ordinal)
-            && RunTimeSettings.RoleOf(target) is "mon" or "osd" && !IsKnownNode(target))
+        if (place < 0 && target.Contains('.', StringComparison.Ordinal) && !IsFrontEnd(target) && !IsKnownNode(target))
         {
             return Refuse(ControlStatus.StatusNotFound,
                 $"there is no {target}: 'fastblock versions' lists the servers");
@@ -70,8 +69,8 @@ internal sealed class ConfigCommands(MonFacts facts)
             if (why is not null) { return Invalid($"{setting.Name} {why}"); }
             if (list.Settings.Count == 0 && (await TargetsAsync()).Count >= MonLimits.ConfigTargets)
             {
-                return Refuse(ControlStatus.StatusFailed, $"the monitors keep settings for at most "
-                    + $"{MonLimits.ConfigTargets} roles and servers: set the value for the whole role, or unset others");
+                return Refuse(ControlStatus.StatusFailed, "the monitors keep settings for at most "
+                    + $"{MonLimits.ConfigTargets} roles and servers: unset some, and set them for the role");
             }
             setting.Value = key!.Show(config);
             if (place < 0) { list.Settings.Add(setting); } else { list.Settings[place] = setting; }
@@ -88,6 +87,12 @@ internal sealed class ConfigCommands(MonFacts facts)
     public async ReactorTask<MonVerdict> ListAsync(ConfigListRequest request, long nowNanos)
     {
         if (request.Target.Length > 0 && WhyNoTarget(request.Target) is { } wrong) { return Invalid(wrong); }
+        // Front ends are known only from their reports.
+        if (IsFrontEnd(request.Target)
+            && nowNanos - facts.SinceNanos < 2 * facts.Servers.IntervalMillis * Units.NanosPerMilli)
+        {
+            return Refuse(ControlStatus.StatusAgain, "the leading monitor is new, and has not heard all servers yet");
+        }
         List<ServerList.Row> rows =
             ServerList.Of(facts, nowNanos).FindAll(row => Covers(request.Target, row.Server.Name));
         if (request.OfServer) { return Show(request.Target, rows); }
@@ -163,6 +168,8 @@ internal sealed class ConfigCommands(MonFacts facts)
     /// <summary>True if the target is the server itself, its role, or empty.</summary>
     private static bool Covers(string target, string server) =>
         target.Length == 0 || target == server || target == RunTimeSettings.RoleOf(server);
+
+    private static bool IsFrontEnd(string target) => RunTimeSettings.RoleOf(target) is "nbd" or "vhost" or "nvmf";
 
     private static string? WhyNoTarget(string target)
     {

@@ -130,13 +130,17 @@ internal sealed class RestartCommands(MonFacts facts)
         }
         foreach (OsdInfo osd in facts.Map.Osds)
         {
-            if (osd.Host != host && !HostName.IsNameOf(host, osd.RunsOn)) { continue; }
+            bool isMachine = HostName.IsNameOf(host, osd.RunsOn);
+            if (osd.Host != host && !isMachine) { continue; }
             isKnown = true;
             _ = osds.Add(osd.Id.Value);
             foreach (MonInfo mon in facts.Map.Cluster!.Mons)
             {
                 IPAddress at = mon.Address.Address;
-                if (!IPAddress.IsLoopback(at) && at.Equals(osd.PublicAddress?.Address)) { _ = mons.Add(mon.Id.Value); }
+                bool isBeside = at.Equals(osd.PublicAddress?.Address) || at.Equals(osd.ClusterAddress?.Address);
+                // On one machine, hosts may be mere names that share the loopback address.
+                bool isMereName = IPAddress.IsLoopback(at) && !isMachine && osd.RunsOn.Length > 0;
+                if (isBeside && !isMereName) { _ = mons.Add(mon.Id.Value); }
             }
         }
         return isKnown;

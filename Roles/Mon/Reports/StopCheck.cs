@@ -52,8 +52,7 @@ internal sealed class StopCheck(MonFacts facts, SortedSet<uint> osds, SortedSet<
         if (elsewhere <= pg.Members.Count / 2)
         {
             _result.PgsNever++;
-            Add(pg, isLasting: true, pg.Members.Count == 1 ? "have no other replica"
-                : $"have only {elsewhere} of {pg.Members.Count} replicas on other OSDs");
+            Add(pg, isLasting: true, $"would keep {elsewhere} of {pg.Members.Count} replicas");
             return;
         }
         // A joint configuration needs both majorities. The target may become the configuration at any moment.
@@ -65,7 +64,7 @@ internal sealed class StopCheck(MonFacts facts, SortedSet<uint> osds, SortedSet<
         Add(pg, isLasting: false, $"would have no majority: {why}");
     }
 
-    /// <summary>True if one of the OSDs works for the PG. An OSD that is down for the monitors may still do so.</summary>
+    /// <summary>True if one of the OSDs works for the PG. One that the map calls down may still do so.</summary>
     private bool IsConcerned(PgInfo pg)
     {
         foreach (PgMember member in pg.Holders)

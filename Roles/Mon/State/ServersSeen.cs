@@ -62,8 +62,9 @@ internal sealed class ServersSeen
             }
             report.Settings.AddRange(entry.Report.Settings);
         }
-        if (client is null) { _nodes[key] = new Entry(report); }
-        else if (entry is not null || HasRoom(nowNanos)) { _clients[key] = new Entry(report) { HeardNanos = nowNanos }; }
+        Entry heard = new(report) { HeardNanos = nowNanos };
+        if (client is null) { _nodes[key] = heard; }
+        else if (entry is not null || HasRoom(nowNanos)) { _clients[key] = heard; }
         return true;
     }
 

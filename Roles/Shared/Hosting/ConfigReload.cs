@@ -20,7 +20,7 @@ internal sealed class ConfigReload : IDisposable
     /// <summary>Length at which a value is cut in a report.</summary>
     private const int ReportedChars = 200;
 
-    /// <summary>Held while the file is read. Reactors take only <see cref="_lock"/>, and never wait for a disk.</summary>
+    /// <summary>Held while the file is read. Reactors never take it: they must not wait for a disk.</summary>
     private readonly Lock _reading = new();
     private readonly Lock _lock = new();
     private readonly PosixSignalRegistration _registration;
@@ -28,7 +28,7 @@ internal sealed class ConfigReload : IDisposable
     private readonly string[] _sections;
     private readonly Dictionary<string, Action<FastblockConfig>> _live = [];
 
-    /// <summary>Values that the command line, and 'fastblock log level', have given; by the name of the setting.</summary>
+    /// <summary>Values from the command line, and from 'fastblock log level'; by the setting's name.</summary>
     private readonly Dictionary<string, string> _options = [], _commands = [];
 
     private Dictionary<string, Setting> _cluster = [];
@@ -123,7 +123,7 @@ internal sealed class ConfigReload : IDisposable
 
     /// <summary>Applies the settings that the monitors keep for this server; after <c>Follow</c>.</summary>
     /// <param name="settings">Of two with the same name the later one counts.</param>
-    /// <param name="revision">Revision of the store that they come from. An older one than before has no effect.</param>
+    /// <param name="revision">Revision of the store that they come from. An older one has no effect.</param>
     /// <returns>True if they differ from the last ones.</returns>
     public bool TakeFromCluster(IEnumerable<Setting> settings, ulong revision)
     {
@@ -218,7 +218,7 @@ internal sealed class ConfigReload : IDisposable
         foreach (ConfigKey key in ConfigSchema.Keys)
         {
             string name = key.FullName, value = key.Show(config);
-            if (!_live.TryGetValue(name, out Action<FastblockConfig>? apply) || _options.ContainsKey(name)) { continue; }
+            if (_options.ContainsKey(name) || _live.GetValueOrDefault(name) is not { } apply) { continue; }
             bool isSetAgain = _commands.ContainsKey(name) && FromCluster(key) is { } setting
                 && !setting.Equals(before.GetValueOrDefault(name));
             if (value == key.Show(_last) && !isSetAgain) { continue; }

@@ -26,7 +26,8 @@ internal static class RunTimeSettings
         "osd.recovery_min_mib_per_s", "osd.recovery_slowdown_percent", "osd.slow_op_ms",
     ];
 
-    private static readonly string[] All = ["log.level", .. OfMonitors, "osd.poll", .. OfOsds, "vhost.poll", "nvmf.poll"];
+    private static readonly string[] All =
+        ["log.level", .. OfMonitors, "osd.poll", .. OfOsds, "vhost.poll", "nvmf.poll"];
 
     /// <summary>True if the monitors can keep a setting such as "osd.poll".</summary>
     public static bool Has(string name) => Array.IndexOf(All, name) >= 0;

@@ -1,6 +1,7 @@
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Settings;
 using Fastblock.Storage.Log.Records;
 using Xunit;
 
@@ -28,6 +29,20 @@ public sealed class ScrubTests
         Begin(world);
         world.Require(() => world.Shard.Pgs.Single().Scrub.FinishedMillis > 0, "the pass ends");
         Assert.Equal(Objects, world.Shard.Counters.ScrubbedObjects);
+    }
+
+    [Fact]
+    public void A_new_interval_counts_at_once()
+    {
+        using OneShard world = new(22);
+        world.Start();
+        world.PutPool();
+        OsdOptions options = new() { Mons = [], PublicAddress = null!, ClusterAddress = null! };
+        world.Do(shard => shard.Tune(options with { ScrubIntervalNanos = 0 }));
+        Assert.False(world.Sim.RunUntil(() => world.Shard!.Pgs.Single().Scrub.FinishedMillis > 0,
+            5 * Units.NanosPerSecond));
+        world.Do(shard => shard.Tune(options with { ScrubIntervalNanos = Units.NanosPerSecond }));
+        world.Require(() => world.Shard!.Pgs.Single().Scrub.FinishedMillis > 0, "a pass ends");
     }
 
     private static void Begin(OneShard world) => world.Do(shard =>

@@ -61,6 +61,19 @@ public sealed class RecoveryThrottleTests
         Assert.InRange(_copied / 20, Floor * 9 / 10, Floor * 2);
     }
 
+    [Fact]
+    public void A_new_floor_counts_for_copies_that_are_under_way()
+    {
+        _room = 4 * Units.MiB;
+        Run(copies: false, seconds: 5);
+        _pace.Begin(_now);
+        Run(copies: true, seconds: 3);
+        _pace.Tune(10 * Floor, newPercent: 50);
+        Assert.Equal(10 * Floor, _pace.BytesPerSecond);
+        Run(copies: true, seconds: 3);
+        Assert.True(_pace.BytesPerSecond >= 10 * Floor);
+    }
+
     /// <summary>It was always slow, or has become so by what clients do: that is no reason to
     /// hold copies back for ever.</summary>
     [Theory]

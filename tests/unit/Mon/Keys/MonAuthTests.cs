@@ -71,6 +71,23 @@ public sealed class MonAuthTests
         return reply;
     }
 
+    [Theory]
+    [InlineData("*", true)]
+    [InlineData("vol", false)]
+    public void A_key_that_manages_all_pools_may_restart_its_host(string pool, bool may)
+    {
+        ControlStatus status = may ? ControlStatus.StatusOk : ControlStatus.StatusPermission;
+        _ = Mode(AuthMode.AuthOptional, "admin", key: 1);
+        As("admin", 1);
+        Assert.Equal(ControlStatus.StatusOk,
+            Add("host", 2, grants: new AuthGrantName { Level = AuthLevel.Manage, Pool = pool }).Status);
+        As("host", 2);
+        Assert.Equal(status, _mon.Do(new() { Turn = new() { Holder = UuidBytes.ToBytes(_mon.Client) } }).Status);
+        Assert.Equal(status, _mon.Do(new() { OkToStop = new() { Osds = { 0 } } }).Status);
+        Assert.Equal(status, _mon.Do(new() { Versions = new() }).Status);
+        Assert.Equal(ControlStatus.StatusPermission, _mon.Do(new() { ConfigSet = new() }).Status);
+    }
+
     [Fact]
     public void An_old_cluster_gets_an_authority_when_it_is_enabled_and_keeps_it()
     {

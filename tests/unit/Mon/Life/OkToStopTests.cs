@@ -21,7 +21,7 @@ public sealed class OkToStopTests
         OkToStopResult two = Ask(0, 1);
         Assert.Equal((StopVerdict.StopNever, 8u), (two.Verdict, two.PgsNever));
         StopObstacle obstacle = Assert.Single(two.Obstacles);
-        Assert.Equal("8 PGs of pool vol have only 1 of 3 replicas on other OSDs", obstacle.Text);
+        Assert.Equal("8 PGs of pool vol would keep 1 of 3 replicas", obstacle.Text);
         Assert.Equal(_mon.Map.Pgs.Select(pg => pg.Id.Value), obstacle.Pgs);
     }
 
@@ -119,7 +119,7 @@ public sealed class OkToStopTests
         OkToStopResult result = Ask(0);
         Assert.Equal(StopVerdict.StopWait, result.Verdict);
         Assert.Contains(result.Obstacles, obstacle => obstacle.Lasting
-            && obstacle.Text.EndsWith("of pool single have no other replica", StringComparison.Ordinal));
+            && obstacle.Text.EndsWith("of pool single would keep 0 of 1 replicas", StringComparison.Ordinal));
     }
 
     /// <param name="mons">One letter each: Up to date, Behind, Joining, Leaving. The first is to stop.</param>
@@ -150,7 +150,8 @@ public sealed class OkToStopTests
         _mon.Facts.Mons = [new MonStatus { Id = 4, UpToDate = true, Reports = true }];
         OkToStopRequest request = new() { Hosts = { "h1" } };
         Assert.Equal(ControlStatus.StatusAgain, Ask(request).Status); // the monitor may be on that host
-        _ = _mon.Facts.Servers.Take(new() { Name = "mon.4", Host = "h1.example", Settings = { new Setting() } }, null, 0);
+        ServerReport report = new() { Name = "mon.4", Host = "h1.example", Settings = { new Setting() } };
+        _ = _mon.Facts.Servers.Take(report, client: null, _mon.Now);
         OkToStopResult result = Ask(request).OkToStopResult;
         Assert.Equal([2u, 3u], result.Osds);
         Assert.Equal([4u], result.Mons);
