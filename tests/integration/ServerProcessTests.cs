@@ -75,7 +75,8 @@ public sealed class ServerProcessTests
     {
         using ServerProcess process = Create();
         Log log = new("test", new BootClock(), new StderrLogOutput(), LogLevel.Warn);
-        ControlReply reply = ProcessSettings.Apply(new LogLevelRequest { Level = level, Poll = poll }, log, process);
+        ControlReply reply = ProcessSettings.Apply(new LogLevelRequest { Level = level, Poll = poll }, log, process,
+            settings: null!);
         Assert.Equal(ControlStatus.StatusInvalid, reply.Status);
         Assert.Equal(LogLevel.Warn, log.Level);
         Assert.Equal(WaitStrategy.Sleep, process.Seats[0].Reactor.Strategy);
