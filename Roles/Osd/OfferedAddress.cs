@@ -2,8 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Net;
 using Fastblock.Net.Transport;
-using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Osd;
 
@@ -16,7 +16,7 @@ internal static class OfferedAddress
     public static NetAddress Check(string text, string what, IReadOnlyList<NetAddress> mons,
         Func<NetAddress, IPAddress?> sourceTo)
     {
-        NetAddress address = CommonOptions.Address(text, 0, what);
+        NetAddress address = ListenPlace.Here(text, 0, what).First;
         if (address.IsWildcard)
         {
             throw new OperatorException(ExitCode.Usage,

@@ -196,26 +196,32 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     private string? Listen()
     {
         OsdInfo? last = _shards[0].LastSelf;
-        Errno status = ListenAt(_options.PublicAddress, last?.PublicAddress, out NetAddress bound);
+        Errno status = ListenAt(_options.PublicAddress, _options.PublicLastPort, last?.PublicAddress,
+            out NetAddress bound);
         if (status != Errno.None) { return $"cannot listen on {_options.PublicAddress}: {ErrnoText.Of(status)}"; }
         (PublicAddress, ClusterAddress) = (bound, bound);
         if (_options.ClusterAddress == _options.PublicAddress) { return null; }
-        status = ListenAt(_options.ClusterAddress, last?.ClusterAddress, out bound);
+        status = ListenAt(_options.ClusterAddress, _options.ClusterLastPort, last?.ClusterAddress, out bound);
         if (status != Errno.None) { return $"cannot listen on {_options.ClusterAddress}: {ErrnoText.Of(status)}"; }
         ClusterAddress = bound;
         return null;
     }
 
-    /// <summary>Reuses the last port if any port will do. Clients and peers then find this OSD again even if no monitor
-    /// can tell them a new address.</summary>
-    private Errno ListenAt(NetAddress wanted, NetAddress? last, out NetAddress bound)
+    /// <summary>Reuses the last port if it is among those that will do. Clients and peers then find this OSD again even
+    /// if no monitor can tell them a new address.</summary>
+    private Errno ListenAt(NetAddress wanted, ushort highest, NetAddress? last, out NetAddress bound)
     {
-        if (wanted.Port == 0 && last is not null
+        if (last is not null && (wanted.Port == 0 || (last.Port > wanted.Port && last.Port <= highest))
             && _seats[0].Transport.Listen(new NetAddress(wanted.Address, last.Port), this, out bound) == Errno.None)
         {
             return Errno.None;
         }
-        return _seats[0].Transport.Listen(wanted, this, out bound);
+        Errno status = _seats[0].Transport.Listen(wanted, this, out bound);
+        for (int port = wanted.Port + 1; status is Errno.AddressInUse && port <= highest; port++)
+        {
+            status = _seats[0].Transport.Listen(new NetAddress(wanted.Address, (ushort)port), this, out bound);
+        }
+        return status;
     }
 
     private void StartControl()

@@ -20,8 +20,8 @@ internal sealed class RightsOptions
 
     private readonly Option<string[]> _may = new("--may")
     {
-        Description = "Rights for the whole cluster: admin (everything), add-osds ('osd mkfs') or see-status (status, "
-            + "health).",
+        Description = "Rights for the whole cluster: admin (everything), add-osds ('osd mkfs'), see-status (status, "
+            + "health) or, for the client host.NAME, host (join, leave).",
         HelpName = "RIGHT",
     };
 
@@ -62,6 +62,8 @@ internal sealed class RightsOptions
         if ((may & (ulong)AuthRight.Admin) != 0) { names.Add("admin"); }
         if ((may & (ulong)AuthRight.AddOsds) != 0) { names.Add("add-osds"); }
         if ((may & (ulong)AuthRight.SeeStatus) != 0) { names.Add("see-status"); }
+        if ((may & (ulong)AuthRight.Host) != 0) { names.Add("host"); }
+        if ((may & (ulong)AuthRight.Join) != 0) { names.Add("join"); }
         return names;
     }
 
@@ -72,9 +74,10 @@ internal sealed class RightsOptions
         "admin" => AuthRight.Admin,
         "add-osds" => AuthRight.AddOsds,
         "see-status" => AuthRight.SeeStatus,
+        "host" => AuthRight.Host,
         _ => throw new OperatorException(ExitCode.Usage,
-            $"--may '{word}': the rights are admin, add-osds and see-status"
-                + NearestName.Hint(word, ["admin", "add-osds", "see-status"])),
+            $"--may '{word}': the rights are admin, add-osds, see-status and host"
+                + NearestName.Hint(word, ["admin", "add-osds", "see-status", "host"])),
     };
 
     private static AuthGrantName GrantOf(AuthLevel level, string word, string option)

@@ -81,6 +81,8 @@ internal static class MonCommand
             Settings = reload,
         };
         reload.Follow(log, ConfigReload.Each(RunTimeSettings.OfMonitors, changed => server.Tune(changed.Mon)));
+        using MonsFileKeeper? keeper = config.Cluster.MonsFile.Length == 0 ? null
+            : new MonsFileKeeper(config.Cluster.MonsFile, () => server.Store.Map.Cluster, log);
         using MetricsRegistry registry = new();
         server.OnStarted = () => MonMetrics.Register(registry, server);
         process.Health = () => server.HasFailed ? (false, "failed") : (true, "ok");

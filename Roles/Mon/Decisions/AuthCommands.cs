@@ -16,7 +16,8 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// <summary>Decides which clients have keys, and their rights. Monitors get the public half of a key only.</summary>
 internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
 {
-    private const ulong KnownRights = (ulong)(AuthRight.Admin | AuthRight.AddOsds | AuthRight.SeeStatus);
+    private const ulong KnownRights =
+        (ulong)(AuthRight.Admin | AuthRight.AddOsds | AuthRight.SeeStatus | AuthRight.Host);
 
     private readonly GrantNames _names = new(facts);
 
@@ -24,20 +25,12 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
 
     public MonVerdict Add(AuthAddRequest request, long wallMillis)
     {
-        if (WhyNoKeys() is { } off) { return off; }
-        if (WhyNotName(request.Name) is { } why) { return Invalid(why); }
-        if (Map.Clients.TryGet(request.Name, out _)) { return ClientExists(request.Name); }
-        if (Map.Clients.Count >= ClusterLimits.MaxClients)
-        {
-            return Refuse(ControlStatus.StatusFailed,
-                $"the cluster has {ClusterLimits.MaxClients} clients with keys, which is the limit");
-        }
+        if (WhyNotNew(request.Name, request.PublicKey) is { } refusal) { return refusal; }
         if (request.ForMs is < 0 or > ClusterLimits.MaxKeyMillis)
         {
             return Invalid(
                 $"a key is limited to at most {ClusterLimits.MaxKeyMillis / 86_400_000} days, or not at all");
         }
-        if (WhyNotKey(request.PublicKey) is { } wrongKey) { return wrongKey; }
         AuthRecord record = new()
         {
             Name = request.Name,
@@ -49,6 +42,20 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         MonChanges changes = new(facts.Store);
         changes.Put(record);
         return Done(changes);
+    }
+
+    /// <summary>Checks whether there can be one more client, with this name and key.</summary>
+    public MonVerdict? WhyNotNew(string name, ByteString key)
+    {
+        if (WhyNoKeys() is { } off) { return off; }
+        if (WhyNotName(name) is { } why) { return Invalid(why); }
+        if (Map.Clients.TryGet(name, out _)) { return ClientExists(name); }
+        if (Map.Clients.Count >= ClusterLimits.MaxClients)
+        {
+            return Refuse(ControlStatus.StatusFailed,
+                $"the cluster has {ClusterLimits.MaxClients} clients with keys, which is the limit");
+        }
+        return WhyNotKey(key);
     }
 
     /// <summary>Makes a client an administrator, with this key alone, whatever it was before.</summary>
@@ -218,7 +225,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
 
     private MonVerdict? AddRights(AuthRecord record, ulong may, RepeatedField<AuthGrantName> grants)
     {
-        if ((may & ~KnownRights) != 0) { return Invalid("the rights are admin, add-osds and see-status"); }
+        if ((may & ~KnownRights) != 0) { return Invalid("the rights are admin, add-osds, see-status and host"); }
         if (may == 0 && grants.Count == 0)
         {
             return Invalid("a client needs a right: --read, --write or --manage POOL[/IMAGE], or --may admin, "
@@ -255,7 +262,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
     private MonVerdict? WhyNoKeys() => Map.Cluster!.Auth is not AuthMode.AuthOff ? null
         : Refuse(ControlStatus.StatusWrongState, "this cluster uses no keys: 'fastblock auth enable' changes that");
 
-    private MonVerdict? WhyNotKey(ByteString bytes)
+    public MonVerdict? WhyNotKey(ByteString bytes)
     {
         if (!PublicKey.TryRead(bytes.Span, out PublicKey key)) { return Invalid("a public key has 32 bytes"); }
         if (Map.Clients.TryFind(key, out ClientInfo? other))
@@ -276,7 +283,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
     private bool TryRead(string name, out AuthRecord record) => TryRead(facts.Store, name, out record);
 
     /// <summary>Reads a record with those of its fields that only a newer version knows.</summary>
-    private static bool TryRead(MonStore store, string name, out AuthRecord record)
+    public static bool TryRead(MonStore store, string name, out AuthRecord record)
     {
         record = new AuthRecord();
         return store.TryGet(MapKeys.Client(name), out StoreValue value)
@@ -291,7 +298,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         $"there is no client '{name}': 'fastblock auth ls' lists them");
 
     /// <summary>Answers with the revision that all OSDs must know before the change is in force everywhere.</summary>
-    private MonVerdict Done(MonChanges changes) => Do(changes, new ControlReply
+    public MonVerdict Done(MonChanges changes) => Do(changes, new ControlReply
     {
         AuthResult = new AuthResult
         {

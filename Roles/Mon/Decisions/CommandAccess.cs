@@ -55,6 +55,12 @@ internal sealed class CommandAccess(MonFacts facts)
             && Map.Cluster!.Auth is not AuthMode.AuthOff;
         if (isOfNode) { return WhyNotNode(request, asker); }
         if (client is null) { return null; }
+        if (client.IsToken)
+        {
+            return request.HostJoin is not null || IsQuestion(request) ? null
+                : Refuse(ControlStatus.StatusPermission, $"{client.Name} is a token: it serves 'fastblock join' alone");
+        }
+        if (HostAccess.Allows(Map, request, client)) { return null; }
         CommandRight right = CommandRights.Of(request.CommandCase);
         return right switch
         {

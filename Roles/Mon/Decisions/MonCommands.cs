@@ -39,6 +39,7 @@ internal sealed class MonCommands
     private readonly GatewayCommands _gateways;
     private readonly ReservationCommands _reservations;
     private readonly AuthCommands _auth;
+    private readonly HostCommands _hosts;
     private readonly AuthModeCommands _authMode;
     private readonly NodeKeyCommands _nodeKeys;
 
@@ -64,6 +65,7 @@ internal sealed class MonCommands
         _gateways = new GatewayCommands(facts);
         _reservations = new ReservationCommands(facts);
         _auth = new AuthCommands(facts, new OwnerFences(facts));
+        _hosts = new HostCommands(facts, _auth);
         _authMode = new AuthModeCommands(facts);
         _nodeKeys = new NodeKeyCommands(facts);
         Access = new CommandAccess(facts);
@@ -184,6 +186,8 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.GatewayAnnounce =>
                 _gateways.Announce(request.GatewayAnnounce, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.Reservation => _reservations.Change(request.Reservation),
+            ControlRequest.CommandOneofCase.HostToken => _hosts.Token(request.HostToken, wallMillis),
+            ControlRequest.CommandOneofCase.HostJoin => _hosts.Join(request.HostJoin, rights, wallMillis),
             ControlRequest.CommandOneofCase.NodeKey => _nodeKeys.Sign(request.NodeKey, asker),
             ControlRequest.CommandOneofCase.AuthAdd => _auth.Add(request.AuthAdd, wallMillis),
             ControlRequest.CommandOneofCase.AuthRecover => _auth.Recover(request.AuthRecover, wallMillis),

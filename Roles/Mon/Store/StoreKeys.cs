@@ -34,6 +34,9 @@ internal static class StoreKeys
     /// <summary>SettingList, by role or server: what `config set` has stored.</summary>
     public const string Config = "config/";
 
+    /// <summary>HostSettingsRecord: the settings that every host gets when it joins.</summary>
+    public const string HostSettings = "secret/hosts";
+
     /// <summary>Outcomes of commands, by number.</summary>
     public const string Requests = "req/";
 

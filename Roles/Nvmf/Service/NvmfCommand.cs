@@ -116,7 +116,7 @@ internal static class NvmfCommand
         {
             bool isRdma = text.StartsWith(NetAddress.RdmaScheme, StringComparison.Ordinal);
             string address = isRdma ? text[NetAddress.RdmaScheme.Length..] : text;
-            (isRdma ? rdma : addresses).Add(CommonOptions.Address(address, PortDefault, "--listen"));
+            (isRdma ? rdma : addresses).Add(ListenPlace.Here(address, PortDefault, "--listen").First);
         }
         return addresses.Count + rdma.Count > 0 ? addresses
             : throw new OperatorException(ExitCode.Usage, "there is no address to listen on");

@@ -102,6 +102,8 @@ internal static class OsdCommand
             MonNames = mons,
             PublicAddress = OfferedAddress.Check(publicText, "public address", mons.Addresses, LocalRoute.SourceTo),
             ClusterAddress = OfferedAddress.Check(clusterText, "cluster address", mons.Addresses, LocalRoute.SourceTo),
+            PublicLastPort = ListenPlace.Here(publicText, 0, "public address").LastPort,
+            ClusterLastPort = ListenPlace.Here(clusterText, 0, "cluster address").LastPort,
             Host = parsed.GetValue(HostOption) ?? "",
             Machine = HostName.Full,
             Secrets = KernelSecrets.Instance,

@@ -22,6 +22,10 @@ internal sealed record OsdOptions
     public required NetAddress PublicAddress { get; init; }
     public required NetAddress ClusterAddress { get; init; }
 
+    /// <summary>Highest ports to try while those of the addresses are taken; 0 = no others.</summary>
+    public ushort PublicLastPort { get; init; }
+    public ushort ClusterLastPort { get; init; }
+
     /// <summary>Failure domains, sent to the monitors at boot; empty = the monitors' own record holds.</summary>
     public string Host { get; init; } = "";
     public string Rack { get; init; } = "";

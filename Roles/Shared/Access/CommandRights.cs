@@ -75,6 +75,9 @@ internal static class CommandRights
         CommandOneofCase.MonJoin => CommandRight.Monitor,
         CommandOneofCase.StoreInstall => CommandRight.Monitor,
 
+        CommandOneofCase.HostToken => CommandRight.Admin,
+        CommandOneofCase.HostJoin => CommandRight.Admin, // or a token, or the host itself
+
         CommandOneofCase.NodeKey => CommandRight.Node,
         CommandOneofCase.AuthAdd => CommandRight.Admin,
         CommandOneofCase.AuthRemove => CommandRight.Admin,

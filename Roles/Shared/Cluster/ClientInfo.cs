@@ -25,10 +25,19 @@ internal sealed record ClientInfo
     /// <summary>Wall clock at which the monitors remove the client; 0 = never.</summary>
     public long EndsMillis { get; init; }
 
+    /// <summary>Of a host: the address at which it may run a monitor; empty = none.</summary>
+    public string MonAddress { get; init; } = "";
+
+    /// <summary>Of a token: the host that it replaces; empty = it is for a new one.</summary>
+    public string Replaces { get; init; } = "";
+
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
     public bool IsAdmin => (May & (ulong)AuthRight.Admin) != 0;
+
+    /// <summary>True if the client is a token, with which one host can join.</summary>
+    public bool IsToken => May == (ulong)AuthRight.Join;
 
     /// <summary>True if the client has this right for the whole cluster.</summary>
     public bool Has(AuthRight right) => IsAdmin || (May & (ulong)right) != 0;
@@ -84,6 +93,8 @@ internal sealed record ClientInfo
             Grants = grants,
             CreatedMillis = record.CreatedMs,
             EndsMillis = record.EndsMs,
+            MonAddress = record.MonAddress,
+            Replaces = record.Replaces,
             Changed = changed,
         };
         return true;
@@ -92,6 +103,7 @@ internal sealed record ClientInfo
     public byte[] ToBytes()
     {
         AuthRecord record = new() { Name = Name, May = May, CreatedMs = CreatedMillis, EndsMs = EndsMillis };
+        (record.MonAddress, record.Replaces) = (MonAddress, Replaces);
         record.Keys.AddRange(Keys);
         foreach (AccessGrant grant in Grants)
         {

@@ -85,6 +85,14 @@ internal static class CommonOptions
     {
         FastblockConfig config = path is null ? new FastblockConfig() : ConfigReader.Load(path);
         bool hasMons = !ReferenceEquals(config.Cluster.Mons, ClusterConfig.UsualMons), areGiven = false;
+        if (config.Cluster.MonsFile.Length > 0 && MonsFile.Read(config.Cluster.MonsFile) is { Count: > 0 } present)
+        {
+            foreach (string named in hasMons ? config.Cluster.Mons : [])
+            {
+                if (!present.Contains(named)) { present.Add(named); }
+            }
+            (config, hasMons) = (config with { Cluster = config.Cluster with { Mons = present } }, true);
+        }
         if (parsed.GetValue(Mon) is string mons)
         {
             config = config with { Cluster = config.Cluster with { Mons = mons.Split(',') } };

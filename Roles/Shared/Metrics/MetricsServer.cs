@@ -64,7 +64,7 @@ internal sealed class MetricsServer : IDisposable
         Socket listener = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            listener.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            // Bind sets SO_REUSEADDR. The option ReuseAddress would add SO_REUSEPORT, and let two servers share a port.
             listener.Bind(address);
             listener.Listen(ConnectionsMax);
         }

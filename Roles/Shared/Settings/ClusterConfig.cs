@@ -10,6 +10,9 @@ internal sealed record ClusterConfig
     /// the first monitor if it can.</summary>
     public IReadOnlyList<string> Mons { get; init; } = UsualMons;
 
+    /// <summary>File with the present monitors, which count beside <see cref="Mons"/>; empty = none.</summary>
+    public string MonsFile { get; init; } = "";
+
     /// <summary>File with the key of this client; empty = the usual places.</summary>
     public string Key { get; init; } = "";
 

@@ -11,6 +11,9 @@ internal static class ConfigSchema
     [
         ConfigKey.TextList("cluster", "mons", "Addresses of the monitors, host:port.",
             c => c.Cluster.Mons, (c, v) => c with { Cluster = c.Cluster with { Mons = v } }, AddressOrName),
+        ConfigKey.Text("cluster", "mons_file",
+            "File with more addresses of monitors, one in each line. A monitor on this machine keeps it up to date.",
+            c => c.Cluster.MonsFile, (c, v) => c with { Cluster = c.Cluster with { MonsFile = v } }),
         ConfigKey.Text("cluster", "key", "Key file of this client; empty = fastblock.key in one of the usual places.",
             c => c.Cluster.Key, (c, v) => c with { Cluster = c.Cluster with { Key = v } }),
 
@@ -29,7 +32,7 @@ internal static class ConfigSchema
         ConfigKey.Text("mon", "listen", "Address to listen on; empty = the one the cluster knows this monitor by.",
             c => c.Mon.Listen, (c, v) => c with { Mon = c.Mon with { Listen = v } }, AddressOrNone),
         ConfigKey.Text("mon", "metrics_address", "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
-            c => c.Mon.MetricsAddress, (c, v) => c with { Mon = c.Mon with { MetricsAddress = v } }, AddressOrNone),
+            c => c.Mon.MetricsAddress, (c, v) => c with { Mon = c.Mon with { MetricsAddress = v } }, PlaceOrNone),
         MetricsToken("mon", c => c.Mon.MetricsKeys,
             (c, v) => c with { Mon = c.Mon with { MetricsKeys = v } }),
         MetricsTls("mon", c => c.Mon.MetricsKeys,
@@ -49,10 +52,12 @@ internal static class ConfigSchema
 
         ConfigKey.Text("osd", "device", "File, block device or spdk:ADDRESS, made by 'fastblock osd mkfs'.",
             c => c.Osd.Device, (c, v) => c with { Osd = c.Osd with { Device = v } }),
-        ConfigKey.Text("osd", "public_address", "Where clients reach this OSD; port 0 = any free one.",
-            c => c.Osd.PublicAddress, (c, v) => c with { Osd = c.Osd with { PublicAddress = v } }, Address),
+        ConfigKey.Text("osd", "public_address",
+            "Where clients reach this OSD; port 0 = any free one. A network and a range of ports will do: "
+                + "10.0.0.0/24:7400-7499.",
+            c => c.Osd.PublicAddress, (c, v) => c with { Osd = c.Osd with { PublicAddress = v } }, Place),
         ConfigKey.Text("osd", "cluster_address", "Where other OSDs reach this one; empty = the public address.",
-            c => c.Osd.ClusterAddress, (c, v) => c with { Osd = c.Osd with { ClusterAddress = v } }, AddressOrNone),
+            c => c.Osd.ClusterAddress, (c, v) => c with { Osd = c.Osd with { ClusterAddress = v } }, PlaceOrNone),
         ConfigKey.Mask("osd", "core_mask",
             "Cores that run reactors, one bit each; shards are dealt out to them. 0 = one reactor that the kernel "
                 + "may place.",
@@ -95,7 +100,7 @@ internal static class ConfigSchema
                 + "most; 0 = none does.", 0, 3_600_000,
             c => c.Osd.SlowOpMillis, (c, v) => c with { Osd = c.Osd with { SlowOpMillis = (int)v } }),
         ConfigKey.Text("osd", "metrics_address", "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
-            c => c.Osd.MetricsAddress, (c, v) => c with { Osd = c.Osd with { MetricsAddress = v } }, AddressOrNone),
+            c => c.Osd.MetricsAddress, (c, v) => c with { Osd = c.Osd with { MetricsAddress = v } }, PlaceOrNone),
         MetricsToken("osd", c => c.Osd.MetricsKeys,
             (c, v) => c with { Osd = c.Osd with { MetricsKeys = v } }),
         MetricsTls("osd", c => c.Osd.MetricsKeys,
@@ -120,7 +125,7 @@ internal static class ConfigSchema
                 + "the kernel may place.",
             c => c.Nbd.CoreMask, (c, v) => c with { Nbd = c.Nbd with { CoreMask = v } }),
         ConfigKey.Text("nbd", "metrics_address", "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
-            c => c.Nbd.MetricsAddress, (c, v) => c with { Nbd = c.Nbd with { MetricsAddress = v } }, AddressOrNone),
+            c => c.Nbd.MetricsAddress, (c, v) => c with { Nbd = c.Nbd with { MetricsAddress = v } }, PlaceOrNone),
         MetricsToken("nbd", c => c.Nbd.MetricsKeys,
             (c, v) => c with { Nbd = c.Nbd with { MetricsKeys = v } }),
         MetricsTls("nbd", c => c.Nbd.MetricsKeys,
@@ -151,7 +156,7 @@ internal static class ConfigSchema
         ConfigKey.Text("vhost", "metrics_address",
             "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
             c => c.Vhost.MetricsAddress, (c, v) => c with { Vhost = c.Vhost with { MetricsAddress = v } },
-            AddressOrNone),
+            PlaceOrNone),
         MetricsToken("vhost", c => c.Vhost.MetricsKeys,
             (c, v) => c with { Vhost = c.Vhost with { MetricsKeys = v } }),
         MetricsTls("vhost", c => c.Vhost.MetricsKeys,
@@ -174,7 +179,7 @@ internal static class ConfigSchema
         ConfigKey.Text("nvmf", "metrics_address",
             "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
             c => c.Nvmf.MetricsAddress, (c, v) => c with { Nvmf = c.Nvmf with { MetricsAddress = v } },
-            AddressOrNone),
+            PlaceOrNone),
         MetricsToken("nvmf", c => c.Nvmf.MetricsKeys,
             (c, v) => c with { Nvmf = c.Nvmf with { MetricsKeys = v } }),
         MetricsTls("nvmf", c => c.Nvmf.MetricsKeys,
@@ -202,8 +207,12 @@ internal static class ConfigSchema
         MonNames.TrySplit(text, out _, out _) ? null : Address(text);
 
     private static string? AddressOfHosts(string text) =>
-        Address(text.StartsWith(NetAddress.RdmaScheme, StringComparison.Ordinal)
+        Place(text.StartsWith(NetAddress.RdmaScheme, StringComparison.Ordinal)
             ? text[NetAddress.RdmaScheme.Length..] : text);
+
+    private static string? Place(string text) => ListenPlace.TryParse(text, 0, out _) ? null : Address(text);
+
+    private static string? PlaceOrNone(string text) => text.Length == 0 ? null : Place(text);
 
     private static string? AddressOrNone(string text) => text.Length == 0 ? null : Address(text);
 

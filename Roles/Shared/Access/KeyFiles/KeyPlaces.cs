@@ -18,6 +18,9 @@ internal sealed class KeyPlaces
     /// <summary>Instead of a file: connect without a key.</summary>
     public const string None = "none";
 
+    /// <summary>Name of the file with the key that a host gets when it joins.</summary>
+    public const string HostFileName = "host.key";
+
     public const string SystemFile = "/etc/fastblock/" + FileName;
     public const string Variable = "FASTBLOCK_KEY";
 
@@ -74,15 +77,21 @@ internal sealed class KeyPlaces
         List<FoundKey> found = [];
         if (ConfigFile is not null)
         {
-            string beside = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(ConfigFile))!, FileName);
-            Add(found, beside, AreMonsOfConfig || Mons is null ? null : Mons);
+            Add(found, Beside(ConfigFile, FileName), AreMonsOfConfig || Mons is null ? null : Mons);
         }
         Add(found, FileName, Mons);
         Add(found, Path.Combine("fastblock-data", FileName), Mons ?? UsualMons);
         foreach (string file in HomeFiles()) { Add(found, file, Mons ?? UsualMons); }
         Add(found, SystemFile, Mons);
+        if (ConfigFile is not null)
+        {
+            Add(found, Beside(ConfigFile, HostFileName), AreMonsOfConfig || Mons is null ? null : Mons);
+        }
         return found;
     }
+
+    private static string Beside(string file, string name) =>
+        Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, name);
 
     private FoundKey ReadNamed(string named)
     {

@@ -1,0 +1,50 @@
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>The commands of administrators that a host may give, too: those that concern nothing but its own OSDs,
+/// monitor, gateway and key. None of them can be forced.</summary>
+internal static class HostAccess
+{
+    public static bool Allows(ClusterMap map, ControlRequest request, ClientInfo client)
+    {
+        if (!client.Has(AuthRight.Host) || HostClients.HostOf(client.Name) is not { } host) { return false; }
+        return request.CommandCase switch
+        {
+            ControlRequest.CommandOneofCase.HostJoin => request.HostJoin.Host == host,
+            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host,
+            ControlRequest.CommandOneofCase.OsdMark => AreOwn(map, host, [.. request.OsdMark.Ids]),
+            ControlRequest.CommandOneofCase.OsdRemove => request.OsdRemove is { Force: false, AllowDataLoss: false }
+                && AreOwn(map, host, [request.OsdRemove.Id]),
+            ControlRequest.CommandOneofCase.MonAdd => HostClients.LacksMonitors(map.Cluster!)
+                && NetAddress.TryParse(request.MonAdd.Address, 0, out NetAddress? address)
+                && address.ToString() == client.MonAddress,
+            ControlRequest.CommandOneofCase.MonRemove => !request.MonRemove.Force
+                && IsOwnMonitor(map, client, request.MonRemove.Id),
+            ControlRequest.CommandOneofCase.GatewayForget => request.GatewayForget.Name == host,
+            ControlRequest.CommandOneofCase.AuthRemove => request.AuthRemove.Name == client.Name,
+            _ => false,
+        };
+    }
+
+    private static bool AreOwn(ClusterMap map, string host, uint[] osds)
+    {
+        foreach (uint id in osds)
+        {
+            if (!map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || osd.Host != host) { return false; }
+        }
+        return true;
+    }
+
+    private static bool IsOwnMonitor(ClusterMap map, ClientInfo client, uint id)
+    {
+        foreach (MonInfo mon in map.Cluster!.Mons)
+        {
+            if (mon.Id.Value == id) { return mon.Address.ToString() == client.MonAddress; }
+        }
+        return false;
+    }
+}

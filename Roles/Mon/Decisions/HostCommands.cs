@@ -1,0 +1,153 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Google.Protobuf;
+using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides tokens, and the hosts that join with them (docs/decisions/hosts-and-tokens.md).</summary>
+internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
+{
+    private const int MinMetricsToken = 16;
+
+    private ClusterMap Map => facts.Map;
+
+    public MonVerdict Token(HostTokenRequest request, long wallMillis)
+    {
+        if (request.Replaces.Length > 0 && !IsTaken(request.Replaces))
+        {
+            return Refuse(ControlStatus.StatusNotFound,
+                $"there is no host '{request.Replaces}' to replace: 'fastblock osd tree' and 'fastblock auth ls' list "
+                    + "the hosts");
+        }
+        _ = PublicKey.TryRead(request.PublicKey.Span, out PublicKey key);
+        AuthRecord token = RecordOf($"token.{key}", request.PublicKey, wallMillis);
+        if (auth.WhyNotNew(token.Name, request.PublicKey) is { } refusal) { return refusal; }
+        (token.May, token.Replaces) = ((ulong)AuthRight.Join, request.Replaces);
+        token.EndsMs = wallMillis + HostClients.TokenMillis;
+        MonChanges changes = new(facts.Store);
+        changes.Put(token);
+        return auth.Done(changes);
+    }
+
+    /// <summary>Makes a host's client, and ends the token in the same transaction.</summary>
+    /// <param name="asker">A token, the host itself or an administrator; null = the cluster asks for no key.</param>
+    public MonVerdict Join(HostJoinRequest request, ClientInfo? asker, long wallMillis)
+    {
+        if (WhyNot(request, out string wanted) is { } wrong) { return Invalid(wrong); }
+        string name = HostClients.NameOf(request.Host);
+        ClientInfo? token = asker is { IsToken: true } ? asker : null;
+        bool isAdmin = asker is null or { IsAdmin: true };
+        bool isMember = PublicKey.TryRead(request.PublicKey.Span, out PublicKey key)
+            && Map.Clients.TryFind(key, out ClientInfo? holder) && holder.Name == name;
+        _ = Map.Clients.TryGet(name, out ClientInfo? old);
+        if (token is not null && WhyNotToken(token, request.Host, wallMillis) is { } refused) { return refused; }
+        bool replaces = token is { Replaces.Length: > 0 };
+        if (!isMember && !replaces && (old is not null || (!isAdmin && IsTaken(request.Host))))
+        {
+            return Refuse(ControlStatus.StatusExists, $"the cluster has a host {request.Host} already: give this "
+                + "machine a name of its own, or --host NAME. If it is that host, installed anew, join with the token "
+                + $"of 'fastblock token --replace {request.Host}'");
+        }
+        if (!isMember && (old is null ? auth.WhyNotNew(name, request.PublicKey) : auth.WhyNotKey(request.PublicKey))
+            is { } unfit)
+        {
+            return unfit;
+        }
+        if (!isMember && old is { IsAdmin: true })
+        {
+            return Refuse(ControlStatus.StatusWrongState,
+                $"{name} is an administrator, whose key no token replaces: 'fastblock auth rm {name}' first");
+        }
+        MonChanges changes = new(facts.Store);
+        AuthRecord record = RecordOf(name, request.PublicKey, wallMillis);
+        if (isMember) { _ = AuthCommands.TryRead(facts.Store, name, out record); }
+        else
+        {
+            record.May = (ulong)(AuthRight.Host | AuthRight.SeeStatus);
+            record.Grants.Add(new AuthGrant { Level = AuthLevel.Manage, AllPools = true });
+            record.MonAddress = old?.MonAddress ?? "";
+        }
+        if (token is not null || isAdmin)
+        {
+            if (record.MonAddress.Length == 0 && MayRunMonitor(wanted, isAdmin)) { record.MonAddress = wanted; }
+            if (token is not null) { changes.Delete(MapKeys.Client(token.Name)); }
+            changes.Put(record);
+        }
+        HostJoinResult result = new() { Settings = SettingsOf(changes, request), MonAddress = record.MonAddress };
+        return Do(changes, new ControlReply { HostJoinResult = result });
+    }
+
+    private static MonVerdict? WhyNotToken(ClientInfo token, string host, long wallMillis) =>
+        wallMillis >= token.EndsMillis
+            ? Refuse(ControlStatus.StatusPermission, "the token is older than an hour")
+        : token.Replaces.Length > 0 && token.Replaces != host
+            ? Refuse(ControlStatus.StatusWrongState, $"the token is for the host {token.Replaces}, not for {host}")
+        : null;
+
+    /// <param name="monAddress">The address of the request as records have it.</param>
+    private static string? WhyNot(HostJoinRequest request, out string monAddress)
+    {
+        monAddress = "";
+        if (!HostClients.IsValid(request.Host)) { return $"this is not a name of a host: {HostClients.NameRule}"; }
+        if (request.MonAddress.Length > 0)
+        {
+            if (!NetAddress.TryParse(request.MonAddress, 0, out NetAddress? address) || address.Port == 0)
+            {
+                return "the monitor's address is not an address with a port";
+            }
+            monAddress = address.ToString();
+        }
+        bool isSound = request.Settings is { } settings && Subnet.TryParse(settings.Network, out _)
+            && (settings.ClusterNetwork.Length == 0 || Subnet.TryParse(settings.ClusterNetwork, out _))
+            && settings.MetricsToken.Length >= MinMetricsToken && settings.CalculateSize() <= 512
+            && !settings.MetricsToken.AsSpan().ContainsAnyExceptInRange('!', '~');
+        return isSound ? null : "the settings of a host are its networks and a token for the metrics";
+    }
+
+    /// <summary>True if a client or an OSD has this host's name. A host may remove its own OSDs, so a token does not
+    /// give it those of another one.</summary>
+    private bool IsTaken(string host) =>
+        Map.Clients.TryGet(HostClients.NameOf(host), out _) || Map.Osds.Exists(osd => osd.Host == host);
+
+    /// <summary>True if a host gets the right to a monitor at this address. It may remove that monitor, too, so only an
+    /// administrator can name one that exists.</summary>
+    private bool MayRunMonitor(string address, bool isAdmin)
+    {
+        if (address.Length == 0) { return false; }
+        foreach (ClientInfo client in Map.Clients.All)
+        {
+            if (client.MonAddress == address) { return false; }
+        }
+        foreach (MonInfo mon in Map.Cluster!.Mons)
+        {
+            if (mon.Address.ToString() == address) { return isAdmin; }
+        }
+        return HostClients.LacksMonitors(Map.Cluster);
+    }
+
+    /// <summary>Returns the settings that all hosts share. The first host brings them.</summary>
+    private HostSettingsRecord SettingsOf(MonChanges changes, HostJoinRequest request)
+    {
+        if (facts.Store.TryGet(StoreKeys.HostSettings, out StoreValue value)
+            && ProtoReader.TryParse(HostSettingsRecord.Parser, value.Bytes, out HostSettingsRecord known))
+        {
+            return known;
+        }
+        changes.Put(StoreKeys.HostSettings, request.Settings.ToByteArray());
+        return request.Settings;
+    }
+
+    private static AuthRecord RecordOf(string name, ByteString key, long wallMillis) => new()
+    {
+        Name = name,
+        CreatedMs = wallMillis,
+        Keys = { new AuthKey { PublicKey = key, CreatedMs = wallMillis } },
+    };
+}

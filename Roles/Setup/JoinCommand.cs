@@ -1,0 +1,162 @@
+using System.Collections.Generic;
+using System.CommandLine;
+using System.IO;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Setup.Steps;
+using Fastblock.Roles.Shared.Access.KeyFiles;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
+
+namespace Fastblock.Roles.Setup;
+
+/// <summary><c>fastblock join</c> makes this host a part of a cluster, with a token of <c>fastblock token</c>.
+/// </summary>
+internal static class JoinCommand
+{
+    public static Command Create()
+    {
+        Argument<string?> token = new("TOKEN")
+        {
+            Description = "As 'init' or 'token' has printed it; - reads it from stdin. A host that has joined needs "
+                + "none.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        ManualCommand join = new("join",
+            "Add this host to a cluster: its key, configuration, OSDs, and a monitor while there are fewer than three. "
+                + "Repeat it to add disks.",
+            "fastblock join TOKEN", "fastblock join - --disks free --yes < token.txt",
+            "fastblock join --disks /dev/nvme3n1");
+        join.Arguments.Add(token);
+        HostWishes.AddTo(join);
+        return join.Does(parsed =>
+        {
+            HostWishes wishes = HostWishes.Of(parsed);
+            string? text = parsed.GetValue(token);
+            KeyFile? given = text is null ? null : JoinToken.Read(text == "-" ? ThisHost.ReadLine() : text);
+            using ThisHost host = new(parsed, HostSetup.Patience);
+            Run(host, wishes, given).Print();
+            return ExitCode.Ok;
+        });
+    }
+
+    public static Command CreateToken()
+    {
+        Option<string?> replaces = new("--replace")
+        {
+            Description = "Make the token for a host of the cluster that has lost its key. The old key ends when the "
+                + "token is used.",
+            HelpName = "HOST",
+        };
+        ManualCommand token = new("token", "Print a token with which one host can join, within an hour.",
+            "fastblock token", "fastblock token | ssh store2 fastblock join - --disks free --yes");
+        token.Options.Add(replaces);
+        token.Options.Add(ThisHost.RootOption);
+        return token.Does(parsed =>
+        {
+            ClusterCalls cluster = new(() => ThisHost.ConfigOf(parsed, ThisHost.FilesOf(parsed), null), "token",
+                CommonOptions.TimeoutOf(parsed), null);
+            string text = JoinToken.Make(cluster, parsed.GetValue(replaces) ?? "");
+            CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json =>
+            {
+                json.WriteStartObject();
+                json.WriteString("token", text);
+                json.WriteEndObject();
+            }, output => output.WriteLine(text));
+            return ExitCode.Ok;
+        });
+    }
+
+    private static HostReport Run(ThisHost host, HostWishes wishes, KeyFile? token)
+    {
+        HostPaths files = host.Files;
+        KeyFile? own = host.State.Exists ? ThisHost.KeyIn(files.HostKey) : null;
+        bool isMember = own is not null && File.Exists(files.Config);
+        KeyFile any = token ?? own ?? throw new OperatorException(ExitCode.Usage,
+            "join: give a token. 'fastblock token' prints one, on a host with an administrator's key");
+        if (isMember ? any.Cluster != own!.Cluster : host.State.IsFounder)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                "join: this host belongs to another cluster: 'fastblock leave' takes it out of that one");
+        }
+        HostSetup setup = new(host, wishes);
+        setup.Begin(any.Cluster, () => NetworkOf(wishes, any), $"{(isMember ? "is in" : "joins")} cluster {any.Cluster}");
+        List<string> mons = [.. any.Mons];
+        if (isMember)
+        {
+            setup.StartMonitor();
+            mons = token is null && MonsFile.Read(files.Mons) is { Count: > 0 } present ? present : mons;
+        }
+        KeyFile key = host.EnsureKey(any);
+        ControlRequest request = setup.JoinRequest(key, setup.Propose(null));
+        ControlReply reply = Redeem(host, token, key, mons, request, mayBeKnown: own is not null);
+        if (reply.Status is not (ControlStatus.StatusOk or ControlStatus.StatusTimeout) && !isMember
+            && (own is null || reply.Status is not ControlStatus.StatusNoConnection))
+        {
+            // The cluster does not know the key, so nothing is left of this attempt.
+            HostPaths.Delete(files.HostKey);
+            host.State.Delete();
+        }
+        ClusterSession.Require(reply, "join");
+        setup.Configure(reply.HostJoinResult.Settings, mons);
+        ClusterCalls cluster = host.ClusterWith(key, files.HostKey, mons);
+        cluster.Until("the monitors", async session =>
+        {
+            ControlRequest question = new() { ClusterFlags = new ClusterFlagsRequest() };
+            if ((await ClusterCalls.TryAsync(session, question)).Status is ControlStatus.StatusPermission)
+            {
+                return "they do not know the new key yet";
+            }
+            host.NoteMonitors(await cluster.MapAsync(session));
+            return null;
+        });
+        if (reply.HostJoinResult.MonAddress == host.State.MonAddress) { setup.AddMonitor(); }
+        return setup.Finish();
+    }
+
+    /// <summary>Uses the token. If the token is gone, this very host may have used it: then the cluster knows its key.
+    /// </summary>
+    /// <param name="mayBeKnown">True if an earlier run has made the key.</param>
+    private static ControlReply Redeem(ThisHost host, KeyFile? token, KeyFile key, List<string> mons,
+        ControlRequest request, bool mayBeKnown)
+    {
+        if (token is not null)
+        {
+            ControlReply first = host.ClusterWith(token, "TOKEN", mons).Try(request.Clone());
+            bool isOpen = first.Status is ControlStatus.StatusPermission or ControlStatus.StatusTimeout
+                || (first.Status is ControlStatus.StatusNoConnection && mayBeKnown);
+            if (!isOpen) { return first; }
+        }
+        ControlReply reply = host.ClusterWith(key, host.Files.HostKey, mons).Try(request);
+        if (reply.Status is ControlStatus.StatusPermission)
+        {
+            reply.Text = token is null ? $"the cluster does not know this host's key {host.Files.HostKey}: give a token"
+                : "the cluster does not take this token: it has been used, is older than an hour, or is for another "
+                    + "cluster. 'fastblock token' prints a new one";
+        }
+        else if (reply.Status is ControlStatus.StatusNoConnection && token is not null)
+        {
+            reply.Status = ControlStatus.StatusTimeout; // the token may have been used: the key must stay
+        }
+        return reply;
+    }
+
+    private static HostNetwork NetworkOf(HostWishes wishes, KeyFile token)
+    {
+        if (wishes.Network is { } named) { return HostNetwork.Named(named, "--network", ListenPlace.Own()); }
+        foreach (string mon in token.Mons)
+        {
+            if (NetAddress.TryParse(mon, 0, out NetAddress? address) && LocalRoute.SourceTo(address) is { } source
+                && HostNetwork.Around(source, ListenPlace.Own()) is { } network)
+            {
+                return network;
+            }
+        }
+        throw new OperatorException(ExitCode.NoConnection,
+            $"join: this host has no route to the monitors at {string.Join(", ", token.Mons)}");
+    }
+}

@@ -1,0 +1,66 @@
+using System.Collections.Generic;
+using System.IO;
+
+namespace Fastblock.Roles.Setup.Local;
+
+/// <summary>Starts and stops the servers of this host. Every method may be repeated. Failures are errors for the
+/// operator.</summary>
+internal abstract class HostServers(HostPaths files)
+{
+    /// <summary>Variable in a server's environment file.</summary>
+    protected const string DeviceVariable = "FASTBLOCK_DEVICE";
+
+    protected HostPaths Files { get; } = files;
+
+    /// <summary>Lists the servers that run, or are about to.</summary>
+    public abstract List<Server> Running();
+
+    /// <summary>Starts a server unless it runs, and has it started with the host from now on.</summary>
+    public abstract void Start(Server server);
+
+    /// <summary>Starts the OSD on a device that has its label.</summary>
+    public abstract void StartOsd(Server osd, string device);
+
+    /// <summary>Stops a server for good, and returns when it has ended.</summary>
+    public abstract void Stop(Server server);
+
+    /// <summary>Stops a server, and starts it from the executable that is installed now.</summary>
+    public abstract void Restart(Server server);
+
+    /// <summary>Throws, with the end of its log, if a server that was started has given up.</summary>
+    public abstract void RequireAlive(Server server);
+
+    /// <summary>Gives a file to the user of the servers.</summary>
+    /// <param name="mayWrite">False = only the group changes.</param>
+    public abstract void HandOver(string path, bool mayWrite);
+
+    /// <summary>Returns the device of a monitor or an OSD.</summary>
+    public string DeviceOf(Server server) =>
+        new NoteFile(Files.EnvironmentOf(server))[DeviceVariable] is { Length: > 0 } named ? named
+        : !server.IsOsd ? Files.MonStore
+        : Path.Combine(Files.Root, server.Id is null ? $"dev/{server.Instance}" : $"dev/fastblock/osd-{server.Id}");
+
+    /// <summary>Lists the OSDs that have a link of udev or an environment file, running or not.</summary>
+    public List<Server> Osds()
+    {
+        List<Server> osds = [];
+        foreach (string folder in (string[])[Path.Combine(Files.Root, "dev/fastblock"), Files.Etc])
+        {
+            foreach (string path in Directory.Exists(folder) ? Directory.GetFiles(folder, "osd-*") : [])
+            {
+                Server osd = new("osd", Path.GetFileNameWithoutExtension(path)["osd-".Length..]);
+                if (osd.Id is not null && !osds.Contains(osd)) { osds.Add(osd); }
+            }
+        }
+        osds.Sort(Server.Compare);
+        return osds;
+    }
+
+    /// <summary>Names the device of an OSD in its environment file.</summary>
+    protected void NoteDevice(Server osd, string device)
+    {
+        NoteFile environment = new(Files.EnvironmentOf(osd));
+        environment[DeviceVariable] = device;
+        environment.Save();
+    }
+}

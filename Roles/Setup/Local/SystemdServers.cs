@@ -1,0 +1,117 @@
+using System;
+using System.Collections.Generic;
+using System.ComponentModel;
+using System.Diagnostics;
+using System.IO;
+using System.Threading.Tasks;
+using Fastblock.Native.Base;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Storage.Label;
+
+namespace Fastblock.Roles.Setup.Local;
+
+/// <summary>The servers of a host as the units of the package. A start returns when the server is ready.</summary>
+internal sealed class SystemdServers(HostPaths files) : HostServers(files)
+{
+    private const string User = "fastblock";
+
+    /// <summary>True if systemd runs this machine.</summary>
+    public static bool IsPresent => Directory.Exists("/run/systemd/system");
+
+    /// <summary>True if the units of the package are installed.</summary>
+    public static bool HasUnits => Run("systemctl", "cat", Server.Mon.Unit).Code == 0;
+
+    public override List<Server> Running()
+    {
+        List<Server> running = [];
+        string units = Require("systemctl", "list-units", "--plain", "--no-legend", "--full", "--type=service",
+            "--state=active,activating,reloading,deactivating", "fastblock-*");
+        foreach (string line in units.Split('\n', StringSplitOptions.TrimEntries))
+        {
+            string unit = line.Split(' ')[0];
+            Server osd = new("osd", Path.GetFileNameWithoutExtension(unit.Split('@')[^1]));
+            foreach (Server server in (Server[])[Server.Mon, osd, Server.Vhost, Server.Nvmf])
+            {
+                if (server.Unit == unit) { running.Add(server); }
+            }
+        }
+        return running;
+    }
+
+    public override void Start(Server server)
+    {
+        _ = Require("systemctl", "enable", server.Unit);
+        Control("start", server);
+    }
+
+    /// <summary>A disk that udev knows is started wherever it is plugged in. Files, and devices that the rule leaves
+    /// out, get an enabled unit.</summary>
+    public override void StartOsd(Server osd, string device)
+    {
+        if (device.StartsWith("/dev/", StringComparison.Ordinal) && !Holds(DeviceOf(osd), device))
+        {
+            _ = Run("udevadm", "trigger", "--action=change", "--settle", device);
+        }
+        if (!Holds(DeviceOf(osd), device)) { NoteDevice(osd, device); }
+        if (new NoteFile(Files.EnvironmentOf(osd))[DeviceVariable].Length > 0) { Start(osd); }
+        else { Control("start", osd); }
+    }
+
+    public override void Stop(Server server)
+    {
+        _ = Require("systemctl", "disable", "--now", server.Unit);
+        _ = Run("systemctl", "reset-failed", server.Unit); // a removed server ends with an error
+    }
+
+    public override void Restart(Server server) => Control("restart", server);
+
+    public override void RequireAlive(Server server)
+    {
+        if (Run("systemctl", "is-failed", server.Unit).Code == 0) { throw Failed(server); }
+    }
+
+    public override void HandOver(string path, bool mayWrite) =>
+        _ = Require("chown", "--no-dereference", mayWrite ? $"{User}:{User}" : $":{User}", path);
+
+    /// <summary>True if both paths lead to the same label.</summary>
+    private static bool Holds(string link, string device) =>
+        LabelPeek.TryRead(link, out LabelResult one) is Errno.None
+        && LabelPeek.TryRead(device, out LabelResult other) is Errno.None
+        && one.Label is not null && one.Label.Device == other.Label?.Device;
+
+    private static void Control(string verb, Server server)
+    {
+        if (Run("systemctl", verb, server.Unit).Code != 0) { throw Failed(server); }
+    }
+
+    private static OperatorException Failed(Server server) => new(ExitCode.Failed,
+        $"{server.Unit} does not run. Remove the cause, and repeat the command. The journal says:\n"
+            + Run("journalctl", "--unit", server.Unit, "--lines=10", "--output=cat", "--no-pager").Output.TrimEnd());
+
+    private static string Require(string program, params string[] arguments)
+    {
+        (int code, string output, string error) = Run(program, arguments);
+        return code == 0 ? output
+            : throw new OperatorException(ExitCode.Failed, $"{program} {string.Join(' ', arguments)}: {error.Trim()}");
+    }
+
+    private static (int Code, string Output, string Error) Run(string program, params string[] arguments)
+    {
+        try
+        {
+            using Process process = Process.Start(new ProcessStartInfo(program, arguments)
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
+            Task<string> error = process.StandardError.ReadToEndAsync();
+            string output = process.StandardOutput.ReadToEnd();
+            process.WaitForExit();
+            return (process.ExitCode, output, error.Result);
+        }
+        catch (Win32Exception missing)
+        {
+            return (-1, "", missing.Message);
+        }
+    }
+}

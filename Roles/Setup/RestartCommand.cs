@@ -1,0 +1,43 @@
+using System.Collections.Generic;
+using System.CommandLine;
+using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Setup.Steps;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Setup;
+
+/// <summary><c>fastblock restart</c>: restarts this host's servers without a failed I/O.</summary>
+internal static class RestartCommand
+{
+    public static Command Create()
+    {
+        Option<bool> force = new("--force")
+        {
+            Description = "Ask the cluster nothing, and wait for nothing. I/O may pause.",
+        };
+        ManualCommand restart = new("restart",
+            "Restart this host's monitor, OSDs and front ends, one at a time, when the cluster can spare them. Hosts "
+                + "take turns. Waits as long as that takes, unless --timeout is given.",
+            "fastblock restart", "fastblock restart --timeout 600");
+        restart.Options.Add(force);
+        restart.Options.Add(ThisHost.RootOption);
+        return restart.Does(parsed =>
+        {
+            using ThisHost host = new(parsed, patience: null);
+            RollingRestart rolling = new(host);
+            List<string> names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name);
+            CommandOutput.Print(host.Json, json =>
+            {
+                json.WriteStartObject();
+                json.WriteString("host", rolling.Name);
+                json.WriteStartArray("restarted");
+                names.ForEach(json.WriteStringValue);
+                json.WriteEndArray();
+                json.WriteEndObject();
+            }, output => output.WriteLine(
+                $"{rolling.Name} has restarted {(names.Count > 0 ? string.Join(", ", names) : "its servers")}."));
+            return ExitCode.Ok;
+        });
+    }
+}

@@ -1,0 +1,125 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
+
+namespace Fastblock.Roles.Setup.Steps;
+
+/// <summary>The cluster, for commands that also start programs and write files. Each call blocks, and has a connection
+/// of its own.</summary>
+/// <param name="Config">Returns the monitors and the key as they are now.</param>
+/// <param name="Doing">The command, for messages.</param>
+/// <param name="Timeout">Time limit of a request.</param>
+/// <param name="Patience">Time limit of a wait; null = none.</param>
+internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, TimeSpan Timeout, TimeSpan? Patience)
+{
+    private const long LookNanos = 5 * Units.NanosPerSecond;
+    private const long PauseMinNanos = 50 * Units.NanosPerMilli;
+    private const long PauseMaxNanos = 500 * Units.NanosPerMilli;
+    private const long TellFirstNanos = 2 * Units.NanosPerSecond;
+    private const long TellAgainNanos = 5 * Units.NanosPerSecond;
+
+    /// <summary>Sends a request. Its answer may be a refusal.</summary>
+    public ControlReply Try(ControlRequest request)
+    {
+        ControlReply reply = new();
+        _ = ClusterSession.Run(Config(), json: false, Timeout, async session =>
+        {
+            reply = await session.Mon.RequestAsync(request, session.LeftNanos);
+            return ExitCode.Ok;
+        });
+        return reply;
+    }
+
+    /// <summary>Sends a request. A refusal is an error.</summary>
+    public ControlReply Ask(ControlRequest request)
+    {
+        ControlReply reply = Try(request);
+        ClusterSession.Require(reply, Doing);
+        return reply;
+    }
+
+    /// <summary>Returns the map as it is now.</summary>
+    public ClusterMap Map()
+    {
+        ClusterMap map = new();
+        _ = ClusterSession.Run(Config(), json: false, Timeout, async session =>
+        {
+            map = await session.MapAsync();
+            return ExitCode.Ok;
+        });
+        return map;
+    }
+
+    /// <summary>Waits for a condition, and says why while it takes long. Monitors that do not answer are waited for,
+    /// too.</summary>
+    /// <param name="what">Follows the words "waiting for".</param>
+    /// <param name="whyNot">Returns null when the condition holds.</param>
+    public void Until(string what, Func<ClusterSession, ReactorTask<string?>> whyNot) =>
+        _ = ClusterSession.Run(Config(), json: false, Timeout, async session =>
+        {
+            long begin = session.Reactor.NowNanos, tellAt = begin + TellFirstNanos;
+            string told = "";
+            while (await LookAsync(session, whyNot) is { } why)
+            {
+                long now = session.Reactor.Clock.NowNanos;
+                if (Patience is { } limit && now - begin > limit.TotalNanoseconds)
+                {
+                    throw new OperatorException(ExitCode.Timeout, $"{Doing}: gave up after {limit.TotalSeconds:0} s of "
+                        + $"waiting for {what}: {why}. The same command goes on from here");
+                }
+                if (now >= tellAt && why != told)
+                {
+                    Tell($"waiting for {what}: {why}");
+                    (told, tellAt) = (why, now + TellAgainNanos);
+                }
+                await session.Reactor.Delay(Math.Clamp((now - begin) / 16, PauseMinNanos, PauseMaxNanos));
+            }
+            return ExitCode.Ok;
+        });
+
+    /// <summary>Prints a line of progress.</summary>
+    public static void Tell(string line) => Console.Error.WriteLine(line);
+
+    /// <summary>Sends a request within a wait. Its answer may be a refusal, but it is the answer of a monitor.
+    /// </summary>
+    public static async ReactorTask<ControlReply> TryAsync(ClusterSession session, ControlRequest request)
+    {
+        ControlReply reply = await session.Mon.RequestAsync(request, LookNanos);
+        return reply.Status is not (ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection) ? reply
+            : throw new OperatorException(ExitCode.NoConnection, reply.Text);
+    }
+
+    /// <summary>Sends a request within a wait. A refusal ends the wait.</summary>
+    public async ReactorTask<ControlReply> AskAsync(ClusterSession session, ControlRequest request)
+    {
+        ControlReply reply = await TryAsync(session, request);
+        ClusterSession.Require(reply, Doing);
+        return reply;
+    }
+
+    /// <summary>Returns the map as it is now, within a wait.</summary>
+    public async ReactorTask<ClusterMap> MapAsync(ClusterSession session)
+    {
+        ControlReply reply = await AskAsync(session, new ControlRequest { ClusterFlags = new ClusterFlagsRequest() });
+        return await session.Mon.WaitForEpochAsync(new Epoch(reply.Revision), LookNanos) ? session.Mon.Map
+            : throw new OperatorException(ExitCode.NoConnection, "the monitors have not sent the cluster map");
+    }
+
+    private static async ReactorTask<string?> LookAsync(ClusterSession session,
+        Func<ClusterSession, ReactorTask<string?>> whyNot)
+    {
+        try
+        {
+            return await whyNot(session);
+        }
+        catch (OperatorException silence) when (silence.Code is ExitCode.NoConnection)
+        {
+            return silence.Message;
+        }
+    }
+}

@@ -1,0 +1,269 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Setup.Disks;
+using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Shared.Access.KeyFiles;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
+
+namespace Fastblock.Roles.Setup.Steps;
+
+/// <summary>Takes a host out of its cluster: the data, the OSDs, the monitor, the key, and last the files. Each step
+/// may be repeated.</summary>
+internal sealed class HostRemoval(ThisHost host)
+{
+    // Values of HostState.Leaving, in their order. The last host of a cluster goes from Begun to Ended.
+    private const string Begun = "begun";
+    private const string Emptied = "emptied";
+    private const string Ended = "ended";
+
+    private readonly string _name = host.State.Host;
+
+    private HostPaths Files => host.Files;
+    private HostState State => host.State;
+    private ClusterCalls Cluster => host.Cluster;
+
+    /// <summary>Advice for the operator, after the end.</summary>
+    public List<string> Notes { get; } = [];
+
+    /// <returns>The OSDs that were removed.</returns>
+    public List<Server> Run()
+    {
+        if (!File.Exists(Files.HostKey) && State.Leaving is not (Emptied or Ended))
+        {
+            throw new OperatorException(ExitCode.WrongState, $"leave: this host has no key {Files.HostKey}: finish "
+                + "'fastblock init' or 'join', or forget the cluster with 'fastblock leave --force'");
+        }
+        if (State.Leaving is not (Emptied or Ended))
+        {
+            Begin();
+            Drain();
+            RemoveOsds();
+            RemoveServers();
+        }
+        if (State.Leaving is Emptied && File.Exists(Files.HostKey))
+        {
+            // A refusal of the key means that an earlier run has removed it.
+            ControlReply reply = Cluster.Try(
+                new ControlRequest { AuthRemove = new AuthRemoveRequest { Name = HostClients.NameOf(_name) } });
+            if (reply.Status is not (ControlStatus.StatusPermission or ControlStatus.StatusNotFound))
+            {
+                ClusterSession.Require(reply, "leave");
+            }
+        }
+        List<Server> osds = State.LeavingOsds;
+        Forget(keepsStore: false);
+        return osds;
+    }
+
+    /// <summary>Stops all servers and deletes the configuration. The cluster is not asked, and no disk is touched.
+    /// </summary>
+    /// <param name="keepsStore">True if the cluster may still need this host's monitor.</param>
+    public void Forget(bool keepsStore)
+    {
+        HostServers servers = host.Servers;
+        List<Server> all = [Server.Nvmf, Server.Vhost, .. servers.Osds(), Server.Mon];
+        all.ForEach(servers.Stop);
+        DetachedServers.Stop(["mon", "--config", Files.Config]); // that of an init that was killed
+        if (!keepsStore) { HostPaths.Delete(Files.MonStore); }
+        else if (File.Exists(Files.MonStore)) { Notes.Add($"{Files.MonStore} is kept: it has the cluster's secrets."); }
+        if (State.Leaving is Ended) { HostPaths.Delete(Files.AdminKey); }
+        else if (File.Exists(Files.AdminKey))
+        {
+            Notes.Add($"{Files.AdminKey} is kept. If it is the only administrator's key, move it to a host that stays.");
+        }
+        foreach (Server osd in servers.Osds()) { HostPaths.Delete(Files.EnvironmentOf(osd)); }
+        foreach (string path in (string[])[Files.HostKey, Files.MetricsToken, Files.Config, Files.Mons, Files.Restart])
+        {
+            HostPaths.Delete(path);
+        }
+        State.Delete();
+    }
+
+    /// <summary>Refuses what cannot be done, asks the operator, and puts the OSDs out.</summary>
+    private void Begin()
+    {
+        ClusterMap map = Cluster.Map();
+        host.NoteMonitors(map);
+        List<Server> osds = map.Osds.FindAll(osd => osd.Host == _name).ConvertAll(osd => Server.Osd(osd.Id.Value));
+        if (WhyNot(map) is { } why)
+        {
+            GiveUp(osds);
+            throw new OperatorException(ExitCode.WrongState, $"leave: {_name} cannot leave: {why}");
+        }
+        if (State.Leaving.Length == 0)
+        {
+            string names = string.Join(", ", osds.ConvertAll(osd => osd.Name));
+            host.Confirm(IsLast(map) ? $"{_name} is the last host: its cluster ends"
+                : $"{_name} leaves cluster {map.Cluster!.Uuid}"
+                    + (osds.Count > 0 ? $": the data of {names} move to other hosts" : ""));
+        }
+        List<Server> earlier = State.LeavingOsds;
+        (State.Leaving, State.LeavingOsds) = (Begun, [.. earlier, .. osds.FindAll(osd => !earlier.Contains(osd))]);
+        State.Save();
+        Mark(osds, isIn: false);
+    }
+
+    private string? WhyNot(ClusterMap map)
+    {
+        if (RoomElsewhere.WhyNoPlace(map, _name) is { } cramped) { return cramped; }
+        if (RoomElsewhere.PgsOn(map, _name) > 0 && map.Cluster!.Has(ClusterFlag.Norebalance))
+        {
+            return "no data move until 'fastblock cluster unset norebalance'";
+        }
+        if (IsLast(map) && (map.PoolCount > 0 || map.Osds.Exists(osd => osd.Host != _name)))
+        {
+            return "it has the only monitor. Add one first: run 'fastblock join' with a new token on another host";
+        }
+        foreach (Server osd in host.Servers.Osds())
+        {
+            if (map.TryGetOsd(new OsdId(osd.Id!.Value), out OsdInfo? other) && other.Host != _name
+                && ThisHost.LabelOf(host.Servers.DeviceOf(osd))?.Device == other.Device)
+            {
+                return $"{osd.Name} is here, but counts for {other.Host}: 'fastblock osd move {osd.Id} --host {_name}'";
+            }
+        }
+        SessionListResult sessions = Cluster.Ask(new ControlRequest { SessionList = new() }).SessionListResult;
+        foreach (SessionStatus session in sessions.Sessions)
+        {
+            if (session is { Alive: true, Reader: false } && map.TryGetImage(new ImageId(session.Image), out ImageInfo? image)
+                && image.OwnerClient == HostClients.NameOf(_name))
+            {
+                return $"{session.PoolName}/{session.ImageName} is in use with this host's key, by {session.Description}. "
+                    + "Move its users to other hosts, or stop that process";
+            }
+        }
+        // Later, the room would count data that have been copied already.
+        return State.Leaving.Length > 0 ? null
+            : RoomElsewhere.WhyNoRoom(map, Cluster.Ask(new ControlRequest { Df = new DfRequest() }).DfResult, _name);
+    }
+
+    /// <summary>True if this host has the only monitor that votes.</summary>
+    private bool IsLast(ClusterMap map) => host.MonitorIn(map) is { IsMember: true } && MonsFile.MembersOf(map.Cluster!).Count == 1;
+
+    /// <summary>Takes back a leave that has begun, so that the OSDs that are left get their share again.</summary>
+    private void GiveUp(List<Server> osds)
+    {
+        if (State.Leaving.Length == 0) { return; }
+        Mark(osds, isIn: true);
+        State.Leaving = "";
+        State.LeavingOsds = State.LeavingOsds.FindAll(osd => !osds.Contains(osd));
+        State.Save();
+    }
+
+    private void Mark(List<Server> osds, bool isIn)
+    {
+        if (osds.Count == 0) { return; }
+        OsdMarkRequest request = new() { In = isIn, Ids = { osds.ConvertAll(osd => osd.Id!.Value) } };
+        _ = Cluster.Ask(new ControlRequest { OsdMark = request });
+    }
+
+    private void Drain()
+    {
+        bool isCramped = false;
+        Cluster.Until("the data to move", async session =>
+        {
+            ClusterMap map = await Cluster.MapAsync(session);
+            int pgs = RoomElsewhere.PgsOn(map, _name);
+            // Another host may be leaving, too.
+            isCramped = RoomElsewhere.WhyNoPlace(map, _name) is not null;
+            return pgs == 0 || isCramped ? null : $"{pgs} PGs are left{await ProgressAsync(session)}";
+        });
+        if (!isCramped) { return; }
+        Begin();
+        Drain();
+    }
+
+    private async ReactorTask<string> ProgressAsync(ClusterSession session)
+    {
+        StatusResult status = (await Cluster.AskAsync(session, new ControlRequest { Status = new() })).StatusResult;
+        string text = status.Recovery is { BytesLeft: > 0 } recovery ? $", {SizeText.Format(recovery.BytesLeft)} to copy" : "";
+        foreach (HealthItem item in status.Health?.Items ?? [])
+        {
+            if (item.Code is "OSD_DOWN" or "OSD_NEARFULL" or "OSD_FULL" or "RECOVERY_STALLED" or "PG_NO_QUORUM")
+            {
+                text += $"; {item.Summary}";
+            }
+        }
+        return text;
+    }
+
+    private void RemoveOsds()
+    {
+        HostServers servers = host.Servers;
+        foreach (Server osd in State.LeavingOsds)
+        {
+            OsdId id = new(osd.Id!.Value);
+            string device = servers.DeviceOf(osd);
+            servers.Stop(osd);
+            Guid cluster = Guid.Empty;
+            Cluster.Until($"{osd.Name} to be removed", async session =>
+            {
+                ClusterMap map = await Cluster.MapAsync(session);
+                cluster = map.Cluster!.Uuid;
+                if (!map.TryGetOsd(id, out _)) { return null; }
+                ControlReply reply = await ClusterCalls.TryAsync(session,
+                    new ControlRequest { OsdRemove = new OsdRemoveRequest { Id = id.Value } });
+                if (reply.Status is ControlStatus.StatusWrongState) { return reply.Text; }
+                ClusterSession.Require(reply, "leave");
+                return null;
+            });
+            // With its label, the disk would not be free, and udev would go on starting its OSD.
+            if (ThisHost.LabelOf(device) is { } label && (label.Cluster, label.NodeId) == (cluster, id.Value))
+            {
+                Disk.Clear(device);
+            }
+            HostPaths.Delete(Files.EnvironmentOf(osd));
+            ClusterCalls.Tell($"{osd.Name} is removed");
+        }
+    }
+
+    /// <summary>Removes the gateway and the monitor. Afterwards only the host's key is left in the cluster.</summary>
+    private void RemoveServers()
+    {
+        host.Servers.Stop(Server.Vhost);
+        host.Servers.Stop(Server.Nvmf);
+        Cluster.Until("the gateway to be forgotten", async session =>
+        {
+            ControlReply reply = await ClusterCalls.TryAsync(session,
+                new ControlRequest { GatewayForget = new GatewayForgetRequest { Name = _name } });
+            return reply.Status is ControlStatus.StatusWrongState ? reply.Text : null;
+        });
+        ClusterMap map = Cluster.Map();
+        bool isLast = IsLast(map);
+        if (isLast && WhyNot(map) is { } why)
+        {
+            throw new OperatorException(ExitCode.WrongState, $"leave: {_name} cannot leave: {why}");
+        }
+        if (!isLast && host.MonitorIn(map) is { } mon)
+        {
+            host.RemoveMonitor(mon);
+            ClusterCalls.Tell($"mon.{mon.Id.Value} is removed");
+            map = Cluster.Map();
+        }
+        host.NoteMonitors(map);
+        if (!isLast) { RenewAdminKey(map); }
+        if (!isLast && HostClients.LacksMonitors(map.Cluster!))
+        {
+            Notes.Add($"The cluster has {map.Cluster!.Mons.Count} of {HostClients.Monitors} monitors. A host without one "
+                + "gets it from 'fastblock join --disks none' with a new token.");
+        }
+        State.Leaving = isLast ? Ended : Emptied;
+        State.Save();
+    }
+
+    /// <summary>Writes the present monitors into the administrator's key, which may know this host's alone.</summary>
+    private void RenewAdminKey(ClusterMap map)
+    {
+        if (ThisHost.KeyIn(Files.AdminKey) is not { } key || key.Cluster != map.Cluster!.Uuid) { return; }
+        HostPaths.Write(Files.AdminKey, KeyText.ToPem(key with { Mons = MonsFile.MembersOf(map.Cluster) }),
+            HostPaths.ForOwner);
+    }
+}

@@ -1,0 +1,263 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Native.OpenSsl;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Setup.Disks;
+using Fastblock.Roles.Setup.Doctor;
+using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Shared.Access.KeyFiles;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Label;
+
+namespace Fastblock.Roles.Setup.Steps;
+
+/// <summary>The steps that init and join share. Each looks at what is there and does what is missing, so the commands
+/// go on where they were killed, and may be repeated to add disks.</summary>
+internal sealed class HostSetup(ThisHost host, HostWishes wishes)
+{
+    /// <summary>Time limit of each wait.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+
+    private const int MonitorAttempts = 3;
+
+    private List<Disk> _disks = [];
+
+    private HostPaths Files => host.Files;
+    private HostState State => host.State;
+
+    /// <summary>Checks the host, shows the plan, and has it confirmed. Only then it writes the first note.</summary>
+    /// <param name="cluster">Null = the cluster does not exist yet.</param>
+    /// <param name="network">Finds the network of a host that has not begun.</param>
+    /// <param name="plan">Follows the name of the host.</param>
+    public void Begin(Guid? cluster, Func<HostNetwork> network, string plan)
+    {
+        bool isNew = !State.Exists;
+        if (isNew)
+        {
+            Name();
+            State.MonAddress = new NetAddress(network().Address, MonNames.PortDefault).ToString();
+        }
+        else { RefuseOther(); }
+        if (!File.Exists(Files.Config)) { Examine(); }
+        _disks = DiskChoice.Of(wishes.Disks, Files.Root, cluster, Console.Error);
+        int formatted = _disks.FindAll(disk => disk.IsNew).Count;
+        if (isNew || formatted > 0)
+        {
+            host.Confirm($"{State.Host} ({Address.Address}) {plan}, with {formatted} new OSD{(formatted == 1 ? "" : "s")}");
+        }
+        List<Server> known = State.FrontEnds;
+        State.FrontEnds = [.. known, .. wishes.FrontEnds.FindAll(server => !known.Contains(server))];
+        State.Save();
+    }
+
+    /// <summary>Address of this host, with the port of a monitor.</summary>
+    public NetAddress Address => NetAddress.TryParse(State.MonAddress, 0, out NetAddress? address) ? address
+        : throw new OperatorException(ExitCode.WrongState, $"{Files.State} is damaged: MON_ADDRESS is no address");
+
+    /// <summary>Returns the network around <see cref="Address"/>: the one that --network names, or that of the
+    /// interface.</summary>
+    public Subnet Network()
+    {
+        HostNetwork? found = wishes.Network is { } named ? HostNetwork.Named(named, "--network", ListenPlace.Own())
+            : HostNetwork.Around(Address.Address, ListenPlace.Own());
+        return found is not null && found.Network.Contains(Address.Address) ? found.Network
+            : throw new OperatorException(ExitCode.WrongState, $"{host.Doing} has begun here with the address "
+                + $"{Address.Address}: go on with its network, or begin anew after 'fastblock leave --force'");
+    }
+
+    /// <summary>Returns the request by which this host's key becomes known.</summary>
+    public ControlRequest JoinRequest(KeyFile key, HostSettingsRecord settings) => new()
+    {
+        HostJoin = new HostJoinRequest
+        {
+            Host = State.Host,
+            PublicKey = KeyBytes.Of(new SigningKey(key.Secret).Public),
+            MonAddress = State.MonAddress,
+            Settings = settings,
+        },
+    };
+
+    /// <summary>Returns settings for a cluster that has none yet.</summary>
+    public HostSettingsRecord Propose(Subnet? between)
+    {
+        byte[] secret = new byte[16];
+        KernelSecrets.Instance.Fill(secret);
+        return new HostSettingsRecord
+        {
+            Network = Network().ToString(),
+            ClusterNetwork = between?.ToString() ?? "",
+            MetricsToken = File.Exists(Files.MetricsToken) ? File.ReadAllText(Files.MetricsToken).Trim()
+                : Convert.ToHexStringLower(secret),
+        };
+    }
+
+    /// <summary>Writes the files that servers need. A configuration that is there stays: the operator may have changed
+    /// it.</summary>
+    /// <param name="mons">Monitors to begin with.</param>
+    public void Configure(HostSettingsRecord settings, IReadOnlyList<string> mons)
+    {
+        HostPaths.MakeFolder(Files.Lib);
+        host.Servers.HandOver(Files.Lib, mayWrite: true);
+        if (!File.Exists(Files.MetricsToken))
+        {
+            HostPaths.Write(Files.MetricsToken, settings.MetricsToken + "\n", HostPaths.ForServers);
+        }
+        host.Servers.HandOver(Files.MetricsToken, mayWrite: false);
+        if (MonsFile.Read(Files.Mons).Count == 0 || !File.Exists(Files.Config)) { MonsFile.Write(Files.Mons, mons); }
+        if (File.Exists(Files.Config)) { return; }
+        // A host behind a router has networks of its own.
+        Subnet network = Subnet.TryParse(settings.Network, out Subnet? shared)
+            && Address.Address.Equals(ListenPlace.OwnIn(shared, ListenPlace.Own())) ? shared : Network();
+        _ = Subnet.TryParse(settings.ClusterNetwork, out Subnet? between);
+        HostPaths.Write(Files.Config, HostConfig.TextOf(Files, network, between), HostPaths.ForAll);
+    }
+
+    /// <summary>Starts this host's monitor, if it has a store. The others may need it for a majority.</summary>
+    public void StartMonitor()
+    {
+        if (!File.Exists(Files.MonStore)) { return; }
+        host.Servers.HandOver(Files.MonStore, mayWrite: true);
+        host.Servers.Start(Server.Mon);
+    }
+
+    /// <summary>Gives this host a monitor if the cluster lacks one. A store gets its name only when it is complete.
+    /// </summary>
+    public void AddMonitor()
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            ClusterMap map = host.Cluster.Map();
+            MonInfo? listed = host.MonitorIn(map);
+            if (listed is not null && ThisHost.LabelOf(Files.MonStore)?.Device == listed.Store) { return; }
+            if (listed is not null)
+            {
+                ClusterCalls.Tell($"mon.{listed.Id.Value} has no store here, and is made again");
+                host.RemoveMonitor(listed);
+            }
+            else if (!HostClients.LacksMonitors(map.Cluster!)) { return; }
+            if (ThisHost.LabelOf(Files.MonStore) is { } old && old.Cluster != map.Cluster!.Uuid) { throw Foreign(); }
+            host.Servers.Stop(Server.Mon);
+            HostPaths.Delete(Files.MonStore);
+            try
+            {
+                host.Run("mon", "add", "--device", HostPaths.DraftOf(Files.MonStore), "--address", State.MonAddress,
+                    "--key", Files.HostKey);
+                HostPaths.Complete(Files.MonStore);
+            }
+            catch (OperatorException) when (attempt < MonitorAttempts)
+            {
+                // Another host has added the third monitor, or the child of a killed command has added this one.
+            }
+        }
+    }
+
+    /// <summary>Starts the monitor, the OSDs and the front ends, and waits until the cluster has them.</summary>
+    public HostReport Finish()
+    {
+        host.Servers.HandOver(Files.HostKey, mayWrite: false);
+        MonInfo? mon = host.MonitorIn(host.Cluster.Map());
+        if (mon is not null && File.Exists(Files.MonStore))
+        {
+            StartMonitor();
+            ServerWaits.ForMonitor(host, mon.Id.Value);
+            ClusterCalls.Tell($"mon.{mon.Id.Value} runs at {mon.Address}");
+        }
+        foreach (Disk disk in _disks) { AddOsd(disk); }
+        ClusterMap map = host.Cluster.Map();
+        List<(uint Id, string Device)> osds = [];
+        foreach (Server osd in host.Servers.Osds())
+        {
+            string device = host.Servers.DeviceOf(osd);
+            if (ThisHost.LabelOf(device) is not { } label || !IsListed(map, label)) { continue; }
+            host.Servers.StartOsd(osd, device);
+            osds.Add((label.NodeId, new FileInfo(device).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? device));
+        }
+        foreach ((uint id, string _) in osds) { ServerWaits.ForOsd(host, Server.Osd(id), id, bootsBefore: 0); }
+        foreach (Server frontEnd in State.FrontEnds)
+        {
+            host.Servers.Start(frontEnd);
+            ServerWaits.ForFrontEnd(host, frontEnd);
+        }
+        map = host.Cluster.Map();
+        host.NoteMonitors(map);
+        return new HostReport(host, map, mon, osds);
+    }
+
+    private void AddOsd(Disk disk)
+    {
+        ClusterMap map = host.Cluster.Map();
+        if (Disk.Examine(disk.Path, map.Cluster!.Uuid).Label is null)
+        {
+            string rack = wishes.Rack.Length > 0 ? wishes.Rack : map.Osds.Find(osd => osd.Host == State.Host)?.Rack ?? "";
+            host.Run("osd", "mkfs", "--device", disk.Path, "--host", State.Host, "--rack", rack, "--key", Files.HostKey);
+            map = host.Cluster.Map();
+        }
+        if (ThisHost.LabelOf(disk.Path) is not { } label || !IsListed(map, label))
+        {
+            throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: {disk.Path} has the label of an OSD that "
+                + "the cluster has removed. If its data is not needed any more, 'blkdiscard' clears a disk");
+        }
+        host.Servers.StartOsd(Server.Osd(label.NodeId), disk.Path);
+        ClusterCalls.Tell($"osd.{label.NodeId} runs on {disk.Path}");
+    }
+
+    private static bool IsListed(ClusterMap map, DeviceLabel label) => label.Kind is NodeKind.Osd
+        && map.TryGetOsd(new OsdId(label.NodeId), out OsdInfo? osd) && osd.Device == label.Device;
+
+    /// <summary>Names a new host. Refuses one with files that these commands have not written.</summary>
+    private void Name()
+    {
+        if (File.Exists(Files.MonStore)) { throw Foreign(); }
+        if (Array.Find([Files.Config, Files.HostKey], File.Exists) is { } there)
+        {
+            throw new OperatorException(ExitCode.Exists, $"{host.Doing}: {there} exists, so this host was set up by "
+                + "hand: go on by hand, or move the file away");
+        }
+        State.Host = wishes.Host ?? (HostClients.IsValid(HostName.Full) ? HostName.Full
+            : throw new OperatorException(ExitCode.Usage,
+                $"{host.Doing}: '{HostName.Full}' cannot be the name of a host: with --host NAME, {HostClients.NameRule}"));
+        State.IsDetached = wishes.IsDetached || !Files.IsSystem || !SystemdServers.IsPresent;
+        if (!State.IsDetached && !SystemdServers.HasUnits)
+        {
+            throw new OperatorException(ExitCode.NotFound, $"{host.Doing}: systemd does not know {Server.Mon.Unit}: "
+                + "install the package, or give --no-systemd");
+        }
+    }
+
+    /// <summary>Refuses options that contradict an earlier run.</summary>
+    private void RefuseOther()
+    {
+        if (State.Leaving.Length > 0)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                $"{host.Doing}: this host is leaving its cluster: 'fastblock leave' finishes that");
+        }
+        if (wishes.Host is { } name && name != State.Host)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                $"{host.Doing}: this host has the name {State.Host} until 'fastblock leave'");
+        }
+        _ = Network();
+    }
+
+    private OperatorException Foreign() => new(ExitCode.Exists, $"{host.Doing}: {Files.MonStore} is the store of a "
+        + "monitor that was made earlier: 'fastblock inspect' names its cluster. Move it away if that one has ended");
+
+    /// <summary>Shows the findings of the doctor. Only a host that cannot work is refused.</summary>
+    private void Examine()
+    {
+        if (OpenSslLibrary.WhyMissing is { } missing) { throw new OperatorException(ExitCode.Failed, missing); }
+        DoctorReport report = DoctorCommand.Examine(new FastblockConfig(), [], clusterTimeout: null);
+        if (report.Findings.Count > 0) { report.WriteText(Console.Error); }
+        if (report.IsUnfit)
+        {
+            throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: this host cannot run fastblock as it is");
+        }
+    }
+}

@@ -1,0 +1,190 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Threading;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Storage.Label;
+
+namespace Fastblock.Roles.Setup.Steps;
+
+/// <summary>Restarts the servers of a host one after the other, in its turn (docs/operate/upgrade.md).</summary>
+internal sealed class RollingRestart(ThisHost host)
+{
+    /// <summary>Time in which NVMe hosts connect again to a gateway that was gone.</summary>
+    private const int ReconnectSeconds = 15;
+
+    /// <summary>Time until the reports of OSDs are about a new process. Newer monitors see to that themselves.
+    /// </summary>
+    private const int SettleMillis = 2000;
+
+    /// <summary>The health codes that a restart causes, and that end by themselves. No others are waited for.</summary>
+    private static readonly string[] Passing =
+        ["MON_DOWN", "PG_NO_QUORUM", "PG_INACTIVE", "PG_UNKNOWN", "PG_DEGRADED"];
+
+    private readonly NoteFile _notes = new(host.Files.Restart);
+    private readonly HostServers _servers = host.Servers;
+
+    /// <summary>Codes that the cluster had before: a host that is dead elsewhere must not prevent an upgrade.</summary>
+    private List<string>? _before;
+    private bool _hasOldLeader;
+
+    private ClusterCalls Cluster => host.Cluster;
+
+    /// <summary>Name of this host in the cluster.</summary>
+    public string Name => host.State.Exists ? host.State.Host : HostName.Full;
+
+    /// <param name="isForced">True to ask the cluster nothing.</param>
+    /// <returns>The servers that were started or restarted.</returns>
+    public List<Server> Run(bool isForced)
+    {
+        if (host.State.Leaving.Length > 0)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                "restart: this host is leaving its cluster: 'fastblock leave' finishes that");
+        }
+        _ = Cluster.Config(); // no server is stopped for a configuration with which it would not start
+        List<Server> running = _servers.Running(), stopped = Stopped(running);
+        if (running.Count + stopped.Count == 0)
+        {
+            throw new OperatorException(ExitCode.NotFound, "restart: no server of this host runs"
+                + (_servers is SystemdServers ? " as a unit of the package" : " that 'fastblock init' or 'join' has made"));
+        }
+        Resume();
+        // They need no turn, and the cluster may need them.
+        stopped.ForEach(_servers.Start);
+        List<Server> due = running.FindAll(server => Array.IndexOf(_notes.WordsOf("DONE"), server.Name) < 0);
+        due.Sort(Server.Compare);
+        if (isForced) { due.ForEach(_servers.Restart); }
+        else
+        {
+            if (stopped.Contains(Server.Mon)) { Await(Server.Mon, 0); }
+            host.NoteMonitors(Cluster.Map());
+            foreach (Server server in stopped)
+            {
+                Await(server, 0);
+                NoteDone(server, "started");
+            }
+            using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]));
+            if (due.Count > 0) { Cluster.Until("the turn", turn.WhyNotAsync); }
+            foreach (Server server in due) { Restart(server, turn); }
+        }
+        _notes.Delete();
+        return [.. stopped, .. due];
+    }
+
+    /// <summary>Lists the servers that should run and do not. With systemd, these were stopped on purpose.</summary>
+    private List<Server> Stopped(List<Server> running)
+    {
+        if (_servers is SystemdServers || !host.State.Exists) { return []; }
+        List<Server> all = [.. _servers.Osds(), .. host.State.FrontEnds];
+        if (File.Exists(host.Files.MonStore)) { all.Insert(0, Server.Mon); }
+        return all.FindAll(server => !running.Contains(server));
+    }
+
+    /// <summary>Goes on with the notes of a restart that has not finished, unless the executable or the configuration
+    /// has changed since.</summary>
+    private void Resume()
+    {
+        string version = $"{File.GetLastWriteTimeUtc(OwnExecutable.Path).Ticks}-{new FileInfo(OwnExecutable.Path).Length}"
+            + $"-{File.GetLastWriteTimeUtc(host.Files.Config).Ticks}";
+        if (_notes["VERSION"] != version) { (_notes["VERSION"], _notes["DONE"]) = (version, ""); }
+        if (!Guid.TryParse(_notes["HOLDER"], out _)) { _notes["HOLDER"] = Guid.NewGuid().ToString(); }
+        if (_notes["DONE"].Length > 0) { ClusterCalls.Tell($"an earlier run has restarted {_notes["DONE"]}"); }
+        _notes.Save();
+    }
+
+    private void NoteDone(Server server, string done)
+    {
+        _notes["DONE"] = $"{_notes["DONE"]} {server.Name}".Trim();
+        _notes.Save();
+        ClusterCalls.Tell($"{server.Name} is {done}");
+    }
+
+    private void Restart(Server server, RestartTurn turn)
+    {
+        ulong boots = 0;
+        int gateways = 0;
+        Cluster.Until($"the moment to stop {server.Name}", async session =>
+        {
+            ClusterMap map = await Cluster.MapAsync(session);
+            uint? id = IdOf(server, map);
+            boots = server.IsOsd && map.TryGetOsd(new OsdId(id!.Value), out OsdInfo? osd) ? osd.Boots : 0;
+            gateways = map.Fabrics.Gateways.Count;
+            // The turn is asked for last: it must not have ended while the other questions took long.
+            return await WhyNotHealthyAsync(session) ?? (id is null ? null : await WhyNotStopAsync(session, server, id.Value))
+                ?? await turn.WhyNotAsync(session);
+        });
+        _servers.Restart(server);
+        Await(server, boots);
+        if (_hasOldLeader && server.IsOsd) { Thread.Sleep(SettleMillis); }
+        Cluster.Until($"the cluster to be as healthy as before {server.Name} stopped", WhyNotHealthyAsync);
+        if (server == Server.Nvmf && gateways > 1)
+        {
+            ClusterCalls.Tell($"waiting {ReconnectSeconds} s for NVMe hosts to connect again, before another gateway stops");
+            Thread.Sleep(TimeSpan.FromSeconds(ReconnectSeconds));
+        }
+        NoteDone(server, "restarted");
+    }
+
+    private void Await(Server server, ulong bootsBefore)
+    {
+        if (server.IsOsd) { ServerWaits.ForOsd(host, server, IdOf(server, Cluster.Map())!.Value, bootsBefore); }
+        else if (server != Server.Mon) { ServerWaits.ForFrontEnd(host, server); }
+        else if (LabelOf(server) is { } label) { ServerWaits.ForMonitor(host, label.NodeId); }
+    }
+
+    private DeviceLabel? LabelOf(Server server) => ThisHost.LabelOf(_servers.DeviceOf(server));
+
+    /// <returns>Null for a front end.</returns>
+    private uint? IdOf(Server server, ClusterMap map)
+    {
+        if (!server.IsOsd && server != Server.Mon) { return null; }
+        if ((LabelOf(server)?.NodeId ?? server.Id) is { } id) { return id; }
+        foreach (MonInfo mon in server.IsOsd ? [] : map.Cluster!.Mons)
+        {
+            if (LocalRoute.IsOwn(mon.Address)) { return mon.Id.Value; }
+        }
+        throw new OperatorException(ExitCode.NotFound, $"restart: {_servers.DeviceOf(server)} does not tell which "
+            + $"server {server.Unit} runs: set FASTBLOCK_DEVICE in {host.Files.EnvironmentOf(server)}");
+    }
+
+    private async ReactorTask<string?> WhyNotStopAsync(ClusterSession session, Server server, uint id)
+    {
+        OkToStopRequest request = new();
+        (server.IsOsd ? request.Osds : request.Mons).Add(id);
+        ControlReply reply = await ClusterCalls.TryAsync(session, new ControlRequest { OkToStop = request });
+        if (reply.Status is ControlStatus.StatusInvalid)
+        {
+            // An old monitor cannot tell which PGs would stop, so none may lack a replica.
+            (_hasOldLeader, _before) = (true, []);
+            return await WhyNotHealthyAsync(session);
+        }
+        ClusterSession.Require(reply, "restart");
+        bool waits = reply.OkToStopResult.Verdict is StopVerdict.StopWait;
+        foreach (StopObstacle obstacle in reply.OkToStopResult.Obstacles)
+        {
+            if (!waits) { ClusterCalls.Tell($"while {server.Name} restarts: {obstacle.Text}"); }
+            else if (!obstacle.Lasting) { return obstacle.Text; }
+        }
+        return waits ? "the monitors say so" : null;
+    }
+
+    /// <returns>Null unless the cluster has a passing trouble that it did not have at first.</returns>
+    private async ReactorTask<string?> WhyNotHealthyAsync(ClusterSession session)
+    {
+        ControlReply reply = await Cluster.AskAsync(session, new ControlRequest { Health = new HealthRequest() });
+        List<HealthItem> items = [.. reply.HealthResult.Items];
+        items = items.FindAll(item => Array.IndexOf(Passing, item.Code) >= 0);
+        if (items.Find(item => item.Code == "PG_UNKNOWN") is { } unknown) { return unknown.Summary; }
+        _before ??= items.ConvertAll(item => item.Code);
+        return items.Find(item => !_before.Contains(item.Code)) is { } fresh ? $"{fresh.Code}: {fresh.Summary}" : null;
+    }
+}

@@ -1,0 +1,192 @@
+using System;
+using System.Collections.Generic;
+using System.CommandLine;
+using System.Globalization;
+using System.IO;
+using System.Text;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Native.OpenSsl;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Shared.Access;
+using Fastblock.Roles.Shared.Access.KeyFiles;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Label;
+
+namespace Fastblock.Roles.Setup.Steps;
+
+/// <summary>The host that a command changes: its files, its servers and its cluster. It holds the host's lock.
+/// </summary>
+internal sealed class ThisHost : IDisposable
+{
+    public static readonly Option<string?> RootOption = new("--root")
+    {
+        Description = "Folder to use instead of /, for etc/fastblock, var/lib/fastblock and all other files of the "
+            + "host. Its servers run without systemd.",
+        HelpName = "DIR",
+    };
+
+    public static readonly Option<bool> YesOption = new("--yes", "-y") { Description = "Do not ask." };
+
+    private readonly ParseResult _parsed;
+    private readonly IDisposable _lock;
+
+    /// <param name="patience">Time limit of each wait, unless --timeout is given; null = none.</param>
+    public ThisHost(ParseResult parsed, TimeSpan? patience)
+    {
+        (_parsed, Doing, Files) = (parsed, parsed.CommandResult.Command.Name, FilesOf(parsed));
+        TimeSpan timeout = CommonOptions.TimeoutOf(parsed);
+        if (Files.IsSystem && !Environment.IsPrivilegedProcess)
+        {
+            throw new OperatorException(ExitCode.Permission,
+                $"{Doing} changes this host: run it as root, or with --root DIR on a folder of your own");
+        }
+        _lock = Files.Lock();
+        State = new HostState(Files);
+        Cluster = new ClusterCalls(() => ConfigOf(parsed, Files, File.Exists(Files.HostKey) ? Files.HostKey : null),
+            Doing, timeout, parsed.GetResult(CommonOptions.Timeout) is { Implicit: false } ? timeout : patience);
+    }
+
+    /// <summary>The command, for messages.</summary>
+    public string Doing { get; }
+
+    public HostPaths Files { get; }
+    public HostState State { get; }
+
+    /// <summary>The cluster, reached with the host's key.</summary>
+    public ClusterCalls Cluster { get; }
+
+    public bool Json => _parsed.GetValue(CommonOptions.Json);
+
+    public HostServers Servers => State.IsDetached || !Files.IsSystem || !SystemdServers.IsPresent
+        ? new DetachedServers(Files, State.Host) : new SystemdServers(Files);
+
+    public static HostPaths FilesOf(ParseResult parsed)
+    {
+        string root = parsed.GetValue(RootOption) ?? "/";
+        return root.Length > 0 && NoteFile.CanHold(Path.GetFullPath(root)) && !File.Exists(root)
+            ? new HostPaths(Path.TrimEndingDirectorySeparator(Path.GetFullPath(root)))
+            : throw new OperatorException(ExitCode.Usage, "--root: name a folder, without quotes, \\ or $ in its path");
+    }
+
+    /// <summary>Returns the configuration of a host. Its own file wins over one in the working folder.</summary>
+    /// <param name="key">Key file to use unless --key names one; null = the usual places.</param>
+    public static FastblockConfig ConfigOf(ParseResult parsed, HostPaths files, string? key)
+    {
+        bool isOwn = parsed.GetValue(CommonOptions.Config) is null && File.Exists(files.Config);
+        FastblockConfig config = CommonOptions.ConfigOf(parsed, isOwn ? files.Config : CommonOptions.FileOf(parsed));
+        if (key is null || parsed.GetValue(CommonOptions.Key) is not null) { return config; }
+        KeyPlaces places = new() { Named = key, Mons = config.Cluster.KeyPlaces!.Mons };
+        return config with { Cluster = config.Cluster with { KeyPlaces = places } };
+    }
+
+    /// <summary>Returns the cluster, reached with another key and at other monitors.</summary>
+    /// <param name="place">Origin of the key, for messages.</param>
+    public ClusterCalls ClusterWith(KeyFile key, string place, IReadOnlyList<string> mons) => Cluster with
+    {
+        Config = () => new FastblockConfig
+        {
+            Cluster = new ClusterConfig
+            {
+                Mons = mons,
+                KeyPlaces = new KeyPlaces { Mons = mons }.With(new FoundKey(key, place, IsNamed: true)),
+            },
+        },
+    };
+
+    /// <summary>Returns the key in a file; null if there is no file.</summary>
+    public static KeyFile? KeyIn(string path) => File.Exists(path) ? KeyReader.Read(path, out _) : null;
+
+    /// <summary>Returns the host's key. Makes it, for the cluster of another key, if there is none.</summary>
+    public KeyFile EnsureKey(KeyFile other)
+    {
+        if (KeyIn(Files.HostKey) is { } known && known.Cluster == other.Cluster) { return known; }
+        SigningKey pair = SigningKey.Create(KernelSecrets.Instance);
+        string name = HostClients.NameOf(State.Host);
+        KeyFile key = other with
+        {
+            Name = name,
+            Secret = pair.Secret.ToArray(),
+            Certificate = ClientKeys.CertificateOf(pair, name).Der,
+        };
+        HostPaths.Write(Files.HostKey, KeyText.ToPem(key), HostPaths.ForServers);
+        return key;
+    }
+
+    /// <summary>Writes the present monitors to the file that the configuration names, if init or join has written
+    /// that.</summary>
+    public void NoteMonitors(ClusterMap map)
+    {
+        if (State.Exists) { MonsFile.Write(Files.Mons, MonsFile.MembersOf(map.Cluster!)); }
+    }
+
+    /// <summary>Returns the monitor at this host's address; null = the cluster has none there.</summary>
+    public MonInfo? MonitorIn(ClusterMap map)
+    {
+        foreach (MonInfo mon in map.Cluster!.Mons)
+        {
+            if (mon.Address.ToString() == State.MonAddress) { return mon; }
+        }
+        return null;
+    }
+
+    /// <summary>Removes this host's monitor from the cluster, and waits until it has left the group.</summary>
+    public void RemoveMonitor(MonInfo mon)
+    {
+        _ = Cluster.Ask(new ControlRequest { MonRemove = new MonRemoveRequest { Id = mon.Id.Value } });
+        Cluster.Until($"mon.{mon.Id.Value} to leave", async session =>
+        {
+            ClusterMap map = await Cluster.MapAsync(session);
+            if (MonitorIn(map) is not null) { return "the monitors have not agreed on it yet"; }
+            NoteMonitors(map);
+            return null;
+        });
+    }
+
+    /// <summary>Returns the label of a device; null if it has none that can be read.</summary>
+    public static DeviceLabel? LabelOf(string device) =>
+        LabelPeek.TryRead(device, out LabelResult read) is Errno.None ? read.Label : null;
+
+    /// <summary>Runs another command of this executable, with the host's configuration. Its error becomes that of this
+    /// command.</summary>
+    public void Run(params string[] arguments)
+    {
+        string seconds = Cluster.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture);
+        (int code, string _, string error) =
+            OwnExecutable.Run([.. arguments, "--config", Files.Config, "--timeout", seconds]);
+        if (code == 0) { return; }
+        throw new OperatorException(Enum.IsDefined((ExitCode)code) ? (ExitCode)code : ExitCode.Failed,
+            $"{Doing}: {error.Replace("fastblock: ", "", StringComparison.Ordinal).Trim()}");
+    }
+
+    /// <summary>Asks the operator, unless --yes is given. Anything but yes ends the command.</summary>
+    public void Confirm(string plan)
+    {
+        ClusterCalls.Tell(plan);
+        if (_parsed.GetValue(YesOption)) { return; }
+        Console.Error.Write("Go on? [y/N] ");
+        Console.Error.Flush();
+        if (ReadLine() is "y" or "Y" or "yes" or "Yes" or "YES") { return; }
+        throw new OperatorException(ExitCode.Failed, $"{Doing}: nothing was changed; --yes goes on without asking");
+    }
+
+    /// <summary>Reads a line of at most 4096 bytes from stdin, and nothing beyond it.</summary>
+    public static string ReadLine()
+    {
+        using Stream input = Console.OpenStandardInput();
+        byte[] line = new byte[4096];
+        int length = 0;
+        while (length < line.Length && input.ReadByte() is >= 0 and not '\n' and int next)
+        {
+            line[length++] = (byte)next;
+        }
+        return Encoding.UTF8.GetString(line, 0, length).Trim();
+    }
+
+    public void Dispose() => _lock.Dispose();
+}

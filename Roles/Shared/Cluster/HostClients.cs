@@ -1,0 +1,36 @@
+using System;
+using Fastblock.Net.Proto;
+
+namespace Fastblock.Roles.Shared.Cluster;
+
+/// <summary>Names and limits of the clients that stand for hosts and tokens (docs/decisions/hosts-and-tokens.md).
+/// </summary>
+internal static class HostClients
+{
+    /// <summary>Hosts add monitors until the cluster has this many.</summary>
+    public const int Monitors = 3;
+
+    /// <summary>Time in which a token can be used.</summary>
+    public const long TokenMillis = 3_600_000;
+
+    public const string NameRule = "use 1 to 59 letters, digits, '.', '_' or '-', beginning with a letter or digit";
+
+    private const string Prefix = "host.";
+
+    /// <summary>Returns the name of a host's client.</summary>
+    public static string NameOf(string host) => Prefix + host;
+
+    /// <returns>The host that a client stands for; null if the name is not that of a host's client.</returns>
+    public static string? HostOf(string client) =>
+        client.StartsWith(Prefix, StringComparison.Ordinal) ? client[Prefix.Length..] : null;
+
+    public static bool IsValid(string host) => Names.IsValid(host) && Names.IsValid(NameOf(host));
+
+    /// <summary>True if a host may add its monitor: there are too few, with those that are joining.</summary>
+    public static bool LacksMonitors(ClusterInfo cluster)
+    {
+        int staying = 0;
+        foreach (MonInfo mon in cluster.Mons) { staying += mon.State is MonRecordState.MonLeaving ? 0 : 1; }
+        return staying < Monitors;
+    }
+}

@@ -1,0 +1,71 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Text;
+using Fastblock.Native.Base;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Storage.Device;
+
+namespace Fastblock.Roles.Shared.Settings;
+
+/// <summary>The file of the setting cluster.mons_file: the addresses of the present monitors, one in each line. The
+/// host's monitor keeps it up to date, so that commands find the cluster after monitors have come and gone.</summary>
+internal static class MonsFile
+{
+    private const int MaxBytes = 4096;
+
+    /// <summary>Returns the addresses in the file; none if it cannot be read.</summary>
+    public static List<string> Read(string path)
+    {
+        try
+        {
+            using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            byte[] bytes = new byte[MaxBytes];
+            string text = Encoding.UTF8.GetString(bytes, 0, file.ReadAtLeast(bytes, MaxBytes, false));
+            List<string> lines = [.. text.Split('\n', StringSplitOptions.TrimEntries)];
+            return lines.FindAll(line => NetAddress.TryParse(line, MonNames.PortDefault, out _));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Returns the addresses of the monitors that can be asked.</summary>
+    public static List<string> MembersOf(ClusterInfo cluster)
+    {
+        List<string> mons = [];
+        foreach (MonInfo mon in cluster.Mons)
+        {
+            if (mon.IsMember) { mons.Add(mon.Address.ToString()); }
+        }
+        return mons;
+    }
+
+    /// <summary>Replaces the file, durably, unless it has these addresses. Every user may read it.</summary>
+    public static void Write(string path, IReadOnlyList<string> mons)
+    {
+        string text = string.Join('\n', mons);
+        if (mons.Count == 0 || text == string.Join('\n', Read(path))) { return; }
+        string draft = $"{path}.{Environment.ProcessId}"; // the monitor and a command may write at the same time
+        File.Delete(draft);
+        try
+        {
+            using (FileStream file = new(draft, FileMode.CreateNew, FileAccess.Write, FileShare.ReadWrite))
+            {
+                File.SetUnixFileMode(file.SafeFileHandle,
+                    UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+                file.Write(Encoding.UTF8.GetBytes(text + "\n"));
+                file.Flush(flushToDisk: true);
+            }
+            File.Move(draft, path, overwrite: true);
+        }
+        finally { File.Delete(draft); }
+        if (UringFile.SyncDirectoryOf(path) is not (Errno.None or Errno.Invalid) and Errno error)
+        {
+            throw OperatorException.FromErrno(error, $"the folder of {path} cannot be written");
+        }
+    }
+}
