@@ -12,6 +12,7 @@ using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Nvmf.Service;
 using Fastblock.Roles.Osd.Commands;
+using Fastblock.Roles.Setup;
 using Fastblock.Roles.Setup.Doctor;
 using Fastblock.Roles.Setup.Manual;
 using Fastblock.Roles.Shared.CommandLine;
@@ -83,6 +84,8 @@ internal static class Program
 
     private static Command[] Commands() =>
     [
+        InitCommand.Create(), JoinCommand.Create(), JoinCommand.CreateToken(), RestartCommand.Create(),
+        LeaveCommand.Create(),
         VstartCommand.Create(), MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
         NbdCommand.Create(), VhostCommand.Create(), NvmfCommand.Create(), BenchCommand.Create(),
         StatusCommand.Create(), HealthCommand.Create(), DfCommand.Create(), ClusterCommand.Create(),

@@ -81,6 +81,7 @@ public sealed class CommandRightsTests
         ("?pg scrub 1.0", "admin"),
         ("pg recover 1.0", "admin"),
         ("auth add bob --may admin --out -", "admin"),
+        ("token", "admin"),
         ("auth ls", Known),
         ("auth rights nobody --may admin", "admin"),
         ("auth rm nobody", "admin"),

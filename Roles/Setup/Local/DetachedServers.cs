@@ -44,12 +44,6 @@ internal sealed class DetachedServers(HostPaths files, string host) : HostServer
 
     public override void Stop(Server server) => Stop(MarkOf(server));
 
-    public override void Restart(Server server)
-    {
-        Stop(server);
-        Start(server);
-    }
-
     public override void RequireAlive(Server server) => RequireAlive(server, MarkOf(server));
 
     /// <summary>The servers run as the user of the command.</summary>

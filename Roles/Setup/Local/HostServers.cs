@@ -24,9 +24,6 @@ internal abstract class HostServers(HostPaths files)
     /// <summary>Stops a server for good, and returns when it has ended.</summary>
     public abstract void Stop(Server server);
 
-    /// <summary>Stops a server, and starts it from the executable that is installed now.</summary>
-    public abstract void Restart(Server server);
-
     /// <summary>Throws, with the end of its log, if a server that was started has given up.</summary>
     public abstract void RequireAlive(Server server);
 

@@ -63,7 +63,7 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
         _ = Run("systemctl", "reset-failed", server.Unit); // a removed server ends with an error
     }
 
-    public override void Restart(Server server) => Control("restart", server);
+    public static void Restart(Server server) => Control("restart", server);
 
     public override void RequireAlive(Server server)
     {

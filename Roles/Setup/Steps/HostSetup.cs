@@ -46,7 +46,9 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         else { RefuseOther(); }
         if (!File.Exists(Files.Config)) { Examine(); }
         _disks = DiskChoice.Of(wishes.Disks, Files.Root, cluster, Console.Error);
-        int formatted = _disks.FindAll(disk => disk.IsNew).Count;
+        List<string> fresh = _disks.FindAll(disk => disk.IsNew).ConvertAll(disk => disk.Path);
+        int formatted = fresh.Count;
+        if (formatted > 0) { ExamineDisks(fresh); }
         if (isNew || formatted > 0)
         {
             host.Confirm($"{State.Host} ({Address.Address}) {plan}, with {formatted} new OSD{(formatted == 1 ? "" : "s")}");
@@ -254,10 +256,17 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
     {
         if (OpenSslLibrary.WhyMissing is { } missing) { throw new OperatorException(ExitCode.Failed, missing); }
         DoctorReport report = DoctorCommand.Examine(new FastblockConfig(), [], clusterTimeout: null);
-        if (report.Findings.Count > 0) { report.WriteText(Console.Error); }
-        if (report.IsUnfit)
+        report.WriteFindings(Console.Error);
+        if (report.Findings.Exists(finding => finding.Code == DoctorReport.Kernel))
         {
             throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: this host cannot run fastblock as it is");
         }
+    }
+
+    private static void ExamineDisks(List<string> disks)
+    {
+        DoctorReport report = DoctorCommand.Examine(new FastblockConfig(), disks, clusterTimeout: null);
+        _ = report.Findings.RemoveAll(finding => finding.Code is not (DoctorReport.DiskSync or DoctorReport.DiskHealth));
+        report.WriteFindings(Console.Error);
     }
 }

@@ -51,6 +51,8 @@ internal sealed class RollingRestart(ThisHost host)
                 "restart: this host is leaving its cluster: 'fastblock leave' finishes that");
         }
         _ = Cluster.Config(); // no server is stopped for a configuration with which it would not start
+        // A server that was told to stop by a command that was killed must not be mistaken for one that runs.
+        if (_servers.Running().Find(server => server.Name == _notes["STOPPING"]) is { } ending) { _servers.Stop(ending); }
         List<Server> running = _servers.Running(), stopped = Stopped(running);
         if (running.Count + stopped.Count == 0)
         {
@@ -62,7 +64,7 @@ internal sealed class RollingRestart(ThisHost host)
         stopped.ForEach(_servers.Start);
         List<Server> due = running.FindAll(server => Array.IndexOf(_notes.WordsOf("DONE"), server.Name) < 0);
         due.Sort(Server.Compare);
-        if (isForced) { due.ForEach(_servers.Restart); }
+        if (isForced) { due.ForEach(Renew); }
         else
         {
             if (stopped.Contains(Server.Mon)) { Await(Server.Mon, 0); }
@@ -97,6 +99,7 @@ internal sealed class RollingRestart(ThisHost host)
             + $"-{File.GetLastWriteTimeUtc(host.Files.Config).Ticks}";
         if (_notes["VERSION"] != version) { (_notes["VERSION"], _notes["DONE"]) = (version, ""); }
         if (!Guid.TryParse(_notes["HOLDER"], out _)) { _notes["HOLDER"] = Guid.NewGuid().ToString(); }
+        _notes["STOPPING"] = "";
         if (_notes["DONE"].Length > 0) { ClusterCalls.Tell($"an earlier run has restarted {_notes["DONE"]}"); }
         _notes.Save();
     }
@@ -122,7 +125,7 @@ internal sealed class RollingRestart(ThisHost host)
             return await WhyNotHealthyAsync(session) ?? (id is null ? null : await WhyNotStopAsync(session, server, id.Value))
                 ?? await turn.WhyNotAsync(session);
         });
-        _servers.Restart(server);
+        Renew(server);
         Await(server, boots);
         if (_hasOldLeader && server.IsOsd) { Thread.Sleep(SettleMillis); }
         Cluster.Until($"the cluster to be as healthy as before {server.Name} stopped", WhyNotHealthyAsync);
@@ -132,6 +135,23 @@ internal sealed class RollingRestart(ThisHost host)
             Thread.Sleep(TimeSpan.FromSeconds(ReconnectSeconds));
         }
         NoteDone(server, "restarted");
+    }
+
+    /// <summary>Stops a server, and starts it from the executable that is installed now. systemd finishes that even if
+    /// this process is killed.</summary>
+    private void Renew(Server server)
+    {
+        if (_servers is SystemdServers)
+        {
+            SystemdServers.Restart(server);
+            return;
+        }
+        _notes["STOPPING"] = server.Name;
+        _notes.Save();
+        _servers.Stop(server);
+        _notes["STOPPING"] = "";
+        _notes.Save();
+        _servers.Start(server);
     }
 
     private void Await(Server server, ulong bootsBefore)
