@@ -110,6 +110,7 @@ public sealed class CommandRightsTests
         ("doctor", Offline), // it reports a refusal as something that it could not check
         ("inspect", Offline),
         ("fsck", Offline),
+        ("init", Offline), ("join", Offline), ("leave", Offline), ("restart", Offline), // they use the key of the host
     ];
 
     [Fact]

@@ -138,4 +138,59 @@ public sealed class MonKeysTests
     [Fact]
     public void Rights_of_the_arrival_would_be_noticed() => _ =
         Defect.MustBeNoticed(SabotageKind.RightsOfArrival, "DoesNotContain", () => RunRights(1, hasTrouble: false));
+
+    /// <summary>Three hosts use one token at the same moment, and the leader dies at some point of that.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_token_admits_one_host_whichever_monitor_leads(ulong seed)
+    {
+        using MonWorld world = Make(seed);
+        Prng prng = world.Sim.Prng.Fork();
+        PrngSecrets secrets = new(prng.Fork());
+        (SimSeat, MonClient) With(SigningKey key, string name) =>
+            world.NewClient(name, new ClientRing(key, name, () => world.Client.Map.Cluster!.Authority));
+        HashSet<string> metricsTokens = [];
+        for (int round = 0; round < 4; round++)
+        {
+            SigningKey token = SigningKey.Create(secrets);
+            HostTokenRequest wish = new() { PublicKey = KeyBytes.Of(token.Public) };
+            Assert.Equal(ControlStatus.StatusOk, world.Ask(new ControlRequest { HostToken = wish }).Status);
+            world.RequireConverged();
+            List<(string Host, SigningKey Key, ControlRequest Request, List<ControlReply> Box)> rivals = [];
+            for (int i = 0; i < 3; i++)
+            {
+                (string host, SigningKey key) = ($"h{round}-{i}", SigningKey.Create(secrets));
+                HostJoinRequest join = new()
+                {
+                    Host = host,
+                    PublicKey = KeyBytes.Of(key.Public),
+                    Settings = new HostSettingsRecord { Network = "10.0.0.0/8", MetricsToken = $"metrics-token-{host}" },
+                };
+                ControlRequest request = new() { HostJoin = join };
+                rivals.Add((host, key, request.Clone(), world.Begin(request, 60, With(token, $"token-{host}"))));
+            }
+            MonNode leader = world.Leader!;
+            ulong before = leader.Server!.Store.Revision;
+            if (round % 2 == 0) { world.Require(() => leader.Server.Store.Revision > before, "a host has joined"); }
+            else { world.Sim.RunFor(prng.Between(0, 5 * Units.NanosPerMilli)); }
+            leader.Kill();
+            world.Sim.RunFor(prng.Between(1, 900 * Units.NanosPerMilli));
+            leader.Start();
+            world.Require(() => rivals.TrueForAll(rival => rival.Box.Count > 0), "all have an answer", 70);
+            world.RequireConverged();
+
+            ClientTable clients = world.Leader!.Server!.Store.Map.Clients;
+            Assert.False(clients.TryFind(token.Public, out _));
+            (string Host, SigningKey Key, ControlRequest Request, List<ControlReply> Box) winner =
+                Assert.Single(rivals, rival => clients.TryFind(rival.Key.Public, out _));
+            Assert.All(rivals.Where(rival => rival.Host != winner.Host),
+                rival => Assert.Equal(ControlStatus.StatusPermission, rival.Box[0].Status));
+            // Its answer may have died with the leader: it asks again with its own key.
+            ControlReply again = world.Ask(winner.Request, 60, With(winner.Key, HostClients.NameOf(winner.Host)));
+            _ = metricsTokens.Add(again.HostJoinResult.Settings.MetricsToken);
+        }
+        _ = Assert.Single(metricsTokens);
+    }
 }

@@ -1,0 +1,190 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Unit.Kit;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Xunit;
+using static Fastblock.Net.Proto.ControlStatus;
+
+namespace Fastblock.Tests.Unit.Mon.Keys;
+
+/// <summary>Tokens, and the rights of the hosts that join with them. The hosts h0 to h2 were set up by hand.</summary>
+public sealed class MonHostTests
+{
+    private const byte Admin = 1;
+
+    private readonly MonFixture _mon = new MonFixture(secrets: new PrngSecrets(new Prng(7))).WithOsds(3).WithPool();
+    private byte _lastToken = 100;
+
+    public MonHostTests()
+    {
+        AuthModeRequest require = new()
+        {
+            Mode = AuthMode.AuthRequired,
+            Name = "admin",
+            PublicKey = Key(Admin),
+            Force = true,
+        };
+        Assert.Equal(StatusOk, _mon.Do(new() { AuthMode = require }).Status);
+        Assert.Equal(StatusOk, Ask(Admin, MonAdd(9)).Status);
+    }
+
+    private static ByteString Key(byte number)
+    {
+        byte[] key = new byte[PublicKey.SizeBytes];
+        Array.Fill(key, number);
+        return ByteString.CopyFrom(key);
+    }
+
+    private ControlReply Ask(byte key, ControlRequest request)
+    {
+        PublicKey own = new(Key(key).Span);
+        string name = _mon.Map.Clients.TryFind(own, out ClientInfo? client) ? client.Name : "gone";
+        _mon.Asker = new Asker(PeerRole.Client, 0, name, own, Guid.Empty, true);
+        return _mon.Do(request);
+    }
+
+    private byte Token(string replaces = "")
+    {
+        HostTokenRequest request = new() { PublicKey = Key(++_lastToken), Replaces = replaces };
+        Assert.Equal(StatusOk, Ask(Admin, new() { HostToken = request }).Status);
+        return _lastToken;
+    }
+
+    /// <summary>The host with key N has the address 10.0.0.N.</summary>
+    private static ControlRequest Join(string host, byte key, int address = 0) => new()
+    {
+        HostJoin = new HostJoinRequest
+        {
+            Host = host,
+            PublicKey = Key(key),
+            MonAddress = $"10.0.0.{(address > 0 ? address : key)}:7300",
+            Settings = new HostSettingsRecord { Network = "10.0.0.0/24", MetricsToken = $"0123456789abcdef-{host}" },
+        },
+    };
+
+    private static ControlRequest MonAdd(int address) => new()
+    {
+        MonAdd = new MonAddRequest { StoreUuid = UuidBytes.ToBytes(Guid.NewGuid()), Address = $"10.0.0.{address}:7300" },
+    };
+
+    private static ControlRequest Out(params uint[] ids) => new() { OsdMark = new OsdMarkRequest { Ids = { ids } } };
+
+    [Fact]
+    public void A_token_works_once_and_its_host_may_repeat_the_request()
+    {
+        byte token = Token();
+        ControlReply first = Ask(token, Join("a", 2));
+        Assert.Equal("10.0.0.2:7300", first.HostJoinResult.MonAddress);
+        Assert.Equal(StatusPermission, Ask(token, Join("b", 3)).Status);
+        Assert.Equal(StatusPermission, Ask(token, Join("a", 2)).Status);
+        ulong revision = _mon.Store.Revision;
+        Assert.Equal(first.HostJoinResult, Ask(2, Join("a", 2, address: 5)).HostJoinResult);
+        Assert.Equal(StatusPermission, Ask(2, Join("b", 3)).Status);
+        Assert.Equal(StatusExists, Ask(2, Join("a", 3)).Status);
+        Assert.Equal(revision, _mon.Store.Revision);
+        Assert.Equal(first.HostJoinResult.Settings, Ask(Token(), Join("b", 3)).HostJoinResult.Settings);
+    }
+
+    [Fact]
+    public void A_token_ends_after_an_hour()
+    {
+        (byte early, byte late) = (Token(), Token());
+        _mon.WallMillis += HostClients.TokenMillis - 1;
+        Assert.Equal(StatusOk, Ask(early, Join("a", 2)).Status);
+        _mon.WallMillis++;
+        Assert.Equal(StatusPermission, Ask(late, Join("b", 3)).Status);
+        _mon.Apply(_mon.Commands.ExpireAsync(_mon.WallMillis).TakeResult()!);
+        Assert.Equal(2, _mon.Map.Clients.Count);
+    }
+
+    [Fact]
+    public void A_token_gives_no_other_right()
+    {
+        byte token = Token();
+        foreach (FieldDescriptor field in ControlRequest.Descriptor.Oneofs[0].Fields)
+        {
+            ControlRequest request = new();
+            field.Accessor.SetValue(request, (IMessage)Activator.CreateInstance(field.MessageType.ClrType)!);
+            // An empty change of flags only asks for the revision.
+            if (request.HostJoin is not null || request.ClusterFlags is not null) { continue; }
+            Assert.True(Ask(token, request).Status is StatusPermission, field.Name);
+        }
+        Assert.Equal(StatusPermission, Ask(token, new() { ClusterFlags = new() { Set = 1 } }).Status);
+    }
+
+    [Fact]
+    public void A_refusal_does_not_use_the_token_up()
+    {
+        Assert.Equal(StatusOk, Ask(Token(), Join("a", 2)).Status);
+        byte token = Token();
+        Assert.Equal(StatusExists, Ask(token, Join("a", 3)).Status);
+        Assert.Equal(StatusExists, Ask(token, Join("h0", 3)).Status); // it would own the OSD of h0
+        Assert.Equal(StatusExists, Ask(token, Join("b", 2)).Status);
+        Assert.Equal(StatusExists, Ask(token, Join("b", token)).Status);
+        Assert.Equal(StatusInvalid, Ask(token, Join("b/c", 3)).Status);
+        Assert.Equal(StatusInvalid, Ask(token, Join(new string('b', 60), 3)).Status);
+        Assert.Equal(StatusInvalid, Ask(token, new() { HostJoin = new() { Host = "b", PublicKey = Key(3) } }).Status);
+        Assert.Equal(StatusOk, Ask(token, Join("b", 3)).Status);
+    }
+
+    [Fact]
+    public void A_host_changes_its_own_OSDs_and_no_others()
+    {
+        Assert.Equal(StatusOk, Ask(Token(), Join("a", 2)).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { OsdNew = MonFixture.NewOsd(3, "h0") }).Status);
+        Assert.Equal(3u, Ask(2, new() { OsdNew = MonFixture.NewOsd(3, "a") }).OsdNewResult.Id);
+        Assert.Equal(StatusPermission, Ask(2, Out(3, 0)).Status);
+        Assert.Equal(StatusOk, Ask(2, Out(3)).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { OsdRemove = new() { Id = 0 } }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { OsdRemove = new() { Id = 3, Force = true } }).Status);
+        Assert.Equal(StatusOk, Ask(2, new() { OsdRemove = new() { Id = 3 } }).Status);
+        Assert.Equal(StatusOk, Ask(2, new() { Status = new() }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { HostToken = new() { PublicKey = Key(50) } }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { PoolRemove = new() { Name = "vol" } }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { GatewayForget = new() { Name = "h0" } }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { AuthRemove = new() { Name = "admin" } }).Status);
+        Assert.Equal(StatusOk, Ask(2, new() { AuthRemove = new() { Name = "host.a" } }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { Status = new() }).Status);
+    }
+
+    [Fact]
+    public void Hosts_add_monitors_up_to_three_and_only_at_their_own_address()
+    {
+        // A host that names the address of a monitor could remove that one.
+        Assert.Equal("", Ask(Token(), Join("x", 6, address: 9)).HostJoinResult.MonAddress);
+        foreach (byte key in (byte[])[2, 3, 4]) { Assert.Equal(StatusOk, Ask(Token(), Join($"n{key}", key)).Status); }
+        Assert.Equal("", Ask(Token(), Join("y", 7, address: 2)).HostJoinResult.MonAddress);
+        Assert.Equal(StatusPermission, Ask(2, MonAdd(3)).Status);
+        uint second = Ask(2, MonAdd(2)).MonAddResult.Id;
+        Assert.Equal(StatusOk, Ask(3, MonAdd(3)).Status);
+        Assert.Equal(StatusPermission, Ask(4, MonAdd(4)).Status);
+        Assert.Equal("", Ask(Token(), Join("late", 5)).HostJoinResult.MonAddress);
+
+        Assert.Equal(StatusPermission, Ask(3, new() { MonRemove = new() { Id = second } }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { MonRemove = new() { Id = second, Force = true } }).Status);
+        Assert.Equal(StatusOk, Ask(2, new() { MonRemove = new() { Id = second } }).Status);
+        Assert.Equal("", Ask(5, Join("late", 5)).HostJoinResult.MonAddress);
+        Assert.Equal(StatusPermission, Ask(5, MonAdd(5)).Status);
+        Assert.Equal("10.0.0.5:7300", Ask(Token(), Join("late", 5)).HostJoinResult.MonAddress);
+        Assert.Equal(StatusOk, Ask(5, MonAdd(5)).Status);
+    }
+
+    [Fact]
+    public void A_token_for_one_host_replaces_the_key_of_that_host_alone()
+    {
+        Assert.Equal(StatusOk, Ask(Token(), Join("a", 2)).Status);
+        Assert.Equal(StatusNotFound,
+            Ask(Admin, new() { HostToken = new() { PublicKey = Key(50), Replaces = "b" } }).Status);
+        byte token = Token(replaces: "a");
+        Assert.Equal(StatusWrongState, Ask(token, Join("h0", 3)).Status);
+        Assert.Equal("10.0.0.2:7300", Ask(token, Join("a", 3, address: 2)).HostJoinResult.MonAddress);
+        Assert.Equal(StatusPermission, Ask(2, new() { Status = new() }).Status);
+        Assert.Equal(StatusOk, Ask(Token(replaces: "h0"), Join("h0", 4)).Status);
+        Assert.Equal(StatusOk, Ask(4, Out(0)).Status);
+    }
+}
