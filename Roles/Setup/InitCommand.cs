@@ -30,7 +30,8 @@ internal static class InitCommand
             HelpName = "N",
         };
         ManualCommand init = new("init",
-            "Begin a cluster on this host: monitor, keys, configuration and OSDs. Prints the command for the next host.",
+            "Begin a cluster on this host: monitor, keys, configuration and OSDs. Prints the command for "
+                + "the next host.",
             "fastblock init", "fastblock init --network 10.0.0.0/24 --disks free --yes",
             "fastblock init --disks /dev/nvme1n1,/dev/nvme2n1 --serve nvmf");
         HostWishes.AddTo(init);
@@ -83,7 +84,8 @@ internal static class InitCommand
     {
         HostPaths files = host.Files;
         // A host with its key and without a monitor has seen the cluster: it is not begun a second time.
-        if (host.State.Exists && (!host.State.IsFounder || (File.Exists(files.HostKey) && !File.Exists(files.MonStore))))
+        if (host.State.Exists
+            && (!host.State.IsFounder || (File.Exists(files.HostKey) && !File.Exists(files.MonStore))))
         {
             throw new OperatorException(ExitCode.WrongState, "init: this host belongs to a cluster already. "
                 + "'fastblock join' adds disks, and 'fastblock leave' takes the host out");

@@ -84,7 +84,8 @@ internal static class JoinCommand
                 "join: this host belongs to another cluster: 'fastblock leave' takes it out of that one");
         }
         HostSetup setup = new(host, wishes);
-        setup.Begin(any.Cluster, () => NetworkOf(wishes, any), $"{(isMember ? "is in" : "joins")} cluster {any.Cluster}");
+        setup.Begin(any.Cluster, () => NetworkOf(wishes, any),
+            $"{(isMember ? "is in" : "joins")} cluster {any.Cluster}");
         List<string> mons = [.. any.Mons];
         if (isMember)
         {

@@ -53,7 +53,8 @@ internal static class DiskChoice
             if (!Path.Exists(path))
             {
                 throw new OperatorException(ExitCode.NotFound,
-                    $"--disks: {path} does not exist; 'lsblk' lists the disks, and 'truncate -s 20G FILE' makes a file");
+                    $"--disks: {path} does not exist; 'lsblk' lists the disks, and 'truncate -s 20G FILE' "
+                        + "makes a file");
             }
             Disk disk = Disk.Examine(path, cluster);
             if (disk.WhyNot is { } why)

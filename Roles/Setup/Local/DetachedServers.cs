@@ -82,7 +82,8 @@ internal sealed class DetachedServers(HostPaths files, string host) : HostServer
     {
         if (Find(mark).Count > 0) { return; }
         throw new OperatorException(ExitCode.Failed,
-            $"{server.Name} has ended. Remove the cause, and repeat the command. {LogOf(server)} says:\n{Tail(server)}");
+            $"{server.Name} has ended. Remove the cause, and repeat the command. "
+                + $"{LogOf(server)} says:\n{Tail(server)}");
     }
 
     private string LogOf(Server server) => Path.Combine(Files.Logs, $"{server.Name}.log");

@@ -19,7 +19,8 @@ internal sealed record Server(string Role, string Instance = "")
     public string Unit => IsOsd ? $"fastblock-osd@{Instance}.service" : $"fastblock-{Role}.service";
 
     /// <summary>Id of an OSD; null if the name does not tell it.</summary>
-    public uint? Id => uint.TryParse(Instance, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) ? id : null;
+    public uint? Id =>
+        uint.TryParse(Instance, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) ? id : null;
 
     public static Server Osd(uint id) => new("osd", id.ToString(CultureInfo.InvariantCulture));
 

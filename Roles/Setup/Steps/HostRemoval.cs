@@ -77,7 +77,8 @@ internal sealed class HostRemoval(ThisHost host)
         if (State.Leaving is Ended) { HostPaths.Delete(Files.AdminKey); }
         else if (File.Exists(Files.AdminKey))
         {
-            Notes.Add($"{Files.AdminKey} is kept. If it is the only administrator's key, move it to a host that stays.");
+            Notes.Add($"{Files.AdminKey} is kept. If it is the only administrator's key, move it to a "
+                + "host that stays.");
         }
         foreach (Server osd in servers.Osds()) { HostPaths.Delete(Files.EnvironmentOf(osd)); }
         foreach (string path in (string[])[Files.HostKey, Files.MetricsToken, Files.Config, Files.Mons, Files.Restart])
@@ -133,10 +134,12 @@ internal sealed class HostRemoval(ThisHost host)
         SessionListResult sessions = Cluster.Ask(new ControlRequest { SessionList = new() }).SessionListResult;
         foreach (SessionStatus session in sessions.Sessions)
         {
-            if (session is { Alive: true, Reader: false } && map.TryGetImage(new ImageId(session.Image), out ImageInfo? image)
+            if (session is { Alive: true, Reader: false }
+                && map.TryGetImage(new ImageId(session.Image), out ImageInfo? image)
                 && image.OwnerClient == HostClients.NameOf(_name))
             {
-                return $"{session.PoolName}/{session.ImageName} is in use with this host's key, by {session.Description}. "
+                return $"{session.PoolName}/{session.ImageName} is in use with this host's key, by "
+                    + $"{session.Description}. "
                     + "Move its users to other hosts, or stop that process";
             }
         }
@@ -146,7 +149,8 @@ internal sealed class HostRemoval(ThisHost host)
     }
 
     /// <summary>True if this host has the only monitor that votes.</summary>
-    private bool IsLast(ClusterMap map) => host.MonitorIn(map) is { IsMember: true } && MonsFile.MembersOf(map.Cluster!).Count == 1;
+    private bool IsLast(ClusterMap map) =>
+        host.MonitorIn(map) is { IsMember: true } && MonsFile.MembersOf(map.Cluster!).Count == 1;
 
     /// <summary>Takes back a leave that has begun, so that the OSDs that are left get their share again.</summary>
     private void GiveUp(List<Server> osds)
@@ -184,7 +188,8 @@ internal sealed class HostRemoval(ThisHost host)
     private async ReactorTask<string> ProgressAsync(ClusterSession session)
     {
         StatusResult status = (await Cluster.AskAsync(session, new ControlRequest { Status = new() })).StatusResult;
-        string text = status.Recovery is { BytesLeft: > 0 } recovery ? $", {SizeText.Format(recovery.BytesLeft)} to copy" : "";
+        string text = status.Recovery is { BytesLeft: > 0 } recovery
+            ? $", {SizeText.Format(recovery.BytesLeft)} to copy" : "";
         foreach (HealthItem item in status.Health?.Items ?? [])
         {
             if (item.Code is "OSD_DOWN" or "OSD_NEARFULL" or "OSD_FULL" or "RECOVERY_STALLED" or "PG_NO_QUORUM")
@@ -252,7 +257,8 @@ internal sealed class HostRemoval(ThisHost host)
         if (!isLast) { RenewAdminKey(map); }
         if (!isLast && HostClients.LacksMonitors(map.Cluster!))
         {
-            Notes.Add($"The cluster has {map.Cluster!.Mons.Count} of {HostClients.Monitors} monitors. A host without one "
+            Notes.Add($"The cluster has {map.Cluster!.Mons.Count} of {HostClients.Monitors} monitors. "
+                + "A host without one "
                 + "gets it from 'fastblock join --disks none' with a new token.");
         }
         State.Leaving = isLast ? Ended : Emptied;

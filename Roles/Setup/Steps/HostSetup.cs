@@ -51,7 +51,8 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         if (formatted > 0) { ExamineDisks(fresh); }
         if (isNew || formatted > 0)
         {
-            host.Confirm($"{State.Host} ({Address.Address}) {plan}, with {formatted} new OSD{(formatted == 1 ? "" : "s")}");
+            host.Confirm(
+                $"{State.Host} ({Address.Address}) {plan}, with {formatted} new OSD{(formatted == 1 ? "" : "s")}");
         }
         List<Server> known = State.FrontEnds;
         State.FrontEnds = [.. known, .. wishes.FrontEnds.FindAll(server => !known.Contains(server))];
@@ -178,7 +179,8 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
             string device = host.Servers.DeviceOf(osd);
             if (ThisHost.LabelOf(device) is not { } label || !IsListed(map, label)) { continue; }
             host.Servers.StartOsd(osd, device);
-            osds.Add((label.NodeId, new FileInfo(device).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? device));
+            osds.Add((label.NodeId,
+                new FileInfo(device).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? device));
         }
         foreach ((uint id, string _) in osds) { ServerWaits.ForOsd(host, Server.Osd(id), id, bootsBefore: 0); }
         foreach (Server frontEnd in State.FrontEnds)
@@ -196,8 +198,10 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         ClusterMap map = host.Cluster.Map();
         if (Disk.Examine(disk.Path, map.Cluster!.Uuid).Label is null)
         {
-            string rack = wishes.Rack.Length > 0 ? wishes.Rack : map.Osds.Find(osd => osd.Host == State.Host)?.Rack ?? "";
-            host.Run("osd", "mkfs", "--device", disk.Path, "--host", State.Host, "--rack", rack, "--key", Files.HostKey);
+            string rack = wishes.Rack.Length > 0 ? wishes.Rack
+                : map.Osds.Find(osd => osd.Host == State.Host)?.Rack ?? "";
+            host.Run("osd", "mkfs", "--device", disk.Path, "--host", State.Host, "--rack", rack,
+                "--key", Files.HostKey);
             map = host.Cluster.Map();
         }
         if (ThisHost.LabelOf(disk.Path) is not { } label || !IsListed(map, label))
@@ -223,7 +227,8 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         }
         State.Host = wishes.Host ?? (HostClients.IsValid(HostName.Full) ? HostName.Full
             : throw new OperatorException(ExitCode.Usage,
-                $"{host.Doing}: '{HostName.Full}' cannot be the name of a host: with --host NAME, {HostClients.NameRule}"));
+                $"{host.Doing}: '{HostName.Full}' cannot be the name of a host: with --host NAME, "
+                    + $"{HostClients.NameRule}"));
         State.IsDetached = wishes.IsDetached || !Files.IsSystem || !SystemdServers.IsPresent;
         if (!State.IsDetached && !SystemdServers.HasUnits)
         {
@@ -266,7 +271,8 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
     private static void ExamineDisks(List<string> disks)
     {
         DoctorReport report = DoctorCommand.Examine(new FastblockConfig(), disks, clusterTimeout: null);
-        _ = report.Findings.RemoveAll(finding => finding.Code is not (DoctorReport.DiskSync or DoctorReport.DiskHealth));
+        _ = report.Findings.RemoveAll(
+            finding => finding.Code is not (DoctorReport.DiskSync or DoctorReport.DiskHealth));
         report.WriteFindings(Console.Error);
     }
 }

@@ -52,12 +52,16 @@ internal sealed class RollingRestart(ThisHost host)
         }
         _ = Cluster.Config(); // no server is stopped for a configuration with which it would not start
         // A server that was told to stop by a command that was killed must not be mistaken for one that runs.
-        if (_servers.Running().Find(server => server.Name == _notes["STOPPING"]) is { } ending) { _servers.Stop(ending); }
+        if (_servers.Running().Find(server => server.Name == _notes["STOPPING"]) is { } ending)
+        {
+            _servers.Stop(ending);
+        }
         List<Server> running = _servers.Running(), stopped = Stopped(running);
         if (running.Count + stopped.Count == 0)
         {
             throw new OperatorException(ExitCode.NotFound, "restart: no server of this host runs"
-                + (_servers is SystemdServers ? " as a unit of the package" : " that 'fastblock init' or 'join' has made"));
+                + (_servers is SystemdServers ? " as a unit of the package"
+                    : " that 'fastblock init' or 'join' has made"));
         }
         Resume();
         // They need no turn, and the cluster may need them.
@@ -95,7 +99,8 @@ internal sealed class RollingRestart(ThisHost host)
     /// has changed since.</summary>
     private void Resume()
     {
-        string version = $"{File.GetLastWriteTimeUtc(OwnExecutable.Path).Ticks}-{new FileInfo(OwnExecutable.Path).Length}"
+        string version =
+            $"{File.GetLastWriteTimeUtc(OwnExecutable.Path).Ticks}-{new FileInfo(OwnExecutable.Path).Length}"
             + $"-{File.GetLastWriteTimeUtc(host.Files.Config).Ticks}";
         if (_notes["VERSION"] != version) { (_notes["VERSION"], _notes["DONE"]) = (version, ""); }
         if (!Guid.TryParse(_notes["HOLDER"], out _)) { _notes["HOLDER"] = Guid.NewGuid().ToString(); }
@@ -122,7 +127,8 @@ internal sealed class RollingRestart(ThisHost host)
             boots = server.IsOsd && map.TryGetOsd(new OsdId(id!.Value), out OsdInfo? osd) ? osd.Boots : 0;
             gateways = map.Fabrics.Gateways.Count;
             // The turn is asked for last: it must not have ended while the other questions took long.
-            return await WhyNotHealthyAsync(session) ?? (id is null ? null : await WhyNotStopAsync(session, server, id.Value))
+            return await WhyNotHealthyAsync(session)
+                ?? (id is null ? null : await WhyNotStopAsync(session, server, id.Value))
                 ?? await turn.WhyNotAsync(session);
         });
         Renew(server);
@@ -131,7 +137,8 @@ internal sealed class RollingRestart(ThisHost host)
         Cluster.Until($"the cluster to be as healthy as before {server.Name} stopped", WhyNotHealthyAsync);
         if (server == Server.Nvmf && gateways > 1)
         {
-            ClusterCalls.Tell($"waiting {ReconnectSeconds} s for NVMe hosts to connect again, before another gateway stops");
+            ClusterCalls.Tell(
+                $"waiting {ReconnectSeconds} s for NVMe hosts to connect again, before another gateway stops");
             Thread.Sleep(TimeSpan.FromSeconds(ReconnectSeconds));
         }
         NoteDone(server, "restarted");

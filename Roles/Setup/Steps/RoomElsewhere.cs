@@ -56,11 +56,15 @@ internal static class RoomElsewhere
         {
             if (!map.TryGetOsd(new OsdId(used.Id), out OsdInfo? osd)) { continue; }
             if (osd.Host == host) { needed += used.Pgs > 0 ? used.UsedBytes : 0; }
-            else if (Stays(osd, host)) { room += Math.Max(0, (used.SizeBytes / 100 * NearFullPercent) - used.UsedBytes); }
+            else if (Stays(osd, host))
+            {
+                room += Math.Max(0, (used.SizeBytes / 100 * NearFullPercent) - used.UsedBytes);
+            }
         }
         return needed <= room ? null : $"its OSDs hold {SizeText.Format(needed)}, and the others have room for "
             + $"{SizeText.Format(room)} until they are nearly full. Add OSDs first, or remove images";
     }
 
-    private static bool Stays(OsdInfo osd, string host) => osd.Host != host && osd is { In: true, Weight: > 0, Boots: > 0 };
+    private static bool Stays(OsdInfo osd, string host) =>
+        osd.Host != host && osd is { In: true, Weight: > 0, Boots: > 0 };
 }

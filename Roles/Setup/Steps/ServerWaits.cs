@@ -60,7 +60,10 @@ internal static class ServerWaits
     /// <summary>True if this host's monitor has opened its port. systemd has waited for that.</summary>
     private static bool Listens(ThisHost host, string address)
     {
-        if (host.Servers is not DetachedServers || !NetAddress.TryParse(address, 0, out NetAddress? own)) { return true; }
+        if (host.Servers is not DetachedServers || !NetAddress.TryParse(address, 0, out NetAddress? own))
+        {
+            return true;
+        }
         using Socket socket = new(own.Address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         return Connects(socket, new IPEndPoint(own.Address, own.Port));
     }

@@ -21,7 +21,8 @@ internal sealed record ListenPlace(NetAddress First, ushort LastPort, Subnet? Ne
         place = null;
         int dash = text.LastIndexOf('-');
         ushort last = 0;
-        if (dash > 0 && ushort.TryParse(text.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out last))
+        if (dash > 0
+            && ushort.TryParse(text.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out last))
         {
             (text, defaultPort) = (text[..dash], 0);
         }

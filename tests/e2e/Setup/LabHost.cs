@@ -59,7 +59,8 @@ internal sealed class LabHost
     {
         try
         {
-            return text.Length == 0 ? File.Exists(file) : File.ReadAllText(file).Contains(text, StringComparison.Ordinal);
+            return text.Length == 0 ? File.Exists(file)
+                : File.ReadAllText(file).Contains(text, StringComparison.Ordinal);
         }
         catch (IOException)
         {

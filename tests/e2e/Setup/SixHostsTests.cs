@@ -48,7 +48,8 @@ public sealed class SixHostsTests
     {
         do
         {
-            _ = client.Cli("bench", "rw", "vol/load", "--rw", "randrw", "--verify", "--qd", "1", "--time", "3", "--poll",
+            _ = client.Cli("bench", "rw", "vol/load", "--rw", "randrw", "--verify", "--qd", "1", "--time", "3",
+                "--poll",
                 "sleep", "--timeout", "200").Ok();
         }
         while (!end.IsCancellationRequested);
@@ -92,7 +93,8 @@ public sealed class SixHostsTests
     }
 
     private static string StatusOf(LabHost from, string url, string password) => from.Program("curl", "--silent",
-        "--noproxy", "*", "--output", "/dev/null", "--write-out", "%{http_code}", "--user", $"any:{password}", url).Output;
+        "--noproxy", "*", "--output", "/dev/null", "--write-out", "%{http_code}", "--user", $"any:{password}",
+            url).Output;
 
     /// <summary>Restarts all hosts at once. Their logs show that no two servers were away at the same time.</summary>
     private static async Task RestartAsync(LabHost[] hosts)
@@ -119,7 +121,8 @@ public sealed class SixHostsTests
         }
         moments = [.. moments.OrderBy(moment => moment.Time, StringComparer.Ordinal)];
         Assert.Equal(6 + 3, moments.Where(moment => moment.IsStop).Select(moment => moment.Log).Distinct().Count());
-        Assert.True(moments.Chunk(2).All(pair => pair is [{ IsStop: true }, { IsStop: false }] && pair[0].Log == pair[1].Log),
+        Assert.True(
+            moments.Chunk(2).All(pair => pair is [{ IsStop: true }, { IsStop: false }] && pair[0].Log == pair[1].Log),
             string.Join("\n", moments));
     }
 
@@ -134,9 +137,11 @@ public sealed class SixHostsTests
         Assert.Empty(Directory.GetFiles(first.Files.Lib));
 
         // The key that stays finds the other monitors, and a host without one takes the free place.
-        CommandResult Admin(params string[] line) => first.Program([Binary.Path, .. line, "--key", first.Files.AdminKey]);
+        CommandResult Admin(params string[] line) =>
+            first.Program([Binary.Path, .. line, "--key", first.Files.AdminKey]);
         LabHost heir = hosts.Last(host => host != first && !File.Exists(host.Files.MonStore));
-        Assert.Equal(JsonValueKind.Number, heir.Do("join", Admin("token").Ok().Output.Trim(), "--disks", "none", "--json")
+        Assert.Equal(JsonValueKind.Number,
+            heir.Do("join", Admin("token").Ok().Output.Trim(), "--disks", "none", "--json")
             .Json().GetProperty("mon").ValueKind);
         Assert.Equal(5, Admin("osd", "ls", "--json").Json().GetArrayLength());
         Assert.DoesNotContain("host.h1", Admin("auth", "ls").Ok().Output, StringComparison.Ordinal);

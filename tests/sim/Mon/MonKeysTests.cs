@@ -166,7 +166,7 @@ public sealed class MonKeysTests
                 {
                     Host = host,
                     PublicKey = KeyBytes.Of(key.Public),
-                    Settings = new HostSettingsRecord { Network = "10.0.0.0/8", MetricsToken = $"metrics-token-{host}" },
+                    Settings = new() { Network = "10.0.0.0/8", MetricsToken = $"metrics-token-{host}" },
                 };
                 ControlRequest request = new() { HostJoin = join };
                 rivals.Add((host, key, request.Clone(), world.Begin(request, 60, With(token, $"token-{host}"))));
