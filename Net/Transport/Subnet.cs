@@ -14,7 +14,10 @@ internal sealed record Subnet(IPAddress First, int Prefix)
     public static Subnet Of(IPAddress address, int prefix)
     {
         byte[] bytes = address.GetAddressBytes();
-        for (int i = 0; i < bytes.Length; i++) { bytes[i] &= (byte)(0xFF00 >> Math.Clamp(prefix - (8 * i), 0, 8)); }
+        for (int i = 0; i < bytes.Length; i++)
+        {
+            bytes[i] &= (byte)((0xFF00 >> Math.Clamp(prefix - (8 * i), 0, 8)) & 0xFF);
+        }
         return new Subnet(new IPAddress(bytes), prefix);
     }
 

@@ -58,7 +58,12 @@ internal static class JoinCommand
         token.Options.Add(ThisHost.RootOption);
         return token.Does(parsed =>
         {
-            ClusterCalls cluster = new(() => ThisHost.ConfigOf(parsed, ThisHost.FilesOf(parsed), null), "token",
+            HostPaths files = ThisHost.FilesOf(parsed);
+            if (!files.IsSystem && !File.Exists(files.Config))
+            {
+                throw new OperatorException(ExitCode.NotFound, $"token: {files.Config} does not exist");
+            }
+            ClusterCalls cluster = new(() => ThisHost.ConfigOf(parsed, files, null), "token",
                 CommonOptions.TimeoutOf(parsed), null);
             string text = JoinToken.Make(cluster, parsed.GetValue(replaces) ?? "");
             CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json =>
