@@ -210,7 +210,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
                 + "the cluster has removed. If its data is not needed any more, 'blkdiscard' clears a disk");
         }
         host.Servers.StartOsd(Server.Osd(label.NodeId), disk.Path);
-        ClusterCalls.Tell($"osd.{label.NodeId} runs on {disk.Path}");
+        ClusterCalls.Tell($"osd.{label.NodeId} is on {disk.Path}");
     }
 
     private static bool IsListed(ClusterMap map, DeviceLabel label) => label.Kind is NodeKind.Osd
@@ -261,6 +261,8 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
     {
         if (OpenSslLibrary.WhyMissing is { } missing) { throw new OperatorException(ExitCode.Failed, missing); }
         DoctorReport report = DoctorCommand.Examine(new FastblockConfig(), [], clusterTimeout: null);
+        // No server of this host runs yet, and its disks are not chosen.
+        _ = report.Findings.RemoveAll(finding => finding.Code is DoctorReport.Limits || IsAboutDisks(finding));
         report.WriteFindings(Console.Error);
         if (report.Findings.Exists(finding => finding.Code == DoctorReport.Kernel))
         {
@@ -271,8 +273,10 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
     private static void ExamineDisks(List<string> disks)
     {
         DoctorReport report = DoctorCommand.Examine(new FastblockConfig(), disks, clusterTimeout: null);
-        _ = report.Findings.RemoveAll(
-            finding => finding.Code is not (DoctorReport.DiskSync or DoctorReport.DiskHealth));
+        _ = report.Findings.RemoveAll(finding => !IsAboutDisks(finding));
         report.WriteFindings(Console.Error);
     }
+
+    private static bool IsAboutDisks(DoctorReport.Finding finding) =>
+        finding.Code is DoctorReport.DiskSync or DoctorReport.DiskHealth;
 }
