@@ -87,7 +87,6 @@ make_deb() {
     mv "$root/usr/lib/systemd" "$root/usr/lib/udev" "$root/lib"
     mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
     rm "$root/usr/share/doc/fastblock/LICENSE"
-    put "$here/debian/lintian-overrides" share/lintian/overrides/fastblock
     fill "$here/debian/changelog" | gzip -9n > "$root/usr/share/doc/fastblock/changelog.gz"
     kib=$(du -sk --apparent-size "$root" | cut -f 1)
     mkdir "$root/DEBIAN"

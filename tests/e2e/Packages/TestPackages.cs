@@ -1,0 +1,55 @@
+using System;
+using System.IO;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Unit.Config;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Packages;
+
+/// <summary>Packages of the executable under test, for guests. Each is made once, without compression: unpacking would
+/// cost an emulated processor seconds.</summary>
+internal static class TestPackages
+{
+    private const int NotPossibleHere = 77;
+
+    private static readonly Lazy<string> Top = new(() =>
+    {
+        string folder = Directory.CreateTempSubdirectory("fbp").FullName;
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => Directory.Delete(folder, recursive: true);
+        return folder;
+    });
+
+    private static readonly Lazy<string> Present = new(() => Make(ThisAssembly.Version));
+    private static readonly Lazy<string> Next = new(() => Make($"{ThisAssembly.Version}.1"));
+
+    public static string Deb => Present.Value;
+
+    /// <summary>The same executable in a package of a higher version.</summary>
+    public static string NextDeb => Next.Value;
+
+    /// <summary>The executable of commit 782b7e7.</summary>
+    public static string Released
+    {
+        get
+        {
+            CommandResult result = Shell.Run("bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "released.sh"));
+            if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
+            Assert.True(result.Code == 0, result.Error);
+            return result.Output.Trim();
+        }
+    }
+
+    /// <summary>Makes a folder that is deleted when the tests end.</summary>
+    public static string NewFolder() =>
+        Directory.CreateDirectory(Path.Combine(Top.Value, Path.GetRandomFileName())).FullName;
+
+    private static string Make(string version)
+    {
+        string folder = NewFolder();
+        CommandResult result = Shell.Run("env", "DEB_COMPRESSION=none", "sh",
+            RepositoryFiles.PathOf("Roles", "Setup", "Package", "pack.sh"), Binary.Path, version, folder, "deb");
+        Assert.True(result.Code == 0, result.Error);
+        return Directory.GetFiles(folder, "*.deb")[0];
+    }
+}
