@@ -82,9 +82,7 @@ make_rpm() {
 make_deb() {
     root=$work/deb
     cp -a "$work/common" "$root"
-    # Debian 12 has units and rules in /lib, its own folder for zsh, and the text of the licence.
-    mkdir "$root/lib"
-    mv "$root/usr/lib/systemd" "$root/usr/lib/udev" "$root/lib"
+    # Debian has its own folder for zsh, and the text of the licence.
     mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
     rm "$root/usr/share/doc/fastblock/LICENSE"
     fill "$here/debian/changelog" | gzip -9n > "$root/usr/share/doc/fastblock/changelog.gz"
@@ -92,7 +90,7 @@ make_deb() {
     mkdir "$root/DEBIAN"
     fill "$here/debian/control" > "$root/DEBIAN/control"
     install -m 755 "$here/debian/postinst" "$here/debian/prerm" "$here/debian/postrm" "$root/DEBIAN"
-    (cd "$root" && find lib usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"
+    (cd "$root" && find usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"
     stamp "$root"
     dpkg-deb --root-owner-group -Z"${DEB_COMPRESSION:-xz}" --build "$root" "$work/package.deb" > /dev/null
     deliver "$work/package.deb" "fastblock_${version}_$debian.deb"

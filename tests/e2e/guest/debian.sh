@@ -36,6 +36,7 @@ unpack() {
         : > "var/lib/dpkg/info/$name.list"
     done
     echo 1 > var/lib/dpkg/info/format
+    find . -mindepth 1 -maxdepth 4 -type d -printf '/%P\n' > var/lib/dpkg/info/base-files.list # so that no removal takes them
     rm -r var/run etc/selinux 2> /dev/null
     ln -s ../run var/run
     cp usr/share/base-passwd/passwd.master etc/passwd
