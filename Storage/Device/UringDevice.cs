@@ -98,6 +98,8 @@ internal sealed unsafe class UringDevice : IBlockDevice
         _free = transfer;
         InFlight--;
         if (request.Kind is IoKind.Discard) { status = OutcomeOfDiscard(status); }
+        // A pulled disk must not count as a full one: that would make every leader refuse the writes of its clients.
+        if (status is Errno.NoSpace && _file.HasShrunk) { status = Errno.Io; }
         if (InFlight < _queueDepth && _waiting.TryPopFront(out IoRequest? next)) { Start(next); }
         if (request.Kind is IoKind.Write && _withoutRoom.Takes(request, status)) { return; }
         request.Complete(status);

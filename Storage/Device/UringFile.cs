@@ -52,6 +52,10 @@ internal sealed unsafe class UringFile : IDeviceFile
 
     private bool _isWithoutRoom;
 
+    /// <summary>True if a block device is smaller than it was. The kernel gives a disk that was pulled the size 0, and
+    /// answers writes to it with "no space".</summary>
+    internal bool HasShrunk => IsBlockDevice && SizeOf(_fd, isBlockDevice: true) < SizeBytes;
+
     /// <summary>True if the whole file was allocated when it was opened. The space was reserved on purpose, so none of
     /// it is given back.</summary>
     internal bool IsReserved { get; private init; }

@@ -92,7 +92,7 @@ make_deb() {
     install -m 755 "$here/debian/postinst" "$here/debian/prerm" "$here/debian/postrm" "$root/DEBIAN"
     (cd "$root" && find usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"
     stamp "$root"
-    dpkg-deb --root-owner-group -Z"${DEB_COMPRESSION:-xz}" --build "$root" "$work/package.deb" > /dev/null
+    dpkg-deb --root-owner-group ${DPKG_DEB_OPTIONS:--Zxz} --build "$root" "$work/package.deb" > /dev/null
     deliver "$work/package.deb" "fastblock_${version}_$debian.deb"
 }
 

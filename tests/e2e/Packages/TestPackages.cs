@@ -47,7 +47,7 @@ internal static class TestPackages
     private static string Make(string version)
     {
         string folder = NewFolder();
-        CommandResult result = Shell.Run("env", "DEB_COMPRESSION=none", "sh",
+        CommandResult result = Shell.Run("env", "DPKG_DEB_OPTIONS=-Znone", "sh",
             RepositoryFiles.PathOf("Roles", "Setup", "Package", "pack.sh"), Binary.Path, version, folder, "deb");
         Assert.True(result.Code == 0, result.Error);
         return Directory.GetFiles(folder, "*.deb")[0];

@@ -46,6 +46,7 @@ unpack() {
     echo '127.0.0.1 localhost' > etc/hosts
     cp "$(command -v busybox)" usr/bin/busybox
     for name in awk ip ps pgrep; do ln -s busybox usr/bin/$name; done
+    ln -sf ../bin/true usr/sbin/modprobe # the initial memory disk has loaded all modules
 }
 
 # Under emulation every process of the boot costs a tenth of a second or more. The journal, udev for disks, and fstab are left.

@@ -1,0 +1,159 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Text.RegularExpressions;
+using Fastblock.Tests.E2e.Kit;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Packages;
+
+/// <summary>The life of one host with the package, under a real systemd. It is one test, since a boot is dear.</summary>
+[Collection(E2eCollection.Name)]
+public sealed class NewHostTests
+{
+    private const string Units = "fastblock-mon fastblock-osd@0 fastblock-osd@1 fastblock-osd@2 fastblock-nvmf";
+    private const string Drivers = "/sys/bus/virtio/drivers/virtio_blk";
+
+    /// <summary>The device behind /dev/vdd.</summary>
+    private const string LateDisk = "virtio3";
+
+    [Needs("qemu-system-x86_64", "busybox", "cpio", "gcc", "debugfs", "dpkg-deb", "readelf")]
+    public void A_host_is_installed_begins_a_cluster_reboots_is_upgraded_and_keeps_its_data_when_purged()
+    {
+        using DebianGuest guest = new(disks: 3, TestPackages.Deb, TestPackages.NextDeb);
+        guest.Install(TestPackages.Deb);
+        Assert.Equal("", guest.Run("systemctl list-units --no-legend 'fastblock*'"));
+        TryOneMachine(guest);
+        BeginCluster(guest);
+        MountVolume(guest);
+        guest.Reboot();
+        _ = guest.Await("[ -e /mnt/load ]");
+        _ = guest.Run("cmp /mnt/kept /usr/bin/bash");
+        AwaitHealth(guest);
+        SteadyLoad load = guest.Load("/mnt/load");
+        PullDisk(guest, load);
+        Upgrade(guest, load);
+        load.Finish();
+        Purge(guest);
+    }
+
+    /// <summary>Runs the README's commands as a user without privileges.</summary>
+    private static void TryOneMachine(DebianGuest guest)
+    {
+        const string AsUser = "cd /srv/user; HOME=/srv/user setpriv --reuid=nobody --regid=nogroup --clear-groups";
+        _ = guest.Run("install -d -o nobody /srv/user");
+        List<string> lines = ReadmeCommands.OfOneMachine;
+        Assert.Contains(lines, line => line.StartsWith("fastblock vstart", StringComparison.Ordinal));
+        List<string> servers = [];
+        foreach (string line in lines)
+        {
+            if (!Regex.IsMatch(line, "^fastblock (vstart(?! stop|.*--detach)|nbd )"))
+            {
+                _ = guest.Run($"{AsUser} {line}");
+                continue;
+            }
+            string log = $"/run/server{servers.Count}";
+            servers.Insert(0, guest.Run($"{AsUser} {line} > {log} 2>&1 & echo $!"));
+            _ = guest.Await($"cat {log}; ! kill -0 {servers[0]} || grep -q -E \"nbd://|export '\" {log}");
+            _ = guest.Run($"kill -0 {servers[0]} || ! cat {log}");
+        }
+        foreach (string pid in servers)
+        {
+            _ = guest.Run($"kill {pid}");
+            _ = guest.Await($"! kill -0 {pid}");
+        }
+        _ = guest.Await("! ps -o user | grep nobody");
+    }
+
+    /// <summary>Two disks go to init. The third is plugged in later, and gets nothing but its label.</summary>
+    private static void BeginCluster(DebianGuest guest)
+    {
+        _ = guest.Run($"echo {LateDisk} > {Drivers}/unbind");
+        List<string> lines = ReadmeCommands.OfHosts;
+        int at = lines.FindIndex(line => line.StartsWith("fastblock init", StringComparison.Ordinal));
+        string init = Regex.Replace(at < 0 ? "fastblock init" : lines[at], @"[\d.]+/\d+", "192.0.2.0/24");
+        init = Regex.Replace(init, @" --(yes|disks \S+|serve \S+)", "");
+        Assert.Contains("fastblock join ", guest.Run($"{init} --disks free --yes --serve nvmf --shards 1"),
+            StringComparison.Ordinal);
+        // The tests of two hosts run 'join'.
+        foreach (string line in lines.FindAll(line => !Regex.IsMatch(line, "^fastblock (init|join)")))
+        {
+            _ = guest.Run(line);
+        }
+        _ = guest.Run($"echo {LateDisk} > {Drivers}/bind && fastblock osd mkfs --device /dev/vdd --timeout 200");
+        _ = guest.Await("systemctl is-active fastblock-osd@2");
+        Assert.Equal("/dev/vdd", guest.Run("realpath /dev/fastblock/osd-2"));
+    }
+
+    /// <summary>Connects and mounts at boot, as docs/operate/nvmf.md says.</summary>
+    private static void MountVolume(DebianGuest guest)
+    {
+        _ = guest.Await("fastblock pool create disks --replicas 3 --pgs 1 --failure-domain osd");
+        _ = guest.Run("fastblock image create disks/data --size 32M --timeout 200 "
+            + "&& fastblock subsystem create db --allow $(< /etc/nvme/hostnqn) --timeout 200 "
+            + "&& fastblock subsystem add db disks/data --timeout 200");
+        string disk = Regex.Match(guest.Run("fastblock subsystem ls --timeout 200"), @"/dev/disk/by-id/\S+").Value;
+        _ = guest.Run($"echo --transport=tcp --traddr={guest.Address} --trsvcid=8009 --ctrl-loss-tmo=-1 "
+            + "--reconnect-delay=1 --keep-alive-tmo=120 > /etc/nvme/discovery.conf");
+        _ = guest.Await($"[ -e {disk} ] || ! nvme connect-all");
+        _ = guest.Run($"mkfs.ext4 -q -b 4096 -E nodiscard,lazy_journal_init {disk} && mkdir -p /mnt "
+            + $"&& echo {disk} /mnt ext4 _netdev 0 0 > /etc/fstab && mount {disk} /mnt "
+            + "&& systemctl enable --no-reload nvmf-autoconnect remote-fs.target");
+        // Not synced: the shutdown must unmount while the servers still run.
+        _ = guest.Run("cp /usr/bin/bash /mnt/kept && truncate --size 1M /mnt/load");
+    }
+
+    private static void PullDisk(DebianGuest guest, SteadyLoad load)
+    {
+        _ = guest.Run($"echo {LateDisk} > {Drivers}/unbind");
+        _ = guest.Await("[[ $(systemctl is-active fastblock-osd@2) =~ inactive|failed ]]");
+        load.AwaitMore();
+        _ = guest.Run($"echo {LateDisk} > {Drivers}/bind");
+        AwaitHealth(guest);
+    }
+
+    private static void Upgrade(DebianGuest guest, SteadyLoad load)
+    {
+        string[] before = Show(guest, "MainPID");
+        guest.Install(TestPackages.NextDeb);
+        Assert.Equal(before, Show(guest, "MainPID"));
+        Assert.Equal(before.Length, OldProcesses(guest));
+        load.AwaitMore();
+        _ = guest.Run("fastblock restart");
+        Assert.Equal(0, OldProcesses(guest));
+        Assert.All(Show(guest, "User"), user => Assert.Equal("fastblock", user));
+        Assert.All(Show(guest, "StatusText"), status => Assert.Matches("^(ok|serving)$", status));
+        string[] fed = Show(guest, "WatchdogTimestampMonotonic");
+        Shell.Until("every watchdog to be fed", () =>
+        {
+            load.AwaitMore();
+            return !Array.Exists(Show(guest, "WatchdogTimestampMonotonic"), time => Array.IndexOf(fed, time) >= 0);
+        });
+    }
+
+    private static void Purge(DebianGuest guest)
+    {
+        _ = guest.Run("umount /mnt && nvme disconnect-all && dpkg --force-unsafe-io --purge fastblock");
+        Assert.Equal("", guest.Try("ps -o user,args | grep ^fastblo").Output);
+        Assert.Equal("", guest.Run("find /etc/systemd/system -name 'fastblock*'"));
+        Assert.Equal("fastblock.key", guest.Run("ls /etc/fastblock"));
+        _ = guest.Run($"dpkg-deb --fsys-tarfile /opt/{Path.GetFileName(TestPackages.Deb)} "
+            + "| tar -x -C /run ./usr/bin/fastblock && mv /run/usr/bin/fastblock /opt");
+        Assert.Equal(4, Regex.Count(guest.Run("for device in /var/lib/fastblock/mon.img /dev/vd[b-z]; do "
+            + "/opt/fastblock inspect --udev $device; done"), "FASTBLOCK_ID="));
+    }
+
+    private static void AwaitHealth(DebianGuest guest)
+    {
+        _ = guest.Await($"! systemctl is-active {Units} | grep -v -x active");
+        _ = guest.Await("health=$(fastblock health) && echo \"$health\" && [[ ! $health =~ OSD_DOWN|PG_ ]]");
+    }
+
+    private static string[] Show(DebianGuest guest, string property) =>
+        guest.Run($"systemctl show --value --property={property} {Units}")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    /// <summary>Counts the servers whose executable was replaced.</summary>
+    private static int OldProcesses(DebianGuest guest) =>
+        Regex.Count(guest.Run($"cd /proc && readlink {string.Join("/exe ", Show(guest, "MainPID"))}/exe"), "deleted");
+}

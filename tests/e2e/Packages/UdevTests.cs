@@ -1,0 +1,55 @@
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Roles.Cli;
+using Fastblock.Storage.Label;
+using Fastblock.Tests.E2e.Kit;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Packages;
+
+/// <summary><c>fastblock inspect --udev</c>. The guests test the rule that calls it.</summary>
+[Collection(E2eCollection.Name)]
+public sealed class UdevTests
+{
+    [Fact]
+    public void A_device_in_use_names_its_owner_and_only_the_key_of_its_cluster_claims_it()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "1G", "--pgs", "1");
+        string osd = Path.Combine(cluster.Root, "osd.0.img"), key = Path.Combine(cluster.Root, "fastblock.key");
+        Assert.Matches("^FASTBLOCK_KIND=osd\nFASTBLOCK_ID=0\nFASTBLOCK_CLUSTER=[-0-9a-f]{36}\nFASTBLOCK_OWN_CLUSTER=1\n$",
+            UdevProperties.Of(osd, key));
+        Assert.Matches("OWN_CLUSTER=0", UdevProperties.Of(osd, Path.Combine(cluster.Root, "fastblock.toml")));
+        Assert.Matches("(?s)KIND=mon.*OWN_CLUSTER=0", UdevProperties.Of(NewStore(), key));
+    }
+
+    [Fact]
+    public void An_empty_device_says_nothing_and_a_damaged_label_is_an_error()
+    {
+        string store = NewStore();
+        Shell.Fastblock("inspect", "--udev", store, "--log").Refused(2, "no other option");
+        using (FileStream file = new(store, FileMode.Open))
+        {
+            for (int copy = 0; copy < LabelFormat.Copies; copy++)
+            {
+                Assert.Matches("KIND=mon", UdevProperties.Of(store));
+                file.Position = LabelFormat.CopyOffset(copy, file.Length) + LabelFormat.NodeIdAt;
+                file.WriteByte(9);
+                file.Flush();
+            }
+            Shell.Fastblock("inspect", "--udev", store).Refused(1, "damaged");
+            file.SetLength(0);
+            Assert.Equal("", Shell.Fastblock("inspect", "--udev", store).Ok().Output);
+            file.SetLength(Units.GiB);
+            Assert.Equal("", Shell.Fastblock("inspect", "--udev", store).Ok().Output);
+        }
+        Shell.Fastblock("inspect", "--udev", store + "x").Refused(3, "cannot be opened");
+        Shell.Fastblock("inspect", "--udev", Path.GetDirectoryName(store)!).Refused(2, "neither");
+    }
+
+    private static string NewStore()
+    {
+        string store = Path.Combine(TestPackages.NewFolder(), "mon.img");
+        _ = Shell.Fastblock("mon", "mkfs", "--device", store, "--mons", "127.0.0.1:1").Ok();
+        return store;
+    }
+}
