@@ -23,7 +23,8 @@ internal sealed class VhostRpc : IRpcMethods
     /// <summary>Longest wait: one day.</summary>
     private const long MaxWaitMillis = 86_400_000;
 
-    private const long FirstMapNanos = 10 * Units.NanosPerSecond;
+    /// <summary>Longest wait for the monitors. The command's own deadline is long over.</summary>
+    private const long MonitorNanos = 10 * Units.NanosPerSecond;
 
     private readonly VhostServer _server;
     private readonly SortedDictionary<string, Func<RpcParameters, ReactorTask<Action<Utf8JsonWriter>>>> _methods;
@@ -260,9 +261,7 @@ internal sealed class VhostRpc : IRpcMethods
     /// <summary>Creates the image if it does not exist and a size was given.</summary>
     private async ReactorTask RequireImageAsync(ImageSpec spec, long? poolId, long? size, long? objectBytes)
     {
-        // A call may come before the first map.
-        _ = await _server.Session.Mon.WaitForMapAsync(FirstMapNanos);
-        ClusterMap map = _server.Session.Mon.Map;
+        ClusterMap map = await _server.Session.MapAsync(MonitorNanos);
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool))
         {
             throw new OperatorException(ExitCode.NotFound,
@@ -288,10 +287,9 @@ internal sealed class VhostRpc : IRpcMethods
         }, $"image '{spec}' was not made");
     }
 
-    /// <summary>Asks the monitors. The command's own deadline is long over, so each request has its own.</summary>
     private async ReactorTask AskAsync(ControlRequest request, string doing)
     {
-        ControlReply reply = await _server.Session.Mon.RequestAsync(request, 10 * Units.NanosPerSecond);
+        ControlReply reply = await _server.Session.Mon.RequestAsync(request, MonitorNanos);
         ClusterSession.Require(reply, doing);
     }
 

@@ -82,7 +82,8 @@ internal sealed partial class MonClient : IControlChannelOwner
         return request;
     }
 
-    /// <summary>True if the map is complete. The map may be old while no monitor answers.</summary>
+    /// <summary>True if the map is complete. It may be old, also when it has just arrived: call
+    /// <see cref="CatchUpAsync"/> before saying that something does not exist.</summary>
     public bool IsMapReady { get; private set; }
 
     /// <summary>True if any monitor is connected.</summary>
@@ -183,11 +184,6 @@ internal sealed partial class MonClient : IControlChannelOwner
     public ReactorTask<bool> WaitForGreetingAsync(long timeoutNanos) =>
         WaitAsync(static client => client.IsConnected || client.IsRefused || client._failures >= client._mons.Count,
             _reactor.NowNanos + timeoutNanos);
-
-    /// <summary>Waits until the map is complete.</summary>
-    /// <returns>False if it is incomplete at the deadline.</returns>
-    public ReactorTask<bool> WaitForMapAsync(long timeoutNanos) =>
-        WaitAsync(static client => client.IsMapReady, _reactor.NowNanos + timeoutNanos);
 
     /// <summary>Waits until the mirror has reached <paramref name="epoch"/>, for
     /// example the revision of a reply.</summary>

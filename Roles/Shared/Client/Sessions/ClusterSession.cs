@@ -133,9 +133,12 @@ internal sealed class ClusterSession
     }
 
     /// <summary>The cluster map, complete and as new as the cluster is now.</summary>
-    public async ReactorTask<ClusterMap> MapAsync()
+    public ReactorTask<ClusterMap> MapAsync() => MapAsync(LeftNanos);
+
+    /// <inheritdoc cref="MapAsync()"/>
+    public async ReactorTask<ClusterMap> MapAsync(long timeoutNanos)
     {
-        ControlStatus status = await Mon.CatchUpAsync(LeftNanos);
+        ControlStatus status = await Mon.CatchUpAsync(timeoutNanos);
         if (status is ControlStatus.StatusOk) { return Mon.Map; }
         if (status is ControlStatus.StatusPermission)
         {
