@@ -13,7 +13,7 @@ namespace Fastblock.Tests.E2e;
 
 /// <summary>The published executable on the oldest kernel that it supports, in a guest
 /// under software emulation.</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class KernelGuestTests
 {
     /// <summary>As guest.sh says it: most often, no 6.1 kernel can be had.</summary>

@@ -6,7 +6,6 @@ using System.Text.RegularExpressions;
 using Fastblock.Native.Linux;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
-using FreePorts = Fastblock.Roles.Vstart.FreePorts;
 
 namespace Fastblock.Tests.E2e;
 
@@ -24,11 +23,7 @@ public sealed class KeyLifeTests
         string At(string name) => Path.Combine(root, name);
         foreach (string folder in (string[])["logs", "pids"]) { _ = Directory.CreateDirectory(At(folder)); }
         using VstartCluster cluster = VstartCluster.Over(root, _ => []);
-        string mon, osd;
-        using (FreePorts ports = new())
-        {
-            (mon, osd) = ($"127.0.0.1:{ports.Take(7390)}", $"127.0.0.1:{ports.Take(7400)}");
-        }
+        string mon = $"127.0.0.1:{TestPorts.Next()}", osd = $"127.0.0.1:{TestPorts.Next()}";
         File.WriteAllText(At("fastblock.toml"), $"[cluster]\nmons = [\"{mon}\"]\n");
         void Start(string role, params string[] options) => cluster.Run(role,
             [Binary.Path, role, .. options, "--metrics", "0.0.0.0:0", "--config", At("fastblock.toml")]);

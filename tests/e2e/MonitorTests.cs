@@ -3,7 +3,6 @@ using System.IO;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Fastblock.Tests.E2e.Kit;
-using FreePorts = Fastblock.Roles.Vstart.FreePorts;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -15,10 +14,6 @@ namespace Fastblock.Tests.E2e;
 public sealed class MonitorTests(ITestOutputHelper output)
 {
     private const string Image = "vol/load";
-
-    /// <summary>Nobody's who was a monitor before: who looks for a lost one must not
-    /// find the new one by chance.</summary>
-    private const int AddedPortFirst = 7350;
 
     [Needs("fio")]
     public void Every_monitor_is_replaced_under_load_and_OSDs_find_the_new_ones_after_a_restart()
@@ -108,8 +103,7 @@ public sealed class MonitorTests(ITestOutputHelper output)
 
     private static string Add(VstartCluster cluster, uint mon)
     {
-        using FreePorts ports = new();
-        string address = $"127.0.0.1:{ports.Take(AddedPortFirst + (int)mon)}";
+        string address = $"127.0.0.1:{TestPorts.Next()}";
         cluster.Cli("mon", "add", "--device", DeviceOf(cluster, mon), "--address", address, "--size", "64M").Ok();
         cluster.Run($"mon.{mon}", MonCommand(cluster, mon));
         Shell.Until($"mon.{mon} to be a member", () => AddressOf(cluster, mon) == address);

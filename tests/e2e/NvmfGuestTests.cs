@@ -10,7 +10,7 @@ namespace Fastblock.Tests.E2e;
 
 /// <summary>Goal: Linux uses volumes over NVMe/TCP with what it has, and no tool complains. Method: its driver and
 /// nvme-cli in a guest.</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class NvmfGuestTests
 {
     private const long Mib = 1 << 20;

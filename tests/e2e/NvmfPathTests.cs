@@ -9,7 +9,7 @@ namespace Fastblock.Tests.E2e;
 
 /// <summary>Goal: a host with two gateways loses no write and gets no old one, whatever happens to a gateway. Method:
 /// Linux' own multipathing in a guest, under a load that knows each block's last version (nvmfload.c).</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class NvmfPathTests(ITestOutputHelper output)
 {
     private int _reported;

@@ -10,7 +10,7 @@ namespace Fastblock.Tests.E2e;
 
 /// <summary>Goal: a cluster works over real RDMA, and goes on when that goes away. Method: a monitor, three OSDs and a
 /// verifying client in one guest, each with an address of its own on one soft-RoCE device.</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
 {
     private const string Config = "/tmp/fastblock.toml";

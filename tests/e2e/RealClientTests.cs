@@ -13,7 +13,6 @@ using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Fastblock.Tests.Unit.Tls;
 using Xunit;
-using FreePorts = Fastblock.Roles.Vstart.FreePorts;
 
 namespace Fastblock.Tests.E2e;
 
@@ -231,8 +230,7 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
     public void Clients_that_stay_are_spread_over_the_cores_whatever_short_visits_come_between()
     {
         _cluster.Cli("image", "create", "vol/spread", "--size", "16M").Ok();
-        string metrics;
-        using (FreePorts ports = new()) { metrics = $"127.0.0.1:{ports.Take(9800)}"; }
+        string metrics = $"127.0.0.1:{TestPorts.Next()}";
         using NbdServerProcess server = NbdServerProcess.Start(_cluster, "vol/spread", "--core-mask", "0x3",
             "--metrics", metrics);
         using HttpClient http = new();

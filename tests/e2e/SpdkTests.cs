@@ -7,7 +7,7 @@ using Xunit;
 namespace Fastblock.Tests.E2e;
 
 /// <summary>Devices with spdk:, in a guest where SPDK is at hand, and what holds without it.</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class SpdkTests
 {
     /// <summary>As spdk.sh says it: most often, FASTBLOCK_SPDK is not set.</summary>

@@ -13,7 +13,7 @@ namespace Fastblock.Tests.E2e;
 /// <summary>Goal: a virtual machine has an image as its disk, and notices nothing of what happens behind it. Method:
 /// disk.sh boots Linux in QEMU with an ext4 file system on the disk, writes and verifies; meanwhile servers are
 /// killed and the disk grows.</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class VhostGuestTests
 {
     private const int NotPossibleHere = 77;

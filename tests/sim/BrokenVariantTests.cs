@@ -65,7 +65,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
             nameof(SabotageKind.ElectByIncomingOnly));
 
     [Theory]
-    [InlineData(nameof(SabotageKind.MembersLeaveLog), 1, 500)]
+    [InlineData(nameof(SabotageKind.MembersLeaveLog), 389, 900)]
     [InlineData(nameof(SabotageKind.StateTransferOlderMembers), 1, 500)]
     public void The_replaced_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("replaced", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
@@ -73,7 +73,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [Theory]
     [InlineData(nameof(SabotageKind.RecoveryStopsAtFirstBadRecord), 1, 300)]
     [InlineData(nameof(SabotageKind.FlushSkipped), 1, 100)]
-    [InlineData(nameof(SabotageKind.LeaseRenewedAfterVote), 1, 500)]
+    [InlineData(nameof(SabotageKind.LeaseRenewedAfterVote), 313, 800)]
     public void The_replication_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("groups", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 

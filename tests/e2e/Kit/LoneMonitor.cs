@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.IO;
 using Fastblock.Native.Linux;
-using Fastblock.Roles.Vstart;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Kit;
@@ -18,7 +17,7 @@ internal sealed class LoneMonitor : IDisposable
 
     public LoneMonitor()
     {
-        using (FreePorts ports = new()) { Address = $"127.0.0.1:{ports.Take(7390)}"; }
+        Address = $"127.0.0.1:{TestPorts.Next()}";
         File.WriteAllText(Config, $"[cluster]\nmons = [\"{Address}\"]\n");
         Shell.Fastblock("mon", "mkfs", "--config", Config, "--device", Device, "--id", "0", "--mons", Address).Ok();
     }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Threading;
 using Fastblock.Tests.Unit.Config;
 
 namespace Fastblock.Tests.E2e.Kit;
@@ -10,6 +11,9 @@ namespace Fastblock.Tests.E2e.Kit;
 internal sealed class NetLab : IDisposable
 {
     private static readonly string Script = RepositoryFiles.PathOf("tests", "soak", "netlab.sh");
+
+    /// <summary>A process has one lab at a time, which is named after it.</summary>
+    private static readonly SemaphoreSlim Free = new(1);
 
     private readonly string _name;
     private readonly string[] _nodes;
@@ -24,9 +28,11 @@ internal sealed class NetLab : IDisposable
     public static NetLab Create(string[] nodes)
     {
         if (!Environment.IsPrivilegedProcess) { throw new CannotRunHereException("network namespaces need root"); }
+        Free.Wait();
         CommandResult made = Shell.Run("sh", [Script, "up", $"{Environment.ProcessId}", .. nodes]);
         if (made.Code == 0) { return new NetLab(made.Output.Trim(), nodes); }
         _ = Shell.Run("sh", Script, "sweep");
+        _ = Free.Release();
         throw new CannotRunHereException($"no network namespaces here: {made.Error.Trim()}");
     }
 
@@ -55,5 +61,10 @@ internal sealed class NetLab : IDisposable
 
     public void Heal() => Shell.Run("sh", Script, "heal", _name).Ok();
 
-    public void Dispose() => Shell.Run("sh", Script, "down", _name).Ok();
+    public void Dispose()
+    {
+        CommandResult removed = Shell.Run("sh", Script, "down", _name);
+        _ = Free.Release();
+        removed.Ok();
+    }
 }

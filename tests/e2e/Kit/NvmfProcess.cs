@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.IO;
 using System.Text.RegularExpressions;
 using Fastblock.Native.Linux;
-using Fastblock.Roles.Vstart;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Kit;
@@ -26,7 +25,7 @@ internal sealed class NvmfProcess : IDisposable
 
     private NvmfProcess(string starter, VstartCluster cluster, string name, string[] options)
     {
-        using (FreePorts ports = new()) { Port = ports.Take(4420); }
+        Port = TestPorts.Next();
         (_starter, _cluster) = (starter, cluster);
         _options = $"--name {name} --listen 127.0.0.1:{Port} --metrics 127.0.0.1:0 {string.Join(' ', options)}";
         _process = Start();

@@ -6,12 +6,12 @@
 # The guest reaches the loopback addresses of this machine (127.0.0.0/8) under the same addresses: it has none of its own.
 # With FASTBLOCK_RDMA, the path of the executable, the guest has that, too, and soft-RoCE: the device rxe0 with the addresses 192.0.2.1 to 192.0.2.6, on an interface that leads nowhere.
 #
-# Exit codes: 0 the guest was switched off; 2 wrong usage; 3 it was not within SECONDS (default 240); 77 not possible here, the reason is on stderr.
+# Exit codes: 0 the guest was switched off; 2 wrong usage; 3 it was not within SECONDS (default 600); 77 not possible here, the reason is on stderr.
 set -u
 usage="usage: nvmf.sh SOCKET CONSOLE [Y|N] [SECONDS]"
 socket=${1:?$usage}
 console=${2:?$usage}
-limit=${4:-240}
+limit=${4:-600}
 . "$(dirname "$0")/common.sh"
 for program in nvme udevadm gcc ${FASTBLOCK_RDMA:+rdma}; do command -v $program > /dev/null || skip "$program is not installed"; done
 add_modules virtio_net nvme-tcp

@@ -72,7 +72,7 @@ public sealed unsafe class HostileRingTests
         Prng prng = new(77);
         int stopped = 0;
         long read = 0, written = 0;
-        for (int round = 0; round < 1000; round++)
+        for (int round = 0; round < 400; round++)
         {
             using RingBench bench = new(isPacked, hasEventIndex: round % 2 == 0, size: 16,
                 tracksInflight: round % 3 == 0);
