@@ -55,9 +55,9 @@ internal sealed class NetCluster : IDisposable
 
     public void Dispose()
     {
-        Net.Heal();
+        using NetLab net = Net;
+        net.Heal();
         Cluster.Dispose();
-        Net.Dispose();
     }
 
     private void StartServers(int mons)

@@ -7,7 +7,9 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon;
+using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.World;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Mon;
@@ -31,6 +33,23 @@ public sealed class MonServerTests
         StatusResult status = world.Ask(new ControlRequest { Status = new StatusRequest() }).StatusResult;
         Assert.Equal(mons, status.Mons.Count(mon => mon.InQuorum));
         Assert.Single(status.Mons, mon => mon.Leader);
+    }
+
+    /// <summary>The monitor has kept the whole map that it encoded for the first client.</summary>
+    [Fact]
+    public void The_map_that_a_new_client_waits_for_has_what_was_made_before()
+    {
+        using MonWorld world = new(1, mons: 1);
+        world.StartAll();
+        _ = world.NewOsd(0);
+        (SimSeat seat, MonClient client) = world.NewClient("late", keys: null);
+        int? osds = null;
+        seat.Do(() => CountAsync().Start());
+        world.Require(() => osds is not null, "the new client has a map");
+        Assert.Equal(1, osds);
+
+        async ReactorTask CountAsync() =>
+            osds = await client.WaitForMapAsync(10 * Units.NanosPerSecond) ? client.Map.Osds.Count : -1;
     }
 
     /// <summary>One that is cut off refuses nothing, it is only silent: whoever begins with

@@ -29,6 +29,9 @@ internal sealed partial class MonClient
     private ulong _view;
     private ulong _watchId;
 
+    /// <summary>Revision of the monitor when it accepted the watch.</summary>
+    private ulong _watchedRevision = ulong.MaxValue;
+
     /// <summary>True if all of the map came from monitors that have proved who they are.</summary>
     private bool _isMapProved;
 
@@ -60,7 +63,13 @@ internal sealed partial class MonClient
         long deadline = _reactor.NowNanos + _options.AttemptNanos;
         ReactorTask<ControlReply> task = channel.RequestAsync(WithKnown(request), deadline, out _watchId);
         ControlReply reply = await task;
-        if (reply.Status is ControlStatus.StatusOk || channel != _home) { return; }
+        if (channel != _home) { return; }
+        if (reply.Status is ControlStatus.StatusOk)
+        {
+            _watchedRevision = reply.Revision;
+            WakeWaiters();
+            return;
+        }
         // This monitor cannot serve (it may have no leader). The next one may.
         _mons.OnUnready(channel.Address, reply.Text);
         channel.Close(Errno.Again);

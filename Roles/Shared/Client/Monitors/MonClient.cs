@@ -185,6 +185,13 @@ internal sealed partial class MonClient : IControlChannelOwner
         WaitAsync(static client => client.IsConnected || client.IsRefused || client._failures >= client._mons.Count,
             _reactor.NowNanos + timeoutNanos);
 
+    /// <summary>Waits for a map as new as that of the monitor which serves it. The first one that a monitor sends may
+    /// be older: it was encoded for an earlier watcher.</summary>
+    /// <returns>False if there is none at the deadline.</returns>
+    public ReactorTask<bool> WaitForMapAsync(long timeoutNanos) =>
+        WaitAsync(static client => client.IsMapReady && client.Map.Epoch.Value >= client._watchedRevision,
+            _reactor.NowNanos + timeoutNanos);
+
     /// <summary>Waits until the mirror has reached <paramref name="epoch"/>, for
     /// example the revision of a reply.</summary>
     public ReactorTask<bool> WaitForEpochAsync(Epoch epoch, long timeoutNanos) =>
