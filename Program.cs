@@ -7,6 +7,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Roles.Bench;
 using Fastblock.Roles.Cli;
 using Fastblock.Roles.Cli.Access;
+using Fastblock.Roles.Cli.Events;
 using Fastblock.Roles.Cli.Life;
 using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
@@ -93,6 +94,6 @@ internal static class Program
         PgCommand.Create(), AuthCommand.Create(), ConfigCommand.Create(), LogCommand.Create(),
         InspectCommand.Create(), FsckCommand.Create(), ManPagesCommand.Create(), CompleteCommand.Create(),
         OkToStopCommand.Create(), VersionsCommand.Create(),
-        DoctorCommand.Create(),
+        DoctorCommand.Create(), EventsCommand.Create(),
     ];
 }

@@ -27,6 +27,13 @@ internal static unsafe class StandardStreams
         if (fd > Error) { _ = Libc.close(fd); }
     }
 
+    /// <summary>False once stdout is a pipe without a reader, or a terminal that is gone.</summary>
+    public static bool IsOutputRead()
+    {
+        PollRequest request = new() { Fd = 1 }; // errors and hang-ups need not be asked for
+        return Libc.poll(&request, 1, 0) <= 0;
+    }
+
     /// <summary>Writes text for people. Text that the descriptor refuses (a full disk,
     /// a closed pipe) is lost.</summary>
     /// <param name="waits">True to wait for a slow reader. A server must not: it would stall along with the

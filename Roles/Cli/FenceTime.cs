@@ -28,12 +28,7 @@ internal sealed record FenceTime(long? Millis, string Host, bool OnlyClient)
 
     private static long MillisOf(string text)
     {
-        long unit = text.Length == 0 ? 0
-            : text[^1] switch { 's' => 1000, 'm' => 60_000, 'h' => 3_600_000, 'd' => 86_400_000, _ => 0 };
-        ReadOnlySpan<char> digits = unit > 0 ? text.AsSpan(0, text.Length - 1) : text;
-        bool isNumber = uint.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out uint number);
-        long millis = number * (unit > 0 ? unit : 1000);
-        return isNumber && millis <= ClusterLimits.MaxBanMillis ? millis
+        return DurationText.TryParse(text, out long millis) && millis <= ClusterLimits.MaxBanMillis ? millis
             : throw new OperatorException(ExitCode.Usage,
                 $"--for '{text}': write a time such as 90s, 10m or 2h, at most "
                     + $"{ClusterLimits.MaxBanMillis / 86_400_000}d");

@@ -53,6 +53,7 @@ internal sealed partial class MonServer
             changes = await WorkOutAsync(command);
             if (changes is { IsEmpty: false })
             {
+                _events.Note(changes, command.Request, command.Asker, Id, _reactor.NowNanos, _reactor.Clock.WallMillis);
                 transaction = changes.ToTransaction();
                 isReadable = await MonStore.IsReadableAsync(transaction, _steps);
                 // handing it to raft is one more step

@@ -67,6 +67,7 @@ internal sealed partial class MonServer
         // Applying, and waiting for the first commit, took time that must not count as silence of the others.
         _facts.ExtendGrace(_reactor.NowNanos);
         if (_store.Map.Cluster is null) { EnqueueFounding(); }
+        ResetEvents();
         BeginEra();
     }
 

@@ -8,6 +8,7 @@ using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
@@ -97,6 +98,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _device = device;
         _log = log;
         _disk = new MonDisk(_kv);
+        _events = new EventLog(_store);
         _steps = new WorkSteps(reactor, options.ItemsPerStep, options.StepRestNanos, MayGoOn);
         _facts = new MonFacts(_store, options) { Steps = _steps };
         _upkeep = new MonUpkeep(_facts);
@@ -274,6 +276,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         ReviewPeers(nowNanos);
         if (_group.IsLeader || !_group.LeaderHint.IsNone) { _leaderSeen = nowNanos; }
         if (_group.IsReady) { EnqueueTickSoon(); }
+        TendEvents(nowNanos);
         Pump();
         FlushDisk();
         PumpWatches();

@@ -33,6 +33,7 @@ public sealed class CommandRightsTests
     [
         ("status", "see admin"),
         ("health", "see admin"),
+        ("events", "see admin"),
         ("df", Known),
         ("mon ls", "see admin"),
         ("mon stat", "see admin"),

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
-using System.Globalization;
 using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -142,12 +141,8 @@ internal static class AuthAddCommand
     private static long MillisOf(string? text)
     {
         if (text is null) { return 0; }
-        long unit = text.Length == 0 ? 0
-            : text[^1] switch { 's' => 1000, 'm' => 60_000, 'h' => 3_600_000, 'd' => 86_400_000, _ => 0 };
-        bool isNumber = uint.TryParse(text.AsSpan(0, Math.Max(0, text.Length - 1)), NumberStyles.None,
-            CultureInfo.InvariantCulture, out uint number);
-        long millis = number * unit;
-        return isNumber && millis is > 0 and <= MaxMillis ? millis
+        return DurationText.TryParse(text, out long millis) && !char.IsDigit(text[^1])
+            && millis is > 0 and <= MaxMillis ? millis
             : throw new OperatorException(ExitCode.Usage, $"--for '{text}': write a time such as 90m, 12h or 30d");
     }
 }

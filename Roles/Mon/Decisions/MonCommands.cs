@@ -3,6 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
@@ -139,6 +140,8 @@ internal sealed class MonCommands
                 }),
             ControlRequest.CommandOneofCase.SessionList => Answer(
                 new ControlReply { SessionListResult = await _reports.SessionsAsync(View(rights), nowNanos) }),
+            ControlRequest.CommandOneofCase.Events => Answer(
+                new ControlReply { EventsResult = await EventStore.ListAsync(_facts, request.Events, View(rights)) }),
             ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew),
             ControlRequest.CommandOneofCase.OsdBoot => await _osds.BootAsync(request.OsdBoot, nowNanos),
             ControlRequest.CommandOneofCase.OsdHeartbeat => _osds.Heartbeat(request.OsdHeartbeat, nowNanos),

@@ -18,6 +18,9 @@ internal sealed class MonChanges(MonStore store)
     /// <summary>Revision to raise the store to if it must skip some; 0 = the next one.</summary>
     public ulong RaiseTo { get; init; }
 
+    /// <summary>The new values by key, in the order of the keys; null = deleted.</summary>
+    public IReadOnlyDictionary<string, byte[]?> Entries => _changes;
+
     public bool Has(string key) => _changes.ContainsKey(key);
 
     /// <summary>Puts a record. Fields of the old one that only a newer version knows stay in it.</summary>

@@ -118,7 +118,8 @@ internal static unsafe class KernelProbes
 
     private static void Finish(Peer peer, int fd)
     {
-        const int SendSegment = 4, OfferedSegment = 21, Words = 26; // struct tcp_info: tcpi_snd_mss, tcpi_advmss
+        // struct tcp_info: tcpi_snd_mss, tcpi_pmtu, tcpi_advmss
+        const int SendSegment = 4, Mtu = 15, OfferedSegment = 21, Words = 26;
         int error = 0;
         uint bytes = sizeof(int);
         _ = Libc.getsockopt(fd, Libc.SOL_SOCKET, Libc.SO_ERROR, &error, ref bytes);
@@ -127,7 +128,7 @@ internal static unsafe class KernelProbes
         bytes = Words * sizeof(uint);
         if (error == 0 && Libc.getsockopt(fd, Libc.IPPROTO_TCP, Libc.TCP_INFO, info, ref bytes) == 0)
         {
-            (peer.Segment, peer.OwnSegment) = (info[SendSegment], info[OfferedSegment]);
+            (peer.Segment, peer.Mtu, peer.OwnSegment) = (info[SendSegment], info[Mtu], info[OfferedSegment]);
         }
     }
 

@@ -47,7 +47,7 @@ internal sealed class NetworkChecks(HostSurvey host, DoctorReport report)
     private void CheckWay(List<Peer> peers)
     {
         Peer peer = peers.Find(one => one.Large != 0) ?? peers.Find(one => one.Reach == Peer.Reached)!;
-        string own = $"{peer.Interface} has MTU {host.Files.Number($"/sys/class/net/{peer.Interface}/mtu")}";
+        string own = $"{peer.Interface} has MTU {peer.Mtu}";
         if (peer.Large < 0)
         {
             report.Add(PathMtu, $"{peer.Host} answers small requests, but 64 KiB get lost ({own})",

@@ -23,6 +23,9 @@ internal sealed class Peer(string name, string address)
     /// <summary>Interface that has the address from which this host sends there.</summary>
     public string Interface { get; set; } = "";
 
+    /// <summary>MTU of the route there: that of the interface, unless the route has a smaller one.</summary>
+    public long Mtu { get; set; }
+
     /// <summary>Outcome of connecting. Mute = the kernel accepts connections, but the server says nothing.</summary>
     public string Reach { get; set; } = Silent;
 
@@ -45,7 +48,7 @@ internal sealed class Peer(string name, string address)
     public bool TrustsClock { get; set; }
 
     public string ToLine() =>
-        $"{Name} {Address} local={Bit(IsLocal)} interface={Interface} reach={Reach.Replace(' ', '_')} "
+        $"{Name} {Address} local={Bit(IsLocal)} interface={Interface} mtu={Mtu} reach={Reach.Replace(' ', '_')} "
         + $"own_segment={OwnSegment} segment={Segment} large={Large} round_trip_us={RoundTripMicros} "
         + $"described={Bit(IsDescribed)} log_write_us={LogWriteMicros} never_sleeps={Bit(NeverSleeps)} "
         + $"trusts_clock={Bit(TrustsClock)}{(WhyNotAsked.Length > 0 ? $" # {WhyNotAsked}" : "")}";
@@ -65,6 +68,7 @@ internal sealed class Peer(string name, string address)
             {
                 IsLocal = Number("local") == 1,
                 Interface = values.GetValueOrDefault("interface", ""),
+                Mtu = Number("mtu"),
                 Reach = reach.Replace('_', ' '),
                 OwnSegment = Number("own_segment"),
                 Segment = Number("segment"),

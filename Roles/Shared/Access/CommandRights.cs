@@ -13,6 +13,7 @@ internal static class CommandRights
         CommandOneofCase.Watch => CommandRight.None,
         CommandOneofCase.Status => CommandRight.SeeStatus,
         CommandOneofCase.Health => CommandRight.SeeStatus,
+        CommandOneofCase.Events => CommandRight.SeeStatus,
         CommandOneofCase.Df => CommandRight.None,
         CommandOneofCase.PgStats => CommandRight.None,
         CommandOneofCase.SessionList => CommandRight.None,

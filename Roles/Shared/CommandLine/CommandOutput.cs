@@ -20,15 +20,19 @@ internal static class CommandOutput
     /// <summary>Prints the result in the requested form.</summary>
     public static void Print(bool asJson, Action<Utf8JsonWriter> json, Action<TextWriter> text)
     {
-        if (asJson) { PrintJson(json); }
+        if (asJson) { PrintJson(json, JsonOptions); }
         else { text(Console.Out); }
         Console.Out.Flush();
     }
 
-    private static void PrintJson(Action<Utf8JsonWriter> write)
+    /// <summary>Prints one JSON document of a stream, on one line.</summary>
+    public static void PrintJsonLine(Action<Utf8JsonWriter> json) =>
+        PrintJson(json, JsonOptions with { Indented = false });
+
+    private static void PrintJson(Action<Utf8JsonWriter> write, JsonWriterOptions options)
     {
         ArrayBufferWriter<byte> buffer = new();
-        using (Utf8JsonWriter writer = new(buffer, JsonOptions)) { write(writer); }
+        using (Utf8JsonWriter writer = new(buffer, options)) { write(writer); }
         using Stream stdout = Console.OpenStandardOutput();
         stdout.Write(buffer.WrittenSpan);
         stdout.WriteByte((byte)'\n');

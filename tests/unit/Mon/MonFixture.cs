@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
@@ -41,6 +42,10 @@ internal sealed class MonFixture
     public MonUpkeep Upkeep { get; }
     public MonReports Reports { get; }
     public MonCommands Commands { get; }
+
+    /// <summary>Gets all changes of commands and ticks; null = no events are kept.</summary>
+    public EventLog? Events { get; set; }
+
     public ClusterMap Map => Store.Map;
 
     /// <summary>Nanoseconds; tests move it.</summary>
@@ -74,15 +79,21 @@ internal sealed class MonFixture
     public ControlReply Repeat(ControlRequest request)
     {
         MonVerdict verdict = Commands.Evaluate(request, Asker, Now, WallMillis);
-        if (verdict.Changes is { IsEmpty: false }) { Apply(verdict.Changes); }
+        if (verdict.Changes is { IsEmpty: false })
+        {
+            Events?.Note(verdict.Changes, request, Asker, default, Now, WallMillis);
+            Apply(verdict.Changes);
+        }
         return verdict.Reply;
     }
 
     public bool Tick()
     {
         MonChanges? changes = Upkeep.Tick(Now);
-        if (changes is not null) { Apply(changes); }
-        return changes is not null;
+        if (changes is null) { return false; }
+        Events?.Note(changes, null, null, default, Now, WallMillis);
+        Apply(changes);
+        return true;
     }
 
     public void Apply(MonChanges changes)

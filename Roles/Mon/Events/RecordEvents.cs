@@ -1,0 +1,209 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using static Fastblock.Net.Proto.HealthLevel;
+
+namespace Fastblock.Roles.Mon.Events;
+
+/// <summary>Finds the events of a transaction by comparing its records with those of the map. So no decision has to
+/// report itself, whether a command or the leader's own work makes it.</summary>
+/// <param name="request">The command; null for the leader's own work.</param>
+internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
+{
+    private readonly List<NewEvent> _events = [];
+
+    /// <param name="leader">The monitor that decides.</param>
+    public List<NewEvent> Find(MonChanges changes, MonId leader)
+    {
+        foreach ((string key, byte[]? value) in changes.Entries)
+        {
+            if (key.StartsWith(MapKeys.Pgs, StringComparison.Ordinal)) { continue; }
+            if (key == MapKeys.Eras) { AddOfServer(key, "MON_LEADER", $"mon.{leader.Value} leads"); }
+            else if (key == MapKeys.Cluster && ClusterInfo.TryRead(value, default, out ClusterInfo cluster))
+            {
+                OfCluster(map.Cluster, cluster);
+            }
+            else if (MapKeys.TryParseOsd(key, out OsdId osd)) { OfOsd(osd, value); }
+            else if (MapKeys.TryParsePool(key, out PoolId pool)) { OfPool(pool, value); }
+            else if (MapKeys.TryParseImage(key, out ImageId image)) { OfImage(image, value); }
+            else if (MapKeys.TryParseGateway(key, out _)) { OfGateway(value); }
+        }
+        return _events;
+    }
+
+    public static string FullName(ClusterMap map, ImageInfo image) =>
+        $"{(map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "")}/{image.Name}";
+
+    private void Add(string code, string text) => _events.Add(new NewEvent(EventRing.Cluster, code, text));
+
+    private void AddOfServer(string subject, string code, string text, HealthLevel level = HealthOk) =>
+        _events.Add(new NewEvent(EventRing.Servers, code, text, level) { Subject = subject });
+
+    private void OfCluster(ClusterInfo? old, ClusterInfo now)
+    {
+        if (old is null)
+        {
+            Add("CLUSTER_CREATED", $"cluster {now.Uuid} was made");
+            return;
+        }
+        foreach ((ClusterFlag flag, string name) in (ReadOnlySpan<(ClusterFlag, string)>)
+            [(ClusterFlag.Noout, "noout"), (ClusterFlag.Norebalance, "norebalance"), (ClusterFlag.Encrypt, "encrypt")])
+        {
+            if (old.Has(flag) == now.Has(flag)) { continue; }
+            Add(now.Has(flag) ? "FLAG_SET" : "FLAG_UNSET", $"{name} was {(now.Has(flag) ? "set" : "unset")}");
+        }
+        if (old.Auth != now.Auth)
+        {
+            Add("AUTH_MODE", "keys are " + (now.Auth is AuthMode.AuthOff ? "not used"
+                : now.Auth is AuthMode.AuthOptional ? "optional" : "required"));
+        }
+        if (old.ElectionMillis != now.ElectionMillis)
+        {
+            Add("ELECTION_TIME",
+                $"the election time is {(now.ElectionMillis > 0 ? $"{now.ElectionMillis} ms" : "the default")}");
+        }
+        foreach (MonInfo mon in now.Mons)
+        {
+            MonInfo? before = FindMon(old, mon.Id);
+            string name = $"mon.{mon.Id.Value} at {mon.Address}";
+            if (before is null) { Add("MON_ADDED", $"{name} was added"); }
+            else if (!before.IsMember && mon.State is MonRecordState.MonMember) { Add("MON_JOINED", $"{name} votes"); }
+            else if (before.State != mon.State && mon.State is MonRecordState.MonLeaving)
+            {
+                Add("MON_LEAVING", $"{name} is being removed");
+            }
+        }
+        foreach (MonInfo mon in old.Mons)
+        {
+            if (FindMon(now, mon.Id) is not null) { continue; }
+            Add("MON_REMOVED", $"mon.{mon.Id.Value} at {mon.Address} was removed");
+        }
+    }
+
+    private static MonInfo? FindMon(ClusterInfo cluster, MonId id)
+    {
+        foreach (MonInfo mon in cluster.Mons)
+        {
+            if (mon.Id == id) { return mon; }
+        }
+        return null;
+    }
+
+    private void OfOsd(OsdId id, byte[]? value)
+    {
+        bool isKnown = map.TryGetOsd(id, out OsdInfo? old);
+        string subject = $"osd.{id.Value}";
+        if (value is null || !OsdInfo.TryRead(value, default, out OsdInfo now))
+        {
+            if (isKnown) { Add("OSD_REMOVED", $"{subject} on {old!.Host} was removed"); }
+            return;
+        }
+        string name = $"{subject} on {now.Host}";
+        if (old is null)
+        {
+            Add("OSD_ADDED", $"{name} was added, with {SizeText.Format(now.SizeBytes)}");
+            return;
+        }
+        if (now.Up && (!old.Up || now.Boots != old.Boots))
+        {
+            AddOfServer(subject, "OSD_UP", $"{name} is up{(old.Up ? " again" : "")}, at {now.PublicAddress}");
+        }
+        else if (old.Up && !now.Up)
+        {
+            bool isClean = request?.OsdStop is { Reason.Length: 0 };
+            AddOfServer(subject, "OSD_DOWN", isClean ? $"{name} was stopped"
+                : $"{name} is down: {(now.DownReason.Length > 0 ? now.DownReason : "it is silent")}",
+                isClean ? HealthOk : HealthWarn);
+        }
+        if (old.In != now.In && (old.Boots > 0 || request?.OsdMark is not null))
+        {
+            (string code, string text) = now.In ? ("OSD_IN", $"{name} is in") : ("OSD_OUT", $"{name} is out");
+            if (request?.OsdMark is not null) { Add(code, text); }
+            else if (now.In) { AddOfServer(subject, code, text); }
+            else { AddOfServer(subject, code, $"{text}: it was silent for too long", HealthWarn); }
+        }
+        if (old.Full != now.Full)
+        {
+            AddOfServer(subject, now.Full ? "OSD_FULL" : "OSD_NOT_FULL",
+                $"{name} {(now.Full ? "is full" : "has room again")}", now.Full ? HealthErr : HealthOk);
+        }
+        if (old.Weight != now.Weight) { Add("OSD_REWEIGHTED", $"{name} has weight {now.Weight}, not {old.Weight}"); }
+        if (old.Host != now.Host || old.Rack != now.Rack)
+        {
+            Add("OSD_MOVED", $"{subject} is now on {now.Host}{(now.Rack.Length > 0 ? $" in rack {now.Rack}" : "")}");
+        }
+    }
+
+    private void OfPool(PoolId id, byte[]? value)
+    {
+        if (map.TryGetPool(id, out PoolInfo? old))
+        {
+            if (value is null) { Add("POOL_REMOVED", $"pool {old.Name} was removed"); }
+        }
+        else if (value is not null && PoolInfo.TryRead(value, default, out PoolInfo now))
+        {
+            Add("POOL_CREATED", $"pool {now.Name} was made, with {now.Replicas} replicas and {now.PgCount} PGs");
+        }
+    }
+
+    private void OfImage(ImageId id, byte[]? value)
+    {
+        // A record goes long after its image, when the space is free.
+        if (value is null || !ImageInfo.TryRead(value, default, out ImageInfo now)) { return; }
+        string size = SizeText.Format(now.SizeBytes);
+        if (!map.TryGetImage(id, out ImageInfo? old))
+        {
+            Say("IMAGE_CREATED", $"was made, with {size}{(now.Encryption is null ? "" : ", encrypted")}");
+        }
+        else if (old.State != now.State) { Say("IMAGE_REMOVED", "was removed"); }
+        else if (old.Name != now.Name) { Say("IMAGE_RENAMED", $"is now called {now.Name}"); }
+        else if (old.SizeBytes != now.SizeBytes)
+        {
+            Say("IMAGE_RESIZED", $"was resized from {SizeText.Format(old.SizeBytes)} to {size}");
+        }
+        else if (request?.ImageAcquire?.Ban is not null)
+        {
+            string kept = now.BannedUntilMillis == old.BannedUntilMillis ? ""
+                : now.BannedUntilMillis == 0 ? "; no client is kept away any more"
+                : $"; {(now.BannedHost.Length > 0 ? $"host {now.BannedHost}" : "the client")} is kept away until "
+                    + WallTime.Format(now.BannedUntilMillis);
+            string against = old.Owned ? $" against {ImageUsers.OwnerOf(old)}" : "";
+            Say("IMAGE_FENCED", $"was fenced{against}{kept}", HealthWarn);
+        }
+        else if (old.Owned && (!now.Owned ? request?.ImageRelease is null : old.OwnerInstance != now.OwnerInstance))
+        {
+            string taker = request?.ImageAcquire is null ? "" : $" by {ImageUsers.OwnerOf(now)}";
+            Say("IMAGE_TAKEN_OVER", $"was taken from {ImageUsers.OwnerOf(old)}{taker}", HealthWarn,
+                $"image {id.Value}");
+        }
+
+        void Say(string code, string text, HealthLevel level = HealthOk, string subject = "") => _events.Add(
+            new NewEvent(EventRing.Images, code, $"image {FullName(map, old ?? now)} {text}", level)
+            {
+                Image = now,
+                Subject = subject,
+            });
+    }
+
+    private void OfGateway(byte[]? value)
+    {
+        if (value is null || !GatewayInfo.TryRead(value, default, out GatewayInfo now)) { return; }
+        GatewayInfo? old = null;
+        foreach (GatewayInfo gateway in map.Fabrics.Gateways) { old = gateway.Number == now.Number ? gateway : old; }
+        string subject = $"gateway {now.Name}", name = $"{subject} on {now.Host}";
+        if (now.IsAlive && !(old is { IsAlive: true } && old.Instance == now.Instance))
+        {
+            AddOfServer(subject, "GATEWAY_UP", $"{name} is up");
+        }
+        else if (!now.IsAlive && old is { IsAlive: true })
+        {
+            AddOfServer(subject, "GATEWAY_DOWN", $"{name} {(now.IsStopped ? "was stopped" : "is down: it is silent")}",
+                now.IsStopped ? HealthOk : HealthWarn);
+        }
+    }
+}
