@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
@@ -18,8 +19,11 @@ namespace Fastblock.Roles.Setup.Doctor;
 /// each host and network also gets 64 KiB, and a series of small requests.</summary>
 internal sealed class ClusterProbe
 {
-    /// <summary>Wait for the map, for a greeting, and for each answer.</summary>
-    private const long PatienceNanos = 2 * Units.NanosPerSecond;
+    /// <summary>Wait for a greeting, and for each answer.</summary>
+    private const long PatienceNanos = 3 * Units.NanosPerSecond;
+
+    /// <summary>Wait for the map. Monitors that drop packets cost the client a few attempts.</summary>
+    private const long MapNanos = 10 * Units.NanosPerSecond;
 
     private const int RoundTrips = 100;
 
@@ -63,13 +67,16 @@ internal sealed class ClusterProbe
 
     private async ReactorTask<ExitCode> MeasureAsync(ClusterSession session)
     {
-        // Monitors that drop packets cost the client a few attempts.
-        long patience = _peers.Exists(peer => peer.Reach == Peer.Silent) ? 4 * PatienceNanos : PatienceNanos;
-        if (await session.Mon.WaitForMapAsync(Math.Min(patience, session.LeftNanos))) { AddServers(session.Mon.Map); }
+        MonClient mons = session.Mon;
+        _ = await mons.WaitForGreetingAsync(Math.Min(MapNanos, session.LeftNanos));
+        if (mons.IsConnected && await mons.WaitForMapAsync(Math.Min(MapNanos, session.LeftNanos)))
+        {
+            AddServers(mons.Map);
+        }
         else
         {
-            _whyNoMap = session.Mon.IsConnected ? "the monitors do not send the list of OSDs"
-                : session.Mon.NoConnectionText();
+            _whyNoMap = !mons.IsConnected ? mons.NoConnectionText()
+                : "the monitors do not send the list of OSDs: see 'fastblock status'";
         }
         HashSet<string> hosts = [], osds = [];
         List<Call> calls = [];

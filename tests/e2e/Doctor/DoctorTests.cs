@@ -23,8 +23,8 @@ public sealed class DoctorTests
 
         CommandResult live = lab.Cluster.Cli("doctor", "--json", "--record", record);
         JsonElement[] findings = [.. live.Json().GetProperty("findings").EnumerateArray()];
-        Assert.StartsWith($"osd.0 at {lab.Net.AddressOf("osd.0")}:", Assert.Single(Found("REACH")),
-            StringComparison.Ordinal);
+        Assert.True(Found("REACH") is [string held]
+            && held.StartsWith($"osd.0 at {lab.Net.AddressOf("osd.0")}:", StringComparison.Ordinal), live.Output);
         Assert.Equal(
         [
             $"packets to {lab.Net.AddressOf("osd.1")} carry 1248 bytes, not 1448 (eth0 has MTU 1500)",

@@ -204,7 +204,7 @@ public sealed class EventLogTests
         foreach (Guid owner in (Guid[])[First, Second])
         {
             ImageAcquireRequest take = new() { Image = image, Instance = UuidBytes.ToBytes(owner), TakeOver = true };
-            take.Description = new string('€', 200);
+            take.Description = new string('€', 100);
             Do(new() { ImageAcquire = take });
         }
         string text = List(new() { Count = 1 }).Events[0].Text;
