@@ -9,6 +9,7 @@ using Fastblock.Roles.Cli;
 using Fastblock.Roles.Cli.Access;
 using Fastblock.Roles.Cli.Events;
 using Fastblock.Roles.Cli.Life;
+using Fastblock.Roles.Cli.Watch;
 using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Nvmf.Service;
@@ -89,9 +90,9 @@ internal static class Program
         LeaveCommand.Create(),
         VstartCommand.Create(), MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
         NbdCommand.Create(), VhostCommand.Create(), NvmfCommand.Create(), BenchCommand.Create(),
-        StatusCommand.Create(), HealthCommand.Create(), DfCommand.Create(), ClusterCommand.Create(),
-        PoolCommand.Create(), ImageCommand.Create(), SubsystemCommand.Create(), SessionCommand.Create(),
-        PgCommand.Create(), AuthCommand.Create(), ConfigCommand.Create(), LogCommand.Create(),
+        StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),
+        ClusterCommand.Create(), PoolCommand.Create(), ImageCommand.Create(), SubsystemCommand.Create(),
+        SessionCommand.Create(), PgCommand.Create(), AuthCommand.Create(), ConfigCommand.Create(), LogCommand.Create(),
         InspectCommand.Create(), FsckCommand.Create(), ManPagesCommand.Create(), CompleteCommand.Create(),
         OkToStopCommand.Create(), VersionsCommand.Create(),
         DoctorCommand.Create(), EventsCommand.Create(),

@@ -4,6 +4,7 @@ using System.IO;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Watch;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -17,9 +18,25 @@ internal static class StatusCommand
     /// <summary>Longest estimate shown. Beyond a month an estimate is meaningless.</summary>
     private const long MaxSecondsLeft = 30L * 24 * 3600;
 
-    public static Command Create() => new ManualCommand("status", "Show the whole cluster on one screen.",
-        "fastblock status", "fastblock status --json | jq .pgs_clean").Does(
-            parsed => ClusterSession.Run(parsed, RunAsync));
+    public static Command Create()
+    {
+        ManualCommand status = new("status", "Show the whole cluster on one screen.",
+            "fastblock status", "fastblock status --json | jq .pgs_clean", "fastblock status --watch");
+        Option<bool> watch = new("--watch", "-w")
+        {
+            Description = "Show it again and again, until Ctrl-C. With --json: one line each time.",
+        };
+        status.Options.Add(watch);
+        status.Options.Add(LiveView.Interval);
+        return status.Does(parsed =>
+        {
+            LiveView? view = LiveView.Of(parsed, "status", isLive: parsed.GetValue(watch), "add --watch");
+            return ClusterSession.Run(parsed, session => view is null ? RunAsync(session)
+                : view.RunAsync(session, _ => new ControlRequest { Status = new StatusRequest() },
+                    (json, reply) => WriteJson(json, reply.StatusResult),
+                    (output, reply) => WriteText(output, reply.StatusResult)));
+        });
+    }
 
     /// <summary>Asks the monitors and prints the answer.</summary>
     private static async ReactorTask<ExitCode> RunAsync(ClusterSession session)

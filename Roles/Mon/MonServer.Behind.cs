@@ -111,7 +111,7 @@ internal sealed partial class MonServer
             case ControlRequest.CommandOneofCase.Health:
                 session.Reply(id, new ControlReply { Revision = _store.Revision, HealthResult = BehindHealth() });
                 return true;
-            case ControlRequest.CommandOneofCase.Status:
+            case ControlRequest.CommandOneofCase.Status or ControlRequest.CommandOneofCase.Overview:
                 EnqueueStatus(session, id, request, asker);
                 return true;
             case ControlRequest.CommandOneofCase.OsdBoot:
@@ -216,7 +216,8 @@ internal sealed partial class MonServer
             UpdateMonStatus();
             command!.Reply = (await _commands.EvaluateAsync(request, asker, _reactor.NowNanos,
                 _reactor.Clock.WallMillis)).Reply;
-            if (command.Reply.StatusResult is { } status) { status.Health = BehindHealth(); }
+            StatusResult? status = command.Reply.StatusResult ?? command.Reply.OverviewResult?.Status;
+            status?.Health = BehindHealth();
             return null;
         }
     }

@@ -83,6 +83,7 @@ internal sealed partial class MonServer
         }
         if (command.Request!.CommandCase is ControlRequest.CommandOneofCase.Status
             or ControlRequest.CommandOneofCase.Health
+            or ControlRequest.CommandOneofCase.Overview
             or ControlRequest.CommandOneofCase.MonRemove
             or ControlRequest.CommandOneofCase.OkToStop
             or ControlRequest.CommandOneofCase.Versions

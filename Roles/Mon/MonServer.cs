@@ -33,7 +33,7 @@ namespace Fastblock.Roles.Mon;
 /// The leader decides one command after another. A transaction carries the revision that it was decided at, and has no
 /// effect if another one was committed first. The command is then decided again. Other monitors answer commands with
 /// the leader's address, and serve watches themselves. Files: Commands and Deciding (the queue), Machine (raft's side),
-/// Watches, Peers (founding), Members, StateTransfer, Behind, Recover and Report.
+/// Watches, Peers (founding), Members, StateTransfer, Behind, Recover, Report and Overview.
 /// </summary>
 internal sealed partial class MonServer : IControlService, IConnectionAcceptor, IHelloGate, IStateMachine, IDisposable
 {
@@ -274,6 +274,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         TendNewAdmin(nowNanos);
         TendReport(nowNanos);
         ReviewPeers(nowNanos);
+        TendMetricsNotice(nowNanos);
         if (_group.IsLeader || !_group.LeaderHint.IsNone) { _leaderSeen = nowNanos; }
         if (_group.IsReady) { EnqueueTickSoon(); }
         TendEvents(nowNanos);

@@ -10,6 +10,7 @@ using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Osd;
@@ -25,6 +26,9 @@ internal sealed class OsdHeartbeat
     /// <summary>Delay of news that the monitors need to continue a PG's move. Further news of that
     /// kind waits at least as long.</summary>
     private const long HastyNanos = 20 * Units.NanosPerMilli;
+
+    /// <summary>Time over which the rates of I/O are taken.</summary>
+    private const long LoadNanos = 2 * Units.NanosPerSecond;
 
     private readonly Reactor _reactor;
     private readonly MonClient _mons;
@@ -47,6 +51,9 @@ internal sealed class OsdHeartbeat
     private readonly BeatTimer _timer;
     private bool _isWaiting;
     private bool _isHasty;
+    private IoCounts _counted = new();
+    private long _countedNanos;
+    private IoLoad _load = new();
 
     /// <summary>Reason why the monitors have not let this OSD in yet. Empty if they have, or if no reason is
     /// known. Any thread may read it.</summary>
@@ -66,6 +73,7 @@ internal sealed class OsdHeartbeat
         (_reactor, _mons, _options, _identity) = (reactor, mons, options, identity);
         (_public, _cluster, _shards, _log) = (publicAddress, clusterAddress, shards, log);
         _timer = new BeatTimer(this);
+        _countedNanos = reactor.NowNanos;
         _latest = new ShardReport?[shards.Count];
         _isComplete = new bool[shards.Count];
     }
@@ -194,6 +202,8 @@ internal sealed class OsdHeartbeat
             SizeBytes = TotalSize(),
             Full = !_isComplete.AsSpan().Contains(false),
             OpenMetrics = _options.HasOpenMetrics,
+            Metrics = _options.Metrics?.Invoke(),
+            Load = RecentLoad(),
         };
         foreach (ShardReport? report in _latest)
         {
@@ -230,6 +240,29 @@ internal sealed class OsdHeartbeat
         {
             _isBooted = false;
         }
+    }
+
+    /// <summary>Returns the recent I/O of all shards, from the counters that the metrics read, too.</summary>
+    private IoLoad RecentLoad()
+    {
+        long span = _reactor.NowNanos - _countedNanos;
+        if (span < LoadNanos) { return _load; }
+        IoCounts sum = new();
+        foreach (OsdShard shard in _shards)
+        {
+            OsdCounters counters = shard.Counters;
+            sum.Add(new IoCounts
+            {
+                Reads = counters.Reads,
+                ReadBytes = counters.ReadBytes,
+                ReadNanos = counters.ReadLatency.SumNanos,
+                Writes = counters.Writes,
+                WriteBytes = counters.WriteBytes - counters.ZeroedBytes,
+                WriteNanos = counters.WriteLatency.SumNanos,
+            });
+        }
+        (_load, _counted, _countedNanos) = (sum.Since(_counted, span), sum, _reactor.NowNanos);
+        return _load;
     }
 
     /// <summary>Adds the state of peers. A peer counts as reached if it answers any of the shards.</summary>

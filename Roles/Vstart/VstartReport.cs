@@ -31,6 +31,7 @@ internal sealed class VstartReport(VstartDirectory directory, VstartSettings set
         json.WriteString("socket_uri", SocketUri);
         json.WriteEndObject();
         if (NvmfCommand is not null) { json.WriteString("nvme_connect", NvmfCommand); }
+        json.WriteString("status_page", PageUrl);
         json.WriteStartObject("metrics");
         foreach ((string server, int port) in settings.MetricsPorts) { json.WriteString(server, MetricsUrl(port)); }
         json.WriteEndObject();
@@ -54,7 +55,9 @@ internal sealed class VstartReport(VstartDirectory directory, VstartSettings set
               sudo nbd-client -N {image} {NbdAddress.Replace(":", " ", StringComparison.Ordinal)} /dev/nbd0
             {NvmfLine}command line:
               fastblock --config {ShellText.Quote(directory.Config)} status
-            {KeyLine}metrics for Prometheus:
+            {KeyLine}status page:
+              {PageUrl}
+            metrics for Prometheus:
             """);
         foreach ((string server, int port) in settings.MetricsPorts)
         {
@@ -73,6 +76,7 @@ internal sealed class VstartReport(VstartDirectory directory, VstartSettings set
     private string NvmfLine => NvmfCommand is null ? ""
         : $"image vol/nvme over NVMe/TCP ('modprobe nvme-tcp' first):\n  sudo {NvmfCommand}\n";
 
+    private string PageUrl => $"http://127.0.0.1:{settings.MetricsPorts["mon.0"]}/";
     private string NbdAddress => $"127.0.0.1:{settings.NbdPort}";
     private string NbdUri => $"nbd://{NbdAddress}/{image}";
     private string SocketUri => $"nbd+unix:///{image}?socket={EscapePath(directory.NbdSocket)}";

@@ -35,6 +35,8 @@ public sealed class CommandRightsTests
         ("health", "see admin"),
         ("events", "see admin"),
         ("df", Known),
+        ("top --once", Known),
+        ("top osds --once", "see admin"),
         ("mon ls", "see admin"),
         ("mon stat", "see admin"),
         ("mon rm 99", "admin"),

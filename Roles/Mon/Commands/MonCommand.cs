@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Page;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -32,7 +33,7 @@ internal static class MonCommand
 
     private static readonly Option<string?> MetricsOption = new("--metrics")
     {
-        Description = "HTTP address for /metrics and /health.",
+        Description = "HTTP address for the status page, /metrics, /health and /targets.",
         HelpName = "ADDR:PORT",
     };
 
@@ -83,16 +84,26 @@ internal static class MonCommand
         reload.Follow(log, ConfigReload.Each(RunTimeSettings.OfMonitors, changed => server.Tune(changed.Mon)));
         using MonsFileKeeper? keeper = config.Cluster.MonsFile.Length == 0 ? null
             : new MonsFileKeeper(config.Cluster.MonsFile, () => server.Store.Map.Cluster, log);
-        using MetricsRegistry registry = new();
+        SightFeed feed = new(seat.Reactor, server.LookAsync);
+        using MetricsRegistry registry = new()
+        {
+            Changing = gauges =>
+            {
+                if (server.Counters.IsLeader == 1) { ClusterMetrics.Add(gauges, feed.Take()); }
+            },
+        };
         server.OnStarted = () => MonMetrics.Register(registry, server);
         process.Health = () => server.HasFailed ? (false, "failed") : (true, "ok");
         using MetricsServer? endpoint = MetricsEndpoint.TryServe(metrics, registry, process.Health,
-            config.Mon.MetricsKeys with { AreKeysRequired = () => server.RequiresKeys }, log);
+            config.Mon.MetricsKeys with { AreKeysRequired = () => server.RequiresKeys }, log,
+            new MonPages(feed).Answer);
+        server.Metrics = endpoint?.Target;
         return process.Run(() => StartAsync(server, store),
             () =>
             {
                 log.Info($"mon.{server.Id.Value} listens on {server.Address}");
                 if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
+                if (endpoint is not null) { log.Info($"status page at {endpoint.RootUrl}"); }
             },
             () =>
             {

@@ -119,6 +119,12 @@ internal sealed class MonCommands
     /// <inheritdoc cref="AuthCommands.ExpireAsync"/>
     public ReactorTask<MonChanges?> ExpireAsync(long wallMillis) => _auth.ExpireAsync(wallMillis);
 
+    private MonVerdict NoteMetrics(MetricsTarget told)
+    {
+        _reports.Overview.NoteMon(told);
+        return Answer(new ControlReply());
+    }
+
     private static MapView View(ClientInfo? rights) => rights is null ? MapView.All : MapView.Of(rights);
 
     /// <summary>Returns the name to keep in records; none while the cluster uses no keys.</summary>
@@ -142,6 +148,15 @@ internal sealed class MonCommands
                 new ControlReply { SessionListResult = await _reports.SessionsAsync(View(rights), nowNanos) }),
             ControlRequest.CommandOneofCase.Events => Answer(
                 new ControlReply { EventsResult = await EventStore.ListAsync(_facts, request.Events, View(rights)) }),
+            ControlRequest.CommandOneofCase.TopImages => Answer(new ControlReply
+            {
+                TopResult = await _reports.Load.ImagesAsync(request.TopImages, View(rights), nowNanos),
+            }),
+            ControlRequest.CommandOneofCase.TopOsds => Answer(
+                new ControlReply { TopResult = await _reports.Load.OsdsAsync(request.TopOsds) }),
+            ControlRequest.CommandOneofCase.Overview => Answer(
+                new ControlReply { OverviewResult = await _reports.Overview.MakeAsync(nowNanos) }),
+            ControlRequest.CommandOneofCase.MonMetrics => NoteMetrics(request.MonMetrics),
             ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew),
             ControlRequest.CommandOneofCase.OsdBoot => await _osds.BootAsync(request.OsdBoot, nowNanos),
             ControlRequest.CommandOneofCase.OsdHeartbeat => _osds.Heartbeat(request.OsdHeartbeat, nowNanos),

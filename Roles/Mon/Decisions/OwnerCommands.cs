@@ -109,6 +109,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         }
         facts.ImageUsers.Renewed(image!.Id, nowNanos);
         facts.Servers.Saw(image.OwnerInstance, "client", image.OwnerDescription, request.Version, nowNanos);
+        facts.ImageLoads.Note(request, nowNanos);
         return Answer(new ControlReply());
     }
 
@@ -126,6 +127,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
             return Refuse(ControlStatus.StatusFailed, $"the monitors remember at most {MonLimits.Readers} readers");
         }
         if (!request.Closed) { facts.Servers.Saw(instance, "client", request.Description, request.Version, nowNanos); }
+        facts.ImageLoads.Note(request, nowNanos);
         return Answer(new ControlReply
         {
             ImageAcquireResult = new ImageAcquireResult

@@ -21,6 +21,9 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
     private readonly HealthReport _health = new(facts, upkeep);
     private readonly UsageReport _usage = new(facts);
 
+    public LoadReport Load { get; } = new(facts);
+    public OverviewReport Overview => field ??= new OverviewReport(facts, this);
+
     private ClusterMap Map => facts.Map;
     private WorkSteps Steps => facts.Steps;
 

@@ -85,6 +85,12 @@ internal static class MonLimits
     /// <summary>Maximum number of roles and servers for which settings are kept.</summary>
     public const int ConfigTargets = 1024;
 
+    /// <summary>Maximum number of images that 'fastblock top' gets.</summary>
+    public const int ImagesRanked = 1000;
+
+    /// <summary>Number of images, the busiest, that have metrics of their own.</summary>
+    public const int ImagesWatched = 100;
+
     /// <summary>Maximum number of peers without a key that a status names.</summary>
     public const int PlainPeersListed = 256;
 

@@ -22,6 +22,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
 
     public OsdReports OsdReports { get; init; } = new();
     public ImageUsers ImageUsers { get; } = new(options.OwnerTtlNanos);
+    public ImageLoads ImageLoads { get; } = new(options.OwnerTtlNanos);
     public GatewayTimes Gateways { get; } = new(options.OwnerTtlNanos);
     public ImageMoves ImageMoves { get; } = new();
 
@@ -51,6 +52,12 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public PeersSeen PeersSeen { get; } = new();
     public ServersSeen Servers { get; } = new();
 
+    /// <summary>Place of this monitor's metrics, set by the server; null = it serves none.</summary>
+    public MetricsTarget? OwnMetrics { get; set; }
+
+    /// <summary>Places of the monitors' metrics, by id. They outlast a leadership.</summary>
+    public SortedDictionary<uint, MetricsTarget> MonTargets { get; } = [];
+
     /// <inheritdoc cref="OsdReports.SinceNanos"/>
     public long SinceNanos => OsdReports.SinceNanos;
 
@@ -60,6 +67,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     {
         OsdReports.Reset(nowNanos);
         ImageUsers.Reset(nowNanos);
+        ImageLoads.Reset();
         Gateways.Reset(nowNanos);
         ImageMoves.Reset();
         Servers.Reset();

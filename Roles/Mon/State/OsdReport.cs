@@ -66,6 +66,12 @@ internal sealed class OsdReport
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; set; }
 
+    /// <summary>Place of the OSD's metrics; null = it serves none, or is of an older version.</summary>
+    public MetricsTarget? Metrics { get; set; }
+
+    /// <summary>Recent I/O of clients; null = the OSD is of an older version.</summary>
+    public IoLoad? Load { get; set; }
+
     /// <summary>Peer and cause where RDMA is required and does not work.</summary>
     public List<string> WithoutRdma { get; } = [];
 

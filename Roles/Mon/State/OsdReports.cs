@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Mon.State;
 
@@ -76,6 +77,9 @@ internal sealed class OsdReports
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
         report.HasOpenMetrics = request.OpenMetrics;
+        report.Metrics = request.Metrics is { Address.Length: <= ClusterLimits.MaxTextChars } told
+            ? new MetricsTarget { Address = told.Address, Tls = told.Tls } : null;
+        report.Load = request.Load is null ? null : Loads.Checked(request.Load);
         report.WithoutRdma.Clear();
         for (int i = 0; i < Math.Min(request.WithoutRdma.Count, ClusterLimits.MaxPeersWithoutRdma); i++)
         {

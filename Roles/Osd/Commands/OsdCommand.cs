@@ -154,7 +154,8 @@ internal static class OsdCommand
             seat.Transport.Log = log;
             seat.Transport.UseRdma(reload.AtStart.Net.ToRdmaOptions(), log);
         }
-        options = options with { ListWithoutRdma = lines => ListWithoutRdma(process, lines) };
+        MetricsTarget? target = null;
+        options = options with { ListWithoutRdma = lines => ListWithoutRdma(process, lines), Metrics = () => target };
         using OsdServer server = new(options, log, shards => device.SeatsOn(process.Seats, shards))
         {
             OnFailed = process.Fail,
@@ -176,6 +177,7 @@ internal static class OsdCommand
         using MetricsRegistry registry = new();
         using MetricsServer? endpoint = OsdMetrics.TryServe(server, registry, metrics,
             reload.AtStart.Osd.MetricsKeys, log);
+        target = endpoint?.Target;
         return process.Run(() => StartAsync(process, server, device, format),
             () =>
             {

@@ -328,6 +328,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         {
             _shard.Counters.Writes++;
             _shard.Counters.WriteBytes += op.EndBytes - op.StartBytes;
+            if (op.Header.Kind != PgOpKind.Write) { _shard.Counters.ZeroedBytes += op.EndBytes - op.StartBytes; }
             if (op.NeedsMerge) { _shard.Counters.PartialWrites++; }
             times = op.TimesAt(_shard.Reactor.NowNanos);
             _shard.Counters.WriteLatency.Record(times.TotalNanos);

@@ -11,6 +11,9 @@ internal sealed class OsdCounters
     public long Writes;
     public long WriteBytes;
 
+    /// <summary>Bytes that clients discarded or zeroed; included in <see cref="WriteBytes"/>.</summary>
+    public long ZeroedBytes;
+
     /// <summary>Client writes and discards that cover a block only in part, so that existing data was read first;
     /// included in all writes.</summary>
     public long PartialWrites;

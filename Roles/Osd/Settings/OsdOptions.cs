@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Settings;
@@ -46,6 +47,9 @@ internal sealed record OsdOptions
 
     /// <summary>True if everybody who reaches this OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
+
+    /// <summary>Returns the place of this OSD's metrics, or null if it serves none.</summary>
+    public Func<MetricsTarget?>? Metrics { get; init; }
 
     /// <summary>Adds a line for each peer whose I/O waits for RDMA; null = there are none.</summary>
     public Action<ICollection<string>>? ListWithoutRdma { get; init; }

@@ -17,6 +17,8 @@ internal static class CommandRights
         CommandOneofCase.Df => CommandRight.None,
         CommandOneofCase.PgStats => CommandRight.None,
         CommandOneofCase.SessionList => CommandRight.None,
+        CommandOneofCase.TopImages => CommandRight.None,
+        CommandOneofCase.TopOsds => CommandRight.SeeStatus,
 
         CommandOneofCase.OsdNew => CommandRight.AddOsds,
         CommandOneofCase.OsdBoot => CommandRight.Node,
@@ -75,6 +77,8 @@ internal static class CommandRights
 
         CommandOneofCase.MonJoin => CommandRight.Monitor,
         CommandOneofCase.StoreInstall => CommandRight.Monitor,
+        CommandOneofCase.Overview => CommandRight.Monitor,
+        CommandOneofCase.MonMetrics => CommandRight.Monitor,
 
         CommandOneofCase.HostToken => CommandRight.Admin,
         CommandOneofCase.HostJoin => CommandRight.Admin, // or a token, or the host itself

@@ -19,7 +19,7 @@ internal static class MetricsEndpoint
     /// <summary>Starts to serve. Returns null, and serves nothing, if <paramref name="address"/> is empty.</summary>
     /// <param name="log">Gets a warning if the address <see cref="IsOpen"/>.</param>
     public static MetricsServer? TryServe(string address, MetricsRegistry registry,
-        Func<(bool IsHealthy, string Text)> health, MetricsKeys keys, Log log)
+        Func<(bool IsHealthy, string Text)> health, MetricsKeys keys, Log log, Func<string, PageAnswer?>? pages = null)
     {
         if (address.Length == 0) { return null; }
         KeyMetrics.Register(registry);
@@ -36,7 +36,7 @@ internal static class MetricsEndpoint
         {
             try
             {
-                return MetricsServer.Start(new IPEndPoint(at.Address, port), registry, health, access);
+                return MetricsServer.Start(new IPEndPoint(at.Address, port), registry, health, access, pages);
             }
             catch (SocketException failure)
             {

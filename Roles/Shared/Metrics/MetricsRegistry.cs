@@ -52,6 +52,9 @@ internal sealed class MetricsRegistry : IDisposable
         _runtime.Start();
     }
 
+    /// <summary>Fills in the gauges whose subjects come and go. Called for each scrape, and may wait.</summary>
+    public Action<GaugeSet>? Changing { get; init; }
+
     /// <summary>Adds a count that only grows. <paramref name="name"/> is like "fastblock_osd_client_operations", and
     /// _total is appended. The same name may be registered again with other labels.</summary>
     public void AddCounter(string name, string help, Func<long> read, params KeyValuePair<string, object?>[] labels)
@@ -120,6 +123,12 @@ internal sealed class MetricsRegistry : IDisposable
             _runtime.RecordObservableInstruments();
             foreach ((_, _, Action read) in _series) { read(); }
             _registry.CollectAndExportAsTextAsync(written).Wait(); // complete at once: the stream is in memory
+        }
+        if (Changing is not null)
+        {
+            GaugeSet gauges = new();
+            Changing(gauges);
+            gauges.WriteTo(written);
         }
         StringBuilder text = new(Encoding.UTF8.GetString(written.GetBuffer(), 0, (int)written.Length));
         foreach ((string old, string served) in Differences) { _ = text.Replace(old, served); }

@@ -5,6 +5,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Threading;
+using Fastblock.Net.Proto;
 using Prometheus;
 
 namespace Fastblock.Roles.Shared.Metrics;
@@ -33,6 +34,7 @@ internal sealed class MetricsServer : IDisposable
     private readonly MetricsRegistry _registry;
     private readonly Func<(bool IsHealthy, string Text)> _health;
     private readonly MetricsAccess? _access;
+    private readonly Func<string, PageAnswer?>? _pages;
     private readonly Socket _listener;
     private readonly List<Socket> _silent = []; // connections without a request yet, the oldest first
     private int _answering;
@@ -40,8 +42,9 @@ internal sealed class MetricsServer : IDisposable
     private volatile bool _isDisposed;
 
     private MetricsServer(MetricsRegistry registry, Func<(bool IsHealthy, string Text)> health, MetricsAccess? access,
-        Socket listener)
+        Func<string, PageAnswer?>? pages, Socket listener)
     {
+        _pages = pages;
         _access = access;
         _registry = registry;
         _health = health;
@@ -52,14 +55,21 @@ internal sealed class MetricsServer : IDisposable
     public IPEndPoint EndPoint => (IPEndPoint)_listener.LocalEndPoint!;
 
     /// <summary>For people, and for Prometheus.</summary>
-    public string Url => $"http{(_access?.Tls is null ? "" : "s")}://{EndPoint}/metrics";
+    public string Url => $"{RootUrl}metrics";
+
+    public string RootUrl => $"http{(_access?.Tls is null ? "" : "s")}://{EndPoint}/";
+
+    /// <summary>The address as the monitors are told it.</summary>
+    public MetricsTarget Target => new() { Address = EndPoint.ToString(), Tls = _access?.Tls is not null };
 
     /// <summary>Binds the address and starts to serve. Throws <see cref="SocketException"/> if the
     /// address is not available.</summary>
     /// <param name="health">Called for /health from an ordinary thread; returns one line of text.</param>
     /// <param name="access">Null = everybody may read everything.</param>
+    /// <param name="pages">Answers further paths for readers of the metrics; returns null for an unknown one.</param>
     public static MetricsServer Start(IPEndPoint address, MetricsRegistry registry,
-        Func<(bool IsHealthy, string Text)> health, MetricsAccess? access = null)
+        Func<(bool IsHealthy, string Text)> health, MetricsAccess? access = null,
+        Func<string, PageAnswer?>? pages = null)
     {
         Socket listener = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
@@ -73,7 +83,7 @@ internal sealed class MetricsServer : IDisposable
             listener.Dispose();
             throw;
         }
-        MetricsServer server = new(registry, health, access, listener);
+        MetricsServer server = new(registry, health, access, pages, listener);
         new Thread(server.AcceptLoop) { IsBackground = true, Name = "metrics" }.Start();
         return server;
     }
@@ -224,6 +234,9 @@ internal sealed class MetricsServer : IDisposable
                 Send(connection, "200 OK", PrometheusConstants.TextContentTypeWithVersionAndEncoding,
                     _registry.ReadText(), !isHead);
                 break;
+            case string path when _pages?.Invoke(path) is { } page:
+                Send(connection, page.Status, page.ContentType, page.Body, !isHead, page.Headers);
+                break;
             default:
                 Send(connection, "404 Not Found", "text/plain", "there is /metrics and /health\n", !isHead);
                 break;
@@ -241,12 +254,12 @@ internal sealed class MetricsServer : IDisposable
     }
 
     private static void Send(MetricsConnection connection, string status, string contentType, string body,
-        bool withBody)
+        bool withBody, string headers = "")
     {
         byte[] bodyBytes = Encoding.UTF8.GetBytes(body);
         string head =
             $"HTTP/1.1 {status}\r\nContent-Type: {contentType}\r\nContent-Length: {bodyBytes.Length}\r\nConnection: "
-            + $"close\r\n\r\n";
+            + $"close\r\n{headers}\r\n";
         connection.Send(Encoding.ASCII.GetBytes(head));
         if (withBody) { connection.Send(bodyBytes); }
         connection.End();

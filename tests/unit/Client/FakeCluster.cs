@@ -513,19 +513,24 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     public Guid OnlyFrom { get; private set; }
     public Errno RenewAnswer { get; set; }
     public int Renewals { get; private set; }
+
+    /// <summary>Figures of the last renewal or announcement.</summary>
+    public IoLoad? Load { get; private set; }
     public int Releases { get; private set; }
 
-    public async ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, long deadlineNanos)
+    public async ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos)
     {
         await ReactorTask.Completed;
         Renewals++;
+        Load = load;
         return RenewAnswer;
     }
 
     public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen,
-        long deadlineNanos)
+        IoLoad load, long deadlineNanos)
     {
         await ReactorTask.Completed;
+        Load = load;
         Readers += isOpen ? 1 : -1;
         return new OwnershipGrant(Errno.None, 0, 10 * Units.NanosPerSecond, "");
     }

@@ -39,15 +39,16 @@ internal interface IImageAuthority
     ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver, Guid onlyFrom,
         long deadlineNanos);
 
-    /// <summary>Renews the ownership.</summary>
+    /// <summary>Renews the ownership, and reports the recent I/O.</summary>
     /// <returns>None; Stale = another client owns the image now; anything else: the outcome is unknown, ask
     /// again.</returns>
-    ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, long deadlineNanos);
+    ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos);
 
     /// <summary>Announces that this client has opened the image for reading, or has closed it. Readers are listed, but
     /// do not exclude other clients.</summary>
     /// <returns>None and the time to live; anything else: the monitors may not know, announce again.</returns>
-    ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen, long deadlineNanos);
+    ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen, IoLoad load,
+        long deadlineNanos);
 
     ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, long deadlineNanos);
 }

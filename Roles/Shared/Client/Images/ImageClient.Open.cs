@@ -2,7 +2,9 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 
@@ -57,6 +59,7 @@ internal sealed partial class ImageClient
         TakeSize(info);
         IsReadOnly = mode == ImageOpenMode.ReadOnly;
         _description = description;
+        _meter = new IoMeter(_counts, Reactor.Clock.NowNanos);
         string note = "";
         if (IsReadOnly) { Reactor.Arm(_renewTimer, Reactor.NowNanos); }
         if (!IsReadOnly)
@@ -134,7 +137,7 @@ internal sealed partial class ImageClient
         if (IsReadOnly && !_hasJoined)
         {
             _ = await _authority.AnnounceReaderAsync(ImageId, _description, isOpen: false,
-                Reactor.NowNanos + Options.ReaderCloseNanos);
+                _meter!.Take(Reactor.NowNanos), Reactor.NowNanos + Options.ReaderCloseNanos);
         }
         TearDown();
     }
@@ -240,9 +243,10 @@ internal sealed partial class ImageClient
     {
         if (_isRenewing || _fault != Errno.None) { return; }
         _isRenewing = true;
+        IoLoad load = _meter!.Take(Reactor.NowNanos);
         if (Claim == 0)
         {
-            OwnershipGrant known = await _authority.AnnounceReaderAsync(ImageId, _description, isOpen: true,
+            OwnershipGrant known = await _authority.AnnounceReaderAsync(ImageId, _description, isOpen: true, load,
                 Reactor.NowNanos + _ttlNanos);
             _isRenewing = false;
             if (known.TtlNanos > 0) { _ttlNanos = known.TtlNanos; }
@@ -250,7 +254,7 @@ internal sealed partial class ImageClient
             return;
         }
         ulong claim = Claim;
-        Errno status = await _authority.RenewAsync(ImageId, claim, Reactor.NowNanos + _ttlNanos);
+        Errno status = await _authority.RenewAsync(ImageId, claim, load, Reactor.NowNanos + _ttlNanos);
         _isRenewing = false;
         if (_fault != Errno.None || _isClosing) { return; }
         if (status == Errno.Stale && claim == Claim) { OnStale($"another client owns the image now{OrNoRight()}"); }
@@ -260,6 +264,7 @@ internal sealed partial class ImageClient
     private void TearDown()
     {
         _authority.RemoveListener(this);
+        _meter!.Leave(_counts);
         Reactor.Disarm(_keyTimer);
         foreach (PgRequests pg in _pgs) { Reactor.Disarm(pg); }
         foreach (OsdLink link in _links) { link.Close(Errno.ShutDown); }

@@ -224,7 +224,7 @@ internal sealed partial class ImageClient
         Invariant.Require(_pool is not null && Options.IsShared);
         SequenceWindow[] windows = new SequenceWindow[_pgs.Length];
         for (int i = 0; i < windows.Length; i++) { windows[i] = _pgs[i].Window; }
-        return new SharedImage(Name, ImageId, Generation, windows, _stored, _key);
+        return new SharedImage(Name, ImageId, Generation, windows, _stored, _key, _meter!);
     }
 
     /// <summary>Joins an image that another client of this process has open; once per client, instead of opening it.
@@ -245,6 +245,8 @@ internal sealed partial class ImageClient
         _scratch = new RequestScratch(zeros);
         (ImageId, Generation, Claim, IsReadOnly) = (open.Id, open.Generation, open.Generation, open.Generation == 0);
         _stored = open.Stored;
+        _meter = open.Meter;
+        _meter.Join(_counts);
         UseKey(open.Key);
         TakeSize(image);
         UsePool(pool, open.Windows, areOpen: true);

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 
@@ -21,6 +22,10 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     private readonly RingQueue<ImageIo> _stalled = new(64);
     private readonly RingQueue<ImageIo> _over = new(64);
     private readonly RingQueue<PgRequests> _unsentSessions = new(2);
+    private readonly IoCounts _counts = new();
+
+    /// <summary>Sums of all cores, for the renewals; null until the image is opened or joined.</summary>
+    private IoMeter? _meter;
     private string _faultText = "";
     private PgRequests[] _pgs = [];
     private PoolInfo? _pool;
@@ -78,6 +83,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     {
         _openIos++;
         if (io.IsChange) { _openChanges++; }
+        if (io.IsChange || io.Op == ImageOp.Read) { _counts.Begun++; }
+        io.SubmittedNanos = Reactor.NowNanos;
         Errno refused = Check(io);
         if (refused != Errno.None || io.Op == ImageOp.Flush)
         {
@@ -369,6 +376,16 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         if (op.Op is DataOp.Write or DataOp.CompareAndWrite) { Stats.WrittenBytes += op.LengthBytes; }
     }
 
+    /// <summary>Counts a read or a change that has ended. Discards and zeros count as writes without bytes.</summary>
+    private void Count(ImageIo io)
+    {
+        _counts.Ended++;
+        if (io.Status != Errno.None) { return; }
+        long nanos = Reactor.NowNanos - io.SubmittedNanos;
+        if (io.Op == ImageOp.Read) { _counts.OnRead(io.LengthBytes, nanos); }
+        else { _counts.OnWrite(io.Op is ImageOp.Discard or ImageOp.WriteZeroes ? 0 : io.LengthBytes, nanos); }
+    }
+
     private void EndLater(ImageIo io)
     {
         _over.PushBack(io);
@@ -381,6 +398,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     {
         _openIos--;
         if (io.IsChange) { _openChanges--; }
+        if (io.IsChange || io.Op == ImageOp.Read) { Count(io); }
         if (io.Op == ImageOp.BlockMap && Generation == 0) { NoteMap(io); }
         io.Complete();
         if (_openIos == 0 && _isClosing && !_drained.IsSet) { _drained.Set(true); }

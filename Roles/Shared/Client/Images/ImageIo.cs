@@ -84,6 +84,8 @@ internal sealed class ImageIo(IImageIoListener listener)
 
     internal ImageIo? Next { get; set; }
 
+    internal long SubmittedNanos { get; set; }
+
     /// <summary>True if the operation changes the image.</summary>
     internal bool IsChange =>
         Op is ImageOp.Write or ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.CompareAndWrite;

@@ -99,7 +99,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             : new OwnershipGrant(status, 0, 0, reply.Text);
     }
 
-    public async ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, long deadlineNanos)
+    public async ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos)
     {
         ControlReply reply = await _mons.RequestAsync(new ControlRequest
         {
@@ -109,6 +109,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Version = ThisAssembly.Version,
                 Instance = UuidBytes.ToBytes(_instance),
                 Generation = generation,
+                Load = load,
             },
         }, deadlineNanos - _reactor.NowNanos);
         // From a monitor that accepts this client, it means that another client owns the image. Monitors that refuse
@@ -118,7 +119,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     }
 
     public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen,
-        long deadlineNanos)
+        IoLoad load, long deadlineNanos)
     {
         ControlReply reply = await _mons.RequestAsync(new ControlRequest
         {
@@ -129,6 +130,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Instance = UuidBytes.ToBytes(_instance),
                 Description = description,
                 Closed = !isOpen,
+                Load = load,
             },
         }, deadlineNanos - _reactor.NowNanos);
         long ttlNanos = (reply.ImageAcquireResult?.TtlMs ?? 0) * Units.NanosPerMilli;

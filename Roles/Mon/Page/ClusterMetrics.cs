@@ -1,0 +1,84 @@
+using System.Globalization;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Reports;
+using Fastblock.Roles.Shared.Metrics;
+
+namespace Fastblock.Roles.Mon.Page;
+
+/// <summary>Metrics of the whole cluster. Only the leading monitor has them, so that sums count everything once. They
+/// are left out when they would be old.</summary>
+internal static class ClusterMetrics
+{
+    public static void Add(GaugeSet gauges, ClusterSight sight)
+    {
+        if (sight is not { Gap: SightGap.None, Leads: true, Overview: { } overview }) { return; }
+        StatusResult status = overview.Status;
+        AddHealth(gauges, status.Health);
+        int members = 0, inQuorum = 0;
+        foreach (MonStatus mon in status.Mons)
+        {
+            members += mon.State is MonRecordState.MonMember ? 1 : 0;
+            inQuorum += mon.InQuorum ? 1 : 0;
+        }
+        gauges.Add("fastblock_mon_monitors", "Monitors of the cluster.", members);
+        gauges.Add("fastblock_mon_monitors_in_quorum", "Monitors that take part.", inQuorum);
+        gauges.Add("fastblock_mon_osds", "OSDs of the cluster.", status.Osds);
+        gauges.Add("fastblock_mon_osds_up", "OSDs that are up.", status.OsdsUp);
+        gauges.Add("fastblock_mon_osds_in", "OSDs that are given data.", status.OsdsIn);
+        gauges.Add("fastblock_mon_size_bytes", "Room of all OSDs.", status.SizeBytes);
+        gauges.Add("fastblock_mon_used_bytes", "Room taken on all OSDs.", status.UsedBytes);
+        foreach (OsdLoad osd in overview.Osds)
+        {
+            gauges.Add("fastblock_mon_osd_up", "1 while the OSD is up.", osd.Up ? 1 : 0,
+                ("osd", osd.Id.ToString(CultureInfo.InvariantCulture)), ("host", osd.Host));
+        }
+        foreach (PoolUsage pool in overview.Pools) { AddPool(gauges, pool); }
+        foreach (ImageLoad image in overview.Images.Images)
+        {
+            IoLoad load = image.Load;
+            AddImage(gauges, image, "read", load.Reads, load.ReadBytes, load.ReadWait);
+            AddImage(gauges, image, "write", load.Writes, load.WriteBytes, load.WriteWait);
+            gauges.Add("fastblock_mon_image_stalled", "1 while the image has I/O in flight, and none of it ends.",
+                load.Stalled ? 1 : 0, ("image", image.Name));
+        }
+    }
+
+    private static void AddHealth(GaugeSet gauges, HealthResult health)
+    {
+        gauges.Add("fastblock_mon_health_status", "0 = HEALTH_OK, 1 = HEALTH_WARN, 2 = HEALTH_ERR.", (int)health.Level);
+        foreach (HealthCode code in HealthCode.All)
+        {
+            bool isRaised = false;
+            foreach (HealthItem item in health.Items) { isRaised |= item.Code == code.Name; }
+            string level = code.Level switch
+            {
+                HealthLevel.HealthOk => "info",
+                HealthLevel.HealthWarn => "warn",
+                _ => "err",
+            };
+            gauges.Add("fastblock_mon_health", "1 while 'fastblock health' shows the code, else 0.", isRaised ? 1 : 0,
+                ("code", code.Name), ("level", level));
+        }
+    }
+
+    private static void AddPool(GaugeSet gauges, PoolUsage pool)
+    {
+        (string, string) name = ("pool", pool.Name);
+        gauges.Add("fastblock_mon_pool_provisioned_bytes", "Sum of the sizes of the pool's images.",
+            pool.ProvisionedBytes, name);
+        gauges.Add("fastblock_mon_pool_stored_bytes", "One copy of the pool's data.", pool.StoredBytes, name);
+        gauges.Add("fastblock_mon_pool_used_bytes", "All copies of the pool's data.", pool.UsedBytes, name);
+        gauges.Add("fastblock_mon_pool_available_bytes", "Room for one copy until the pool's fullest OSD is full.",
+            pool.AvailableBytes, name);
+    }
+
+    private static void AddImage(GaugeSet gauges, ImageLoad image, string op, float iops, float bytes, float wait)
+    {
+        (string, string)[] labels = [("image", image.Name), ("op", op)];
+        gauges.Add("fastblock_mon_image_iops", "Reads or writes of the image per second.", iops, labels);
+        gauges.Add("fastblock_mon_image_bytes_per_second", "Data read from the image, or written to it.", bytes,
+            labels);
+        gauges.Add("fastblock_mon_image_latency_seconds", "Mean latency as the image's clients see it; 0 without I/O.",
+            Loads.Latency(wait, iops), labels);
+    }
+}

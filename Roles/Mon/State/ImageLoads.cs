@@ -1,0 +1,67 @@
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Shared.Metrics;
+
+namespace Fastblock.Roles.Mon.State;
+
+/// <summary>The newest figures of each client that has an image open. They are not replicated: a new leader has them
+/// with the next renewals. There is one entry for each owner, and at most <see cref="MonLimits.Readers"/> for
+/// readers.</summary>
+/// <param name="ttlNanos">Time after which the figures of a silent client no longer count.</param>
+internal sealed class ImageLoads(long ttlNanos)
+{
+    /// <summary>Stands for the owner where readers have their <see cref="IoLoad.Source"/>.</summary>
+    private const ulong Owner = 0;
+
+    private readonly SortedDictionary<(ulong Image, ulong Source), Entry> _entries = [];
+    private int _readers;
+    private long _nextSweepNanos;
+
+    /// <summary>All entries by image, the owner's first. Some may be too old: see <see cref="IsFresh"/>.</summary>
+    public IEnumerable<Entry> All => _entries.Values;
+
+    public bool IsFresh(Entry entry, long nowNanos) => nowNanos - entry.HeardNanos < ttlNanos;
+
+    /// <inheritdoc cref="MonFacts.Reset"/>
+    public void Reset()
+    {
+        _entries.Clear();
+        _readers = 0;
+    }
+
+    /// <summary>Takes the figures of a renewal that was granted. Older clients send none.</summary>
+    public void Note(ImageRenewRequest renewal, long nowNanos)
+    {
+        if (renewal.Load is not { Source: not Owner } load) { return; }
+        if (nowNanos >= _nextSweepNanos) { Sweep(nowNanos); }
+        Remove((renewal.Image, load.Source)); // also when a reader has become the owner
+        bool isReader = renewal.Generation == 0;
+        if (isReader && (renewal.Closed || _readers >= MonLimits.Readers)) { return; }
+        _readers += isReader ? 1 : 0;
+        _entries[(renewal.Image, isReader ? load.Source : Owner)] = new Entry(new ImageId(renewal.Image),
+            renewal.Generation, isReader ? renewal.Description : "", Loads.Checked(load), nowNanos);
+    }
+
+    private void Remove((ulong Image, ulong Source) key)
+    {
+        if (_entries.Remove(key) && key.Source != Owner) { _readers--; }
+    }
+
+    private void Sweep(long nowNanos)
+    {
+        _nextSweepNanos = nowNanos + ttlNanos;
+        List<(ulong, ulong)> gone = [];
+        foreach (((ulong, ulong) key, Entry entry) in _entries)
+        {
+            if (!IsFresh(entry, nowNanos)) { gone.Add(key); }
+        }
+        foreach ((ulong, ulong) key in gone) { Remove(key); }
+    }
+
+    /// <summary>The figures of one client.</summary>
+    /// <param name="Generation">Owner generation; 0 for a reader.</param>
+    /// <param name="Description">Names a reader. The map names the owner.</param>
+    internal sealed record Entry(ImageId Image, ulong Generation, string Description, IoLoad Load, long HeardNanos);
+}
