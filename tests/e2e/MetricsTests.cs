@@ -26,6 +26,10 @@ public sealed class MetricsTests
             "--nbd-port", "0", "--json");
         SortedDictionary<string, (string Roles, string Type, string Help)> metrics = new(StringComparer.Ordinal);
         using HttpClient client = new();
+        // The first renewal of an open image brings its figures.
+        Uri mon = new(report.Json().GetProperty("metrics").GetProperty("mon.0").GetString()!);
+        Shell.Until("the figures of an image",
+            () => client.GetStringAsync(mon).Result.Contains("fastblock_mon_image_iops", StringComparison.Ordinal));
         List<string> servers = [];
         foreach (JsonProperty endpoint in report.Json().GetProperty("metrics").EnumerateObject())
         {

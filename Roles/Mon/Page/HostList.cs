@@ -106,7 +106,7 @@ internal static class HostList
         string noun = osds.Count == 1 ? "OSD" : "OSDs";
         return (down > 0 ? $"<span class=\"err\">{down} of {osds.Count} {noun} down</span>" : $"{osds.Count} {noun} up")
             + Count(full, "err", "full") + Count(nearFull, "warn", "nearly full") + Count(putOut, "warn", "out")
-            + $"<small>{(size > 0 ? $", {Percent(used, size)} used" : "")}, {Loads.IopsText(iops)} IOPS</small>";
+            + $" <small>{(size > 0 ? $"{Percent(used, size)} used, " : "")}{Loads.IopsText(iops)} IOPS</small>";
 
         static string Count(int count, string style, string words) =>
             count > 0 ? $", <span class=\"{style}\">{count} {words}</span>" : "";

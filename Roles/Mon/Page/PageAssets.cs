@@ -6,7 +6,7 @@ internal static class PageAssets
 {
     /// <summary>Allows this style, this script and requests to the same monitor, and nothing else.</summary>
     public const string Policy = "default-src 'none'; "
-        + "style-src 'sha256-MWVgj048sidpjFioMWrNzhwUvIPW+dMbXJqxsBUgOBk='; "
+        + "style-src 'sha256-VrpHkMYcF3D70qoE7h8VzrDrP2D7J9O0s1UL2i1H2lQ='; "
         + "script-src 'sha256-v3BIB2qEq75dK71pjfrUDeFTucdZsQtyJIH36YrcQoA='; "
         + "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -26,11 +26,11 @@ internal static class PageAssets
         h1,h2,h3,p,ul,dl,dd{margin:0}
         h1{font-size:1.9rem;line-height:1.2}
         h2{font-size:1.1rem;margin-bottom:.5rem}
-        h3{font-size:1.15rem}
+        h3{font-size:1.1rem}
         a{color:var(--link)}
         :focus-visible{outline:3px solid var(--link);outline-offset:1px}
         code{font:.92em ui-monospace,monospace;padding:.05em .3em;border-radius:4px;border:1px solid var(--line);
-        background:var(--card)}
+        background:var(--card);display:inline-block}
         small,.dim{color:var(--dim);font-size:.9rem;font-weight:400}
         section,.banner,.tiles div{background:var(--card);border-radius:8px;padding:.8rem 1rem;margin-bottom:.8rem}
         .banner{background:#414a57;color:#fff;padding:1rem}
@@ -38,12 +38,13 @@ internal static class PageAssets
         .banner.warn{background:#ffc233;color:#1f1600}
         .banner.err{background:#b3171f}
         .banner p{margin-top:.25rem}
-        .item{border-left:5px solid var(--line);border-radius:4px;padding:.5rem .8rem;margin-top:.5rem}
+        .item{border-left:5px solid var(--line);border-radius:4px;padding:.5rem .8rem}
+        .items{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(26rem,100%),1fr));gap:.5rem}
         .item.warn{border-color:var(--warn);background:var(--warn-back)}
         .item.err{border-color:var(--err);background:var(--err-back)}
         .item ul{padding-left:1.2rem}
         .item p{margin-top:.3rem;max-width:62rem}
-        .item small{white-space:nowrap}
+        .item small{display:block}
         .tiles{display:grid;grid-template-columns:repeat(auto-fit,minmax(9.5rem,1fr));gap:0 .8rem}
         dt{color:var(--dim);font-size:.9rem}
         dd b{display:block;font-size:1.45rem;line-height:1.25}
@@ -60,18 +61,21 @@ internal static class PageAssets
         details,.host{border-top:1px solid var(--line)}
         summary,.host{padding:.5rem 0}
         summary{cursor:pointer}
-        summary b,.host b{margin-right:.5rem}
-        details table{margin-bottom:.5rem;table-layout:fixed}
+        summary b,.host>b:first-child{margin-right:.5rem}
+        summary small,.host small{float:right;padding:.1rem 0 0 .5rem}
+        summary::after,.host::after{content:"";display:block;clear:both}
+        #hosts table{margin-bottom:.5rem;table-layout:fixed}
         meter{display:block;width:100%;height:1.1rem;margin:.3rem 0 .5rem}
         meter::-webkit-meter-bar{background:var(--line);border:0}
         meter::-webkit-meter-optimum-value{background:var(--bar)}
         meter::-moz-meter-bar{background:var(--bar)}
         @media (max-width:40rem){body{padding:0 .5rem}.wide{display:none}table{font-size:.9rem}h1{font-size:1.55rem}
         section,.tiles div{padding:.7rem}}
-        #lost{display:none}
+        #lost{display:none;margin:.7rem 0 0;font-size:1rem}
+        .lost header{position:sticky;top:0;z-index:1;background:var(--page)}
         .lost #lost{display:block}
         .lost #state{display:none}
-        .lost main,.old{filter:grayscale(1)}
+        .lost main,#old{filter:grayscale(1)}
         html:not(.js) #lost{display:block;position:absolute;visibility:hidden;animation:show 0s 20s forwards}
         html:not(.js) #state{animation:hide 0s 20s forwards}
         html:not(.js) main{animation:grey 0s 20s forwards}

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Reports;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Metrics;
@@ -17,10 +18,10 @@ internal static class StatusPage
 {
     public const int BytesMax = 96_000;
 
-    private const int ImagesShown = 20, PoolsShown = 12, DetailsShown = 6;
+    private const int ImagesShown = 20, PoolsShown = 12, DetailsShown = 4;
 
     /// <summary>Bytes of problems after which further ones come without details.</summary>
-    private const int DetailBytesMax = 16_000;
+    private const int DetailBytesMax = 10_000;
 
     /// <param name="ageMillis">Age of the overview.</param>
     /// <param name="wallMillis">The present time.</param>
@@ -33,7 +34,7 @@ internal static class StatusPage
             ? $"cluster {uuid.ToString()[..8]}, " : "";
         string seenBy = sight.Mons.Count > 0 ? $"seen by mon.{sight.Mon}" : "";
         string state = sight.Gap is not SightGap.None ? $"{WhyNot(sight)}</p></div>{Advice(sight)}"
-            : $"{Summary(overview!.Status.Health)}As of {time}{(ageMillis >= 3000 ? $", {age} ago" : "")}.</p></div>";
+            : $"{Summary(overview!)}As of {time}{(ageMillis >= 3000 ? $", {age} ago" : "")}</p></div>";
         string head = $"""
             <!DOCTYPE html>
             <html lang="en"><head><meta charset="utf-8">
@@ -42,7 +43,7 @@ internal static class StatusPage
             <noscript><meta http-equiv="refresh" content="10"></noscript>
             <style>{PageAssets.Style}</style></head><body>
             <header><p id="top"><b>fastblock</b> {cluster}{seenBy}</p>
-            <div id="lost" class="banner" role="alert"><h1>? No answer: this page is old</h1>
+            <div id="lost" class="banner" role="alert"><h1>No answer: this page is old</h1>
             <p>Everything below is from <span id="then">{time}</span>.<span id="silence" aria-hidden="true"></span></p>
             <p>The monitor or the network to it is down. Open the page of another monitor.</p></div></header>
             <main id="main"><div id="state" class="banner {style}">
@@ -55,11 +56,15 @@ internal static class StatusPage
 
             """;
         if (overview is null) { return head + tail; }
-        head += sight.Gap is SightGap.None ? "<div>"
-            : $"<div class=\"old\"><h2>Last known state, {age} old ({time})</h2>";
-        head += $"{Problems(overview.Status.Health)}{Tiles(overview)}<div class=\"columns\"><div>"
-            + $"{Recovery(overview.Status.Recovery)}{Room(overview)}";
-        tail = $"</div><div>{Images(overview.Images)}{Mons(overview.Status)}</div></div></div>{tail}";
+        // Old figures are folded away: "3 of 3 in quorum" must not stand below "No quorum".
+        bool isOld = sight.Gap is not SightGap.None;
+        List<HealthItem> notes = Items(overview.Status.Health, HealthLevel.HealthOk);
+        head += !isOld ? "<div>"
+            : $"<details id=\"old\"><summary id=\"fold-old\">Last known state, {age} old ({time})</summary>";
+        head += $"{Cards("What is wrong", Problems(overview.Status.Health))}{Tiles(overview)}"
+            + $"<div class=\"columns\"><div>{Recovery(overview.Status.Recovery)}{Room(overview)}";
+        tail = $"</div><div>{Images(overview.Images)}{Mons(overview.Status)}{Cards("Notes", notes)}</div></div>"
+            + $"{(isOld ? "</details>" : "</div>")}{tail}";
         return head + HostList.Write(overview.Osds, BytesMax - head.Length - tail.Length) + tail;
     }
 
@@ -75,13 +80,22 @@ internal static class StatusPage
         _ => ("unknown", "?", "State unknown"),
     };
 
-    /// <summary>Names the worst problem.</summary>
-    private static string Summary(HealthResult health)
+    /// <summary>Names the worst problem, and the harm to clients.</summary>
+    private static string Summary(OverviewResult overview)
     {
-        List<HealthItem> items = Sorted(health).FindAll(item => item.Level is not HealthLevel.HealthOk);
-        return items.Count == 0 ? ""
-            : $"<b>{Html.Of(items[0].Summary)}</b>{(items.Count > 1 ? $", and {items.Count - 1} more below" : "")}. ";
+        List<HealthItem> items = Problems(overview.Status.Health);
+        int stalled = 0;
+        foreach (ImageLoad image in overview.Images.Images) { stalled += image.Load.Stalled ? 1 : 0; }
+        string more = items.Count > 1 ? $", and {items.Count - 1} more below" : "";
+        string volumes = stalled == 1 ? "1 volume"
+            : $"{stalled}{(stalled == MonLimits.ImagesWatched ? " or more" : "")} volumes";
+        return (items.Count == 0 ? "" : $"<b>{Title(items[0])}</b>{more}<br>")
+            + (stalled == 0 ? "" : $"<b>The I/O of {volumes} is stalled</b><br>");
     }
+
+    /// <summary>Returns the summary of a problem. The most common headline gets its singular.</summary>
+    private static string Title(HealthItem item) =>
+        item.Summary == "1 OSDs are down" ? "1 OSD is down" : Html.Of(item.Summary);
 
     private static string WhyNot(ClusterSight sight) => sight.Gap switch
     {
@@ -111,26 +125,18 @@ internal static class StatusPage
         return $"<section><h2>What to do</h2><p>{advice}</p><ul>{mons}</ul></section>";
     }
 
-    /// <summary>Returns errors, then warnings, then notes.</summary>
-    private static List<HealthItem> Sorted(HealthResult health)
-    {
-        List<HealthItem> items = [];
-        for (HealthLevel level = HealthLevel.HealthErr; level >= HealthLevel.HealthOk; level--)
-        {
-            foreach (HealthItem item in health.Items)
-            {
-                if (item.Level == level) { items.Add(item); }
-            }
-        }
-        return items;
-    }
+    private static List<HealthItem> Items(HealthResult health, HealthLevel level) =>
+        new List<HealthItem>(health.Items).FindAll(item => item.Level == level);
 
-    private static string Problems(HealthResult health)
+    private static List<HealthItem> Problems(HealthResult health) =>
+        [.. Items(health, HealthLevel.HealthErr), .. Items(health, HealthLevel.HealthWarn)];
+
+    /// <summary>Without items the element stays, empty: the script then finds the later ones in their places.</summary>
+    private static string Cards(string heading, List<HealthItem> items)
     {
-        if (health.Items.Count == 0) { return "<div id=\"problems\"></div>"; }
-        StringBuilder html = new("<div id=\"problems\"><section><h2>");
-        _ = html.Append(health.Level is HealthLevel.HealthOk ? "Notes" : "What is wrong").Append("</h2>");
-        foreach (HealthItem item in Sorted(health))
+        if (items.Count == 0) { return "<div></div>"; }
+        StringBuilder html = new($"<section><h2>{heading}</h2><div class=\"items\">");
+        foreach (HealthItem item in items)
         {
             (string style, string word) = item.Level switch
             {
@@ -138,7 +144,7 @@ internal static class StatusPage
                 HealthLevel.HealthWarn => ("warn", "Warning"),
                 _ => ("err", "Error"),
             };
-            _ = html.Append(CultureInfo.InvariantCulture, $"<div class=\"item {style}\"><h3>{Html.Of(item.Summary)} "
+            _ = html.Append(CultureInfo.InvariantCulture, $"<div class=\"item {style}\"><h3>{Title(item)} "
                 + $"<small>{word} {Html.Of(item.Code)}</small></h3><ul>");
             int shown = 0;
             for (; shown < Math.Min(item.Details.Count, DetailsShown) && html.Length < DetailBytesMax; shown++)
@@ -146,9 +152,10 @@ internal static class StatusPage
                 _ = html.Append("<li>").Append(Html.Of(item.Details[shown], charsMax: 200)).Append("</li>");
             }
             if (shown < item.Details.Count) { _ = html.Append("<li>more: <code>fastblock health</code></li>"); }
-            _ = html.Append("</ul><p><b>What to do:</b> ").Append(Html.WithCommands(item.Advice)).Append("</p></div>");
+            _ = html.Append(item.Level is HealthLevel.HealthOk ? "</ul><p>" : "</ul><p><b>What to do:</b> ")
+                .Append(Html.WithCommands(item.Advice)).Append("</p></div>");
         }
-        return html.Append("</section></div>").ToString();
+        return html.Append("</div></section>").ToString();
     }
 
     private static string Tiles(OverviewResult overview)

@@ -38,7 +38,7 @@ public sealed class MetricsAccessTests : ILogOutput, IDisposable
 
     private MetricsServer Serve(MetricsRegistry registry, MetricsKeys keys) =>
         MetricsServer.Start(new IPEndPoint(IPAddress.Loopback, 0), registry, () => (true, "osd.3 is fine"),
-            new MetricsAccess(keys, _log));
+            new MetricsAccess(keys, _log), path => path == "/" ? new PageAnswer("200 OK", "text/html", "a page") : null);
 
     [Fact]
     public async Task A_token_opens_the_pages()
@@ -55,6 +55,9 @@ public sealed class MetricsAccessTests : ILogOutput, IDisposable
             ("metrics", "Basic !", HttpStatusCode.Unauthorized, "metrics_token_file"),
             ("metrics", $"Bearer {Token}", HttpStatusCode.OK, "fastblock_test_size_bytes 15"),
             ("metrics", $"Basic {basic}", HttpStatusCode.OK, "fastblock_test_size_bytes 15"),
+            ("", null, HttpStatusCode.Unauthorized, "metrics_token_file"),
+            ("", $"Basic {basic}", HttpStatusCode.OK, "a page"),
+            ("", $"Bearer {Token}", HttpStatusCode.OK, "a page"),
             ("health", null, HttpStatusCode.OK, ""),
             ("health", $"Bearer {Token}", HttpStatusCode.OK, "osd.3 is fine\n"),
         ];

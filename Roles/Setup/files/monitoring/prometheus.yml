@@ -1,0 +1,22 @@
+# An example for Prometheus. Name each monitor's metrics address: the monitors list themselves and the OSDs.
+# Where servers have no metrics_token_file, delete the lines with "authorization".
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files:
+  - fastblock-alerts.yml
+
+scrape_configs:
+  - job_name: fastblock   # one job for each cluster, with a name that begins with "fastblock"
+    authorization: { credentials_file: /etc/prometheus/metrics.token }
+    http_sd_configs:
+      - url: http://10.0.0.1:9700/targets
+        refresh_interval: 15s
+        authorization: { credentials_file: /etc/prometheus/metrics.token }
+      - url: http://10.0.0.2:9700/targets
+        refresh_interval: 15s
+        authorization: { credentials_file: /etc/prometheus/metrics.token }
+      - url: http://10.0.0.3:9700/targets
+        refresh_interval: 15s
+        authorization: { credentials_file: /etc/prometheus/metrics.token }
