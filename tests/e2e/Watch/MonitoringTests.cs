@@ -25,7 +25,8 @@ public sealed class MonitoringTests
     [Needs("promtool")]
     public void Each_alert_fires_and_stays_quiet()
     {
-        string file = RepositoryFiles.PathOf("tests", "e2e", "Watch", "alerts.test.yml"), cases = File.ReadAllText(file);
+        string file = RepositoryFiles.PathOf("tests", "e2e", "Watch", "alerts.test.yml");
+        string cases = File.ReadAllText(file);
         string manual = File.ReadAllText(RepositoryFiles.PathOf("docs", "operate", "monitoring.md"));
         foreach (string name in Alerts().Keys)
         {
@@ -111,7 +112,8 @@ public sealed class MonitoringTests
 
         cluster.Kill("osd.0");
         cluster.Kill("osd.1");
-        _ = prometheus.UntilResult($"({Take("HealthWarning")}) and on (code) fastblock_mon_health{{code=\"OSD_DOWN\"}}");
+        _ = prometheus.UntilResult(
+            $"({Take("HealthWarning")}) and on (code) fastblock_mon_health{{code=\"OSD_DOWN\"}}");
         Assert.Contains("PG_NO_QUORUM", prometheus.UntilResult(Take("HealthError")), StringComparison.Ordinal);
         _ = prometheus.UntilResult(Take("ServerSilent"));
         _ = prometheus.UntilResult(problems);
@@ -126,7 +128,8 @@ public sealed class MonitoringTests
         _ = prometheus.UntilResult(Take("NoMonitor"));
         Assert.Empty(alerts);
 
-        string Take(string name) => alerts.Remove(name, out string? query) ? query : throw new KeyNotFoundException(name);
+        string Take(string name) =>
+            alerts.Remove(name, out string? query) ? query : throw new KeyNotFoundException(name);
     }
 
     /// <summary>Returns the queries of the dashboard, with its variables filled in.</summary>

@@ -38,7 +38,8 @@ public sealed class MetricsAccessTests : ILogOutput, IDisposable
 
     private MetricsServer Serve(MetricsRegistry registry, MetricsKeys keys) =>
         MetricsServer.Start(new IPEndPoint(IPAddress.Loopback, 0), registry, () => (true, "osd.3 is fine"),
-            new MetricsAccess(keys, _log), path => path == "/" ? new PageAnswer("200 OK", "text/html", "a page") : null);
+            new MetricsAccess(keys, _log),
+            path => path == "/" ? new PageAnswer("200 OK", "text/html", "a page") : null);
 
     [Fact]
     public async Task A_token_opens_the_pages()

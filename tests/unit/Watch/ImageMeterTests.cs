@@ -34,6 +34,8 @@ public sealed class ImageMeterTests
         ImageIo io = new(bench);
         io.Prepare(ImageOp.Read, 0, 8192);
         other.Submit(io);
+        bench.Clock.NowNanos += 10 * Units.NanosPerMilli;
+        _ = bench.Reactor.RunOnce();
         bench.Finish(io);
         io.Reset();
         other.CloseAsync().Start();
@@ -44,7 +46,7 @@ public sealed class ImageMeterTests
         Assert.Equal(12288, load.ReadBytes * seconds, 0);
         Assert.Equal(isOwner ? 2 : 0, load.Writes * seconds, 2);
         Assert.Equal(isOwner ? 8192 : 0, load.WriteBytes * seconds, 0);
-        Assert.InRange(Loads.Latency(load.ReadWait, load.Reads), 1e-7, 1e-3);
+        Assert.Equal(0.005, Loads.Latency(load.ReadWait, load.Reads), 4);
         Assert.Equal((0u, false), (load.InFlight, load.Stalled));
         Assert.Equal(0, NextLoad(bench).Reads);
     }

@@ -74,7 +74,8 @@ public sealed class StatusPageTests
         foreach (string kind in (string[])["style", "script"])
         {
             string text = Assert.Single(Regex.Matches(page, $"(?s)<{kind}>(.*?)</{kind}>")).Groups[1].Value;
-            string rule = $"{kind}-src 'sha256-{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(text)))}';";
+            byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(text));
+            string rule = $"{kind}-src 'sha256-{Convert.ToBase64String(hash)}';";
             Assert.True(PageAssets.Policy.Contains(rule, StringComparison.Ordinal), $"the policy needs {rule}");
         }
         Assert.StartsWith("default-src 'none';", PageAssets.Policy, StringComparison.Ordinal);
@@ -171,7 +172,8 @@ public sealed class StatusPageTests
         Assert.Contains("_osd_up{osd=\"1\",host=\"0001a\\\"b\"} 1\n", text, StringComparison.Ordinal);
         overview.Images.Images.Clear();
         Assert.DoesNotContain("fastblock_mon_image", registry.ReadText(), StringComparison.Ordinal);
-        foreach (ClusterSight other in (ClusterSight[])[sight with { Leads = false }, sight with { Gap = SightGap.Busy }])
+        ClusterSight[] others = [sight with { Leads = false }, sight with { Gap = SightGap.Busy }];
+        foreach (ClusterSight other in others)
         {
             sight = other;
             Assert.DoesNotContain("fastblock_mon", registry.ReadText(), StringComparison.Ordinal);

@@ -122,7 +122,8 @@ public sealed class TopTests
 
         Assert.Equal(("vol/db", 1u, 10f), (Names(Top()), Top().Count, Top().Total.Reads));
         Renew(_web, 0, new IoLoad { Reads = 500 }); // refused
-        ControlRequest[] refused = [new() { TopOsds = new() }, new() { Overview = new() }, new() { MonMetrics = new() }];
+        ControlRequest[] refused =
+            [new() { TopOsds = new() }, new() { Overview = new() }, new() { MonMetrics = new() }];
         Assert.All(refused, request => Assert.Equal(ControlStatus.StatusPermission, _mon.Do(request).Status));
         _mon.Asker = new Asker(PeerRole.Client, 0, "admin", new PublicKey(admin.Span), Guid.Empty, true);
         Assert.Equal(30, Top().Total.Reads);
