@@ -140,7 +140,6 @@ async function check(browser, axe) {
   for (const mon of [0, 1, 2]) if (mon !== follower) process.kill(pidOf(`mon.${mon}`), "SIGKILL");
   await shows(page, "h1", "No quorum");
   await inspect(page, "no-quorum", axe);
-  await page.close();
 
   const token = "0123456789abcdef0123", file = path.join(folder, "token");
   fs.writeFileSync(file, token, {mode: 0o600});
@@ -148,6 +147,9 @@ async function check(browser, axe) {
   fs.writeFileSync(config, /^\[mon\]$/m.test(settings) ? settings.replace(/^\[mon\]\n/m, line) : settings + line);
   const guarded = vstart().metrics[`mon.${leader}`].replace("metrics", "");
   assert.equal((await fetch(guarded)).status, 401);
+  await shows(page, "h1:visible", "Healthy");
+  await keepsPlace();
+  await page.close();
   const known = await open(browser, guarded, {httpCredentials: {username: "any", password: token}});
   await sleep(7000);
   await shows(known, "h1:visible", "Healthy");

@@ -7,7 +7,7 @@ internal static class PageAssets
     /// <summary>Allows this style, this script and requests to the same monitor, and nothing else.</summary>
     public const string Policy = "default-src 'none'; "
         + "style-src 'sha256-VrpHkMYcF3D70qoE7h8VzrDrP2D7J9O0s1UL2i1H2lQ='; "
-        + "script-src 'sha256-v3BIB2qEq75dK71pjfrUDeFTucdZsQtyJIH36YrcQoA='; "
+        + "script-src 'sha256-W4/arycl3p7EyUjiIdm9yEq9MPjm2SNS5JYUmiXN6nY='; "
         + "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
     /// <summary>Without the script, an animation shows the notice "lost" if the page has not been reloaded in
@@ -88,7 +88,7 @@ internal static class PageAssets
     /// hosts therefore stay. A host whose state changes is folded as the monitor says.</summary>
     public const string Script = """
         const root = document.documentElement, byId = id => document.getElementById(id);
-        let heard = Date.now(), why = "";
+        let heard = Date.now(), why = "", focus = "";
         root.classList.add("js");
         function patch(old, fresh) {
           if (old.nodeName !== fresh.nodeName || old.id !== fresh.id) return old.replaceWith(fresh);
@@ -111,11 +111,13 @@ internal static class PageAssets
             const answer = await fetch(location.origin + location.pathname, {signal: AbortSignal.timeout(4000)});
             why = answer.ok ? "" : ` (HTTP ${answer.status}: reload the page)`;
             const page = new DOMParser().parseFromString(await answer.text(), "text/html");
-            const focus = document.activeElement.id;
+            const active = document.activeElement;
+            if (active !== document.body) focus = active.id;
             for (const host of page.querySelectorAll("details"))
               if (byId(host.id)?.className === host.className) host.open = byId(host.id).open;
             for (const id of ["top", "then", "main"]) patch(byId(id), page.getElementById(id));
             if (focus && document.activeElement.id !== focus) byId(focus)?.focus({preventScroll: true});
+            if (document.activeElement.id === focus) focus = ""; // else it is hidden for now
             document.title = page.title;
             heard = Date.now();
           } catch { /* judge() shows it */ }

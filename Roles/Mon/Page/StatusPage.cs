@@ -193,8 +193,10 @@ internal static class StatusPage
                 > 30 * 86_400 => "hardly moving",
                 _ => $"about {Duration(recovery.SecondsLeft)} left",
             };
-            text = $"<p><b>{SizeText.Format(recovery.BytesLeft)} to copy, {left}</b></p><p>"
-                + $"{Loads.BytesText(recovery.BytesPerSecond)}; PGs: {recovery.PgsMoving} moving, "
+            text = recovery.BytesLeft == 0 ? "<p><b>PGs are changing their OSDs</b></p><p>"
+                : $"<p><b>{SizeText.Format(recovery.BytesLeft)} to copy, {left}</b></p>"
+                    + $"<p>{Loads.BytesText(recovery.BytesPerSecond)}; ";
+            text += $"PGs: {recovery.PgsMoving} moving, "
                 + $"{recovery.PgsWaiting} waiting, {recovery.PgsCatchingUp} catching up</p>";
         }
         return $"<section><h2>Recovery</h2>{text}</section>";
