@@ -110,8 +110,7 @@ public sealed class MonitoringTests
         }
         Assert.Null(prometheus.Ask(alerts["NoMonitor"]));
 
-        cluster.Kill("osd.0");
-        cluster.Kill("osd.1");
+        Freeze("osd.0", "osd.1");
         _ = prometheus.UntilResult(
             $"({Take("HealthWarning")}) and on (code) fastblock_mon_health{{code=\"OSD_DOWN\"}}");
         Assert.Contains("PG_NO_QUORUM", prometheus.UntilResult(Take("HealthError")), StringComparison.Ordinal);
@@ -120,13 +119,17 @@ public sealed class MonitoringTests
         UntilPage(page, "(?s)<title>Error.*2 of 3 OSDs down");
         Assert.Contains("vol/busy", prometheus.UntilResult(Take("ImageStalled")), StringComparison.Ordinal);
 
-        cluster.Kill("mon.1");
-        cluster.Kill("mon.2");
+        Freeze("mon.1", "mon.2");
         _ = prometheus.UntilResult(Take("NoLeader"));
         UntilPage(page, "<title>(No quorum|State unknown)");
-        cluster.Kill("mon.0");
+        Freeze("mon.0");
         _ = prometheus.UntilResult(Take("NoMonitor"));
         Assert.Empty(alerts);
+        foreach (string server in cluster.Servers()) { cluster.Kill(server); }
+
+        // Frozen servers keep their ports, so Prometheus never finds the server of another test there.
+        void Freeze(params string[] servers) =>
+            Array.ForEach(servers, server => cluster.Signal(server, 19 /* SIGSTOP */));
 
         string Take(string name) =>
             alerts.Remove(name, out string? query) ? query : throw new KeyNotFoundException(name);

@@ -6,7 +6,6 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
-using Fastblock.Roles.Vstart;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Unit.Config;
 using Xunit;
@@ -32,7 +31,7 @@ internal sealed class PrometheusProcess : IDisposable
             .Replace("/etc/prometheus/metrics.token", token, StringComparison.Ordinal);
         int next = 0;
         File.WriteAllText(config, Regex.Replace(text, "http://[^/]+/", _ => pages[next++]));
-        using (FreePorts ports = new()) { _url = $"127.0.0.1:{ports.Take(29_090)}"; }
+        _url = $"127.0.0.1:{TestPorts.Next()}";
         _log = Path.Combine(folder, "prometheus.log");
         Assert.Equal(Errno.None, ChildProcess.TryStart("/usr/bin/env", ["prometheus", $"--config.file={config}",
             $"--storage.tsdb.path={folder}/tsdb", $"--web.listen-address={_url}"], _log, out _id));
