@@ -116,6 +116,19 @@ public sealed class DoctorTests
         }
     }
 
+    /// <summary>Emulation is slow, and the guests have no time service. They have no idle states or governors.</summary>
+    [Theory]
+    [InlineData("tuned-guest", "DISK_SYNC ROUND_TRIP CLOCK")]
+    [InlineData("troubled-guest", "CORES CORES DISK_SYNC DISK_SYNC DISK_HEALTH REACH ROUND_TRIP LIMITS LIMITS LIMITS "
+        + "GUEST_PAGES IOMMU CLOCK CLOCK")]
+    public void A_recorded_host_has_the_faults_that_it_was_given(string name, string codes)
+    {
+        using HostRecord host = new(name);
+        DoctorReport report = host.Examine();
+        Assert.Equal(codes.Split(' ').Order(), report.Findings.Select(finding => finding.Code).Order());
+        Assert.Empty(report.Gaps);
+    }
+
     [Fact]
     public void The_sound_host_passes_all_and_an_empty_folder_nothing()
     {
