@@ -116,7 +116,7 @@ public sealed class DoctorTests
         }
     }
 
-    /// <summary>Emulation is slow, and the guests have no time service. They have no idle states or governors.</summary>
+    /// <summary>The guests are slow, and have no time service, idle states or governors.</summary>
     [Theory]
     [InlineData("tuned-guest", "DISK_SYNC ROUND_TRIP CLOCK")]
     [InlineData("troubled-guest", "CORES CORES DISK_SYNC DISK_SYNC DISK_HEALTH REACH ROUND_TRIP LIMITS LIMITS LIMITS "
