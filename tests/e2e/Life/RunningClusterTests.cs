@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Linq;
 using System.Text.Json;
+using System.Threading.Tasks;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -19,13 +20,13 @@ public sealed class RunningClusterTests
         using VstartCluster cluster = VstartCluster.Start("--mons", "3", "--size", "1G", "--pgs", "2");
         string config = Path.Combine(cluster.Root, "fastblock.toml"), copy = CopyOfExecutable(cluster);
         cluster.Run("vhost", [copy, "vhost", "--socket-dir", Path.Combine(cluster.Root, "v"), "--config", config]);
-        cluster.Cli("ok-to-stop", "osd.0", "mon.0", "--wait", "--timeout", "120").Ok();
+        Parallel.Invoke( // each waits for the servers
+            () => cluster.Cli("ok-to-stop", "osd.0", "mon.0", "--wait", "--timeout", "120").Ok(),
+            () => cluster.Cli("config", "set", "osd", "spin_us", "7").Ok(),
+            () => cluster.Cli("config", "set", "vhost", "poll", "sleep").Ok(),
+            () => cluster.Cli("config", "set", "mon", "min_in_percent", "0").Ok());
         Assert.Equal(1, cluster.Cli("ok-to-stop", "osd.0", "osd.1").Code);
-
         cluster.Cli("config", "set", "osd", "spin_us", "10001").Refused(2, "must be 0 to 10000");
-        cluster.Cli("config", "set", "osd", "spin_us", "7").Ok();
-        cluster.Cli("config", "set", "vhost", "poll", "sleep").Ok();
-        cluster.Cli("config", "set", "mon", "min_in_percent", "0").Ok();
         cluster.Cli("config", "set", "mon", "out_after_s", "1").Ok();
         Require(cluster, "vhost", "vhost.poll", "sleep cluster vhost");
         for (int mon = 0; mon < 3; mon++) { Require(cluster, $"mon.{mon}", "mon.out_after_s", "1 cluster mon"); }
