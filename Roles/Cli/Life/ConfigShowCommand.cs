@@ -54,10 +54,10 @@ internal static class ConfigShowCommand
         foreach (ConfigKey key in ConfigSchema.Keys)
         {
             string value = key.Show(config);
-            bool isGiven = value != key.Show(file)
-                || (key.FullName == "cluster.mons" && parsed.GetValue(CommonOptions.Mon) is not null);
+            bool isGiven = key.FullName == "cluster.mons" ? parsed.GetValue(CommonOptions.Mon) is not null
+                : value != key.Show(file);
             string source = isGiven ? RunTimeSettings.Option
-                : file.IsInFile(key) ? RunTimeSettings.File : RunTimeSettings.Default;
+                : config.IsInFile(key) ? RunTimeSettings.File : RunTimeSettings.Default;
             settings.Add(new Setting { Name = key.FullName, Value = value, Source = source });
         }
         CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json => WriteJson(json, settings), output =>

@@ -92,6 +92,7 @@ internal static class CommonOptions
                 if (!present.Contains(named)) { present.Add(named); }
             }
             (config, hasMons) = (config with { Cluster = config.Cluster with { Mons = present } }, true);
+            config = config with { InFile = [.. config.InFile, "cluster.mons"] };
         }
         if (parsed.GetValue(Mon) is string mons)
         {
