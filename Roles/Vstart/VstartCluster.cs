@@ -374,7 +374,8 @@ internal sealed class VstartCluster : IDisposable
     private void StartNbd()
     {
         if (_servers.IsRunning("nbd")) { return; }
-        int port = _options.NbdPort == 0 ? _ports.Take(_settings.NbdPort, wasOurs: true)
+        // A new cluster has only the default port in its settings, which another process may hold.
+        int port = _options.NbdPort == 0 ? _ports.Take(_settings.NbdPort, wasOurs: File.Exists(_directory.Log("nbd")))
             : _options.NbdPort ?? _settings.NbdPort;
         File.Delete(_directory.NbdSocket);
         // The export fences an owner that died without giving the image back: it is the only
