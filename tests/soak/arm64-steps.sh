@@ -31,8 +31,13 @@ compare() {
     say "the image has what the other machine wrote"
 }
 
+# Leaders still move for some seconds after a start.
 scrub() {
-    fastblock pg scrub --all --wait $patient
+    tries=0
+    until fastblock pg scrub --all --wait $patient 2> scrub.txt; do
+        grep -q 'does not lead' scrub.txt && [ $((tries += 1)) -lt 20 ] || { cat scrub.txt; exit 1; }
+        sleep 2
+    done
     ! grep ' ERROR ' cluster/logs/*.log || exit 1
 }
 
