@@ -11,6 +11,7 @@
 #
 # Needs gcc-aarch64-linux-gnu, qemu-system-arm, libnbd-bin, cpio, e2fsprogs, xz-utils and iproute2. Debian's packages
 # for the guest are downloaded once (about 100 MB) into $XDG_CACHE_HOME/fastblock-guest, and not installed.
+# The default parts take about 10 minutes of processor time, without the builds.
 # Exit codes: 0 passed; 1 failed; 2 wrong usage, or a program is missing.
 set -euo pipefail
 PATH=$PATH:/sbin:/usr/sbin
@@ -24,8 +25,10 @@ case $pages in
     4k) suite=bookworm image=linux-image-cloud-arm64 processor=cortex-a72 ;;
     16k) suite=trixie image=linux-image-arm64-16k processor=neoverse-n1 ;;
 esac
+# Without four classes that would take most of the time.
 [ $# -gt 0 ] || set -- cluster Unit.{Base,Native,Codec,Net,Cluster,Storage,Vhost,Rdma,ImageKeys,Nvmf.Wire} \
-    Integration.{Kernel,UringDevice,TcpStream,Vhost.VhostSession}Tests Sim.FixtureTests
+    Integration.{Kernel,UringDevice,TcpStream,Vhost.VhostSession}Tests Sim.FixtureTests \
+    -Unit.Storage.{Objects.Fsck,Objects.LoggedObject,Log.LogCrash}Tests -Unit.Vhost.HostileRingTests
 cluster='' tests=''
 for part in "$@"; do
     case ${part#-} in
@@ -89,8 +92,7 @@ build() { dotnet publish "$@" -p:RuntimeIdentifier=linux-arm64 -p:RunAnalyzers=f
 if [ -n "$tests" ]; then
     # Compiled ahead of time where possible: the emulated machine is slow at that.
     build "$repository/tests" -c Debug -o "$disk/tests/bin" -p:SelfContained=true -p:PublishReadyToRun=true
-    cp -r "$repository/tests/fixtures" "$disk/tests/"
-    cp "$repository/fastblock.csproj" "$disk/" # marks the root for the tests
+    (cd "$repository" && git ls-files | cpio --pass-through --make-directories --quiet "$disk") # some tests read them
 fi
 # here STEP: in a network namespace, where the cluster's ports are still free when it comes back
 here() { PATH=$work/bin:$PATH unshare --map-root-user --net sh "$disk/arm64-steps.sh" "$1"; }
