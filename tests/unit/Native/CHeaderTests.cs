@@ -21,7 +21,7 @@ public sealed class CHeaderTests
     [
         "dlfcn", "fcntl", "poll", "signal", "spawn", "stddef", "time", "unistd", "netinet/in", "netinet/tcp",
         "sys/eventfd", "sys/ioctl", "sys/mman", "sys/prctl", "sys/resource", "sys/socket", "sys/stat", "sys/uio",
-        "sys/vfs", "sys/wait", "linux/fs", "linux/magic",
+        "sys/timex", "sys/vfs", "sys/wait", "linux/fs", "linux/magic", "linux/nvme_ioctl",
     ];
 
     [Needs("gcc")]
