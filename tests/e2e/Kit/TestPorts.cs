@@ -30,20 +30,19 @@ internal sealed class TestPorts : IDisposable
         }
     }
 
-    /// <summary>Holds the ports that every vstart tries first, so that each takes others. Connections to them are
-    /// refused.</summary>
+    /// <summary>Holds the ports that every vstart tries first, so that each takes others.</summary>
     public static TestPorts HoldUsual()
     {
-        const int SocketLevel = 1, ReuseAddress = 2;
         TestPorts ports = new();
-        foreach (int port in (int[])[4420, 7300, 10809, .. Enumerable.Range(9700, 32)])
+        foreach (int port in (int[])[4420, 7300, VstartOptions.NbdPortDefault, .. Enumerable.Range(9700, 32)])
         {
             Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             ports._held.Add(socket);
             try
             {
                 socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-                socket.SetRawSocketOption(SocketLevel, ReuseAddress, new byte[sizeof(int)]);
+                // vstart takes this one unless somebody listens. Connections to the others are to be refused.
+                if (port == VstartOptions.NbdPortDefault) { socket.Listen(); }
             }
             catch (SocketException) { } // another program holds it
         }
