@@ -94,7 +94,14 @@ internal static class JoinCommand
         List<string> mons = [.. any.Mons];
         if (isMember)
         {
-            setup.StartMonitor();
+            try
+            {
+                setup.StartMonitor();
+            }
+            catch (OperatorException)
+            {
+                // The cluster may have removed this monitor. Otherwise the next start of it reports the failure.
+            }
             mons = token is null && MonsFile.Read(files.Mons) is { Count: > 0 } present ? present : mons;
         }
         KeyFile key = host.EnsureKey(any);

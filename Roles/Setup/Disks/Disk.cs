@@ -28,7 +28,7 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
         if (Labelled(path, cluster) is { } known) { return known; }
         try
         {
-            // The kernel refuses this for a disk that is mounted or held. The mkfs of a killed command is waited for.
+            // The kernel refuses this for a disk that is mounted or held. The lock of a killed command is waited for.
             using IDeviceFile file = DeviceFile.Open(path, "", new DeviceAccess { IsReadOnly = true });
             using ClientReactor thread = ClientReactor.Create();
             return Labelled(path, cluster) ?? new Disk(path, file.SizeBytes, null,

@@ -8,6 +8,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Local;
 
@@ -31,7 +32,7 @@ internal sealed class DetachedServers(HostPaths files, string host) : HostServer
     {
         string[] mark = MarkOf(server);
         if (Find(mark).Count > 0) { return; }
-        string[] more = server == Server.Nvmf ? ["--name", host] : [];
+        string[] more = server == Server.Nvmf ? ["--name", host, "--rpc-socket", SocketOf(server)] : [];
         Spawn(server, [.. mark, .. more, .. new NoteFile(Files.EnvironmentOf(server)).WordsOf("FASTBLOCK_OPTIONS")]);
     }
 
@@ -101,11 +102,11 @@ internal sealed class DetachedServers(HostPaths files, string host) : HostServer
     /// never change.</summary>
     private string[] MarkOf(Server server) => server.IsOsd || server == Server.Mon
         ? [server.Role, "--config", Files.Config, "--device", DeviceOf(server)]
-        : [server.Role, "--config", Files.Config, "--key", Files.HostKey, "--rpc-socket", SocketOf(server)];
+        : [server.Role, "--config", Files.Config, "--key", Files.HostKey];
 
     /// <summary>Returns the management socket of a front end.</summary>
-    public string SocketOf(Server server) =>
-        Path.Combine(Files.Lib, server == Server.Vhost ? "vhost/rpc.sock" : "nvmf.sock");
+    public string SocketOf(Server server) => server == Server.Nvmf ? Path.Combine(Files.Lib, "nvmf.sock")
+        : Path.Combine(ConfigReader.Load(Files.Config).Vhost.SocketDir, "rpc.sock");
 
     /// <summary>Finds the processes of this user whose arguments begin with a mark.</summary>
     private static List<ProcessId> Find(string[] mark)

@@ -63,6 +63,19 @@ internal sealed class HostRemoval(ThisHost host)
         return osds;
     }
 
+    /// <summary>Takes back a leave that has not finished. Removed servers stay removed.</summary>
+    public void Cancel()
+    {
+        if (State.Leaving is not Begun)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                State.Leaving.Length == 0 ? "leave: this host is not leaving"
+                : "leave: the servers of this host are removed already: finish 'fastblock leave', then join again");
+        }
+        GiveUp(OwnOsds(Cluster.Map()));
+        Notes.Add("'fastblock join' starts the servers that were stopped, and makes again those that were removed.");
+    }
+
     /// <summary>Stops all servers and deletes the configuration. The cluster is not asked, and no disk is touched.
     /// </summary>
     /// <param name="keepsStore">True if the cluster may still need this host's monitor.</param>
@@ -93,7 +106,7 @@ internal sealed class HostRemoval(ThisHost host)
     {
         ClusterMap map = Cluster.Map();
         host.NoteMonitors(map);
-        List<Server> osds = map.Osds.FindAll(osd => osd.Host == _name).ConvertAll(osd => Server.Osd(osd.Id.Value));
+        List<Server> osds = OwnOsds(map);
         if (WhyNot(map) is { } why)
         {
             GiveUp(osds);
@@ -111,6 +124,9 @@ internal sealed class HostRemoval(ThisHost host)
         State.Save();
         Mark(osds, isIn: false);
     }
+
+    private List<Server> OwnOsds(ClusterMap map) =>
+        map.Osds.FindAll(osd => osd.Host == _name).ConvertAll(osd => Server.Osd(osd.Id.Value));
 
     private string? WhyNot(ClusterMap map)
     {

@@ -155,7 +155,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
             }
             catch (OperatorException) when (attempt < MonitorAttempts)
             {
-                // Another host has added the third monitor, or the child of a killed command has added this one.
+                // Another host may have added the third monitor, or a request of a killed command this one.
             }
         }
     }
@@ -206,8 +206,11 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         }
         if (ThisHost.LabelOf(disk.Path) is not { } label || !IsListed(map, label))
         {
-            throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: {disk.Path} has the label of an OSD that "
-                + "the cluster has removed. If its data is not needed any more, 'blkdiscard' clears a disk");
+            string text = $"{disk.Path} has the label of an OSD that the cluster has removed. If its data is not "
+                + "needed any more, 'blkdiscard' clears a disk";
+            ClusterCalls.Tell(wishes.Disks == DiskChoice.Free ? text
+                : throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: {text}"));
+            return;
         }
         host.Servers.StartOsd(Server.Osd(label.NodeId), disk.Path);
         ClusterCalls.Tell($"osd.{label.NodeId} is on {disk.Path}");
@@ -243,7 +246,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         if (State.Leaving.Length > 0)
         {
             throw new OperatorException(ExitCode.WrongState,
-                $"{host.Doing}: this host is leaving its cluster: 'fastblock leave' finishes that");
+                $"{host.Doing}: this host is leaving: 'fastblock leave' finishes that, or with --cancel ends it");
         }
         if (wishes.Host is { } name && name != State.Host)
         {

@@ -48,7 +48,7 @@ internal sealed class RollingRestart(ThisHost host)
         if (host.State.Leaving.Length > 0)
         {
             throw new OperatorException(ExitCode.WrongState,
-                "restart: this host is leaving its cluster: 'fastblock leave' finishes that");
+                "restart: this host is leaving: 'fastblock leave' finishes that, or with --cancel ends it");
         }
         _ = Cluster.Config(); // no server is stopped for a configuration with which it would not start
         // A server that was told to stop by a command that was killed must not be mistaken for one that runs.
@@ -68,22 +68,34 @@ internal sealed class RollingRestart(ThisHost host)
         stopped.ForEach(_servers.Start);
         List<Server> due = running.FindAll(server => Array.IndexOf(_notes.WordsOf("DONE"), server.Name) < 0);
         due.Sort(Server.Compare);
+        List<Server> failed = isForced ? [] : stopped.FindAll(server => !HasStarted(server));
         if (isForced) { due.ForEach(Renew); }
         else
         {
-            if (stopped.Contains(Server.Mon)) { Await(Server.Mon, 0); }
             host.NoteMonitors(Cluster.Map());
-            foreach (Server server in stopped)
-            {
-                Await(server, 0);
-                NoteDone(server, "started");
-            }
             using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]));
             if (due.Count > 0) { Cluster.Until("the turn", turn.WhyNotAsync); }
             foreach (Server server in due) { Restart(server, turn); }
         }
         _notes.Delete();
-        return [.. stopped, .. due];
+        return failed.Count == 0 ? [.. stopped, .. due] : throw new OperatorException(ExitCode.Failed,
+            $"restart: all is done but the start of {string.Join(", ", failed.ConvertAll(server => server.Name))}");
+    }
+
+    /// <summary>Waits for a server that did not run. A dead disk must not prevent the upgrade of the others.</summary>
+    private bool HasStarted(Server server)
+    {
+        try
+        {
+            Await(server, 0);
+        }
+        catch (OperatorException failure) when (failure.Code is ExitCode.Failed)
+        {
+            ClusterCalls.Tell(failure.Message);
+            return false;
+        }
+        NoteDone(server, "started");
+        return true;
     }
 
     /// <summary>Lists the servers that should run and do not. With systemd, these were stopped on purpose.</summary>
@@ -163,9 +175,10 @@ internal sealed class RollingRestart(ThisHost host)
 
     private void Await(Server server, ulong bootsBefore)
     {
-        if (server.IsOsd) { ServerWaits.ForOsd(host, server, IdOf(server, Cluster.Map())!.Value, bootsBefore); }
-        else if (server != Server.Mon) { ServerWaits.ForFrontEnd(host, server); }
-        else if (LabelOf(server) is { } label) { ServerWaits.ForMonitor(host, label.NodeId); }
+        if (!server.IsOsd && server != Server.Mon) { ServerWaits.ForFrontEnd(host, server); }
+        else if ((LabelOf(server)?.NodeId ?? server.Id) is not { } id) { return; }
+        else if (server.IsOsd) { ServerWaits.ForOsd(host, server, id, bootsBefore); }
+        else { ServerWaits.ForMonitor(host, id); }
     }
 
     private DeviceLabel? LabelOf(Server server) => ThisHost.LabelOf(_servers.DeviceOf(server));

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using System.CommandLine.Invocation;
 using System.Globalization;
 using System.IO;
 using System.Text;
@@ -14,7 +15,6 @@ using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
-using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
 
@@ -152,16 +152,23 @@ internal sealed class ThisHost : IDisposable
     public static DeviceLabel? LabelOf(string device) =>
         LabelPeek.TryRead(device, out LabelResult read) is Errno.None ? read.Label : null;
 
-    /// <summary>Runs another command of this executable, with the host's configuration. Its error becomes that of this
-    /// command.</summary>
+    /// <summary>Runs another command, with the host's configuration and without its output. It runs in this process: a
+    /// child would outlive a command that is killed, and get in the way of the next one.</summary>
     public void Run(params string[] arguments)
     {
-        string seconds = Cluster.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture);
-        (int code, string _, string error) =
-            OwnExecutable.Run([.. arguments, "--config", Files.Config, "--timeout", seconds]);
-        if (code == 0) { return; }
-        throw new OperatorException(Enum.IsDefined((ExitCode)code) ? (ExitCode)code : ExitCode.Failed,
-            $"{Doing}: {error.Replace("fastblock: ", "", StringComparison.Ordinal).Trim()}");
+        string seconds = Cluster.Timeout.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
+        ParseResult other = _parsed.RootCommandResult.Command.Parse(
+            [.. arguments, "--config", Files.Config, "--timeout", seconds],
+            new ParserConfiguration { ResponseFileTokenReplacer = null });
+        if (other.Errors.Count > 0) { throw new OperatorException(ExitCode.Usage, other.Errors[0].Message); }
+        TextWriter output = Console.Out;
+        Console.SetOut(TextWriter.Null);
+        try
+        {
+            int code = ((SynchronousCommandLineAction)other.Action!).Invoke(other);
+            if (code != 0) { throw new OperatorException((ExitCode)code, $"{arguments[0]} {arguments[1]} has failed"); }
+        }
+        finally { Console.SetOut(output); }
     }
 
     /// <summary>Asks the operator, unless --yes is given. Anything but yes ends the command.</summary>
@@ -171,7 +178,9 @@ internal sealed class ThisHost : IDisposable
         if (_parsed.GetValue(YesOption)) { return; }
         Console.Error.Write("Go on? [y/N] ");
         Console.Error.Flush();
-        if (ReadLine() is "y" or "Y" or "yes" or "Yes" or "YES") { return; }
+        string answer = ReadLine();
+        if (Console.IsInputRedirected) { Console.Error.WriteLine(); }
+        if (answer is "y" or "Y" or "yes" or "Yes" or "YES") { return; }
         throw new OperatorException(ExitCode.Failed, $"{Doing}: nothing was changed; --yes goes on without asking");
     }
 

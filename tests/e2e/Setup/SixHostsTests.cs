@@ -132,6 +132,7 @@ public sealed class SixHostsTests
         _ = first.Cli("cluster", "set", "norebalance").Ok();
         first.Do("leave", "--yes").Refused(5, "norebalance");
         _ = first.Cli("cluster", "unset", "norebalance").Ok();
+        first.Do("leave", "--cancel").Refused(5, "not leaving");
         if (first.Kill(first.Files.State, "LEAVING", "leave", "--yes")) { _ = first.Do("leave").Ok(); }
         Assert.Equal([first.Files.AdminKey], Directory.GetFiles(first.Files.Etc));
         Assert.Empty(Directory.GetFiles(first.Files.Lib));
