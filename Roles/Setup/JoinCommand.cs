@@ -29,7 +29,7 @@ internal static class JoinCommand
         ManualCommand join = new("join",
             "Add this host to a cluster: its key, configuration, OSDs, and a monitor while there are fewer than three. "
                 + "Repeat it to add disks.",
-            "fastblock join TOKEN", "fastblock join - --disks free --yes < token.txt",
+            "fastblock join TOKEN", "fastblock join - --disks free --yes",
             "fastblock join --disks /dev/nvme3n1");
         join.Arguments.Add(token);
         HostWishes.AddTo(join);
@@ -107,8 +107,9 @@ internal static class JoinCommand
         KeyFile key = host.EnsureKey(any);
         ControlRequest request = setup.JoinRequest(key, setup.Propose(null));
         ControlReply reply = Redeem(host, token, key, mons, request, mayBeKnown: own is not null);
-        if (reply.Status is not (ControlStatus.StatusOk or ControlStatus.StatusTimeout) && !isMember
-            && (own is null || reply.Status is not ControlStatus.StatusNoConnection))
+        bool isUnknown = own is null ? reply.Status is not (ControlStatus.StatusOk or ControlStatus.StatusTimeout)
+            : reply.Status is ControlStatus.StatusPermission or ControlStatus.StatusExists;
+        if (isUnknown && !isMember)
         {
             // The cluster does not know the key, so nothing is left of this attempt.
             HostPaths.Delete(files.HostKey);

@@ -53,7 +53,7 @@ internal sealed record HostPaths(string Root)
         MakeFolder(Path.GetDirectoryName(path)!);
         _ = Directory.CreateDirectory(path);
         File.SetUnixFileMode(path, OpenFolder);
-        Sync(path);
+        RequireSynced(UringFile.SyncDirectoryOf(path), path);
     }
 
     /// <summary>Replaces a file as a whole, durably.</summary>
@@ -80,7 +80,7 @@ internal sealed record HostPaths(string Root)
     public static void Complete(string path)
     {
         File.Move(DraftOf(path), path, overwrite: true);
-        Sync(path);
+        RequireSynced(UringFile.SyncDirectoryOf(path), path);
     }
 
     /// <summary>Deletes a file and its draft, durably. They need not exist.</summary>
@@ -89,7 +89,7 @@ internal sealed record HostPaths(string Root)
         if (!Directory.Exists(Path.GetDirectoryName(path))) { return; }
         File.Delete(DraftOf(path));
         File.Delete(path);
-        Sync(path);
+        RequireSynced(UringFile.SyncDirectoryOf(path), path);
     }
 
     /// <summary>Takes the lock that lets one command at a time change this host. It ends with the process, and
@@ -115,9 +115,9 @@ internal sealed record HostPaths(string Root)
         }
     }
 
-    private static void Sync(string path)
+    private static void RequireSynced(Errno error, string path)
     {
-        if (UringFile.SyncDirectoryOf(path) is not (Errno.None or Errno.Invalid) and Errno error)
+        if (error is not (Errno.None or Errno.Invalid))
         {
             throw OperatorException.FromErrno(error, $"the folder of {path} cannot be written");
         }

@@ -40,7 +40,7 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
 
     public override void Start(Server server)
     {
-        _ = Require("systemctl", "enable", server.Unit);
+        if (!IsEnabled(server)) { _ = Require("systemctl", "enable", server.Unit); }
         Control("start", server);
     }
 
@@ -59,7 +59,8 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
 
     public override void Stop(Server server)
     {
-        _ = Require("systemctl", "disable", "--now", server.Unit);
+        if (IsEnabled(server)) { _ = Require("systemctl", "disable", server.Unit); }
+        _ = Require("systemctl", "stop", server.Unit);
         _ = Run("systemctl", "reset-failed", server.Unit); // a removed server ends with an error
     }
 
@@ -72,6 +73,9 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
 
     public override void HandOver(string path, bool mayWrite) =>
         _ = Require("chown", "--no-dereference", mayWrite ? $"{User}:{User}" : $":{User}", path);
+
+    /// <summary>Asked first, because enabling and disabling make systemd read all units again.</summary>
+    private static bool IsEnabled(Server server) => Run("systemctl", "is-enabled", server.Unit).Code == 0;
 
     /// <summary>True if both paths lead to the same label.</summary>
     private static bool Holds(string link, string device) =>

@@ -46,6 +46,10 @@ internal sealed class ThisHost : IDisposable
             throw new OperatorException(ExitCode.Permission,
                 $"{Doing} changes this host: run it as root, or with --root DIR on a folder of your own");
         }
+        if (Doing is not ("init" or "join") && !Directory.Exists(Files.Root))
+        {
+            throw new OperatorException(ExitCode.NotFound, $"--root: {Files.Root} does not exist");
+        }
         _lock = Files.Lock();
         State = new HostState(Files);
         Cluster = new ClusterCalls(() => ConfigOf(parsed, Files, File.Exists(Files.HostKey) ? Files.HostKey : null),
@@ -122,7 +126,7 @@ internal sealed class ThisHost : IDisposable
     /// that.</summary>
     public void NoteMonitors(ClusterMap map)
     {
-        if (State.Exists) { MonsFile.Write(Files.Mons, MonsFile.MembersOf(map.Cluster!)); }
+        if (State.Exists && File.Exists(Files.Config)) { MonsFile.Write(Files.Mons, MonsFile.MembersOf(map.Cluster!)); }
     }
 
     /// <summary>Returns the monitor at this host's address; null = the cluster has none there.</summary>

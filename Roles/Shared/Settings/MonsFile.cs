@@ -61,11 +61,11 @@ internal static class MonsFile
                 file.Flush(flushToDisk: true);
             }
             File.Move(draft, path, overwrite: true);
+            if (UringFile.SyncDirectoryOf(path) is not (Errno.None or Errno.Invalid) and Errno error)
+            {
+                throw OperatorException.FromErrno(error, $"the folder of {path} cannot be written");
+            }
         }
         finally { File.Delete(draft); }
-        if (UringFile.SyncDirectoryOf(path) is not (Errno.None or Errno.Invalid) and Errno error)
-        {
-            throw OperatorException.FromErrno(error, $"the folder of {path} cannot be written");
-        }
     }
 }
