@@ -106,10 +106,10 @@ internal static class JoinCommand
         }
         KeyFile key = host.EnsureKey(any);
         ControlRequest request = setup.JoinRequest(key, setup.Propose(null));
-        ControlReply reply = Redeem(host, token, key, mons, request, mayBeKnown: own is not null);
+        ControlReply reply = Redeem(host, token, key, mons, request, mayBeKnown: own is not null, out bool isDoubtful);
         bool isUnknown = own is null ? reply.Status is not (ControlStatus.StatusOk or ControlStatus.StatusTimeout)
             : reply.Status is ControlStatus.StatusPermission or ControlStatus.StatusExists;
-        if (isUnknown && !isMember)
+        if (isUnknown && !isMember && !isDoubtful)
         {
             // The cluster does not know the key, so nothing is left of this attempt.
             HostPaths.Delete(files.HostKey);
@@ -135,17 +135,19 @@ internal static class JoinCommand
     /// <summary>Uses the token. If the token is gone, this very host may have used it: then the cluster knows its key.
     /// </summary>
     /// <param name="mayBeKnown">True if an earlier run has made the key.</param>
+    /// <param name="isDoubtful">True if the key was refused, but a monitor that is down may know it.</param>
     private static ControlReply Redeem(ThisHost host, KeyFile? token, KeyFile key, List<string> mons,
-        ControlRequest request, bool mayBeKnown)
+        ControlRequest request, bool mayBeKnown, out bool isDoubtful)
     {
+        isDoubtful = false;
         if (token is not null)
         {
-            ControlReply first = host.ClusterWith(token, "TOKEN", mons).Try(request.Clone());
+            ControlReply first = host.ClusterWith(token, "TOKEN", mons).TryKey(request.Clone(), out _);
             bool isOpen = first.Status is ControlStatus.StatusPermission or ControlStatus.StatusTimeout
                 || (first.Status is ControlStatus.StatusNoConnection && mayBeKnown);
             if (!isOpen) { return first; }
         }
-        ControlReply reply = host.ClusterWith(key, host.Files.HostKey, mons).Try(request);
+        ControlReply reply = host.ClusterWith(key, host.Files.HostKey, mons).TryKey(request, out isDoubtful);
         if (reply.Status is ControlStatus.StatusPermission)
         {
             reply.Text = token is null ? $"the cluster does not know this host's key {host.Files.HostKey}: give a token"

@@ -18,28 +18,42 @@ namespace Fastblock.Roles.Setup.Steps;
 internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, TimeSpan Timeout, TimeSpan? Patience)
 {
     private const long LookNanos = 5 * Units.NanosPerSecond;
+    private const long RefusedNanos = 3 * Units.NanosPerSecond;
     private const long PauseMinNanos = 50 * Units.NanosPerMilli;
     private const long PauseMaxNanos = 500 * Units.NanosPerMilli;
     private const long TellFirstNanos = 2 * Units.NanosPerSecond;
     private const long TellAgainNanos = 5 * Units.NanosPerSecond;
 
-    /// <summary>Sends a request. Its answer may be a refusal.</summary>
-    public ControlReply Try(ControlRequest request)
+    /// <summary>Sends a request with a key that the cluster may not know. If the monitors that answer refuse the key,
+    /// those that are down are not waited for.</summary>
+    /// <param name="isDoubtful">True if the status is Permission, but not every monitor has said so.</param>
+    public ControlReply TryKey(ControlRequest request, out bool isDoubtful)
     {
-        ControlReply reply = new();
+        ControlReply? reply = null;
         _ = ClusterSession.Run(Config(), json: false, Timeout, async session =>
         {
+            long enough = session.Reactor.NowNanos + RefusedNanos;
+            while (session.Mon is { IsConnected: false, IsRefused: false } && session.LeftNanos > 2 * PauseMinNanos)
+            {
+                if (session.Mon.Refusal.Length > 0 && session.Reactor.NowNanos > enough) { return ExitCode.Ok; }
+                await session.Reactor.Delay(Units.NanosPerMilli);
+            }
             reply = await session.Mon.RequestAsync(request, session.LeftNanos);
             return ExitCode.Ok;
         });
-        return reply;
+        isDoubtful = reply is null;
+        return reply ?? new ControlReply { Status = ControlStatus.StatusPermission };
     }
 
     /// <summary>Sends a request. A refusal is an error.</summary>
     public ControlReply Ask(ControlRequest request)
     {
-        ControlReply reply = Try(request);
-        ClusterSession.Require(reply, Doing);
+        ControlReply reply = new();
+        _ = ClusterSession.Run(Config(), json: false, Timeout, async session =>
+        {
+            reply = await session.AskAsync(request, Doing);
+            return ExitCode.Ok;
+        });
         return reply;
     }
 

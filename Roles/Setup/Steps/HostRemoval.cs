@@ -51,8 +51,8 @@ internal sealed class HostRemoval(ThisHost host)
         if (State.Leaving is Emptied && File.Exists(Files.HostKey))
         {
             // A refusal of the key means that an earlier run has removed it.
-            ControlReply reply = Cluster.Try(
-                new ControlRequest { AuthRemove = new AuthRemoveRequest { Name = HostClients.NameOf(_name) } });
+            ControlReply reply = Cluster.TryKey(
+                new ControlRequest { AuthRemove = new AuthRemoveRequest { Name = HostClients.NameOf(_name) } }, out _);
             if (reply.Status is not (ControlStatus.StatusPermission or ControlStatus.StatusNotFound))
             {
                 ClusterSession.Require(reply, "leave");
