@@ -6,8 +6,8 @@
 #   arm64.sh [4k|16k] [PART...]
 #
 # 4k (default): Linux 6.1 of Debian 12 on a Cortex-A72, which has ARMv8.0 only. 16k: the kernel of Debian 13 with pages
-# of 16 KiB on a Neoverse N1. A PART is "cluster", or the beginning of the names of tests, such as Unit.Vhost; a minus
-# before it excludes them. FASTBLOCK_BINARY names the executable for x86-64 (default out/fastblock).
+# of 16 KiB on a Neoverse N1. A PART is "cluster", or the beginning of names of test classes, such as Unit.Vhost; a
+# minus before it excludes them. FASTBLOCK_BINARY names the executable for x86-64 (default out/fastblock).
 #
 # Needs gcc-aarch64-linux-gnu, qemu-system-arm, libnbd-bin, cpio, e2fsprogs, xz-utils and iproute2. Debian's packages
 # for the guest are downloaded once (about 100 MB) into $XDG_CACHE_HOME/fastblock-guest, and not installed.

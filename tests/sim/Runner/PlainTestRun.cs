@@ -18,7 +18,7 @@ internal sealed class PlainTestRun : Xunit.LongLivedMarshalByRefObject, IMessage
     private readonly SemaphoreSlim _ended = new(0);
     private int _passed, _failed, _skipped;
 
-    /// <param name="filters">Beginnings of names, such as Unit.Vhost. One with a minus before it excludes.</param>
+    /// <param name="filters">Beginnings of names of classes, such as Unit.Vhost. A minus before one excludes.</param>
     /// <returns>0 if tests ran and none failed.</returns>
     public static int Run(string[] filters)
     {
