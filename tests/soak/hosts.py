@@ -73,11 +73,13 @@ class Host:
                 require(code == 0 or (kills > 0 and code in done), f"{self.name}: {command}: exit code {code}\n{said}")
                 say(f"{self.name}: {command.split()[0]} has ended after {kills} kills")
                 return said
+            if limit > 1:
+                say(f"{self.name}: {command.split()[0]} killed after {limit:.0f} s: {output.splitlines()[-2:]}")
             kills, seconds = kills + 1, seconds * self.growth
 
 
 class Guest(Host):
-    growth, first_kill = 1.6, 1.5
+    growth, first_kill = 1.8, 1.5
 
     def __init__(self, number, folder, package):
         self.name = f"host{number}"

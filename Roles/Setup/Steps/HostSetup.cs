@@ -204,16 +204,28 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
                 "--key", Files.HostKey);
             map = host.Cluster.Map();
         }
-        if (ThisHost.LabelOf(disk.Path) is not { } label || !IsListed(map, label))
+        DeviceLabel? label = ThisHost.LabelOf(disk.Path);
+        if (WhyNotHere(map, label) is { } why)
         {
-            string text = $"{disk.Path} has the label of an OSD that the cluster has removed. If its data is not "
-                + "needed any more, 'blkdiscard' clears a disk";
-            ClusterCalls.Tell(wishes.Disks == DiskChoice.Free ? text
-                : throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: {text}"));
+            ClusterCalls.Tell(wishes.Disks == DiskChoice.Free ? $"{disk.Path} {why}"
+                : throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: {disk.Path} {why}"));
             return;
         }
-        host.Servers.StartOsd(Server.Osd(label.NodeId), disk.Path);
+        host.Servers.StartOsd(Server.Osd(label!.NodeId), disk.Path);
         ClusterCalls.Tell($"osd.{label.NodeId} is on {disk.Path}");
+    }
+
+    /// <returns>Null if this host may run the OSD with a label, otherwise the reason. Two hosts may see one disk.
+    /// </returns>
+    private string? WhyNotHere(ClusterMap map, DeviceLabel? label)
+    {
+        if (label is null || !IsListed(map, label) || !map.TryGetOsd(new OsdId(label.NodeId), out OsdInfo? osd))
+        {
+            return "has the label of an OSD that the cluster has removed. If its data is not needed any more, "
+                + "'blkdiscard' clears a disk";
+        }
+        return osd.Up && osd.Host != State.Host && !host.Servers.Running().Contains(Server.Osd(label.NodeId))
+            ? $"is the disk of osd.{label.NodeId}, which runs on {osd.Host}" : null;
     }
 
     private static bool IsListed(ClusterMap map, DeviceLabel label) => label.Kind is NodeKind.Osd

@@ -75,6 +75,7 @@ public sealed class SixHostsTests
         Assert.Equal(JsonValueKind.Number,
             second.Do(["join", token, "--json", .. second.Wishes]).Json().GetProperty("mon").ValueKind);
         Assert.Equal("200", StatusOf(first, $"http://{second.Address}:9700/metrics", password));
+        second.Do("join", "--disks", first.Disk).Refused(5, "osd.0, which runs on h1");
         second.Do("token").Refused(8, "host.h2 may not");
 
         // Four hosts at once want the third monitor.
