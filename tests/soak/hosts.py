@@ -74,7 +74,8 @@ class Host:
                 say(f"{self.name}: {command.split()[0]} has ended after {kills} kills")
                 return said
             if limit > 1:
-                say(f"{self.name}: {command.split()[0]} killed after {limit:.0f} s: {output.splitlines()[-2:]}")
+                last = [line for line in output.splitlines() if " Killed " not in line][-1:]  # the shell's note
+                say(f"{self.name}: {command.split()[0]} killed after {limit:.0f} s: {''.join(last)}")
             kills, seconds = kills + 1, seconds * self.growth
 
 
