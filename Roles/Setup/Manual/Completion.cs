@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Setup.Manual;
@@ -28,8 +27,7 @@ internal sealed class Completion
     {
         _command = root;
         _options.AddRange(root.Options);
-        List<string> words = [.. CommandLineParser.SplitCommandLine(line.Replace('\'', '"'))];
-        if (words.Count < 2 || char.IsWhiteSpace(line[^1])) { words.Add(""); }
+        List<string> words = Split(line);
         for (int i = 1; i < words.Count - 1; i++) { Take(words[i]); }
         _word = words[^1];
         if (_open is null && _word.IndexOf('=', StringComparison.Ordinal) is > 0 and int at
@@ -71,6 +69,23 @@ internal sealed class Completion
             if (Words.Count > 0) { return; }
         }
         foreach (Option option in _options) { Offer(option.Name, Roff.Summary(option.Description)); }
+    }
+
+    /// <summary>Splits a line as shells do. The last word may be empty, or have an open quote.</summary>
+    private static List<string> Split(string line)
+    {
+        List<string> words = [""];
+        char? quote = null;
+        for (int i = 0; i < line.Length; i++)
+        {
+            char letter = line[i];
+            if (letter == '\\' && quote != '\'' && i + 1 < line.Length) { words[^1] += line[++i]; }
+            else if (letter == quote) { quote = null; }
+            else if (quote is null && letter is ('\'' or '"')) { quote = letter; }
+            else if (quote is not null || !char.IsWhiteSpace(letter)) { words[^1] += letter; }
+            else if (words[^1].Length > 0) { words.Add(""); }
+        }
+        return words;
     }
 
     private void Take(string word)

@@ -79,7 +79,7 @@ public sealed class ManualTests
             new Completion(Root, "fastblock -c 'a b' image create --size 1G --mon=m:1 v").CommonWords);
 
     [Fact]
-    public void No_beginning_of_an_example_is_an_error()
+    public void No_beginning_of_a_line_is_an_error()
     {
         const string Line = "fastblock -c \"a'b\" bench rw vol/x --rw=read -- --=  \\ ü\t";
         for (int length = 0; length <= Line.Length; length++) { new Completion(Root, Line[..length]).Find(() => null); }
