@@ -97,8 +97,8 @@ public sealed class NewHostTests
             + "--reconnect-delay=1 --keep-alive-tmo=120 > /etc/nvme/discovery.conf");
         _ = guest.Await($"[ -e {disk} ] || ! nvme connect-all");
         _ = guest.Run($"mkfs.ext4 -q -b 4096 -E nodiscard,lazy_journal_init {disk} && mkdir -p /mnt "
-            + $"&& echo {disk} /mnt ext4 _netdev 0 0 > /etc/fstab && mount {disk} /mnt "
-            + "&& systemctl enable --no-reload nvmf-autoconnect remote-fs.target");
+            + $"&& echo {disk} /mnt ext4 _netdev 0 0 > /etc/fstab "
+            + "&& systemctl enable nvmf-autoconnect remote-fs.target && mount /mnt");
         // Not synced: the shutdown must unmount while the servers still run.
         _ = guest.Run("cp /usr/bin/bash /mnt/kept && truncate --size 1M /mnt/load");
     }
