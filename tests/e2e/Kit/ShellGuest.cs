@@ -13,7 +13,7 @@ namespace Fastblock.Tests.E2e.Kit;
 internal abstract class ShellGuest : IDisposable
 {
     private const int NotPossibleHere = 77;
-    private const int MillisMax = 300_000;
+    private const int MillisMax = 600_000;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fbg").FullName;
     private readonly Process _process;

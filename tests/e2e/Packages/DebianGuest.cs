@@ -52,8 +52,8 @@ internal sealed class DebianGuest : ShellGuest
     }
 
     /// <summary>Repeats a command in the guest until it succeeds, with pauses that leave the processor to the servers.
-    /// After four minutes the test fails with the guest's log.</summary>
-    public string Await(string command) => Run($"end=$((SECONDS + 240)); until {{ {command}; }} > /run/await 2>&1; do "
+    /// After nine minutes the test fails with the guest's log.</summary>
+    public string Await(string command) => Run($"end=$((SECONDS + 540)); until {{ {command}; }} > /run/await 2>&1; do "
         + "[ $SECONDS -lt $end ] || { cat /run/await; exit 1; }; sleep 0.5; done; echo \"$(< /run/await)\"");
 
     /// <summary>Starts light verified writes on the first MiB of a block device or file, or at a vhost

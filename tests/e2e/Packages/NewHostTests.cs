@@ -8,7 +8,7 @@ using Xunit;
 namespace Fastblock.Tests.E2e.Packages;
 
 /// <summary>The life of one host with the package, under a real systemd. It is one test, since a boot is dear.</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class NewHostTests
 {
     private const string Units = "fastblock-mon fastblock-osd@0 fastblock-osd@1 fastblock-osd@2 fastblock-nvmf";

@@ -7,7 +7,7 @@ using Xunit;
 namespace Fastblock.Tests.E2e.Packages;
 
 /// <summary>The steps of docs/operate/upgrade.md, "From your own units to the package", under a real systemd.</summary>
-[Collection(E2eCollection.Name)]
+[Collection(E2eCollection.Guests)]
 public sealed class OwnUnitsTests
 {
     private const string Own = "/etc/systemd/system";

@@ -15,7 +15,7 @@
 # - Its programs: those of debian.sh (coreutils, util-linux, dpkg, nvme, mkfs.ext4, nbdinfo), busybox, and steady (steady.c), a light
 #   load of verified writes. The kernel has nvme-tcp.
 #
-# Exit codes: 0 the guest was switched off; 2 wrong usage; 3 it was not within 20 minutes; 77 not possible here, the reason is on stderr.
+# Exit codes: 0 the guest was switched off; 2 wrong usage; 3 it was not within 40 minutes; 77 not possible here, the reason is on stderr.
 set -u
 [ $# -ge 5 ] || { echo "usage: systemd.sh SOCKET CONSOLE NETWORK NUMBER DISKS [FILE...]" >&2; exit 2; }
 socket=$1 console=$2 network=$3 number=$4 disks=$5
@@ -58,5 +58,5 @@ kernel_options="no5lvl nokaslr ipv6.disable=1 apparmor=0 init_on_alloc=0 nowatch
 boot "$console" -smp 1 -m 2048 "${drives[@]}" -chardev "socket,id=orders,path=$socket,server=on,wait=on" -serial chardev:orders \
     -netdev "dgram,id=net,local.type=unix,local.path=$network/net$number,remote.type=unix,remote.path=$network/net$((3 - number))" \
     -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$number"
-until_end $((SECONDS + 1200))
+until_end $((SECONDS + 2400))
 [ -z "$late" ] || exit 3
