@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Fastblock.Tests.E2e.Packages;
 
-/// <summary>The life of one host with the package, under a real systemd. It is one test, since a boot is dear.</summary>
+/// <summary>The life of one host with the package, under a real systemd. One test, since a boot is dear.</summary>
 [Collection(E2eCollection.Guests)]
 public sealed class NewHostTests
 {

@@ -24,7 +24,8 @@ public sealed class PackageTests
     {
         // The tool wants to see the programs and the targets that the units name.
         string root = TestPackages.NewFolder();
-        _ = Shell.Run("sh", "-c", "cp -a \"$1/.\" \"$2\" && cp -a /lib/systemd/system/*.target \"$2/usr/lib/systemd/system\" "
+        _ = Shell.Run("sh", "-c",
+            "cp -a \"$1/.\" \"$2\" && cp -a /lib/systemd/system/*.target \"$2/usr/lib/systemd/system\" "
             + "&& mkdir \"$2/bin\" && cp /bin/sh /bin/chown \"$2/bin\"", "-", PackageFiles.Installed(""), root).Ok();
         CommandResult verified = Shell.Run("systemd-analyze", ["verify", $"--root={root}", "--man=no", .. Units]).Ok();
         Assert.Equal("", verified.Output + verified.Error);
@@ -37,14 +38,16 @@ public sealed class PackageTests
     {
         string tree = PackageFiles.Installed(""), rpm = PackageFiles.PathOf("fastblock-7.8.9~rc1-1.x86_64.rpm");
         string[] query = ["--dbpath", TestPackages.NewFolder(), "--query", "--package", rpm];
-        string[] inRpm = [.. Shell.Run("rpm", [.. query, "--queryformat", "[%{FILEMODES:perms} %{FILEUSERNAME} %{FILENAMES}\n]"])
+        const string Format = "[%{FILEMODES:perms} %{FILEUSERNAME} %{FILENAMES}\n]";
+        string[] inRpm = [.. Shell.Run("rpm", [.. query, "--queryformat", Format])
             .Ok().Output.Split('\n').Where(line => line.StartsWith('-'))];
         Assert.Equal(["-rwxr-xr-x root /usr/bin/fastblock"],
             inRpm.Where(line => !line.StartsWith("-rw-r--r-- root ", StringComparison.Ordinal)));
         string[] files = [.. inRpm.Select(line => line.Split(' ')[2]).Order(StringComparer.Ordinal)];
         Assert.Equal(files, Shell.Run("tar", "-tf", PackageFiles.PathOf("fastblock-7.8.9~rc1-linux-amd64.tar.gz"))
             .Ok().Output.Split('\n').Where(name => name.Length > 0 && !name.EndsWith('/'))
-            .Select(name => "/usr" + name[name.IndexOf('/', StringComparison.Ordinal)..]).Order(StringComparer.Ordinal));
+            .Select(name => "/usr" + name[name.IndexOf('/', StringComparison.Ordinal)..])
+            .Order(StringComparer.Ordinal));
         Assert.Equal(["/usr/share/doc/fastblock/LICENSE", "/usr/share/zsh/site-functions/_fastblock"],
             files.Where(file => !File.Exists(tree + file)));
         foreach (string folder in (string[])["units", "monitoring"])

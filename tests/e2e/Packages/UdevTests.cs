@@ -16,7 +16,8 @@ public sealed class UdevTests
     {
         using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "1G", "--pgs", "1");
         string osd = Path.Combine(cluster.Root, "osd.0.img"), key = Path.Combine(cluster.Root, "fastblock.key");
-        Assert.Matches("^FASTBLOCK_KIND=osd\nFASTBLOCK_ID=0\nFASTBLOCK_CLUSTER=[-0-9a-f]{36}\nFASTBLOCK_OWN_CLUSTER=1\n$",
+        Assert.Matches(
+            "^FASTBLOCK_KIND=osd\nFASTBLOCK_ID=0\nFASTBLOCK_CLUSTER=[-0-9a-f]{36}\nFASTBLOCK_OWN_CLUSTER=1\n$",
             UdevProperties.Of(osd, key));
         Assert.Matches("OWN_CLUSTER=0", UdevProperties.Of(osd, Path.Combine(cluster.Root, "fastblock.toml")));
         Assert.Matches("(?s)KIND=mon.*OWN_CLUSTER=0", UdevProperties.Of(NewStore(), key));
