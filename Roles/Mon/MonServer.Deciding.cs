@@ -119,7 +119,8 @@ internal sealed partial class MonServer
         {
             _log.Error("a change is refused, because it has a record that no server could read: this is a bug");
             command.Answer(ControlCodec.Reply(ControlStatus.StatusFailed,
-                "the change has a record that cannot be read back: nothing was changed"), _store.Revision);
+                "the change has a record that is too large or cannot be read back: nothing was changed"),
+                _store.Revision);
             return;
         }
         _proposal = new Proposal(this, command, TransactionParts.Split(transaction));

@@ -9,14 +9,15 @@ using Fastblock.Roles.Shared.Settings;
 namespace Fastblock.Roles.Mon;
 
 /// <summary>This monitor's own settings and its report. It takes the cluster's settings from its own store, so it has
-/// them before it leads. A report costs a connection, and is sent only if it has changed, or the leader has.</summary>
+/// them before it leads. A report costs a connection, and is sent only if it has changed, or the leader has
+/// forgotten it.</summary>
 internal sealed partial class MonServer
 {
     /// <summary>Time between two checks for a changed report, and after a failure.</summary>
     private const long ReportNanos = 400 * Units.NanosPerMilli, ReportRetryNanos = 2 * Units.NanosPerSecond;
 
     private ServerReport? _reported;
-    private ulong _reportedTerm;
+    private (ulong Term, ulong Recovery) _reportedIn;
     private ulong _settingsRevision;
     private long _reportAt;
 
@@ -24,6 +25,11 @@ internal sealed partial class MonServer
     public ConfigReload? Settings { get; init; }
 
     private string Name => $"mon.{Id.Value}";
+
+    /// <summary>Changes whenever the leader forgets all reports: with an election, and with the last step of
+    /// `mon recover`, which alone writes that key.</summary>
+    private (ulong Term, ulong Recovery) LeaderMemory =>
+        (_group!.Term.Value, _store.TryGet(StoreKeys.LeastGeneration, out StoreValue value) ? value.Revision : 0);
 
     /// <summary>Applies the settings that can change at run time; from any thread, one call at a time.</summary>
     public void Tune(MonConfig config) => _facts.Options = _options.With(config);
@@ -47,16 +53,16 @@ internal sealed partial class MonServer
         if (_group!.IsLeader || _group.LeaderHint.IsNone || AddressOf(_group.LeaderHint) is not { } leader) { return; }
         if (_host!.FindLink(_group.LeaderHint)?.Features is not { } features || (features & Reports) == 0) { return; }
         ServerReport report = Settings.Describe(Name);
-        if (_reportedTerm != _group.Term.Value || !report.Equals(_reported)) { ReportAsync(leader, report).Start(); }
+        if (_reportedIn != LeaderMemory || !report.Equals(_reported)) { ReportAsync(leader, report).Start(); }
     }
 
     private async ReactorTask ReportAsync(NetAddress leader, ServerReport report)
     {
-        ulong term = _group!.Term.Value;
+        (ulong, ulong) memory = LeaderMemory;
         _reportAt = long.MaxValue;
         ControlReply reply = await AskPeerOnceAsync(leader, new ControlRequest { ServerReport = report },
             _reactor.NowNanos + ReportRetryNanos);
-        if (reply.Status is ControlStatus.StatusOk) { (_reported, _reportedTerm) = (report, term); }
+        if (reply.Status is ControlStatus.StatusOk) { (_reported, _reportedIn) = (report, memory); }
         bool isSoon = reply.Status is ControlStatus.StatusOk or ControlStatus.StatusNotLeader;
         _reportAt = _reactor.NowNanos + (isSoon ? ReportNanos : ReportRetryNanos);
     }

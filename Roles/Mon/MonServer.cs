@@ -369,7 +369,10 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             report!.OnDisconnected();
             _facts.Servers.ForgetNode($"osd.{peer.NodeId}");
         }
-        if (peer.Role is PeerRole.Client) { _facts.Servers.ForgetClient(peer.Instance); }
+        if (peer.Role is PeerRole.Client && _store.Map.Cluster is not null)
+        {
+            _facts.Servers.ForgetClient(peer.Instance, _commands.NameOf(Asker.Of(in peer, named: null)));
+        }
         _ = _sessions.Remove(session);
     }
 

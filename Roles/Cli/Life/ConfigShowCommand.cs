@@ -79,9 +79,10 @@ internal static class ConfigShowCommand
     {
         ControlRequest request = new() { ConfigList = new ConfigListRequest { Target = name, OfServer = true } };
         ServerReport server = (await NewRequest.AskAsync(session, request, "config show")).ConfigListResult.Server;
-        CommandOutput.Print(session.Json, json => WriteJson(json, server.Settings), output =>
+        CommandOutput.Print(session.Json, json => WriteJson(json, server.Settings, server.KeyName), output =>
         {
-            output.WriteLine($"# {server.Name} on {server.Host}, version {server.Version}");
+            output.WriteLine($"# {server.Name} on {server.Host}, version {server.Version}"
+                + (server.KeyName.Length > 0 ? $", reported with the key of {server.KeyName}" : ""));
             WriteText(output, server.Settings, (line, source) => $"{line,-40} # {RunTimeSettings.Describe(source)}");
         });
         return ExitCode.Ok;
@@ -100,9 +101,10 @@ internal static class ConfigShowCommand
         }
     }
 
-    private static void WriteJson(Utf8JsonWriter json, IEnumerable<Setting> settings)
+    private static void WriteJson(Utf8JsonWriter json, IEnumerable<Setting> settings, string keyName = "")
     {
         json.WriteStartObject();
+        if (keyName.Length > 0) { json.WriteString("key_name", keyName); }
         string? section = null;
         foreach (Setting setting in settings)
         {

@@ -49,14 +49,15 @@ internal static class VersionsCommand
 
     private static void WriteText(TextWriter output, VersionsResult result)
     {
-        TextTable table = new("SERVER", "VERSION", "STATE", "HOST");
+        TextTable table = new("SERVER", "VERSION", "STATE", "KEY", "HOST");
         int old = 0;
         foreach (ServerVersion server in result.Servers)
         {
             old += server.Old ? 1 : 0;
             string state = !server.Running ? "down" : server.Replaced ? "replaced" : server.Old ? "old"
                 : server.Version.Length == 0 ? "not heard yet" : "current";
-            table.Add(server.Name, server.Version.Length > 0 ? server.Version : "-", state, server.Host);
+            table.Add(server.Name, server.Version.Length > 0 ? server.Version : "-", state,
+                server.KeyName.Length > 0 ? server.KeyName : "-", server.Host);
         }
         table.WriteTo(output);
         output.WriteLine($"\nThis command is {ThisAssembly.Version}." + (old == 0 ? ""
@@ -74,6 +75,7 @@ internal static class VersionsCommand
             json.WriteString("name", server.Name);
             json.WriteString("role", RunTimeSettings.RoleOf(server.Name));
             json.WriteString("host", server.Host);
+            json.WriteString("key_name", server.KeyName.Length > 0 ? server.KeyName : null);
             json.WriteString("version", server.Version.Length > 0 ? server.Version : null);
             json.WriteBoolean("running", server.Running);
             json.WriteBoolean("replaced", server.Replaced);

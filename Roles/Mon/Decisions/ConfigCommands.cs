@@ -27,7 +27,8 @@ internal sealed class ConfigCommands(MonFacts facts)
     private const int MaxNameChars = 5 + (2 * ClusterLimits.MaxNameChars);
 
     /// <summary>Takes a server's report. Changes nothing that is replicated.</summary>
-    public MonVerdict Report(ServerReport report, Asker asker, long nowNanos)
+    /// <param name="keyName">Name of the asker's key. Any key may run a front end, and claim any name for it.</param>
+    public MonVerdict Report(ServerReport report, Asker asker, string keyName, long nowNanos)
     {
         bool isClient = asker.Role is PeerRole.Client;
         bool isOwn = isClient ? IsFrontEnd(report.Name)
@@ -37,6 +38,7 @@ internal sealed class ConfigCommands(MonFacts facts)
             return Invalid($"a server reports under its own name, in at most {MonLimits.ReportBytes} printable bytes");
         }
         report.Version = ServersSeen.Clean(report.Version);
+        report.KeyName = isClient ? keyName : "";
         SettingList answer = StoredSettings.For(facts.Store, report.Name);
         answer.WantSettings = !facts.Servers.Take(report, isClient ? asker.Instance : null, nowNanos);
         answer.NextMs = facts.Servers.IntervalMillis;
@@ -94,7 +96,7 @@ internal sealed class ConfigCommands(MonFacts facts)
             return Refuse(ControlStatus.StatusAgain, "the leading monitor is new, and has not heard all servers yet");
         }
         List<ServerList.Row> rows =
-            ServerList.Of(facts, nowNanos).FindAll(row => Covers(request.Target, row.Server.Name));
+            (await ServerList.OfAsync(facts, nowNanos)).FindAll(row => Covers(request.Target, row.Server.Name));
         if (request.OfServer) { return Show(request.Target, rows); }
         ConfigListResult result = new();
         foreach (string target in await TargetsAsync())
@@ -118,8 +120,8 @@ internal sealed class ConfigCommands(MonFacts facts)
     /// <summary>Notes where a running server does not use what is stored for it.</summary>
     private void Compare(ServerList.Row row, ConfigListRequest request, List<string> exceptions, List<string> pending)
     {
-        string name = row.Server.Name;
-        RepeatedField<Setting> stored = StoredSettings.For(facts.Store, name).Settings;
+        string name = row.Server.Name + (row.Server.KeyName.Length > 0 ? $" (key {row.Server.KeyName})" : "");
+        RepeatedField<Setting> stored = StoredSettings.For(facts.Store, row.Server.Name).Settings;
         if (row.Server.Version == ProductVersion.Unreported)
         {
             if (stored.Count > 0) { exceptions.Add($"{name} runs {row.Server.Version}, which uses only its file"); }
@@ -154,6 +156,11 @@ internal sealed class ConfigCommands(MonFacts facts)
         {
             return Invalid($"name one server, such as {server.Name}: 'fastblock versions' lists them");
         }
+        if (rows.Exists(row => row.Server.KeyName != server.KeyName))
+        {
+            return Refuse(ControlStatus.StatusWrongState, $"processes with different keys report as {server.Name}: "
+                + "'fastblock versions' lists their keys; stop those that are not meant to run");
+        }
         if (report is not null)
         {
             return Answer(new ControlReply { ConfigListResult = new ConfigListResult { Server = report } });
@@ -173,7 +180,11 @@ internal sealed class ConfigCommands(MonFacts facts)
 
     private static string? WhyNoTarget(string target)
     {
-        if (target.Length > MaxNameChars || !IsPrintable(target)) { return "the name of the server is not valid"; }
+        // It becomes part of a key of the store, whose limit is in bytes.
+        if (target.Length > MaxNameChars || target.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+        {
+            return $"the name of the server is not valid: it has at most {MaxNameChars} printable ASCII characters";
+        }
         string role = RunTimeSettings.RoleOf(target);
         return Array.IndexOf(RunTimeSettings.Roles, role) >= 0 && target != $"{role}." ? null
             : $"'{target}' is no role ({string.Join(", ", RunTimeSettings.Roles)}) and no server, such as osd.3"
@@ -214,15 +225,14 @@ internal sealed class ConfigCommands(MonFacts facts)
         if (report.CalculateSize() > MonLimits.ReportBytes || !RequestChecks.IsText(report.Host)) { return false; }
         foreach (Setting setting in report.Settings)
         {
-            if (!IsPrintable(setting.Name) || !IsPrintable(setting.Value) || !IsPrintable(setting.Source))
+            if (!RequestChecks.IsPrintable(setting.Name) || !RequestChecks.IsPrintable(setting.Value)
+                || !RequestChecks.IsPrintable(setting.Source))
             {
                 return false;
             }
         }
         return true;
     }
-
-    private static bool IsPrintable(string text) => !text.AsSpan().ContainsAnyInRange('\0', '\u001f');
 
     private static int IndexOf(RepeatedField<Setting> settings, string name)
     {

@@ -19,7 +19,7 @@ internal sealed class GatewayCommands(MonFacts facts)
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
     /// <summary>Registers a gateway, renews it, or notes its end.</summary>
-    public MonVerdict Announce(GatewayAnnounceRequest request, long nowNanos, long wallMillis)
+    public MonVerdict Announce(GatewayAnnounceRequest request, string keyName, long nowNanos, long wallMillis)
     {
         List<NetAddress> addresses = [], rdma = [];
         if (WhyNot(request, out Guid instance, addresses, rdma) is { } why) { return Invalid(why); }
@@ -49,7 +49,7 @@ internal sealed class GatewayCommands(MonFacts facts)
         else
         {
             facts.Gateways.Heard(now.Number, nowNanos);
-            facts.Servers.Saw(instance, $"nvmf.{now.Name}", now.Host, request.Version, nowNanos);
+            facts.Servers.Saw(instance, keyName, $"nvmf.{now.Name}", now.Host, request.Version, nowNanos);
         }
         ControlReply reply = new()
         {

@@ -128,7 +128,7 @@ internal sealed class MonCommands
     private static MapView View(ClientInfo? rights) => rights is null ? MapView.All : MapView.Of(rights);
 
     /// <summary>Returns the name to keep in records; none while the cluster uses no keys.</summary>
-    private string NameOf(Asker asker) => _facts.Map.Cluster!.Auth is AuthMode.AuthOff ? "" : asker.Name;
+    public string NameOf(Asker asker) => _facts.Map.Cluster!.Auth is AuthMode.AuthOff ? "" : asker.Name;
 
     private async ReactorTask<MonVerdict> DispatchAsync(ControlRequest request, Asker asker, ClientInfo? rights,
         long nowNanos, long wallMillis) => request.CommandCase switch
@@ -173,8 +173,9 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.Turn => _restarts.Turn(request.Turn, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.OkToStop => await _restarts.OkToStopAsync(request.OkToStop, nowNanos),
             ControlRequest.CommandOneofCase.Versions => Answer(
-                new ControlReply { VersionsResult = ServerList.Versions(_facts, View(rights), nowNanos) }),
-            ControlRequest.CommandOneofCase.ServerReport => _config.Report(request.ServerReport, asker, nowNanos),
+                new ControlReply { VersionsResult = await ServerList.VersionsAsync(_facts, View(rights), nowNanos) }),
+            ControlRequest.CommandOneofCase.ServerReport =>
+                _config.Report(request.ServerReport, asker, NameOf(asker), nowNanos),
             ControlRequest.CommandOneofCase.ConfigSet => await _config.SetAsync(request.ConfigSet),
             ControlRequest.CommandOneofCase.ConfigList => await _config.ListAsync(request.ConfigList, nowNanos),
             ControlRequest.CommandOneofCase.PoolCreate => await _pools.CreateAsync(request.PoolCreate, wallMillis),
@@ -192,7 +193,7 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.ImageAcquire =>
                 _owners.Acquire(request.ImageAcquire, NameOf(asker), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ImageRelease => _owners.Release(request.ImageRelease),
-            ControlRequest.CommandOneofCase.ImageRenew => _owners.Renew(request.ImageRenew, nowNanos),
+            ControlRequest.CommandOneofCase.ImageRenew => _owners.Renew(request.ImageRenew, NameOf(asker), nowNanos),
             ControlRequest.CommandOneofCase.SubsystemCreate => _subsystems.Create(request.SubsystemCreate, wallMillis),
             ControlRequest.CommandOneofCase.SubsystemRemove => _subsystems.Remove(request.SubsystemRemove),
             ControlRequest.CommandOneofCase.NamespaceAdd => _subsystems.Add(request.NamespaceAdd),
@@ -202,7 +203,7 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.HostSecrets => _hostSecrets.List(request.HostSecrets),
             ControlRequest.CommandOneofCase.GatewayForget => _gateways.Forget(request.GatewayForget, nowNanos),
             ControlRequest.CommandOneofCase.GatewayAnnounce =>
-                _gateways.Announce(request.GatewayAnnounce, nowNanos, wallMillis),
+                _gateways.Announce(request.GatewayAnnounce, NameOf(asker), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.Reservation => _reservations.Change(request.Reservation),
             ControlRequest.CommandOneofCase.HostToken => _hosts.Token(request.HostToken, wallMillis),
             ControlRequest.CommandOneofCase.HostJoin => _hosts.Join(request.HostJoin, rights, wallMillis),

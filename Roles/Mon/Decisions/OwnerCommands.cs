@@ -97,10 +97,10 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         return Do(changes);
     }
 
-    public MonVerdict Renew(ImageRenewRequest request, long nowNanos)
+    public MonVerdict Renew(ImageRenewRequest request, string keyName, long nowNanos)
     {
         if (!TryFindImage(request.Image, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
-        if (request.Generation == 0) { return ReaderRenew(image!, request, nowNanos); }
+        if (request.Generation == 0) { return ReaderRenew(image!, request, keyName, nowNanos); }
         if (!IsOwner(image!, request.Instance, request.Generation))
         {
             return Refuse(ControlStatus.StatusPermission, image!.Owned
@@ -108,12 +108,12 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
                 : $"image {image.Name} is no longer owned by this client");
         }
         facts.ImageUsers.Renewed(image!.Id, nowNanos);
-        facts.Servers.Saw(image.OwnerInstance, "client", image.OwnerDescription, request.Version, nowNanos);
+        facts.Servers.Saw(image.OwnerInstance, keyName, "client", image.OwnerDescription, request.Version, nowNanos);
         facts.ImageLoads.Note(request, nowNanos);
         return Answer(new ControlReply());
     }
 
-    private MonVerdict ReaderRenew(ImageInfo image, ImageRenewRequest request, long nowNanos)
+    private MonVerdict ReaderRenew(ImageInfo image, ImageRenewRequest request, string keyName, long nowNanos)
     {
         if (!UuidBytes.TryRead(request.Instance, out Guid instance) || instance == Guid.Empty
             || !IsText(request.Description))
@@ -126,7 +126,10 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         {
             return Refuse(ControlStatus.StatusFailed, $"the monitors remember at most {MonLimits.Readers} readers");
         }
-        if (!request.Closed) { facts.Servers.Saw(instance, "client", request.Description, request.Version, nowNanos); }
+        if (!request.Closed)
+        {
+            facts.Servers.Saw(instance, keyName, "client", request.Description, request.Version, nowNanos);
+        }
         facts.ImageLoads.Note(request, nowNanos);
         return Answer(new ControlReply
         {

@@ -7,9 +7,11 @@ namespace Fastblock.Roles.Mon.Decisions;
 internal static class RequestChecks
 {
     /// <summary>True if a text about people or hosts may be kept: short, without control characters.</summary>
-    public static bool IsText(string text)
+    public static bool IsText(string text) => text.Length <= ClusterLimits.MaxTextChars && IsPrintable(text);
+
+    /// <summary>True if a text has no control characters.</summary>
+    public static bool IsPrintable(string text)
     {
-        if (text.Length > ClusterLimits.MaxTextChars) { return false; }
         foreach (char c in text)
         {
             if (char.IsControl(c)) { return false; }

@@ -87,6 +87,13 @@ internal sealed class RestartCommands(MonFacts facts)
             {
                 return Refuse(ControlStatus.StatusAgain, $"mon.{mon.Id} has not reported its host yet");
             }
+            // One that is not up to date counts for no majority, wherever it runs.
+            if (mon is { UpToDate: true, Reports: false } && !mons.Contains(mon.Id) && !IsBesideAnOsd(mon.Id))
+            {
+                return Refuse(ControlStatus.StatusWrongState, $"the host of mon.{mon.Id} at {mon.Address} is not "
+                    + "known, because it runs an old version and no OSD has its address: name servers as osd.N or "
+                    + "mon.N; 'fastblock osd ls' and 'fastblock mon ls' list them");
+            }
         }
         foreach (string host in request.Hosts)
         {
@@ -113,6 +120,23 @@ internal sealed class RestartCommands(MonFacts facts)
         },
     };
 
+    private static bool IsBeside(MonInfo mon, OsdInfo osd) =>
+        mon.Address.Address.Equals(osd.PublicAddress?.Address)
+        || mon.Address.Address.Equals(osd.ClusterAddress?.Address);
+
+    private bool IsBesideAnOsd(uint id)
+    {
+        foreach (MonInfo mon in facts.Map.Cluster!.Mons)
+        {
+            if (mon.Id.Value != id) { continue; }
+            foreach (OsdInfo osd in facts.Map.Osds)
+            {
+                if (IsBeside(mon, osd)) { return true; }
+            }
+        }
+        return false;
+    }
+
     /// <summary>Adds the OSDs that count for a host or run on it, and the monitors that run on it or have the
     /// address of such an OSD.</summary>
     /// <returns>False if the host has no server.</returns>
@@ -136,11 +160,9 @@ internal sealed class RestartCommands(MonFacts facts)
             _ = osds.Add(osd.Id.Value);
             foreach (MonInfo mon in facts.Map.Cluster!.Mons)
             {
-                IPAddress at = mon.Address.Address;
-                bool isBeside = at.Equals(osd.PublicAddress?.Address) || at.Equals(osd.ClusterAddress?.Address);
                 // On one machine, hosts may be mere names that share the loopback address.
-                bool isMereName = IPAddress.IsLoopback(at) && !isMachine && osd.RunsOn.Length > 0;
-                if (isBeside && !isMereName) { _ = mons.Add(mon.Id.Value); }
+                bool isMereName = IPAddress.IsLoopback(mon.Address.Address) && !isMachine && osd.RunsOn.Length > 0;
+                if (IsBeside(mon, osd) && !isMereName) { _ = mons.Add(mon.Id.Value); }
             }
         }
         return isKnown;

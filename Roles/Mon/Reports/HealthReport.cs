@@ -41,7 +41,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         CheckKeys(result);
         CheckMetrics(result);
         CheckRdma(result);
-        CheckVersions(result, view, nowNanos);
+        await CheckVersionsAsync(result, view, nowNanos);
         foreach (HealthItem item in result.Items)
         {
             if (item.Level > result.Level) { result.Level = item.Level; }
@@ -122,13 +122,15 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         AddItem(result, HealthCode.RdmaMissing, waiting);
     }
 
-    private void CheckVersions(HealthResult result, MapView view, long nowNanos)
+    private async ReactorTask CheckVersionsAsync(HealthResult result, MapView view, long nowNanos)
     {
         List<string> old = [];
-        foreach (ServerVersion server in ServerList.Versions(facts, view, nowNanos).Servers)
+        VersionsResult versions = await ServerList.VersionsAsync(facts, view, nowNanos, onlyOld: true);
+        foreach (ServerVersion server in versions.Servers)
         {
-            if (!server.Old) { continue; }
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
             old.Add($"{server.Name}{(server.Host.Length > 0 ? $" ({server.Host})" : "")} runs {server.Version}"
+                + (server.KeyName.Length > 0 ? $" with the key of {server.KeyName}" : "")
                 + (server.Replaced ? ", and its executable has been replaced since it started" : ""));
         }
         AddItem(result, HealthCode.VersionOld, old);

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -15,66 +16,95 @@ internal static class ServerList
     /// <summary>One process, with its own report if it has sent one.</summary>
     internal sealed record Row(ServerVersion Server, ServerReport? Report);
 
-    public static List<Row> Of(MonFacts facts, long nowNanos)
-    {
-        List<Row> rows = [];
-        foreach (MonStatus mon in facts.Mons)
-        {
-            string name = $"mon.{mon.Id}";
-            bool isRunning = mon.InQuorum || mon.UpToDate;
-            ServerReport? report = isRunning && mon.Reports ? facts.Servers.OfNode(name) : null;
-            string version = isRunning && !mon.Reports ? ProductVersion.Unreported : report?.Version ?? "";
-            rows.Add(RowOf(name, report?.Host ?? mon.Address, version, isRunning, report));
-        }
-        foreach (OsdInfo osd in facts.Map.Osds)
-        {
-            string name = $"osd.{osd.Id.Value}";
-            string version = osd.Up && facts.TryGetReport(osd.Id, out OsdReport? heard) ? heard!.Version : "";
-            ServerReport? report = osd.Up && version != ProductVersion.Unreported ? facts.Servers.OfNode(name) : null;
-            rows.Add(RowOf(name, osd.Host, report?.Version ?? version, osd.Up, report));
-        }
-        // A client can claim any version, so only monitors and OSDs decide which one is the newest.
-        string newest = ProductVersion.Unreported;
-        foreach (Row row in rows)
-        {
-            if (ProductVersion.IsOlder(newest, row.Server.Version)) { newest = row.Server.Version; }
-        }
-        List<ServerReport> clients = facts.Servers.Clients(nowNanos);
-        clients.Sort((a, b) => string.CompareOrdinal(a.Name, b.Name) is not 0 and int order ? order
-            : string.CompareOrdinal(a.Host, b.Host));
-        foreach (ServerReport report in clients)
-        {
-            rows.Add(RowOf(report.Name, report.Host, report.Version, true, report.Settings.Count > 0 ? report : null));
-        }
-        foreach ((ServerVersion server, _) in rows)
-        {
-            server.Old = server.Replaced
-                || (server.Version.Length > 0 && ProductVersion.IsOlder(server.Version, newest));
-        }
-        return rows;
-    }
+    /// <summary>Lists all: monitors and OSDs by id, then the others by name.</summary>
+    public static ReactorTask<List<Row>> OfAsync(MonFacts facts, long nowNanos) =>
+        ListAsync(facts, onlyOld: false, nowNanos);
 
     /// <param name="view">What the asker may see. Names and descriptions of clients may name images.</param>
-    public static VersionsResult Versions(MonFacts facts, MapView view, long nowNanos)
+    /// <param name="onlyOld">For the health: makes no rows of current processes, and does not sort.</param>
+    public static async ReactorTask<VersionsResult> VersionsAsync(MonFacts facts, MapView view, long nowNanos,
+        bool onlyOld = false)
     {
         VersionsResult result = new();
         bool seesImages = view.SeesWhole(new PoolId(0));
-        foreach ((ServerVersion server, _) in Of(facts, nowNanos))
+        foreach ((ServerVersion server, _) in await ListAsync(facts, onlyOld, nowNanos))
         {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (!seesImages && RunTimeSettings.RoleOf(server.Name) == "nbd") { server.Name = "nbd"; }
             if (!seesImages && server.Name == "client") { server.Host = ""; }
+            if (!seesImages && server.Name is ("nbd" or "client")) { server.KeyName = ""; }
             result.Servers.Add(server);
         }
         return result;
     }
 
-    private static Row RowOf(string name, string host, string version, bool isRunning, ServerReport? report) => new(
-        new ServerVersion
+    private static async ReactorTask<List<Row>> ListAsync(MonFacts facts, bool onlyOld, long nowNanos)
+    {
+        // A client can claim any version, so only monitors and OSDs decide which one is the newest.
+        string newest = ProductVersion.Unreported;
+        foreach (MonStatus mon in facts.Mons) { newest = Newer(newest, Of(facts, mon).Version); }
+        foreach (OsdInfo osd in facts.Map.Osds)
         {
-            Name = name,
-            Host = host,
-            Version = version,
-            Running = isRunning,
-            Replaced = report is { Replaced: true },
-        }, report);
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            newest = Newer(newest, Of(facts, osd).Version);
+        }
+        List<Row> rows = [];
+        foreach (MonStatus mon in facts.Mons) { Add(Of(facts, mon)); }
+        foreach (OsdInfo osd in facts.Map.Osds)
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            Add(Of(facts, osd));
+        }
+        List<ServerReport> clients = facts.Servers.Clients(nowNanos); // a copy: reports arrive between the steps
+        if (!onlyOld)
+        {
+            clients.Sort((a, b) => string.CompareOrdinal(a.Name, b.Name) is not 0 and int order ? order
+                : string.CompareOrdinal(a.Host, b.Host));
+        }
+        foreach (ServerReport report in clients)
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            Add(new Seen(report.Name, report.Host, report.Version, true, report));
+        }
+        return rows;
+
+        void Add(Seen seen)
+        {
+            bool isReplaced = seen.Report is { Replaced: true };
+            bool isOld = isReplaced || (seen.Version.Length > 0 && ProductVersion.IsOlder(seen.Version, newest));
+            if (onlyOld && !isOld) { return; }
+            ServerVersion server = new()
+            {
+                Name = seen.Name,
+                Host = seen.Host,
+                Version = seen.Version,
+                Running = seen.IsRunning,
+                Replaced = isReplaced,
+                Old = isOld,
+                KeyName = seen.Report?.KeyName ?? "",
+            };
+            rows.Add(new Row(server, seen.Report is { Settings.Count: > 0 } ? seen.Report : null));
+        }
+    }
+
+    private static string Newer(string one, string other) => ProductVersion.IsOlder(one, other) ? other : one;
+
+    private static Seen Of(MonFacts facts, MonStatus mon)
+    {
+        string name = $"mon.{mon.Id}";
+        bool isRunning = mon.InQuorum || mon.UpToDate;
+        ServerReport? report = isRunning && mon.Reports ? facts.Servers.OfNode(name) : null;
+        string version = isRunning && !mon.Reports ? ProductVersion.Unreported : report?.Version ?? "";
+        return new Seen(name, report?.Host ?? mon.Address, version, isRunning, report);
+    }
+
+    private static Seen Of(MonFacts facts, OsdInfo osd)
+    {
+        string name = $"osd.{osd.Id.Value}";
+        string version = osd.Up && facts.TryGetReport(osd.Id, out OsdReport? heard) ? heard!.Version : "";
+        ServerReport? report = osd.Up && version != ProductVersion.Unreported ? facts.Servers.OfNode(name) : null;
+        return new Seen(name, osd.Host, report?.Version ?? version, osd.Up, report);
+    }
+
+    private readonly record struct Seen(string Name, string Host, string Version, bool IsRunning, ServerReport? Report);
 }

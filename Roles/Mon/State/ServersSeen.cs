@@ -36,13 +36,13 @@ internal sealed class ServersSeen
 
     public void ForgetNode(string name) => _ = _nodes.Remove(name);
 
-    public void ForgetClient(Guid instance) => _ = _clients.Remove(instance.ToString());
+    public void ForgetClient(Guid instance, string keyName) => _ = _clients.Remove(KeyOf(instance, keyName));
 
     /// <summary>Returns the front ends and other clients that were heard lately.</summary>
     public List<ServerReport> Clients(long nowNanos)
     {
         Sweep(nowNanos);
-        List<ServerReport> reports = [];
+        List<ServerReport> reports = new(_clients.Count);
         foreach (Entry entry in _clients.Values) { reports.Add(entry.Report); }
         return reports;
     }
@@ -52,7 +52,7 @@ internal sealed class ServersSeen
     /// <returns>False if the settings are missing.</returns>
     public bool Take(ServerReport report, Guid? client, long nowNanos)
     {
-        string key = client?.ToString() ?? report.Name;
+        string key = client is { } instance ? KeyOf(instance, report.KeyName) : report.Name;
         Entry? entry = client is null ? _nodes.GetValueOrDefault(key) : _clients.GetValueOrDefault(key);
         if (report.Settings.Count == 0)
         {
@@ -70,13 +70,14 @@ internal sealed class ServersSeen
 
     /// <summary>Notes a client that has renewed an image or a gateway. A report of its own says more.</summary>
     /// <param name="version">As the request gives it: empty from a version that tells none.</param>
-    public void Saw(Guid client, string name, string host, string version, long nowNanos)
+    public void Saw(Guid client, string keyName, string name, string host, string version, long nowNanos)
     {
-        string key = client.ToString();
+        string key = KeyOf(client, keyName);
         if (!_clients.TryGetValue(key, out Entry? entry))
         {
             if (!HasRoom(nowNanos)) { return; }
-            _clients[key] = entry = new Entry(new ServerReport { Name = name, Host = host, Version = Clean(version) });
+            _clients[key] = entry =
+                new Entry(new ServerReport { Name = name, Host = host, Version = Clean(version), KeyName = keyName });
         }
         else if (entry.Report.Name == "client" && name != "client")
         {
@@ -95,6 +96,9 @@ internal sealed class ServersSeen
         }
         return version[..Math.Min(version.Length, ProductVersion.MaxChars)];
     }
+
+    /// <summary>A client chooses its own uuid. With the name of its key it reaches no entry of another key.</summary>
+    private static string KeyOf(Guid instance, string keyName) => $"{instance} {keyName}";
 
     private bool HasRoom(long nowNanos)
     {

@@ -132,7 +132,7 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
                 taken++;
                 if (change.Key is null) { (applied, hasState) = (change.Applied, true); }
             }
-            Invariant.Require(taken > 0); // values are far smaller than a batch
+            Invariant.Require(taken > 0); // the leader has asked CanHold
             if (kv.Commit(_batch, this, out ulong sequence) is not Errno.None) { return false; }
             for (int i = 0; i < taken; i++) { _queue.Dequeue(); }
             // A batch without a state record makes nothing durable by itself, but must be waited for.
@@ -165,6 +165,11 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
         }
         return change.Value is null ? _batch.TryDelete(change.Key) : _batch.TryPut(change.Key, change.Value);
     }
+
+    /// <summary>True if a change is within <see cref="KvLimits"/>. No other may be committed.</summary>
+    public static bool CanHold(StoreChange change) =>
+        ValuePrefix.Length + Encoding.UTF8.GetByteCount(change.Key) <= KvLimits.MaxKeyBytes
+        && sizeof(ulong) + change.Value.Length <= KvLimits.MaxValueBytes;
 
     private static byte[] KeyOf(string key) => Encoding.UTF8.GetBytes(ValuePrefix + key);
 

@@ -105,14 +105,15 @@ internal sealed class MonStore
         return true;
     }
 
-    /// <summary>True if every record of the map in the transaction can be read back. An unreadable record, once
-    /// committed, would crash every monitor that reads it.</summary>
+    /// <summary>True if every change of the transaction fits on the device, and every record of the map can be read
+    /// back. Any other change, once committed, would crash every monitor.</summary>
     public static async ReactorTask<bool> IsReadableAsync(StoreTransaction transaction, WorkSteps steps)
     {
         ClusterMap scratch = new();
         foreach (StoreChange change in transaction.Changes)
         {
             if (steps.IsDue()) { await steps.RestAsync(); }
+            if (!MonDisk.CanHold(change)) { return false; }
             bool isMap = !change.Delete && IsOfMap(change.Key);
             if (isMap && !scratch.TryPut(change.Key, change.Value.Span, default)) { return false; }
         }

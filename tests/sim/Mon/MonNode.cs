@@ -7,6 +7,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.Sim.Disk;
@@ -42,6 +43,9 @@ internal sealed class MonNode
 
     /// <summary>What it said when it ended because it is no monitor any more; empty = it did not.</summary>
     public string Removed { get; private set; } = "";
+
+    /// <summary>Settings for its next start; null = it sends no reports.</summary>
+    public ConfigReload? Settings { get; set; }
 
     public List<string> Lines { get; } = [];
 
@@ -117,6 +121,7 @@ internal sealed class MonNode
             new Log($"mon{Id}", seat.Reactor.Clock, new Lined(Lines), LogLevel.Debug))
         {
             OnRemoved = OnRemoved,
+            Settings = Settings,
         };
         Server = server;
         seat.Do(() => RunAsync().Start());

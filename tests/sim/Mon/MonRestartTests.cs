@@ -3,6 +3,8 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Mon;
@@ -74,6 +76,27 @@ public sealed class MonRestartTests
         Assert.Equal(StopVerdict.StopYes, Verdict(world, followers[0]));
     }
 
+    [Fact]
+    public void Monitors_report_again_after_each_recovery_of_the_map()
+    {
+        using MonWorld world = new(seed: 5, mons: 3);
+        using ConfigReload settings = new(() => new FastblockConfig(), "mon");
+        settings.Follow(new Log("mon", world.Seat.Reactor.Clock, new NoLines(), LogLevel.Error));
+        world.Mons.ForEach(mon => mon.Settings = settings);
+        world.StartAll();
+        for (int round = 0; round < 2; round++)
+        {
+            Pass(world, 3000);
+            Epoch foreign = new(world.Leader!.Server!.Store.Revision + 100);
+            world.Seat.Do(() => world.Client.OnMapKnown(foreign, era: 5));
+            Assert.Equal(ControlStatus.StatusWrongState, world.Ask(new ControlRequest { Versions = new() }).Status);
+            Assert.True(world.Ask(new ControlRequest { MonRecover = new() { Force = true } }).MonRecoverResult.Done);
+            Pass(world, 3000);
+            Assert.Equal(Enumerable.Repeat(settings.Describe("").Version, 3),
+                world.Ask(new ControlRequest { Versions = new() }).VersionsResult.Servers.Select(mon => mon.Version));
+        }
+    }
+
     private static StopVerdict Verdict(MonWorld world, MonNode mon) =>
         world.Ask(new ControlRequest { OkToStop = new OkToStopRequest { Mons = { mon.Id } } }).OkToStopResult.Verdict;
 
@@ -90,4 +113,9 @@ public sealed class MonRestartTests
             Release = release,
         },
     }).TurnResult;
+
+    private sealed class NoLines : ILogOutput
+    {
+        public void Write(string line) { }
+    }
 }

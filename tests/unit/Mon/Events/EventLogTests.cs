@@ -10,6 +10,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Cli.Events;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Tests.Unit.Config;
@@ -54,6 +55,93 @@ public sealed class EventLogTests
         Do(new() { OsdRemove = new() { Id = 3, Force = true } });
         Do(new() { ClusterFlags = new() { Set = (ulong)ClusterFlag.Noout } });
         Assert.Equal(["OSD_REWEIGHTED", "OSD_MOVED", "OSD_OUT", "OSD_REMOVED", "FLAG_SET"], Codes());
+    }
+
+    [Fact]
+    public void Rarer_events_have_their_texts()
+    {
+        ByteString process = UuidBytes.ToBytes(First);
+        ulong image = _mon.CreateImage().ImageCreateResult.Id;
+        ulong generation = _mon.Acquire(image, First).ImageAcquireResult.Generation;
+        Do(new() { PoolCreate = new() { Name = "spare", PgCount = 1 } });
+        Do(new() { AuthMode = new() { Mode = AuthMode.AuthOptional } });
+        Do(new() { AuthAdd = new() { Name = "vm1", PublicKey = KeyOf(1), May = (ulong)AuthRight.SeeStatus } });
+        Do(Reserve(ReservationAction.ReservationRegister));
+        _ = News();
+        (ControlRequest Request, string Event)[] table =
+        [
+            (Gateway(stopping: false), "GATEWAY_UP gateway g on h is up"),
+            (Gateway(stopping: true), "GATEWAY_DOWN gateway g on h was stopped"),
+            (new() { GatewayForget = new() { Name = "g" } }, "GATEWAY_REMOVED gateway g was forgotten"),
+            (Reserve(ReservationAction.ReservationClear),
+                "RESERVATION_TAKEN image vol/demo had its reservation preempted or cleared"),
+            (new() { Turn = new() { Holder = process, Host = "h1" } },
+                "RESTART_BEGUN h1 took the turn to restart its servers"),
+            (new() { Turn = new() { Holder = process, Host = "h1", Release = true } },
+                "RESTART_ENDED h1 gave back the turn to restart its servers"),
+            (new() { AuthRights = new() { Name = "vm1", May = (ulong)AuthRight.AddOsds } },
+                "KEY_RIGHTS client vm1 has other rights"),
+            (new() { AuthRotate = new() { Name = "vm1", PublicKey = KeyOf(2) } },
+                "KEY_ROTATED client vm1 has a new key beside the old one"),
+            (new() { AuthRotate = new() { Name = "vm1", Finish = true, Force = true } },
+                "KEY_ROTATED client vm1 has only its new key"),
+            (new() { AuthRemove = new() { Name = "vm1" } }, "KEY_REMOVED client vm1 was removed"),
+            (new() { PoolRemove = new() { Name = "spare" } }, "POOL_REMOVED pool spare was removed"),
+        ];
+        foreach ((ControlRequest request, string text) in table)
+        {
+            Do(request);
+            Assert.Equal([text], News());
+        }
+
+        // The way to these states is long, so only their changes are made.
+        PgInfo pg = _mon.Map.Pgs.First();
+        Note(null, changes => changes.Put(_mon.Map.Osds[0] with { Full = true }));
+        Note(null, changes => changes.Put(_mon.Map.Osds[0] with { Full = false }));
+        Note(new() { PgRecover = new() { Pg = pg.Id.Value, From = 2 } }, changes => changes.Put(pg));
+        Note(new() { PgRecover = new() { Pg = pg.Id.Value, Empty = true } }, changes => changes.Put(pg));
+        Assert.Equal(
+        [
+            "OSD_FULL osd.0 on h0 is full", "OSD_NOT_FULL osd.0 on h0 has room again",
+            $"PG_RECOVERED pg {pg.Id} continues from osd.2", $"PG_RECOVERED pg {pg.Id} starts over, empty",
+        ], News());
+
+        static ByteString KeyOf(byte number) =>
+            ByteString.CopyFrom(Enumerable.Repeat(number, PublicKey.SizeBytes).ToArray());
+
+        void Note(ControlRequest? request, Action<MonChanges> fill)
+        {
+            MonChanges changes = new(_mon.Store);
+            fill(changes);
+            _mon.Events!.Note(changes, request, null, default, _mon.Now, _mon.WallMillis);
+            _mon.Apply(changes);
+        }
+
+        ControlRequest Gateway(bool stopping) => new()
+        {
+            GatewayAnnounce = new()
+            {
+                Name = "g",
+                Host = "h",
+                Instance = process,
+                Addresses = { "10.0.0.1:4420" },
+                Stopping = stopping,
+            },
+        };
+
+        ControlRequest Reserve(ReservationAction action) => new()
+        {
+            Reservation = new()
+            {
+                Image = image,
+                Instance = process,
+                Generation = generation,
+                Host = process,
+                Action = action,
+                CurrentKey = action is ReservationAction.ReservationClear ? 5UL : 0,
+                OtherKey = 5,
+            },
+        };
     }
 
     [Fact]

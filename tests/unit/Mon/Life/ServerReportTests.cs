@@ -5,8 +5,12 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Kv;
+using Google.Protobuf;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon.Life;
@@ -66,6 +70,8 @@ public sealed class ServerReportTests
     [InlineData("osd.9", "poll", "busy", "there is no osd.9")]
     [InlineData("osd.01", "poll", "busy", "there is no osd.01")]
     [InlineData("vhost.a\nb", "poll", "busy", "not valid")]
+    [InlineData("vhost.\u4e00", "log.level", "debug", "printable ASCII")]
+    [InlineData("vhost.\u007f", "log.level", "debug", "printable ASCII")]
     public void A_wrong_setting_is_refused_with_the_reason(string target, string name, string value, string reason)
     {
         ulong revision = _mon.Store.Revision;
@@ -106,6 +112,7 @@ public sealed class ServerReportTests
         Assert.Equal(ControlStatus.StatusInvalid, Report("osd.7").Status);
         Assert.Equal(ControlStatus.StatusInvalid, Report("vhost.a", source: new string('x', 9000)).Status);
         Assert.Equal(ControlStatus.StatusInvalid, Report("vhost.a", source: "\u001b[2J").Status);
+        Assert.Equal(ControlStatus.StatusInvalid, Report("vhost.a", source: "\u009b2J").Status);
         for (int i = 0; i <= MonLimits.ClientsListed; i++) { _ = Report($"vhost.h{i}"); }
         Assert.Equal(MonLimits.ClientsListed, _mon.Facts.Servers.Clients(_mon.Now).Count);
         Assert.True(Report("osd.0").SettingList.NextMs > 4000);
@@ -113,6 +120,51 @@ public sealed class ServerReportTests
         Assert.Equal(ControlStatus.StatusFailed, Set("osd", "poll", "busy").Status);
         Assert.Equal(ControlStatus.StatusOk, Set("vhost.h7", "log.level", "warn").Status);
     }
+
+    [Theory]
+    [InlineData('x', KvLimits.MaxKeyBytes - 2, KvLimits.MaxValueBytes - 8, true)]
+    [InlineData('x', KvLimits.MaxKeyBytes - 1, 1, false)]
+    [InlineData('\u4e00', 85, 1, false)]
+    [InlineData('x', 1, KvLimits.MaxValueBytes - 7, false)]
+    public void No_change_is_proposed_that_the_device_cannot_hold(char letter, int letters, int bytes, bool isHeld)
+    {
+        MonChanges changes = new(_mon.Store);
+        changes.Put(new string(letter, letters), new byte[bytes]);
+        Assert.Equal(isHeld, MonStore.IsReadableAsync(changes.ToTransaction(), WorkSteps.None).TakeResult());
+    }
+
+    [Fact]
+    public void The_reports_of_two_keys_stay_apart_and_name_their_keys()
+    {
+        MonChanges changes = new(_mon.Store);
+        changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Auth = AuthMode.AuthOptional }).ToBytes());
+        changes.Put(new AuthRecord { Name = "a", Keys = { new AuthKey { PublicKey = KeyOf("a") } } });
+        changes.Put(new AuthRecord { Name = "b", Keys = { new AuthKey { PublicKey = KeyOf("b") } } });
+        _mon.Apply(changes);
+        _mon.Now += 3 * Units.NanosPerSecond;
+        ControlRequest show = new() { ConfigList = new() { Target = "vhost.h0", OfServer = true } };
+        Assert.Equal(ControlStatus.StatusOk, Report("vhost.h0", key: "a").Status);
+        Assert.Equal("a", _mon.Do(show).ConfigListResult.Server.KeyName);
+
+        _ = Report("vhost.h0", version: "0.3.0", key: "b"); // with the same uuid
+        Assert.Equal(["a 0.2.0", "b 0.3.0"], _mon.Do(new ControlRequest { Versions = new() }).VersionsResult.Servers
+            .Where(server => server.Name == "vhost.h0").Select(server => $"{server.KeyName} {server.Version}").Order());
+        Assert.Contains("different keys", _mon.Do(show).Text, StringComparison.Ordinal);
+        _mon.Facts.Servers.ForgetClient(_mon.Client, "b");
+        Assert.Equal("a", _mon.Do(show).ConfigListResult.Server.KeyName);
+    }
+
+    [Fact]
+    public void The_health_makes_no_rows_of_current_servers()
+    {
+        for (int i = 0; i < MonLimits.ClientsListed; i++) { _ = Report($"vhost.h{i}", version: "0.1.0"); }
+        _ = _mon.Health();
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        _ = _mon.Health();
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 40 * MonLimits.ClientsListed);
+    }
+
+    private static ByteString KeyOf(string name) => ByteString.CopyFromUtf8(name.PadRight(PublicKey.SizeBytes));
 
     private void Upgrade(uint osd)
     {
@@ -128,14 +180,16 @@ public sealed class ServerReportTests
         _mon.Do(new ControlRequest { ConfigList = new() { Target = target } }).ConfigListResult;
 
     private ControlReply Report(string name, string version = "0.2.0", bool replaced = false, SettingList? taken = null,
-        string source = "default", PeerRole? role = null)
+        string source = "default", PeerRole? role = null, string? key = null)
     {
         bool isOsd = RunTimeSettings.RoleOf(name) == "osd";
         Asker asker = new(role ?? (isOsd ? PeerRole.Osd : PeerRole.Client), isOsd ? (uint)(name[^1] - '0') : 0, "",
             default, Guid.NewGuid(), false);
+        if (key is not null) { asker = new(PeerRole.Client, 0, key, new(KeyOf(key).Span), _mon.Client, true); }
         ServerReport report = new()
         {
             Name = name,
+            KeyName = "invented",
             Version = version,
             Replaced = replaced,
             Taken = RunTimeSettings.StampOf(taken?.Settings ?? []),
