@@ -84,7 +84,12 @@ internal sealed class CrashCycleScenario(SimWorld world) : ClusterScenario(world
             _growth.Add("bytes of logs in use", Math.Max(shard.SharedLog.UsedBytes, shard.SharedLog.TotalBytes / 2));
             _growth.Add("sessions", shard.Pgs.Sum(pg => pg.Sessions.Images.Count));
         }
-        foreach (MonNode mon in Mons) { _growth.Add("records of monitors", mon.Server!.Store.Values.Count()); }
+        foreach (MonNode mon in Mons)
+        {
+            // The event log has a limit of its own, which these crashes do not reach.
+            _growth.Add("records of monitors", mon.Server!.Store.Values
+                .Count(record => !record.Key.StartsWith("event/", StringComparison.Ordinal)));
+        }
         foreach (SimSeat seat in World.Hosts.Where(host => host.Process != null)
             .SelectMany(host => host.Process!.Seats))
         {
