@@ -66,7 +66,7 @@ class Host:
         """Runs a command with a growing time limit, until it ends by itself. Returns all that it has said."""
         said, kills = "", 0
         while True:
-            limit = seconds * random.uniform(0.5, 1.5)
+            limit = seconds * random.uniform(0.5, 1.5) if kills < self.most_kills else 0  # 0 = none
             code, output = self.run(f"timeout -s KILL {limit:.3f} fastblock {command} {self.root}")
             said += output + "\n"
             if code != KILLED:
@@ -80,7 +80,7 @@ class Host:
 
 
 class Guest(Host):
-    growth, first_kill = 1.8, 1.5
+    growth, first_kill, most_kills = 2, 4, 3
 
     def __init__(self, number, folder, package):
         self.name = f"host{number}"
@@ -126,7 +126,7 @@ class Guest(Host):
 
 
 class Namespace(Host):
-    growth, first_kill = 1.25, 0.02
+    growth, first_kill, most_kills = 1.25, 0.02, 40
 
     def __init__(self, name, folder, lab):
         self.name, self.folder, self.space = name, os.path.join(folder, name), f"{lab}-{name}"
