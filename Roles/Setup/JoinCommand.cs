@@ -52,9 +52,14 @@ internal static class JoinCommand
                 + "token is used.",
             HelpName = "HOST",
         };
+        Option<bool> noMonitor = new("--no-monitor")
+        {
+            Description = "The host may not run a monitor, and so never gets the cluster's secrets.",
+        };
         ManualCommand token = new("token", "Print a token with which one host can join, within an hour.",
             "fastblock token", "fastblock token | ssh store2 fastblock join - --disks free --yes");
         token.Options.Add(replaces);
+        token.Options.Add(noMonitor);
         token.Options.Add(ThisHost.RootOption);
         return token.Does(parsed =>
         {
@@ -65,7 +70,7 @@ internal static class JoinCommand
             }
             ClusterCalls cluster = new(() => ThisHost.ConfigOf(parsed, files, null), "token",
                 CommonOptions.TimeoutOf(parsed), null);
-            string text = JoinToken.Make(cluster, parsed.GetValue(replaces) ?? "");
+            string text = JoinToken.Make(cluster, parsed.GetValue(replaces) ?? "", parsed.GetValue(noMonitor));
             CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json =>
             {
                 json.WriteStartObject();

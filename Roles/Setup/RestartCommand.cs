@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using System.CommandLine;
-using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -16,16 +15,21 @@ internal static class RestartCommand
         {
             Description = "Ask the cluster nothing, and wait for nothing. I/O may pause.",
         };
+        Option<bool> alone = new("--alone")
+        {
+            Description = "Confirm that no other host restarts now. Needed while a monitor of 0.1.0 leads.",
+        };
         ManualCommand restart = new("restart",
             "Restart this host's monitor, OSDs and front ends, one at a time, when the cluster can spare them. Hosts "
                 + "take turns. Waits as long as that takes, unless --timeout is given.",
             "fastblock restart", "fastblock restart --timeout 600");
+        restart.Options.Add(alone);
         restart.Options.Add(force);
         restart.Options.Add(ThisHost.RootOption);
         return restart.Does(parsed =>
         {
             using ThisHost host = new(parsed, patience: null);
-            RollingRestart rolling = new(host);
+            RollingRestart rolling = new(host, parsed.GetValue(alone));
             List<string> names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name);
             CommandOutput.Print(host.Json, json =>
             {

@@ -41,9 +41,12 @@ internal sealed record ForeignData(string What, long Offset)
     {
         int first = head.IndexOfAnyExcept((byte)0);
         if (first < 0) { return null; }
-        return FindOurs(head) ?? FindVolume(head) ?? FindFileSystem(head) ?? FindSwap(head) ?? FindPartitions(head)
-            ?? new ForeignData(Unknown, first);
+        return FindOurs(head) ?? FindSignature(head) ?? new ForeignData(Unknown, first);
     }
+
+    /// <summary>Finds the signature of another program, whatever is left of a fastblock device around it.</summary>
+    public static ForeignData? FindSignature(ReadOnlySpan<byte> head) =>
+        FindVolume(head) ?? FindFileSystem(head) ?? FindSwap(head) ?? FindPartitions(head);
 
     private static ForeignData? FindOurs(ReadOnlySpan<byte> head) =>
         At(head, MkfsMark.OffsetBytes + 8, "FSTBMKFS"u8, "the mark of another mkfs that was cut short")

@@ -16,10 +16,7 @@ internal static class LabelPeek
     {
         LabelChoice choice = new();
         result = choice.Result();
-        // The page cache may be older than the disk, and its pages would slow down a server's direct writes.
-        const int Flags = Libc.O_RDONLY | Libc.O_CLOEXEC | Libc.O_NONBLOCK;
-        int fd = Libc.open(path, Flags | Libc.O_DIRECT, 0);
-        if (fd < 0 && Libc.LastErrno is Errno.Invalid) { fd = Libc.open(path, Flags, 0); }
+        int fd = Open(path);
         if (fd < 0) { return Libc.LastErrno; }
         using SafeFileHandle file = new(fd, ownsHandle: true);
         if (Libc.fstat(fd, out FileStatus status) != 0 || !(status.IsRegularFile || status.IsBlockDevice))
@@ -37,6 +34,28 @@ internal static class LabelPeek
         }
         result = choice.Result();
         return Errno.None;
+    }
+
+    /// <summary>Finds the signature of another program on a device with a label. Such a program overwrites only some
+    /// copies of the label.</summary>
+    /// <returns>Null if there is none, or the device cannot be read.</returns>
+    public static ForeignData? OtherUseOf(string path)
+    {
+        const int Bytes = 2 * HeaderBlock.AreaBytes;
+        int fd = Open(path);
+        if (fd < 0) { return null; }
+        using SafeFileHandle file = new(fd, ownsHandle: true);
+        using AlignedMemory memory = new(Bytes);
+        Span<byte> head = memory.Span(0, Bytes);
+        return Read(file, head, 0) is Errno.None ? ForeignData.FindSignature(head) : null;
+    }
+
+    private static int Open(string path)
+    {
+        // The page cache may be older than the disk, and its pages would slow down a server's direct writes.
+        const int Flags = Libc.O_RDONLY | Libc.O_CLOEXEC | Libc.O_NONBLOCK;
+        int fd = Libc.open(path, Flags | Libc.O_DIRECT, 0);
+        return fd < 0 && Libc.LastErrno is Errno.Invalid ? Libc.open(path, Flags, 0) : fd;
     }
 
     private static Errno Read(SafeFileHandle file, Span<byte> block, long offset)

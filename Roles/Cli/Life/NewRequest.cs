@@ -1,4 +1,3 @@
-using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Sessions;
@@ -14,8 +13,7 @@ internal static class NewRequest
     public static async ReactorTask<ControlReply> AskAsync(ClusterSession session, ControlRequest request, string doing)
     {
         ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
-        if (reply.Status is ControlStatus.StatusInvalid
-            && reply.Text.Contains("does not know the command", StringComparison.Ordinal))
+        if (ClusterSession.IsUnknown(reply))
         {
             throw new OperatorException(ExitCode.Permission,
                 $"{doing}: the leading monitor runs {ProductVersion.Unreported}, this command {ThisAssembly.Version}: "

@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
@@ -15,7 +16,8 @@ internal static class HostAccess
         return request.CommandCase switch
         {
             ControlRequest.CommandOneofCase.HostJoin => request.HostJoin.Host == host,
-            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host,
+            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host
+                && !IsOthers(map, host, request.OsdNew),
             ControlRequest.CommandOneofCase.OsdMark => AreOwn(map, host, [.. request.OsdMark.Ids]),
             ControlRequest.CommandOneofCase.OsdRemove => request.OsdRemove is { Force: false, AllowDataLoss: false }
                 && AreOwn(map, host, [request.OsdRemove.Id]),
@@ -29,6 +31,12 @@ internal static class HostAccess
             _ => false,
         };
     }
+
+    /// <summary>True if the device is that of another host's OSD. An OSD that was made on a machine with the name of
+    /// this host is its own, although it may have got the failure domain of the other OSDs there.</summary>
+    private static bool IsOthers(ClusterMap map, string host, OsdNewRequest request) =>
+        UuidBytes.TryRead(request.DeviceUuid, out Guid device)
+        && map.Osds.Exists(osd => osd.Device == device && osd.Host != host && osd.PlacedOn != host);
 
     private static bool AreOwn(ClusterMap map, string host, uint[] osds)
     {

@@ -29,7 +29,7 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         _ = PublicKey.TryRead(request.PublicKey.Span, out PublicKey key);
         AuthRecord token = RecordOf($"token.{key}", request.PublicKey, wallMillis);
         if (auth.WhyNotNew(token.Name, request.PublicKey) is { } refusal) { return refusal; }
-        (token.May, token.Replaces) = ((ulong)AuthRight.Join, request.Replaces);
+        (token.May, token.Replaces, token.NoMonitor) = ((ulong)AuthRight.Join, request.Replaces, request.NoMonitor);
         token.EndsMs = wallMillis + HostClients.TokenMillis;
         MonChanges changes = new(facts.Store);
         changes.Put(token);
@@ -67,16 +67,20 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         }
         MonChanges changes = new(facts.Store);
         AuthRecord record = RecordOf(name, request.PublicKey, wallMillis);
+        bool noMonitor = token is { NoMonitor: true };
         if (isMember) { _ = AuthCommands.TryRead(facts.Store, name, out record); }
         else
         {
             record.May = (ulong)(AuthRight.Host | AuthRight.SeeStatus);
             record.Grants.Add(new AuthGrant { Level = AuthLevel.Manage, AllPools = true });
-            record.MonAddress = old?.MonAddress ?? "";
+            record.MonAddress = noMonitor ? "" : old?.MonAddress ?? "";
         }
         if (token is not null || isAdmin)
         {
-            if (record.MonAddress.Length == 0 && MayRunMonitor(wanted, isAdmin)) { record.MonAddress = wanted; }
+            if (record.MonAddress.Length == 0 && !noMonitor && MayRunMonitor(wanted, isAdmin))
+            {
+                record.MonAddress = wanted;
+            }
             if (token is not null) { changes.Delete(MapKeys.Client(token.Name)); }
             changes.Put(record);
         }

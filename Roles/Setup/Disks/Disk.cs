@@ -20,8 +20,8 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
     /// <summary>True if the disk is to be formatted.</summary>
     public bool IsNew => Label is null && WhyNot is null;
 
-    /// <summary>Looks at a disk, and writes nothing. It is empty in the sense of 'osd mkfs', which also goes on with a
-    /// disk that it has begun.</summary>
+    /// <summary>Looks at a disk, and writes nothing. It is empty if its first and last MiB are zero, or if
+    /// 'osd mkfs' has begun it.</summary>
     /// <param name="cluster">Null = the cluster does not exist yet.</param>
     public static Disk Examine(string path, Guid? cluster)
     {
@@ -40,7 +40,7 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
         }
     }
 
-    /// <summary>Clears the labels, the key and the first MiB of an OSD's device, after which it counts as empty. A
+    /// <summary>Clears the first and the last MiB of an OSD's device, after which it counts as empty. A
     /// label goes last, so that the device is recognised until then.</summary>
     public static void Clear(string path)
     {
@@ -53,11 +53,14 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
     private static async ReactorTask<Errno> ClearAsync(IBlockDevice device)
     {
         using AlignedMemory zeros = new(ForeignData.LookedAtBytes);
-        const int Area = HeaderBlock.AreaBytes;
-        Errno status = await zeros.Request(IoKind.Write, 0, 0, ForeignData.LookedAtBytes, durable: true)
-            .RunAsync(device);
-        return status is not Errno.None ? status
-            : await zeros.Request(IoKind.Write, device.SizeBytes - Area, 0, Area, durable: true).RunAsync(device);
+        const int Bytes = ForeignData.LookedAtBytes, Area = HeaderBlock.AreaBytes;
+        (long, int)[] parts = [(0, Bytes), (device.SizeBytes - Bytes, Bytes - Area), (device.SizeBytes - Area, Area)];
+        foreach ((long offset, int bytes) in parts)
+        {
+            Errno status = await zeros.Request(IoKind.Write, offset, 0, bytes, durable: true).RunAsync(device);
+            if (status is not Errno.None) { return status; }
+        }
+        return Errno.None;
     }
 
     /// <returns>Null if the disk has no label, or cannot be opened.</returns>
@@ -68,6 +71,8 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
             return null;
         }
         return read.Label is not { } label ? new Disk(path, 0, null, read.Text)
+            : LabelPeek.OtherUseOf(path) is { } other
+                ? new Disk(path, label.DeviceBytes, null, $"it is not empty: {other.What}")
             : label.Kind is NodeKind.Osd && label.Cluster == cluster ? new Disk(path, label.DeviceBytes, label, null)
             : new Disk(path, label.DeviceBytes, null,
                 $"it belongs to {LabelledDevice.NameOf(label)} of cluster {label.Cluster}");
@@ -77,6 +82,17 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
     {
         if (cluster is not null && await MkfsMark.ReadAsync(device, NodeKind.Osd, cluster) is not null) { return null; }
         (Errno status, ForeignData? found) = await ForeignData.FindAsync(device);
+        const int Bytes = ForeignData.LookedAtBytes;
+        if (status is Errno.None && found is null && device.SizeBytes > Bytes)
+        {
+            // Members of some RAIDs have their signature at the end only.
+            using AlignedMemory tail = new(Bytes);
+            status = await tail.Request(IoKind.Read, device.SizeBytes - Bytes, 0, Bytes).RunAsync(device);
+            if (tail.Span(0, Bytes).ContainsAnyExcept((byte)0))
+            {
+                found = new ForeignData("data in its last MiB, as a RAID has", device.SizeBytes - Bytes);
+            }
+        }
         return status is not Errno.None ? $"it cannot be read: {ErrnoText.Of(status)}"
             : found is null ? null : $"it is not empty: {found.What}";
     }

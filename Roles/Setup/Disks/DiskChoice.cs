@@ -20,7 +20,7 @@ internal static class DiskChoice
     public static List<Disk> Of(string choice, string root, Guid? cluster, TextWriter shown)
     {
         List<Disk> disks = choice == None ? [] : choice == Free ? new DiskSearch(root).List(cluster)
-            : Named(choice, cluster);
+            : Named(choice, root, cluster);
         TextTable table = new("DISK", "SIZE", "MODEL", "USE");
         foreach (Disk disk in disks)
         {
@@ -34,7 +34,7 @@ internal static class DiskChoice
             "this host has no free disk: name disks or files with --disks PATH,PATH, or go on with --disks none");
     }
 
-    private static List<Disk> Named(string list, Guid? cluster)
+    private static List<Disk> Named(string list, string root, Guid? cluster)
     {
         List<Disk> disks = [];
         foreach (string word in list.Split(',', StringSplitOptions.TrimEntries))
@@ -55,6 +55,11 @@ internal static class DiskChoice
                 throw new OperatorException(ExitCode.NotFound,
                     $"--disks: {path} does not exist; 'lsblk' lists the disks, and 'truncate -s 20G FILE' "
                         + "makes a file");
+            }
+            if (new DiskSearch(root).IsVolume(path))
+            {
+                throw new OperatorException(ExitCode.WrongState,
+                    $"--disks: {path} is a volume of fastblock: name a disk of this host");
             }
             Disk disk = Disk.Examine(path, cluster);
             if (disk.WhyNot is { } why)

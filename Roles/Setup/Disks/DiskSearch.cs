@@ -31,6 +31,18 @@ internal sealed class DiskSearch(string root)
         return disks;
     }
 
+    /// <summary>True if a path leads to a volume that fastblock serves, or to a partition of one.</summary>
+    public bool IsVolume(string path)
+    {
+        string device = new FileInfo(path).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? path;
+        string name = Path.GetFileName(device);
+        return device == Path.Combine(root, "dev", name) && Array.Exists(Entries(Path.Combine(root, "sys/block"), "*"),
+            block => HasOurModel(block) && (Path.GetFileName(block) == name || Path.Exists(Path.Combine(block, name))));
+    }
+
+    private static bool HasOurModel(string block) =>
+        Read(block, "device/model").StartsWith("fastblock", StringComparison.Ordinal);
+
     private string? WhyNot(string block, string path, long bytes)
     {
         string name = Path.GetFileName(block), place = new DirectoryInfo(block).LinkTarget ?? "";
@@ -60,7 +72,7 @@ internal sealed class DiskSearch(string root)
         {
             if (Read(controller, "transport") is not ("" or "pcie")) { return true; }
         }
-        return Read(block, "device/model").StartsWith("fastblock", StringComparison.Ordinal);
+        return HasOurModel(block);
     }
 
     /// <param name="number">Major and minor number, as 259:0.</param>

@@ -123,6 +123,10 @@ internal sealed class DetachedServers(HostPaths files, string host) : HostServer
         return found;
     }
 
+    /// <summary>True if a process is a front end of this host, however it was started.</summary>
+    public static bool IsFrontEnd(int pid, HostPaths files) => Array.Exists([Server.Vhost, Server.Nvmf],
+        server => Has(pid, files.IsSystem ? [server.Role] : [server.Role, "--config", files.Config]));
+
     private static bool Has(int pid, string[] mark)
     {
         string line = TryRead($"/proc/{pid}/cmdline");

@@ -34,11 +34,10 @@ internal sealed class HostState(HostPaths files)
     public string Leaving { get => _notes["LEAVING"]; set => _notes["LEAVING"] = value; }
 
     /// <summary>OSDs that leave removes. Their devices are cleared after the cluster has forgotten them.</summary>
-    public List<Server> LeavingOsds
-    {
-        get => [.. Array.ConvertAll(_notes.WordsOf("LEAVING_OSDS"), id => new Server("osd", id))];
-        set => _notes["LEAVING_OSDS"] = string.Join(' ', value.ConvertAll(osd => osd.Instance));
-    }
+    public List<Server> LeavingOsds { get => OsdsOf("LEAVING_OSDS"); set => Note("LEAVING_OSDS", value); }
+
+    /// <summary>OSDs that were in until leave put them out.</summary>
+    public List<Server> PutOut { get => OsdsOf("PUT_OUT"); set => Note("PUT_OUT", value); }
 
     public void Save()
     {
@@ -47,4 +46,10 @@ internal sealed class HostState(HostPaths files)
     }
 
     public void Delete() => _notes.Delete();
+
+    private List<Server> OsdsOf(string name) =>
+        [.. Array.ConvertAll(_notes.WordsOf(name), id => new Server("osd", id))];
+
+    private void Note(string name, List<Server> osds) =>
+        _notes[name] = string.Join(' ', osds.ConvertAll(osd => osd.Instance));
 }

@@ -14,6 +14,7 @@ namespace Fastblock.Roles.Setup.Local;
 internal sealed class SystemdServers(HostPaths files) : HostServers(files)
 {
     private const string User = "fastblock";
+    private const string OptionsVariable = "FASTBLOCK_OPTIONS";
 
     /// <summary>True if systemd runs this machine.</summary>
     public static bool IsPresent => Directory.Exists("/run/systemd/system");
@@ -44,17 +45,72 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
         Control("start", server);
     }
 
-    /// <summary>A disk that udev knows is started wherever it is plugged in. Files, and devices that the rule leaves
-    /// out, get an enabled unit.</summary>
+    /// <summary>A disk that udev knows is started wherever it is plugged in. A file gets an enabled unit.
+    /// </summary>
     public override void StartOsd(Server osd, string device)
     {
-        if (device.StartsWith("/dev/", StringComparison.Ordinal) && !Holds(DeviceOf(osd), device))
+        if (!Holds(DeviceOf(osd), device))
         {
-            _ = Run("udevadm", "trigger", "--action=change", "--settle", device);
+            if (IsDisk(device)) { Link(osd, device); }
+            else { NoteDevice(osd, device); }
         }
-        if (!Holds(DeviceOf(osd), device)) { NoteDevice(osd, device); }
         if (new NoteFile(Files.EnvironmentOf(osd))[DeviceVariable].Length > 0) { Start(osd); }
         else { Control("start", osd); }
+    }
+
+    private static bool IsDisk(string device)
+    {
+        string node = new FileInfo(device).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? device;
+        return node.StartsWith("/dev/", StringComparison.Ordinal)
+            && Path.Exists($"/sys/class/block/{node["/dev/".Length..].Replace('/', '!')}");
+    }
+
+    /// <summary>Has udev make the link of a disk. The kernel's name is never noted: after a reboot it may be that of
+    /// another disk.</summary>
+    private void Link(Server osd, string device)
+    {
+        bool Trigger()
+        {
+            _ = Run("udevadm", "trigger", "--action=change", "--settle", device);
+            return Holds(DeviceOf(osd), device);
+        }
+        if (Trigger()) { return; }
+        string environment = Files.EnvironmentOf(osd);
+        if (!File.Exists(environment))
+        {
+            // The rule takes a disk that other hosts may see only if this file exists.
+            new NoteFile(environment).Save();
+            if (Trigger()) { return; }
+            HostPaths.Delete(environment);
+        }
+        throw new OperatorException(ExitCode.Failed, $"{DeviceOf(osd)} does not lead to {device}, the disk of "
+            + $"{osd.Name}. udev skips a disk for which 'wipefs {device}' lists anything, and FASTBLOCK_DEVICE in "
+            + $"{environment} wins over its link. Remove the cause, and repeat the command");
+    }
+
+    /// <summary>Gives a gateway that is about to start the name of its host: the host may forget no other.</summary>
+    public void NameGateway(string host)
+    {
+        NoteFile environment = new(Files.EnvironmentOf(Server.Nvmf));
+        string options = environment[OptionsVariable];
+        if (options.Contains("--name", StringComparison.Ordinal) || !NoteFile.CanHold(options)
+            || Running().Contains(Server.Nvmf))
+        {
+            return;
+        }
+        environment[OptionsVariable] = $"{options} --name {host}".Trim();
+        environment.Save();
+    }
+
+    /// <summary>Takes <see cref="NameGateway"/> back.</summary>
+    public void UnnameGateway(string host)
+    {
+        NoteFile environment = new(Files.EnvironmentOf(Server.Nvmf));
+        string options = environment[OptionsVariable], name = $"--name {host}";
+        if (!options.EndsWith(name, StringComparison.Ordinal)) { return; }
+        environment[OptionsVariable] = options[..^name.Length].Trim();
+        if (environment.IsEmpty) { environment.Delete(); }
+        else { environment.Save(); }
     }
 
     public override void Stop(Server server)
@@ -65,6 +121,9 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
     }
 
     public static void Restart(Server server) => Control("restart", server);
+
+    /// <summary>Starts a unit unless it runs, and does not enable it.</summary>
+    public static void StartOnce(Server server) => Control("start", server);
 
     public override void RequireAlive(Server server)
     {

@@ -20,7 +20,7 @@ internal sealed class Completion
     private int _arguments;
 
     /// <summary>Beginning of the word before its value, as in --device=.</summary>
-    private string _prefix = "";
+    private readonly string _prefix = "";
 
     /// <param name="line">The line up to the cursor, beginning with the name of the program.</param>
     public Completion(Command root, string line)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -12,6 +13,7 @@ using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Setup.Steps;
 
@@ -87,7 +89,11 @@ internal sealed class HostRemoval(ThisHost host)
         DetachedServers.Stop(["mon", "--config", Files.Config]); // that of an init that was killed
         if (!keepsStore) { HostPaths.Delete(Files.MonStore); }
         else if (File.Exists(Files.MonStore)) { Notes.Add($"{Files.MonStore} is kept: it has the cluster's secrets."); }
-        if (State.Leaving is Ended) { HostPaths.Delete(Files.AdminKey); }
+        (servers as SystemdServers)?.UnnameGateway(_name);
+        if (State.Leaving is Ended && ThisHost.KeyIn(Files.AdminKey)?.Cluster == ThisHost.KeyIn(Files.HostKey)?.Cluster)
+        {
+            HostPaths.Delete(Files.AdminKey);
+        }
         else if (File.Exists(Files.AdminKey))
         {
             Notes.Add($"{Files.AdminKey} is kept. If it is the only administrator's key, move it to a "
@@ -107,30 +113,38 @@ internal sealed class HostRemoval(ThisHost host)
         ClusterMap map = Cluster.Map();
         host.NoteMonitors(map);
         List<Server> osds = OwnOsds(map);
-        if (WhyNot(map) is { } why)
+        // Without a place the data would never move. Other obstacles pass, and must not undo hours of moving.
+        if (RoomElsewhere.WhyNoPlace(map, _name) is { } cramped)
         {
             GiveUp(osds);
-            throw new OperatorException(ExitCode.WrongState, $"leave: {_name} cannot leave: {why}");
+            throw Refusal(cramped);
         }
+        if (WhyNot(map) is { } why) { throw Refusal(why); }
         if (State.Leaving.Length == 0)
         {
             string names = string.Join(", ", osds.ConvertAll(osd => osd.Name));
             host.Confirm(IsLast(map) ? $"{_name} is the last host: its cluster ends"
                 : $"{_name} leaves cluster {map.Cluster!.Uuid}"
+                    + (host.MonitorIn(map) is { } mon ? $", which loses the monitor mon.{mon.Id.Value}" : "")
                     + (osds.Count > 0 ? $": the data of {names} move to other hosts" : ""));
         }
         List<Server> earlier = State.LeavingOsds;
         (State.Leaving, State.LeavingOsds) = (Begun, [.. earlier, .. osds.FindAll(osd => !earlier.Contains(osd))]);
+        List<Server> putOut = State.PutOut;
+        State.PutOut = osds.FindAll(osd => putOut.Contains(osd)
+            || (map.TryGetOsd(new OsdId(osd.Id!.Value), out OsdInfo? info) && info.In));
         State.Save();
         Mark(osds, isIn: false);
     }
+
+    private OperatorException Refusal(string why) => new(ExitCode.WrongState, $"leave: {_name} cannot leave: {why}"
+        + (State.Leaving.Length == 0 ? "" : ". Then repeat the command, or stay with 'fastblock leave --cancel'"));
 
     private List<Server> OwnOsds(ClusterMap map) =>
         map.Osds.FindAll(osd => osd.Host == _name).ConvertAll(osd => Server.Osd(osd.Id.Value));
 
     private string? WhyNot(ClusterMap map)
     {
-        if (RoomElsewhere.WhyNoPlace(map, _name) is { } cramped) { return cramped; }
         if (RoomElsewhere.PgsOn(map, _name) > 0 && map.Cluster!.Has(ClusterFlag.Norebalance))
         {
             return "no data move until 'fastblock cluster unset norebalance'";
@@ -147,21 +161,44 @@ internal sealed class HostRemoval(ThisHost host)
                 return $"{osd.Name} is here, but counts for {other.Host}: 'fastblock osd move {osd.Id} --host {_name}'";
             }
         }
+        if (WhyInUse(map) is { } used) { return used; }
+        // Later, the room would count data that have been copied already.
+        return State.Leaving.Length > 0 ? null : WhyNoMajority(map)
+            ?? RoomElsewhere.WhyNoRoom(map, Cluster.Ask(new ControlRequest { Df = new DfRequest() }).DfResult, _name);
+    }
+
+    /// <returns>Null unless an image is open with this host's key, or by one of its front ends.</returns>
+    private string? WhyInUse(ClusterMap map)
+    {
         SessionListResult sessions = Cluster.Ask(new ControlRequest { SessionList = new() }).SessionListResult;
         foreach (SessionStatus session in sessions.Sessions)
         {
-            if (session is { Alive: true, Reader: false }
-                && map.TryGetImage(new ImageId(session.Image), out ImageInfo? image)
-                && image.OwnerClient == HostClients.NameOf(_name))
+            bool hasOurKey = !session.Reader && map.TryGetImage(new ImageId(session.Image), out ImageInfo? image)
+                && image.OwnerClient == HostClients.NameOf(_name);
+            if (session.Alive && (hasOurKey || IsOwnFrontEnd(session.Description)))
             {
-                return $"{session.PoolName}/{session.ImageName} is in use with this host's key, by "
-                    + $"{session.Description}. "
+                return $"{session.PoolName}/{session.ImageName} is in use by {session.Description}. "
                     + "Move its users to other hosts, or stop that process";
             }
         }
-        // Later, the room would count data that have been copied already.
-        return State.Leaving.Length > 0 ? null
-            : RoomElsewhere.WhyNoRoom(map, Cluster.Ask(new ControlRequest { Df = new DfRequest() }).DfResult, _name);
+        return null;
+    }
+
+    /// <summary>Looks at the process, too, since machines may have the same name.</summary>
+    private bool IsOwnFrontEnd(string description) =>
+        description.Split($" on {Environment.MachineName}, pid ") is [_, .., string number]
+        && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int pid)
+        && DetachedServers.IsFrontEnd(pid, Files);
+
+    /// <returns>Null if the other monitors can do without that of this host.</returns>
+    private string? WhyNoMajority(ClusterMap map)
+    {
+        if (host.MonitorIn(map) is not { IsMember: true } own || IsLast(map)) { return null; }
+        List<MonStatus> others = [.. Cluster.Ask(new ControlRequest { Status = new() }).StatusResult.Mons];
+        others = others.FindAll(mon => mon.Id != own.Id.Value && mon.State is MonRecordState.MonMember);
+        int alive = others.FindAll(mon => mon.InQuorum).Count;
+        return alive > others.Count / 2 ? null : $"without mon.{own.Id.Value} only {alive} of {others.Count} monitors "
+            + "would take part: start those that are down, or remove them first";
     }
 
     /// <summary>True if this host has the only monitor that votes.</summary>
@@ -172,8 +209,8 @@ internal sealed class HostRemoval(ThisHost host)
     private void GiveUp(List<Server> osds)
     {
         if (State.Leaving.Length == 0) { return; }
-        Mark(osds, isIn: true);
-        State.Leaving = "";
+        Mark(State.PutOut.FindAll(osds.Contains), isIn: true);
+        (State.Leaving, State.PutOut) = ("", []);
         State.LeavingOsds = State.LeavingOsds.FindAll(osd => !osds.Contains(osd));
         State.Save();
     }
@@ -237,7 +274,8 @@ internal sealed class HostRemoval(ThisHost host)
                 return null;
             });
             // With its label, the disk would not be free, and udev would go on starting its OSD.
-            if (ThisHost.LabelOf(device) is { } label && (label.Cluster, label.NodeId) == (cluster, id.Value))
+            if (ThisHost.LabelOf(device) is { } label && (label.Cluster, label.NodeId) == (cluster, id.Value)
+                && LabelPeek.OtherUseOf(device) is null)
             {
                 Disk.Clear(device);
             }
@@ -249,6 +287,8 @@ internal sealed class HostRemoval(ThisHost host)
     /// <summary>Removes the gateway and the monitor. Afterwards only the host's key is left in the cluster.</summary>
     private void RemoveServers()
     {
+        // The data may have moved for hours.
+        if (WhyInUse(Cluster.Map()) is { } used) { throw Refusal(used); }
         host.Servers.Stop(Server.Vhost);
         host.Servers.Stop(Server.Nvmf);
         Cluster.Until("the gateway to be forgotten", async session =>
@@ -259,10 +299,7 @@ internal sealed class HostRemoval(ThisHost host)
         });
         ClusterMap map = Cluster.Map();
         bool isLast = IsLast(map);
-        if (isLast && WhyNot(map) is { } why)
-        {
-            throw new OperatorException(ExitCode.WrongState, $"leave: {_name} cannot leave: {why}");
-        }
+        if (isLast && WhyNot(map) is { } why) { throw Refusal(why); }
         if (!isLast && host.MonitorIn(map) is { } mon)
         {
             host.RemoveMonitor(mon);

@@ -137,14 +137,27 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         {
             ClusterMap map = host.Cluster.Map();
             MonInfo? listed = host.MonitorIn(map);
-            if (listed is not null && ThisHost.LabelOf(Files.MonStore)?.Device == listed.Store) { return; }
+            string store = host.Servers.DeviceOf(Server.Mon);
+            DeviceLabel? old = ThisHost.LabelOf(store);
+            foreach (MonInfo mon in map.Cluster!.Mons)
+            {
+                if (mon.Store == old?.Device) { return; }
+            }
+            if (listed is null && !HostClients.LacksMonitors(map.Cluster)) { return; }
+            // A store that cannot be read now, or whose file system is not mounted, may be that of a sound monitor.
+            if (store != Files.MonStore || (listed is not null && Path.Exists(store)))
+            {
+                ClusterCalls.Tell($"{store} is not the store of a monitor of this cluster, or cannot be read. For a "
+                    + "new monitor, repeat the command without " + (store == Files.MonStore ? "that file"
+                        : $"FASTBLOCK_DEVICE in {Files.EnvironmentOf(Server.Mon)}"));
+                return;
+            }
             if (listed is not null)
             {
                 ClusterCalls.Tell($"mon.{listed.Id.Value} has no store here, and is made again");
                 host.RemoveMonitor(listed);
             }
-            else if (!HostClients.LacksMonitors(map.Cluster!)) { return; }
-            if (ThisHost.LabelOf(Files.MonStore) is { } old && old.Cluster != map.Cluster!.Uuid) { throw Foreign(); }
+            if (old is not null && old.Cluster != map.Cluster.Uuid) { throw Foreign(); }
             host.Servers.Stop(Server.Mon);
             HostPaths.Delete(Files.MonStore);
             try
@@ -177,7 +190,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         foreach (Server osd in host.Servers.Osds())
         {
             string device = host.Servers.DeviceOf(osd);
-            if (ThisHost.LabelOf(device) is not { } label || !IsListed(map, label)) { continue; }
+            if (ThisHost.LabelOf(device) is not { } label || WhyNotHere(map, label) is not null) { continue; }
             host.Servers.StartOsd(osd, device);
             osds.Add((label.NodeId,
                 new FileInfo(device).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? device));
@@ -185,6 +198,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         foreach ((uint id, string _) in osds) { ServerWaits.ForOsd(host, Server.Osd(id), id, bootsBefore: 0); }
         foreach (Server frontEnd in State.FrontEnds)
         {
+            if (frontEnd == Server.Nvmf && host.Servers is SystemdServers systemd) { systemd.NameGateway(State.Host); }
             host.Servers.Start(frontEnd);
             ServerWaits.ForFrontEnd(host, frontEnd);
         }

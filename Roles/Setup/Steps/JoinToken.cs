@@ -16,11 +16,13 @@ internal static class JoinToken
 {
     /// <summary>Makes a token, and returns its text.</summary>
     /// <param name="replaces">As in <see cref="HostTokenRequest"/>.</param>
-    public static string Make(ClusterCalls cluster, string replaces)
+    /// <param name="noMonitor">Likewise.</param>
+    public static string Make(ClusterCalls cluster, string replaces, bool noMonitor = false)
     {
         if (OpenSslLibrary.WhyMissing is { } missing) { throw new OperatorException(ExitCode.Failed, missing); }
         SigningKey pair = SigningKey.Create(KernelSecrets.Instance);
         HostTokenRequest request = new() { PublicKey = KeyBytes.Of(pair.Public), Replaces = replaces };
+        request.NoMonitor = noMonitor;
         _ = cluster.Ask(new ControlRequest { HostToken = request });
         ClusterInfo info = cluster.Map().Cluster!;
         return KeyText.ToLine(new KeyFile

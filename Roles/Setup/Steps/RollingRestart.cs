@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.IO;
 using System.Threading;
 using Fastblock.Native.Base;
@@ -16,7 +17,8 @@ using Fastblock.Storage.Label;
 namespace Fastblock.Roles.Setup.Steps;
 
 /// <summary>Restarts the servers of a host one after the other, in its turn (docs/operate/upgrade.md).</summary>
-internal sealed class RollingRestart(ThisHost host)
+/// <param name="isAlone">As in <see cref="RestartTurn"/>.</param>
+internal sealed class RollingRestart(ThisHost host, bool isAlone)
 {
     /// <summary>Time in which NVMe hosts connect again to a gateway that was gone.</summary>
     private const int ReconnectSeconds = 15;
@@ -57,7 +59,9 @@ internal sealed class RollingRestart(ThisHost host)
             _servers.Stop(ending);
         }
         List<Server> running = _servers.Running(), stopped = Stopped(running);
-        if (running.Count + stopped.Count == 0)
+        Server? unfinished = _notes.WordsOf("RENEWING") is [string role, .. string[] instance]
+            ? new Server(role, string.Concat(instance)) : null;
+        if (running.Count + stopped.Count == 0 && unfinished is null)
         {
             throw new OperatorException(ExitCode.NotFound, "restart: no server of this host runs"
                 + (_servers is SystemdServers ? " as a unit of the package"
@@ -66,20 +70,51 @@ internal sealed class RollingRestart(ThisHost host)
         Resume();
         // They need no turn, and the cluster may need them.
         stopped.ForEach(_servers.Start);
+        if (unfinished is not null)
+        {
+            bool wasDown = !running.Contains(unfinished);
+            Finish(unfinished, wasDown, isForced);
+            if (wasDown && !stopped.Contains(unfinished)) { stopped.Add(unfinished); }
+        }
         List<Server> due = running.FindAll(server => Array.IndexOf(_notes.WordsOf("DONE"), server.Name) < 0);
         due.Sort(Server.Compare);
         List<Server> failed = isForced ? [] : stopped.FindAll(server => !HasStarted(server));
-        if (isForced) { due.ForEach(Renew); }
+        if (isForced) { due.ForEach(server => Renew(server, 0)); }
         else
         {
             host.NoteMonitors(Cluster.Map());
-            using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]));
+            using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]), isAlone);
             if (due.Count > 0) { Cluster.Until("the turn", turn.WhyNotAsync); }
             foreach (Server server in due) { Restart(server, turn); }
         }
         _notes.Delete();
         return failed.Count == 0 ? [.. stopped, .. due] : throw new OperatorException(ExitCode.Failed,
             $"restart: all is done but the start of {string.Join(", ", failed.ConvertAll(server => server.Name))}");
+    }
+
+    /// <summary>Starts the server that an earlier run has not seen come back. What kept it down may hit the next one,
+    /// too, so a failure ends the command.</summary>
+    private void Finish(Server server, bool wasDown, bool isForced)
+    {
+        try
+        {
+            if (_servers is SystemdServers) { SystemdServers.StartOnce(server); }
+            _ = ulong.TryParse(_notes["BOOTS"], NumberStyles.None, CultureInfo.InvariantCulture, out ulong boots);
+            if (!isForced) { Await(server, wasDown ? boots : 0); }
+        }
+        catch (OperatorException failure) when (failure.Code is ExitCode.Failed)
+        {
+            throw new OperatorException(ExitCode.Failed, $"restart: no other server is stopped until {server.Name} is "
+                + $"back. If it is gone for good, delete {host.Files.Restart}. {failure.Message}");
+        }
+        NoteRenewing(null, 0);
+    }
+
+    private void NoteRenewing(Server? server, ulong boots)
+    {
+        _notes["RENEWING"] = $"{server?.Role} {server?.Instance}".Trim();
+        _notes["BOOTS"] = boots.ToString(CultureInfo.InvariantCulture);
+        _notes.Save();
     }
 
     /// <summary>Waits for a server that did not run. A dead disk must not prevent the upgrade of the others.</summary>
@@ -103,7 +138,7 @@ internal sealed class RollingRestart(ThisHost host)
     {
         if (_servers is SystemdServers || !host.State.Exists) { return []; }
         List<Server> all = [.. _servers.Osds(), .. host.State.FrontEnds];
-        if (File.Exists(host.Files.MonStore)) { all.Insert(0, Server.Mon); }
+        if (File.Exists(_servers.DeviceOf(Server.Mon))) { all.Insert(0, Server.Mon); }
         return all.FindAll(server => !running.Contains(server));
     }
 
@@ -143,8 +178,9 @@ internal sealed class RollingRestart(ThisHost host)
                 ?? (id is null ? null : await WhyNotStopAsync(session, server, id.Value))
                 ?? await turn.WhyNotAsync(session);
         });
-        Renew(server);
+        Renew(server, boots);
         Await(server, boots);
+        NoteRenewing(null, 0);
         if (_hasOldLeader && server.IsOsd) { Thread.Sleep(SettleMillis); }
         Cluster.Until($"the cluster to be as healthy as before {server.Name} stopped", WhyNotHealthyAsync);
         if (server == Server.Nvmf && gateways > 1)
@@ -158,8 +194,9 @@ internal sealed class RollingRestart(ThisHost host)
 
     /// <summary>Stops a server, and starts it from the executable that is installed now. systemd finishes that even if
     /// this process is killed.</summary>
-    private void Renew(Server server)
+    private void Renew(Server server, ulong boots)
     {
+        NoteRenewing(server, boots);
         if (_servers is SystemdServers)
         {
             SystemdServers.Restart(server);
@@ -201,7 +238,7 @@ internal sealed class RollingRestart(ThisHost host)
         OkToStopRequest request = new();
         (server.IsOsd ? request.Osds : request.Mons).Add(id);
         ControlReply reply = await ClusterCalls.TryAsync(session, new ControlRequest { OkToStop = request });
-        if (reply.Status is ControlStatus.StatusInvalid)
+        if (ClusterSession.IsUnknown(reply))
         {
             // An old monitor cannot tell which PGs would stop, so none may lack a replica.
             (_hasOldLeader, _before) = (true, []);

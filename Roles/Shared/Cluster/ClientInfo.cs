@@ -31,6 +31,9 @@ internal sealed record ClientInfo
     /// <summary>Of a token: the host that it replaces; empty = it is for a new one.</summary>
     public string Replaces { get; init; } = "";
 
+    /// <summary>Of a token: true if its host gets no right to a monitor.</summary>
+    public bool NoMonitor { get; init; }
+
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
@@ -95,6 +98,7 @@ internal sealed record ClientInfo
             EndsMillis = record.EndsMs,
             MonAddress = record.MonAddress,
             Replaces = record.Replaces,
+            NoMonitor = record.NoMonitor,
             Changed = changed,
         };
         return true;
@@ -103,7 +107,7 @@ internal sealed record ClientInfo
     public byte[] ToBytes()
     {
         AuthRecord record = new() { Name = Name, May = May, CreatedMs = CreatedMillis, EndsMs = EndsMillis };
-        (record.MonAddress, record.Replaces) = (MonAddress, Replaces);
+        (record.MonAddress, record.Replaces, record.NoMonitor) = (MonAddress, Replaces, NoMonitor);
         record.Keys.AddRange(Keys);
         foreach (AccessGrant grant in Grants)
         {

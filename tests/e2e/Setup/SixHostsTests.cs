@@ -33,6 +33,7 @@ public sealed class SixHostsTests
             try
             {
                 await RestartAsync(hosts);
+                FailToStart(hosts[1]);
                 Leave(hosts);
             }
             finally { await end.CancelAsync(); }
@@ -76,6 +77,7 @@ public sealed class SixHostsTests
             second.Do(["join", token, "--json", .. second.Wishes]).Json().GetProperty("mon").ValueKind);
         Assert.Equal("200", StatusOf(first, $"http://{second.Address}:9700/metrics", password));
         second.Do("join", "--disks", first.Disk).Refused(5, "osd.0, which runs on h1");
+        KeepWhatIsInUse(second, Path.Combine(second.Files.Root, "lvm"));
         second.Do("token").Refused(8, "host.h2 may not");
 
         // Four hosts at once want the third monitor.
@@ -91,6 +93,38 @@ public sealed class SixHostsTests
         Assert.Single(hosts.Select(host =>
             File.ReadAllText(host.Files.Config).Replace(host.Files.Root, "", StringComparison.Ordinal)).Distinct());
         _ = first.Cli("pool", "create", "vol", "--pgs", "8").Ok();
+    }
+
+    /// <summary>A monitor whose store is not found stays, and so does a former OSD that LVM has now.</summary>
+    private static void KeepWhatIsInUse(LabHost host, string disk)
+    {
+        _ = host.Program("cp", "--sparse=always", host.Disk, disk).Ok();
+        using (FileStream file = File.OpenWrite(disk))
+        {
+            file.Position = 512;
+            file.Write("LABELONE"u8);
+        }
+        host.Do("join", "--disks", disk).Refused(5, "an LVM physical volume");
+
+        string moved = host.Files.MonStore + ".moved", environment = host.Files.EnvironmentOf(Server.Mon);
+        File.Move(host.Files.MonStore, moved);
+        File.WriteAllText(environment, $"FASTBLOCK_DEVICE={moved}\n");
+        _ = host.Do("join", "--disks", "none").Ok();
+        File.Move(moved, host.Files.MonStore); // fails if a new store was made
+        File.Delete(environment);
+    }
+
+    /// <summary>A server that does not come back ends every restart, until it does.</summary>
+    private static void FailToStart(LabHost host)
+    {
+        string environment = host.Files.EnvironmentOf(Server.Mon);
+        File.WriteAllText(environment, "FASTBLOCK_OPTIONS=--nonsense\n");
+        Assert.Equal(1, host.Do("restart").Code);
+        CommandResult again = host.Do("restart");
+        Assert.Equal(1, again.Code);
+        Assert.Contains("no other server is stopped until mon is back", again.Error, StringComparison.Ordinal);
+        File.Delete(environment);
+        _ = host.Do("restart").Ok();
     }
 
     private static string StatusOf(LabHost from, string url, string password) => from.Program("curl", "--silent",

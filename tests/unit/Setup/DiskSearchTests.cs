@@ -91,6 +91,32 @@ public sealed class DiskSearchTests : IDisposable
         Assert.Contains("left alone: it has partitions", shown.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_signature_at_the_end_counts_and_is_cleared()
+    {
+        string disk = Add("sda");
+        Put(disk, (2 * Units.GiB) - 8192, 0xFC, 0x4E, 0x2B, 0xA9);
+        Assert.Contains("last MiB", Disk.Examine(disk, null).WhyNot, StringComparison.Ordinal);
+        Put(disk, (2 * Units.GiB) - Units.MiB, 1);
+        Disk.Clear(disk);
+        Assert.True(Disk.Examine(disk, null).IsNew);
+    }
+
+    [Theory]
+    [InlineData("dev/nvme0n1")]
+    [InlineData("dev/nvme0n1p1")]
+    [InlineData("link")]
+    public void A_volume_of_fastblock_is_refused_when_it_is_named(string name)
+    {
+        string volume = Add("nvme0n1", "virtual", "device/model=fastblock", "nvme0n1p1/partition=1");
+        Write("dev/nvme0n1p1", "");
+        _ = File.CreateSymbolicLink(Path.Combine(_root, "link"), volume);
+        Assert.Contains("is a volume of fastblock", Assert.Throws<OperatorException>(
+            () => DiskChoice.Of(Path.Combine(_root, name), _root, null, TextWriter.Null)).Message,
+            StringComparison.Ordinal);
+        _ = Assert.Single(DiskChoice.Of(Add("sda"), _root, null, TextWriter.Null));
+    }
+
     [Theory]
     [InlineData("free", ExitCode.NotFound, "no free disk")]
     [InlineData("ROOT/dev/sda", ExitCode.WrongState, "not empty: an XFS file system")]

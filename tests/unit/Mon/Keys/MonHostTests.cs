@@ -48,9 +48,9 @@ public sealed class MonHostTests
         return _mon.Do(request);
     }
 
-    private byte Token(string replaces = "")
+    private byte Token(string replaces = "", bool noMonitor = false)
     {
-        HostTokenRequest request = new() { PublicKey = Key(++_lastToken), Replaces = replaces };
+        HostTokenRequest request = new() { PublicKey = Key(++_lastToken), Replaces = replaces, NoMonitor = noMonitor };
         Assert.Equal(StatusOk, Ask(Admin, new() { HostToken = request }).Status);
         return _lastToken;
     }
@@ -137,6 +137,9 @@ public sealed class MonHostTests
     {
         Assert.Equal(StatusOk, Ask(Token(), Join("a", 2)).Status);
         Assert.Equal(StatusPermission, Ask(2, new() { OsdNew = MonFixture.NewOsd(3, "h0") }).Status);
+        Assert.Equal(StatusOk, Ask(2, new() { OsdNew = MonFixture.NewOsd(3, "a") }).Status);
+        Assert.Equal(StatusOk, Ask(Admin, new() { OsdNew = MonFixture.NewOsd(4, "b") }).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { OsdNew = MonFixture.NewOsd(4, "a") }).Status);
         Assert.Equal(3u, Ask(2, new() { OsdNew = MonFixture.NewOsd(3, "a") }).OsdNewResult.Id);
         Assert.Equal(StatusPermission, Ask(2, Out(3, 0)).Status);
         Assert.Equal(StatusOk, Ask(2, Out(3)).Status);
@@ -172,6 +175,17 @@ public sealed class MonHostTests
         Assert.Equal(StatusPermission, Ask(5, MonAdd(5)).Status);
         Assert.Equal("10.0.0.5:7300", Ask(Token(), Join("late", 5)).HostJoinResult.MonAddress);
         Assert.Equal(StatusOk, Ask(5, MonAdd(5)).Status);
+    }
+
+    [Fact]
+    public void A_token_can_deny_its_host_a_monitor()
+    {
+        Assert.Equal("", Ask(Token(noMonitor: true), Join("a", 2)).HostJoinResult.MonAddress);
+        Assert.Equal("", Ask(2, Join("a", 2)).HostJoinResult.MonAddress);
+        Assert.Equal(StatusPermission, Ask(2, MonAdd(2)).Status);
+        Assert.Equal("10.0.0.3:7300", Ask(Token(), Join("b", 3)).HostJoinResult.MonAddress);
+        Assert.Equal("", Ask(Token("b", noMonitor: true), Join("b", 4, address: 3)).HostJoinResult.MonAddress);
+        Assert.Equal(StatusPermission, Ask(4, MonAdd(3)).Status);
     }
 
     [Fact]
