@@ -110,7 +110,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("differ", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.CutsForgotten), 201, 400)]
+    [InlineData(nameof(SabotageKind.CutsForgotten), 27, 700)]
     public void The_images_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("images", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 

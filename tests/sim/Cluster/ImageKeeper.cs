@@ -56,7 +56,7 @@ internal sealed class ImageKeeper
         Prng prng = _scenario.World.Prng;
         _mon = new MonClient(seat.Reactor, seat.Transport, _scenario.ClientOptions(), prng.Fork());
         _mon.Start();
-        while (!_mon.IsMapReady) { await seat.Reactor.Delay(10 * Units.NanosPerMilli); }
+        while (!_mon.IsMapReady || Find() is null) { await seat.Reactor.Delay(10 * Units.NanosPerMilli); }
         Life = _image.Life(Find()!.Id.Value);
         while (!_stopped)
         {
