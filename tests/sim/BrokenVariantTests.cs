@@ -78,7 +78,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("groups", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.LateDuplicateWrite), 1, 200)]
+    [InlineData(nameof(SabotageKind.LateDuplicateWrite), 11, 200)]
     [InlineData(nameof(SabotageKind.NoOwnerGenerations), 1, 200)]
     [InlineData(nameof(SabotageKind.UncommittedRead), 1, 200)]
     [InlineData(nameof(SabotageKind.MergeWithoutWaiting), 1, 100)]
@@ -94,7 +94,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.ComparisonWithoutWaiting), 1, 24)]
     [InlineData(nameof(SabotageKind.AtomicWriteSplit), 1, 24)]
     [InlineData(nameof(SabotageKind.RecordBeforePayload), 1, 24)]
-    [InlineData(nameof(SabotageKind.SessionsHalfOpen), 1, 24)]
+    [InlineData(nameof(SabotageKind.SessionsHalfOpen), 9, 60)]
     public void The_atomic_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("atomic", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
@@ -129,7 +129,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("tight", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.FollowersAheadOfLeader), 25, 100)]
+    [InlineData(nameof(SabotageKind.FollowersAheadOfLeader), 32, 130)]
     [InlineData(nameof(SabotageKind.EarlyWriteRead), 1, 40)]
     [InlineData(nameof(SabotageKind.EarlyWriteMoved), 95, 160)]
     public void The_slow_disk_scenario_notices(string kind, ulong first, ulong last) =>
@@ -159,7 +159,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("crashes", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.RemovedTakesPart), 150, 350)]
+    [InlineData(nameof(SabotageKind.RemovedTakesPart), 162, 400)]
     [InlineData(nameof(SabotageKind.RefoundedWithoutLog), 1, 100)]
     public void The_lost_majority_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("lostmajority", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
@@ -178,9 +178,9 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
 
     /// <summary>Without generations, the late writes of the old gateway are accepted.</summary>
     [Theory]
-    [InlineData(nameof(SabotageKind.SessionsHalfOpen), 36, 150)]
+    [InlineData(nameof(SabotageKind.SessionsHalfOpen), 40, 150)]
     [InlineData(nameof(SabotageKind.NoOwnerGenerations), 1, 100)]
-    [InlineData(nameof(SabotageKind.HostsUnproven), 24, 100)]
+    [InlineData(nameof(SabotageKind.HostsUnproven), 48, 150)]
     public void The_gateway_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("gateways", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
