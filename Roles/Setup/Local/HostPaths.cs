@@ -1,10 +1,8 @@
 using System;
 using System.IO;
-using System.Text;
-using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Errors;
-using Fastblock.Storage.Device;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Local;
 
@@ -53,35 +51,15 @@ internal sealed record HostPaths(string Root)
         MakeFolder(Path.GetDirectoryName(path)!);
         _ = Directory.CreateDirectory(path);
         File.SetUnixFileMode(path, OpenFolder);
-        RequireSynced(UringFile.SyncDirectoryOf(path), path);
+        DurableFile.SyncFolderOf(path);
     }
 
     /// <summary>Replaces a file as a whole, durably.</summary>
-    public static void Write(string path, string text, UnixFileMode mode)
-    {
-        string draft = DraftOf(path);
-        File.Delete(draft);
-        FileStreamOptions options = new()
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            UnixCreateMode = ForOwner,
-        };
-        using (FileStream file = new(draft, options))
-        {
-            File.SetUnixFileMode(file.SafeFileHandle, mode);
-            file.Write(Encoding.UTF8.GetBytes(text));
-            file.Flush(flushToDisk: true);
-        }
-        Complete(path);
-    }
+    public static void Write(string path, string text, UnixFileMode mode) =>
+        DurableFile.Write(path, DraftOf(path), text, mode);
 
     /// <summary>Gives a draft its final name, durably.</summary>
-    public static void Complete(string path)
-    {
-        File.Move(DraftOf(path), path, overwrite: true);
-        RequireSynced(UringFile.SyncDirectoryOf(path), path);
-    }
+    public static void Complete(string path) => DurableFile.Rename(DraftOf(path), path);
 
     /// <summary>Deletes a file and its draft, durably. They need not exist.</summary>
     public static void Delete(string path)
@@ -89,7 +67,7 @@ internal sealed record HostPaths(string Root)
         if (!Directory.Exists(Path.GetDirectoryName(path))) { return; }
         File.Delete(DraftOf(path));
         File.Delete(path);
-        RequireSynced(UringFile.SyncDirectoryOf(path), path);
+        DurableFile.SyncFolderOf(path);
     }
 
     /// <summary>Takes the lock that lets one command at a time change this host. It ends with the process, and
@@ -112,14 +90,6 @@ internal sealed record HostPaths(string Root)
         {
             throw new OperatorException(ExitCode.WrongState,
                 "another 'fastblock init', 'join', 'leave' or 'restart' is at work on this host: wait for its end");
-        }
-    }
-
-    private static void RequireSynced(Errno error, string path)
-    {
-        if (error is not (Errno.None or Errno.Invalid))
-        {
-            throw OperatorException.FromErrno(error, $"the folder of {path} cannot be written");
         }
     }
 }

@@ -2,11 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Text;
-using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Errors;
-using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Shared.Settings;
 
@@ -50,21 +47,10 @@ internal static class MonsFile
         string text = string.Join('\n', mons);
         if (mons.Count == 0 || text == string.Join('\n', Read(path))) { return; }
         string draft = $"{path}.{Environment.ProcessId}"; // the monitor and a command may write at the same time
-        File.Delete(draft);
         try
         {
-            using (FileStream file = new(draft, FileMode.CreateNew, FileAccess.Write, FileShare.ReadWrite))
-            {
-                File.SetUnixFileMode(file.SafeFileHandle,
-                    UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
-                file.Write(Encoding.UTF8.GetBytes(text + "\n"));
-                file.Flush(flushToDisk: true);
-            }
-            File.Move(draft, path, overwrite: true);
-            if (UringFile.SyncDirectoryOf(path) is not (Errno.None or Errno.Invalid) and Errno error)
-            {
-                throw OperatorException.FromErrno(error, $"the folder of {path} cannot be written");
-            }
+            DurableFile.Write(path, draft, text + "\n",
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
         }
         finally { File.Delete(draft); }
     }
