@@ -43,7 +43,7 @@ internal sealed class LabHost
     public CommandResult Do(params string[] arguments) => Program([Binary.Path, .. arguments, "--root", Files.Root]);
 
     /// <summary>Runs such a command, and kills it as soon as a file has a text.</summary>
-    /// <returns>False if the command has ended before.</returns>
+    /// <returns>False if the command has succeeded before.</returns>
     public bool Kill(string file, string text, params string[] arguments)
     {
         string[] line = [.. _enter[1..], Binary.Path, .. arguments, "--root", Files.Root];
@@ -52,7 +52,9 @@ internal sealed class LabHost
         while (!process.HasExited && !Has(file, text) && watch.Elapsed < TimeSpan.FromMinutes(5)) { Thread.Sleep(1); }
         process.Kill();
         CommandResult result = Shell.Finish(process, _enter[0], line);
-        return result.Code == 128 + 9 || result.Ok().Code != 0;
+        bool wasKilled = result.Code == 128 + 9;
+        if (!wasKilled) { _ = result.Ok(); }
+        return wasKilled;
     }
 
     private static bool Has(string file, string text)
