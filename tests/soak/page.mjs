@@ -137,7 +137,8 @@ async function check(browser, axe) {
   process.kill(pidOf(`mon.${follower}`), "SIGCONT");
   await shows(page, "h1:visible", "Healthy");
 
-  await page.keyboard.press("Enter"); // the host was folded when it became sound again
+  // The host is folded only if a refresh has seen it troubled, and a later one sound.
+  if (await page.locator("#host-0[open]").count() === 0) await page.keyboard.press("Enter");
   await keepsPlace();
   for (const mon of [0, 1, 2]) if (mon !== follower) process.kill(pidOf(`mon.${mon}`), "SIGKILL");
   await shows(page, "h1", "No quorum");
