@@ -256,6 +256,15 @@ internal enum SabotageKind
     /// <summary>A client splits writes that it promises to keep whole.</summary>
     AtomicWriteSplit,
 
+    /// <summary>A gateway executes I/O on a namespace that changed since the host identified it.</summary>
+    NamespaceUnidentified,
+
+    /// <summary>Monitors plan copies up to the limit at which writes fail.</summary>
+    RecoveryFillsUp,
+
+    /// <summary>A start takes a stale block for the payload of a torn batch if their checksums are equal.</summary>
+    StalePayloadTaken,
+
     /// <summary>A leader keeps an uncommitted entry that it cannot read.</summary>
     UnreadableEntryKept,
 

@@ -55,6 +55,11 @@ internal sealed class HealthCode
         "{0} OSDs came with a device that is not theirs",
         "an emptied device does not become an old OSD again: make it a new one with 'fastblock osd mkfs'");
 
+    public static readonly HealthCode OsdRestored = new("OSD_RESTORED", HealthLevel.HealthWarn,
+        "{0} OSDs were started on an old copy of their device",
+        "their replicas are made again from the others; a PG without a majority of others waits for 'fastblock pg "
+            + "recover'; then 'fastblock osd clear-mark ID'");
+
     public static readonly HealthCode OsdCorruption = new("OSD_CORRUPTION", HealthLevel.HealthWarn,
         "{0} OSDs found damaged data on their devices since they were started",
         "it is read from the other replicas and repaired by itself; check the device (dmesg, smartctl) and replace "
@@ -81,6 +86,11 @@ internal sealed class HealthCode
         "{0} PGs have no majority: no I/O to them",
         "bring their OSDs back; 'fastblock pg map' shows which; if they are lost for good, see 'fastblock pg "
             + "recover --help'");
+
+    public static readonly HealthCode PgDiverged = new("PG_DIVERGED", HealthLevel.HealthErr,
+        "{0} PGs went on without writes that one of their replicas has",
+        "that replica is kept and takes no part: 'fastblock pg recover PG' shows both sides; continue from it with "
+            + "--from, or give it up with --discard");
 
     public static readonly HealthCode PgDataLossAccepted = new("PG_DATA_LOSS_ACCEPTED", HealthLevel.HealthWarn,
         "{0} PGs were recovered with accepted data loss",
@@ -111,6 +121,10 @@ internal sealed class HealthCode
         "see whether their OSDs and the leaders of the PGs reach each other on the cluster network; 'fastblock osd "
             + "out' gives those moves up");
 
+    public static readonly HealthCode RecoveryNoRoom = new("RECOVERY_NO_ROOM", HealthLevel.HealthWarn,
+        "{0} PGs are not copied, since no OSD that may hold them has the room",
+        "add OSDs, bring lost ones back, remove images or trim file systems; the rest of the room is kept for clients");
+
     public static readonly HealthCode PgMisplaced = new("PG_MISPLACED", HealthLevel.HealthOk,
         "{0} PGs wait to be moved to where they should be",
         "nothing to do, a few move at a time; if none do, see whether an OSD is nearly full, or norebalance is set");
@@ -126,6 +140,10 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
         "{0} OSDs are nearly full", "remove images, trim file systems, or add OSDs");
+
+    public static readonly HealthCode NoRoomForLoss = new("NO_ROOM_FOR_LOSS", HealthLevel.HealthWarn,
+        "{0} hosts hold data that would not fit on the others",
+        "after the loss of such a host some PGs would stay degraded: add OSDs, remove images or trim file systems");
 
     public static readonly HealthCode OwnerSilent = new("OWNER_SILENT", HealthLevel.HealthOk,
         "{0} images have an owner that was not heard lately",
@@ -144,6 +162,14 @@ internal sealed class HealthCode
     public static readonly HealthCode VolumeInUse = new("VOLUME_IN_USE", HealthLevel.HealthWarn,
         "{0} volumes of NVMe hosts are open elsewhere",
         "hosts can only read them until the client named here is stopped");
+
+    public static readonly HealthCode VolumeUnavailable = new("VOLUME_UNAVAILABLE", HealthLevel.HealthErr,
+        "{0} volumes cannot be opened by a gateway that should serve them",
+        "each line names the cause; most often the gateway lacks the key of an encrypted image");
+
+    public static readonly HealthCode KeyProgramHung = new("KEY_PROGRAM_HUNG", HealthLevel.HealthWarn,
+        "{0} images do not open, since their key program gives no answer",
+        "run the program by hand on the host named here, and look into the key server that it asks");
 
     // For information: scripts wait for HEALTH_OK, also in a cluster whose clients have no keys yet.
     public static readonly HealthCode AuthOptional = new("AUTH_OPTIONAL", HealthLevel.HealthOk,
