@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Tests.Sim.Fixtures;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Config;
 using Xunit;
@@ -13,7 +13,7 @@ namespace Fastblock.Tests.Sim;
 /// FASTBLOCK_FIXTURE=NAME makes it.</summary>
 public sealed class FixtureTests
 {
-    private const int MaxBytes = 128 * 1024;
+    private const int MaxBytes = 192 * 1024;
 
     public static IEnumerable<object[]> Files()
     {
@@ -38,7 +38,9 @@ public sealed class FixtureTests
 
     private static void Run(string path, bool isMade)
     {
-        SimResult result = SimRunner.Run("fixtures", 1, world => new FixtureScenario(world, path, isMade));
+        // Another seed for each: monitors remember the outcomes of the clients that made the devices.
+        SimResult result = SimRunner.Run("fixtures", isMade ? 2UL : 1UL,
+            world => new FixtureScenario(world, path, isMade));
         Assert.True(result.Failure == null, result.Report);
     }
 }

@@ -2,13 +2,14 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
+using System.Linq;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Tests.Unit.Config;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Cli;
 
-/// <summary>Scripts, configurations and dashboards that were written for the first
+/// <summary>Scripts, configurations and dashboards that were written for any
 /// release work with this version.</summary>
 public sealed class ReleasedInterfaceTests
 {
@@ -32,7 +33,7 @@ public sealed class ReleasedInterfaceTests
                 at = next;
             }
             AddOptions(at, options, areInherited: false);
-            Assert.All(parts[1].Split(' '),
+            Assert.All(parts[1].Split(' ', StringSplitOptions.RemoveEmptyEntries),
                 option => Assert.True(options.Contains(option), $"'fastblock {parts[0]}' has no {option}"));
         }
     }
@@ -55,6 +56,22 @@ public sealed class ReleasedInterfaceTests
         Assert.All(Released(kind), name => Assert.Contains($"\n- `{name}` ", manual, StringComparison.Ordinal));
     }
 
+    /// <summary>Lines of the form FOLDER: NAME..., for a folder of Roles. Running servers show in
+    /// <c>ReleasedJsonTests</c> that the names are in their places.</summary>
+    [Theory]
+    [InlineData("field")]
+    [InlineData("method")]
+    public void Every_name_in_JSON_is_in_the_sources_of_its_role(string kind)
+    {
+        foreach (string[] parts in Released(kind).Select(line => line.Split(": ")))
+        {
+            string sources = string.Concat(((string[])[parts[0], "Shared"]).SelectMany(folder => Directory.GetFiles(
+                RepositoryFiles.PathOf("Roles", folder), "*.cs", SearchOption.AllDirectories)).Select(File.ReadAllText));
+            Assert.All(parts[1].Split(' '), name => Assert.True(
+                sources.Contains($"\"{name}\"", StringComparison.Ordinal), $"Roles/{parts[0]} has no {kind} {name}"));
+        }
+    }
+
     /// <summary>Scripts go by the numbers.</summary>
     [Fact]
     public void Exit_codes_stay() => Assert.Equal(
@@ -72,11 +89,12 @@ public sealed class ReleasedInterfaceTests
         }
     }
 
-    private static List<string> Released(string kind)
+    /// <summary>Returns the lines of one kind from the lists of all releases.</summary>
+    internal static List<string> Released(string kind)
     {
         List<string> found = [];
-        foreach (string line in File.ReadLines(
-            RepositoryFiles.PathOf("tests", "unit", "Cli", "testdata", "released.txt")))
+        foreach (string line in Directory.GetFiles(RepositoryFiles.PathOf("tests", "unit", "Cli", "testdata"),
+            "released-*.txt").Order(StringComparer.Ordinal).SelectMany(File.ReadLines))
         {
             if (line.StartsWith(kind + " ", StringComparison.Ordinal)) { found.Add(line[(kind.Length + 1)..]); }
         }

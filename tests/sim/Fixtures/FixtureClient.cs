@@ -7,14 +7,20 @@ using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
+using Fastblock.Tests.Unit.Kit;
 
-namespace Fastblock.Tests.Sim.Cluster;
+namespace Fastblock.Tests.Sim.Fixtures;
 
 /// <summary>Writes and reads what is on the devices of a fixture, one I/O at a time. Which block holds what follows
 /// from its number alone: it was written once, written over, discarded, or left for later.</summary>
 internal sealed class FixtureClient(FixtureScenario scenario) : IImageIoListener
 {
     public const int Blocks = 256;
+
+    /// <summary>Size of the images of <see cref="FixtureRecords"/>. Encrypted blocks cannot be compressed.</summary>
+    public const int SmallBytes = SmallBlocks * Units.BlockBytes;
+
+    private const int SmallBlocks = 4;
 
     private readonly SimHost _host = scenario.World.AddHost("fixture-client");
     private SimSeat? _seat;
@@ -60,17 +66,37 @@ internal sealed class FixtureClient(FixtureScenario scenario) : IImageIoListener
         }
     });
 
+    /// <summary>Writes every other block of a small image.</summary>
+    public void WriteHalf(string name) => Start(async image =>
+    {
+        for (int block = 0; block < SmallBlocks; block += 2) { await WriteAsync(image, block, version: 1); }
+    }, name);
+
+    /// <summary>Checks what <see cref="WriteHalf"/> has left, then writes and checks the other blocks.</summary>
+    /// <param name="areHolesLost">True if the other blocks must read as errors until they are written.</param>
+    public void CheckAndFill(string name, bool areHolesLost) => Start(async image =>
+    {
+        for (int block = 0; block < SmallBlocks; block += 2)
+        {
+            await CheckAsync(image, block, version: 1);
+            if (areHolesLost) { (await SubmitAsync(image, ImageOp.Read, block + 1, null, Errno.Io)).Reset(); }
+            else { await CheckAsync(image, block + 1, version: 0); }
+            await WriteAsync(image, block + 1, version: 2);
+            await CheckAsync(image, block + 1, version: 2);
+        }
+    }, name);
+
     void IImageIoListener.OnCompleted(ImageIo io) => _isAnswered = true;
 
     private static int First(int block) => (block % 4) switch { 0 => 1, 1 => 2, _ => 0 };
 
-    private void Start(Func<ImageClient, ReactorTask> work)
+    private void Start(Func<ImageClient, ReactorTask> work, string name = "image0")
     {
         _seat = _host.Start().Seats[0];
-        _seat.Do(() => RunAsync(work).Forget());
+        _seat.Do(() => RunAsync(work, name).Forget());
     }
 
-    private async ReactorTask RunAsync(Func<ImageClient, ReactorTask> work)
+    private async ReactorTask RunAsync(Func<ImageClient, ReactorTask> work, string name)
     {
         SimSeat seat = _seat!;
         Prng prng = scenario.World.Prng;
@@ -82,8 +108,8 @@ internal sealed class FixtureClient(FixtureScenario scenario) : IImageIoListener
         {
             image = new ImageClient(seat.Reactor, seat.Transport,
                 new MonImageAuthority(seat.Reactor, mon, options.Instance),
-                new ImageClientOptions { Instance = options.Instance }, prng.Fork());
-            ImageOpenResult opened = await image.OpenAsync(ClusterScenario.PoolName, "image0", ImageOpenMode.TakeOver,
+                new ImageClientOptions { Instance = options.Instance, Keys = OneImageKey.ForSimulator }, prng.Fork());
+            ImageOpenResult opened = await image.OpenAsync(ClusterScenario.PoolName, name, ImageOpenMode.TakeOver,
                 _host.Name, 30 * Units.NanosPerSecond);
             if (opened.IsOk) { break; }
             await seat.Reactor.Delay(100 * Units.NanosPerMilli);
@@ -121,7 +147,8 @@ internal sealed class FixtureClient(FixtureScenario scenario) : IImageIoListener
         return !MemoryMarshal.Cast<byte, long>(data.AsSpan()).ContainsAnyExcept(content);
     }
 
-    private async ReactorTask<ImageIo> SubmitAsync(ImageClient image, ImageOp op, int block, PooledBuffer? data)
+    private async ReactorTask<ImageIo> SubmitAsync(ImageClient image, ImageOp op, int block, PooledBuffer? data,
+        Errno expected = Errno.None)
     {
         var io = new ImageIo(this);
         io.Prepare(op, (long)block * Units.BlockBytes, Units.BlockBytes);
@@ -129,7 +156,7 @@ internal sealed class FixtureClient(FixtureScenario scenario) : IImageIoListener
         _isAnswered = false;
         image.Submit(io);
         while (!_isAnswered) { await _seat!.Reactor.Delay(Units.NanosPerMilli / 10); }
-        if (io.Status != Errno.None) { throw new SimFailure($"{op} of block {block}: {io.Status}"); }
+        if (io.Status != expected) { throw new SimFailure($"{op} of block {block}: {io.Status}"); }
         return io;
     }
 }

@@ -3,39 +3,47 @@ using System.IO;
 using System.IO.Compression;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Disk;
 using Fastblock.Tests.Sim.World;
 using Google.Protobuf;
 
-namespace Fastblock.Tests.Sim.Cluster.Scenarios;
+namespace Fastblock.Tests.Sim.Fixtures;
 
 /// <summary>
 /// Devices that some version of the product has left behind, as files: this version must start on them, give out what
-/// they hold, take new data, get keys, and start again. Or such a file is made: a cluster is written to and loses its
-/// power.
+/// they hold, take new data, get keys, and start again. Or such a file is made: a cluster gets keys, the records of
+/// <see cref="FixtureRecords"/>, data and marks of lost blocks, and loses its power.
 /// <para>A file, compressed: a line, the cluster's uuid, then for each machine its name, its device's uuid and id, and
 /// the blocks that are not zero: the number of each and its bytes.</para>
 /// </summary>
 internal sealed class FixtureScenario : ClusterScenario
 {
-    private const string FirstLine = "fastblock devices 1";
+    /// <summary>First line of a file with nothing but a pool and one image, as the first release knows them.</summary>
+    private const string PlainLine = "fastblock devices 1";
+
+    private const string FirstLine = "fastblock devices 2";
 
     private readonly string _path;
     private readonly bool _isMade;
     private readonly SimSecrets _secrets;
-    private readonly ScenarioKeys _admin;
+    private readonly ScenarioKeys _admin = new("admin", new FixedSecret(1), _ => true);
+    private readonly PublicKey _guest = new ScenarioKeys("guest", new FixedSecret(2), _ => true).Public;
 
     public FixtureScenario(SimWorld world, string path, bool isMade)
         : base(world, Shape)
     {
         (_path, _isMade) = (path, isMade);
         _secrets = new SimSecrets(world.Prng.Fork());
-        _admin = new ScenarioKeys("admin", _secrets, _ => true);
         world.KeysOf = _ => _admin; // servers have their own
     }
 
-    public override ISecretSource? SecretsOf(SimHost host) => _isMade ? null : _secrets;
+    public override ISecretSource? SecretsOf(SimHost host) => _secrets;
 
     public override string Describe() => $"{_path}; {base.Describe()}";
 
@@ -61,23 +69,69 @@ internal sealed class FixtureScenario : ClusterScenario
     {
         if (_isMade)
         {
-            Build();
-            Do(client => client.WriteFirst());
-            CutAllPower();
-            Save();
+            Make();
             return;
         }
-        Load();
+        bool isPlain = Load();
+        if (!isPlain) { _admin.Use(); }
         StartAll();
         Do(client => client.CheckFirst());
         Do(client => client.WriteMore());
-        RequireKeys();
+        if (isPlain) { RequireKeys(); } else { CheckRecords(); }
         CutAllPower();
         StartAll();
         Do(client => client.CheckMore());
         Await("every OSD requires keys", () => Osds.All(osd => osd.Server!.Keys!.Known.Mode is AuthMode.AuthRequired),
             30 * Units.NanosPerSecond, State);
         AwaitEqualReplicas();
+    }
+
+    private void Make()
+    {
+        Build();
+        RequireKeys();
+        AdminNode admin = new(this);
+        admin.Start();
+        new FixtureRecords(admin, ClusterUuid).Make(_secrets, _guest);
+        Do(client => client.WriteHalf(FixtureRecords.Salvaged));
+        Require(admin.Map.TryGetImage(PoolName, FixtureRecords.Salvaged, out ImageInfo? salvaged), "an image is gone");
+        admin.Stop();
+        World.RunFor(Units.NanosPerSecond); // the followers apply
+        foreach (OsdNode osd in Osds) { MarkHoles(osd, salvaged!); }
+        Do(client => client.WriteFirst());
+        Do(client => client.WriteHalf(FixtureRecords.Encrypted));
+        CutAllPower();
+        Save();
+    }
+
+    /// <summary>Marks the holes of an image's first object as 'pg recover' does on a damaged replica.</summary>
+    private void MarkHoles(OsdNode osd, ImageInfo image)
+    {
+        OsdShard shard = osd.Server!.Shards[0];
+        Errno? status = null;
+        osd.Host.Process!.Seats[0].Do(() => MarkAsync().Forget());
+        Await("the marks are stored", () => status is Errno.None, 30 * Units.NanosPerSecond, State);
+
+        async ReactorTask MarkAsync()
+        {
+            _ = await shard.AllowLostMarksAsync();
+            _ = shard.Map.TryGetPool(image.Pool, out PoolInfo? pool);
+            ObjectId first = new(image.Id, 0);
+            PgId pg = Placement.PgOf(pool!, first);
+            _ = shard.Objects.MarkHoles(pg, first, shard.Pgs.Single(one => one.Id == pg).Group!.Applied.Value,
+                FixtureClient.SmallBytes / Units.BlockBytes);
+            status = await shard.Objects.FlushAsync();
+        }
+    }
+
+    private void CheckRecords()
+    {
+        AdminNode admin = new(this);
+        admin.Start();
+        new FixtureRecords(admin, ClusterUuid).Check(_guest);
+        admin.Stop();
+        Do(client => client.CheckAndFill(FixtureRecords.Encrypted, areHolesLost: false));
+        Do(client => client.CheckAndFill(FixtureRecords.Salvaged, areHolesLost: true));
     }
 
     /// <summary>Introduces keys, as 'fastblock auth enable' and 'auth require' do.</summary>
@@ -150,10 +204,12 @@ internal sealed class FixtureScenario : ClusterScenario
         writer.Write(-1);
     }
 
-    private void Load()
+    /// <returns>True if the cluster has no keys and no further records.</returns>
+    private bool Load()
     {
         using var reader = new BinaryReader(new GZipStream(File.OpenRead(_path), CompressionMode.Decompress));
-        Require(reader.ReadString() == FirstLine, "the file begins with something else");
+        string line = reader.ReadString();
+        Require(line is PlainLine or FirstLine, "the file begins with something else");
         ClusterUuid = ReadUuid(reader);
         foreach (MonNode mon in Mons)
         {
@@ -165,6 +221,7 @@ internal sealed class FixtureScenario : ClusterScenario
             (Guid device, uint id) = Load(reader, osd.Host);
             osd.AdoptDevice(device, id);
         }
+        return line == PlainLine;
     }
 
     private static (Guid Device, uint Id) Load(BinaryReader reader, SimHost host)
@@ -179,4 +236,10 @@ internal sealed class FixtureScenario : ClusterScenario
     }
 
     private static Guid ReadUuid(BinaryReader reader) => new(reader.ReadBytes(16), bigEndian: true);
+
+    /// <summary>The secret of a key that the files know, whatever seeds draw.</summary>
+    private sealed class FixedSecret(byte value) : ISecretSource
+    {
+        public void Fill(Span<byte> bytes) => bytes.Fill(value);
+    }
 }
