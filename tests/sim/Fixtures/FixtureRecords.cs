@@ -69,7 +69,8 @@ internal sealed class FixtureRecords(AdminNode admin, Guid cluster)
     {
         AuthClient client = Ask(new() { AuthList = new() }).AuthListResult.Clients.Single(one => one.Name == "guest");
         Assert.Equal(guest.ToBytes(), Assert.Single(client.Keys).ToByteArray());
-        Assert.Equal([(AuthLevel.Write, Pool, Encrypted)], client.Grants.Select(one => (one.Level, one.Pool, one.Image)));
+        Assert.Equal([(AuthLevel.Write, Pool, Encrypted)],
+            client.Grants.Select(one => (one.Level, one.Pool, one.Image)));
         Assert.Empty(Ask(new() { AuthStatus = new() }).AuthStatusResult.WithoutKey);
 
         Assert.Equal(["osd.max_recoveries=3 osd.1", "osd.slow_op_ms=4321 osd"],

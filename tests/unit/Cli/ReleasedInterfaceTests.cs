@@ -66,7 +66,8 @@ public sealed class ReleasedInterfaceTests
         foreach (string[] parts in Released(kind).Select(line => line.Split(": ")))
         {
             string sources = string.Concat(((string[])[parts[0], "Shared"]).SelectMany(folder => Directory.GetFiles(
-                RepositoryFiles.PathOf("Roles", folder), "*.cs", SearchOption.AllDirectories)).Select(File.ReadAllText));
+                RepositoryFiles.PathOf("Roles", folder), "*.cs", SearchOption.AllDirectories))
+                .Select(File.ReadAllText));
             Assert.All(parts[1].Split(' '), name => Assert.True(
                 sources.Contains($"\"{name}\"", StringComparison.Ordinal), $"Roles/{parts[0]} has no {kind} {name}"));
         }
