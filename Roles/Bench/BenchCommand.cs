@@ -60,11 +60,11 @@ internal static class BenchCommand
             Description = "Write the whole range first (reads of what was never written measure nothing).",
         };
         Option<string> range = Text("--range", "How much of the image is used, from its start; 0 = all.", "SIZE", "0");
-        Option<ulong> seed = new("--seed")
+        Option<ulong?> seed = new("--seed")
         {
-            Description = "Of offsets and contents.",
+            Description = "Of offsets and contents, to repeat a run; without it each run takes a new one, and "
+                + "prints it.",
             HelpName = "N",
-            DefaultValueFactory = _ => 1,
         };
         Option<string?> cpuOf = new("--cpu-of")
         {
@@ -105,7 +105,8 @@ internal static class BenchCommand
                 Verify = parsed.GetValue(verify),
                 Fill = parsed.GetValue(fill),
                 RangeBytes = SizeText.Parse(parsed.GetRequiredValue(range), "--range"),
-                Seed = parsed.GetValue(seed),
+                // The same offsets again would find their blocks in logs and caches. 32 bits fit any reader of JSON.
+                Seed = parsed.GetValue(seed) ?? (ulong)Random.Shared.NextInt64(1, uint.MaxValue),
                 CpuOf = Pids(parsed.GetValue(cpuOf)),
                 MoreCores = cores.Length > 1 ? cores[1..] : [],
             });

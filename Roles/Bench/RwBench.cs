@@ -110,7 +110,7 @@ internal static class RwBench
         progress.End();
         if (engines.Failure is string failure)
         {
-            throw new OperatorException(ExitCode.Failed, $"bench on '{spec}': {failure}");
+            throw new OperatorException(ExitCode.Failed, $"bench on '{spec}': {failure} (--seed {options.Seed})");
         }
         return new BenchResult
         {
@@ -125,6 +125,7 @@ internal static class RwBench
             CpuProcesses = used.Processes,
             WrittenBytes = options.Mode is RwMode.Write or RwMode.RandWrite ? used.WrittenBytes : 0,
             Stages = stages,
+            Seed = options.Seed,
             VerifiedBlocks = options.Verify ? engines.Verified : null,
         };
     }

@@ -44,6 +44,11 @@ public sealed class VstartTests
         // all of the range: each core has filled its half
         Assert.Equal(128, both.GetProperty("verified_blocks").GetInt64());
         Assert.EndsWith("QD5 on 2 cores", both.GetProperty("name").GetString(), StringComparison.Ordinal);
+        // Each run has offsets of its own, unless it is to repeat one.
+        Assert.NotEqual(first.GetProperty("seed").GetUInt32(), both.GetProperty("seed").GetUInt32());
+        Assert.Contains("\n  seed: 77\n",
+            cluster.Cli("bench", "rw", "vol/keep", "--time", "0.1", "--seed", "77").Ok().Output,
+            StringComparison.Ordinal);
         string before = Digest(cluster, "vol/keep");
         string unasked = cluster.Cli("bench", "rw", "vol/keep", "--time", "0.2", "--json").Json().GetProperty("name")
             .GetString()!;

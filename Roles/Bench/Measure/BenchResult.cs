@@ -33,6 +33,9 @@ internal sealed record BenchResult
     /// <summary>Number of blocks whose content was checked; null = no check was requested.</summary>
     public long? VerifiedBlocks { get; init; }
 
+    /// <summary>Seed that repeats the offsets of the run; null = there is none to choose.</summary>
+    public ulong? Seed { get; init; }
+
     public double Iops => Nanos == 0 ? 0 : Operations * (double)Units.NanosPerSecond / Nanos;
     public double MegabytesPerSecond => Nanos == 0 ? 0 : Bytes * 1000.0 / Nanos;
     public double CpuMicrosPerOperation => Operations == 0 ? 0 : CpuNanos / 1000.0 / Operations;
@@ -61,6 +64,7 @@ internal sealed record BenchResult
             output.WriteLine(
                 string.Create(plain, $"  devices: {written:0.00} bytes written per byte, all replicas together"));
         }
+        if (Seed is ulong seed) { output.WriteLine(string.Create(plain, $"  seed: {seed}")); }
         if (VerifiedBlocks is long blocks)
         {
             output.WriteLine(string.Create(plain, $"  verified: {blocks} blocks, all as written"));
@@ -92,6 +96,7 @@ internal sealed record BenchResult
         json.WriteNumber("operations", Operations);
         json.WriteNumber("bytes", Bytes);
         json.WriteNumber("seconds", Rounded(Nanos / 1e9));
+        if (Seed is ulong seed) { json.WriteNumber("seed", seed); }
         if (VerifiedBlocks is long blocks) { json.WriteNumber("verified_blocks", blocks); }
         json.WriteEndObject();
     }
