@@ -7,7 +7,7 @@ using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock inspect --udev</c>: the owner of a device, for Roles/Setup/files/69-fastblock.rules.</summary>
+/// <summary><c>fastblock inspect --udev</c>: the owner of a device, for the udev rules in Roles/Setup/files.</summary>
 internal static class UdevProperties
 {
     /// <summary>Returns NAME=VALUE lines; none for a device without a label. A label that cannot be read is an error:
@@ -28,7 +28,8 @@ internal static class UdevProperties
             throw new OperatorException(DeviceFile.CodeOf(result.Status), $"{path}: {result.Text}");
         }
         return $"FASTBLOCK_KIND={(label.Kind is NodeKind.Mon ? "mon" : "osd")}\nFASTBLOCK_ID={label.NodeId}\n"
-            + $"FASTBLOCK_CLUSTER={label.Cluster}\nFASTBLOCK_OWN_CLUSTER={(IsOwn(label, hostKey) ? 1 : 0)}\n";
+            + $"FASTBLOCK_CLUSTER={label.Cluster}\nFASTBLOCK_OWN_CLUSTER={(IsOwn(label, hostKey) ? 1 : 0)}\n"
+            + (LabelPeek.OtherUseOf(path) is { } other ? $"FASTBLOCK_OTHER_USE={other.What}\n" : "");
     }
 
     private static bool IsOwn(DeviceLabel label, string hostKey)

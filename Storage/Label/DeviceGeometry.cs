@@ -6,7 +6,8 @@ using Fastblock.Storage.Log.Records;
 namespace Fastblock.Storage.Label;
 
 /// <summary>Division of a device: label area, equal shard parts, label area. A part has a superblock area, log and
-/// data. Everything is a multiple of 64 KiB (the allocation unit of the data region).</summary>
+/// data. <see cref="Margins"/> may widen the label areas. Everything is a multiple of 64 KiB (the allocation unit of
+/// the data region).</summary>
 internal readonly record struct DeviceGeometry(
     long FirstPartBytes, long PartBytes, long LogOffset, int SegmentBytes, int SegmentCount, long DataOffset,
     long DataBytes)
@@ -35,7 +36,16 @@ internal readonly record struct DeviceGeometry(
 
     /// <returns>Ok, Invalid or TooSmall; <paramref name="text"/> says what to change.</returns>
     public static LabelStatus TryPlan(long deviceBytes, FormatOptions options, out DeviceGeometry geometry,
-        out string text)
+        out string text) =>
+        options.HasMargins && deviceBytes >= Margins.MinDeviceBytes
+        && TryPlan(deviceBytes, options, Margins.HeadBytes, Margins.TailBytes, out geometry, out text) is LabelStatus.Ok
+            ? LabelStatus.Ok
+            : TryPlan(deviceBytes, options, HeaderBlock.AreaBytes, HeaderBlock.AreaBytes, out geometry, out text);
+
+    /// <param name="headBytes">Bytes before the first part.</param>
+    /// <param name="tailBytes">Least bytes behind the last part.</param>
+    private static LabelStatus TryPlan(long deviceBytes, FormatOptions options, long headBytes, long tailBytes,
+        out DeviceGeometry geometry, out string text)
     {
         geometry = default;
         text = "";
@@ -45,7 +55,7 @@ internal readonly record struct DeviceGeometry(
             text = $"the number of shards must be 1 to {MaxShards} (1 for a monitor), not {options.Shards}";
             return LabelStatus.Invalid;
         }
-        long part = Math.Max(0, (deviceBytes - (2 * Unit)) / options.Shards / Unit * Unit);
+        long part = Math.Max(0, (deviceBytes - headBytes - tailBytes) / options.Shards / Unit * Unit);
         if (part > MaxPartBytes)
         {
             text =
@@ -83,7 +93,7 @@ internal readonly record struct DeviceGeometry(
                 + $"fewer shards";
             return LabelStatus.TooSmall;
         }
-        geometry = new DeviceGeometry(Unit, part, Unit, segment, (int)(log / segment), Unit + log, data);
+        geometry = new DeviceGeometry(headBytes, part, Unit, segment, (int)(log / segment), Unit + log, data);
         return LabelStatus.Ok;
     }
 }

@@ -14,14 +14,19 @@ internal sealed record ForeignData(string What, long Offset)
     /// <summary>Number of bytes that are examined. Tools that clear a device clear at least this much.</summary>
     public const int LookedAtBytes = (int)Units.MiB;
 
+    public const string Gpt = "a GPT partition table";
+    public const string Md = "a member of a Linux RAID";
+
     private const string Unknown = "data that is not zero";
 
     /// <summary>The first bytes of a blobstore of SPDK.</summary>
     public static ReadOnlySpan<byte> BlobStoreMagic => "SPDKBLOB"u8;
 
-    /// <summary>True if the data is a shard's superblock. <see cref="What"/> assumes that its labels are gone.
-    /// </summary>
-    public bool IsOurs => Offset == HeaderBlock.AreaBytes + 8 && What != Unknown;
+    public static ReadOnlySpan<byte> MdMagic => [0xFC, 0x4E, 0x2B, 0xA9];
+
+    /// <summary>True if the data is a label, or a shard's superblock.</summary>
+    public bool IsOurs => Offset is HeaderBlock.MagicAt or (HeaderBlock.AreaBytes + HeaderBlock.MagicAt)
+        && What != Unknown;
 
     /// <summary>Pages of 4, 8, 16 and 64 KiB.</summary>
     private static ReadOnlySpan<int> SwapPages => [4096, 8192, 16384, 65536];
@@ -51,7 +56,8 @@ internal sealed record ForeignData(string What, long Offset)
     private static ForeignData? FindOurs(ReadOnlySpan<byte> head) =>
         At(head, MkfsMark.OffsetBytes + 8, "FSTBMKFS"u8, "the mark of another mkfs that was cut short")
         ?? At(head, HeaderBlock.AreaBytes + 8, "FSTBSHRD"u8,
-            "a fastblock device without its labels, or what an mkfs left that was cut short");
+            "a fastblock device without its labels, or what an mkfs left that was cut short")
+        ?? At(head, HeaderBlock.MagicAt, "FSTBLABL"u8, "a fastblock device");
 
     private static ForeignData? FindVolume(ReadOnlySpan<byte> head)
     {
@@ -60,8 +66,9 @@ internal sealed record ForeignData(string What, long Offset)
             if (At(head, sector * Units.SectorBytes, "LABELONE"u8, "an LVM physical volume") is { } lvm) { return lvm; }
         }
         return At(head, 0, [(byte)'L', (byte)'U', (byte)'K', (byte)'S', 0xBA, 0xBE], "an encrypted LUKS volume")
-            ?? At(head, 0, [0xFC, 0x4E, 0x2B, 0xA9], "a member of a Linux RAID")
-            ?? At(head, 4096, [0xFC, 0x4E, 0x2B, 0xA9], "a member of a Linux RAID")
+            ?? At(head, 0, MdMagic, Md)
+            ?? At(head, 4096, MdMagic, Md)
+            ?? At(head, 16384, [1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], "a member of a ZFS pool")
             ?? At(head, 0, BlobStoreMagic, "a blobstore of SPDK")
             ?? At(head, 0, "bluestore block device"u8, "a Ceph BlueStore device");
     }
@@ -86,11 +93,12 @@ internal sealed record ForeignData(string What, long Offset)
     /// <summary>Finds a partition table. This comes last: a boot sector may also belong to a file system, and
     /// a GPT follows an MBR.</summary>
     private static ForeignData? FindPartitions(ReadOnlySpan<byte> head) =>
-        At(head, 512, "EFI PART"u8, "a GPT partition table")
-        ?? At(head, 4096, "EFI PART"u8, "a GPT partition table")
+        At(head, 512, "EFI PART"u8, Gpt)
+        ?? At(head, 4096, "EFI PART"u8, Gpt)
         ?? At(head, 510, [0x55, 0xAA], "an MBR partition table or boot sector");
 
-    private static ForeignData? At(ReadOnlySpan<byte> head, int offset, ReadOnlySpan<byte> magic, string what) =>
+    /// <summary>Returns the description if the magic lies at the offset.</summary>
+    public static ForeignData? At(ReadOnlySpan<byte> head, int offset, ReadOnlySpan<byte> magic, string what) =>
         offset + magic.Length <= head.Length && head.Slice(offset, magic.Length).SequenceEqual(magic)
             ? new ForeignData(what, offset) : null;
 }

@@ -24,6 +24,9 @@ internal sealed record FormatOptions
     /// <summary>Segment size of the log in bytes; 0 = log / 16, a power of two within [1 MiB, 4 MiB].</summary>
     public int SegmentBytes { get; init; }
 
+    /// <summary>True = the shards stay out of the <see cref="Margins"/>, if the device is large enough.</summary>
+    public bool HasMargins { get; init; }
+
     /// <summary>Time of the format in milliseconds since 1970, for people only.</summary>
     public long CreatedWallMillis { get; init; }
 

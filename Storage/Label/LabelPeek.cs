@@ -36,18 +36,20 @@ internal static class LabelPeek
         return Errno.None;
     }
 
-    /// <summary>Finds the signature of another program on a device with a label. Such a program overwrites only some
+    /// <summary>Finds the data of another program on a device with a label. Such a program overwrites only some
     /// copies of the label.</summary>
     /// <returns>Null if there is none, or the device cannot be read.</returns>
     public static ForeignData? OtherUseOf(string path)
     {
-        const int Bytes = 2 * HeaderBlock.AreaBytes;
         int fd = Open(path);
         if (fd < 0) { return null; }
         using SafeFileHandle file = new(fd, ownsHandle: true);
-        using AlignedMemory memory = new(Bytes);
-        Span<byte> head = memory.Span(0, Bytes);
-        return Read(file, head, 0) is Errno.None ? ForeignData.FindSignature(head) : null;
+        using AlignedMemory memory = new(2 * OtherUse.HeadBytes);
+        Span<byte> head = memory.Span(0, OtherUse.HeadBytes), tail = memory.Span(head.Length, head.Length);
+        if (Libc.fstat(fd, out FileStatus status) != 0 || Read(file, head, 0) is not Errno.None) { return null; }
+        long bytes = UringFile.SizeOf(fd, status.IsBlockDevice), from = OtherUse.TailOffset(bytes);
+        bool hasTail = from >= head.Length && ReadSome(file, tail, from) == bytes - from;
+        return OtherUse.Find(head, hasTail ? tail[..(int)(bytes - from)] : [], bytes);
     }
 
     private static int Open(string path)
@@ -58,15 +60,19 @@ internal static class LabelPeek
         return fd < 0 && Libc.LastErrno is Errno.Invalid ? Libc.open(path, Flags, 0) : fd;
     }
 
-    private static Errno Read(SafeFileHandle file, Span<byte> block, long offset)
+    private static Errno Read(SafeFileHandle file, Span<byte> block, long offset) =>
+        ReadSome(file, block, offset) == block.Length ? Errno.None : Errno.Io;
+
+    /// <returns>The bytes that were read; 0 after an error.</returns>
+    private static int ReadSome(SafeFileHandle file, Span<byte> block, long offset)
     {
         try
         {
-            return RandomAccess.Read(file, block, offset) == block.Length ? Errno.None : Errno.Io;
+            return RandomAccess.Read(file, block, offset);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return Errno.Io;
+            return 0;
         }
     }
 }

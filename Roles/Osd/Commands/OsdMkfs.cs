@@ -49,6 +49,7 @@ internal static class OsdMkfs
             NodeId = result.Id,
             Device = device,
             Shards = (int)result.Shards,
+            HasMargins = true,
             CreatedWallMillis = session.Reactor.Clock.WallMillis,
             Force = force,
         };
@@ -80,9 +81,15 @@ internal static class OsdMkfs
         SizeBytes = sizeBytes,
     };
 
-    /// <summary>Writes the key, then superblocks, empty logs and the label: an OSD with a label has its key.</summary>
+    /// <summary>Clears the margins. Writes the key, then superblocks, empty logs and the label: an OSD with a label
+    /// has its key.</summary>
     public static async ReactorTask FormatAsync(Reactor reactor, IBlockDevice device, Registered osd)
     {
+        Errno cleared = await Margins.ClearAsync(device);
+        if (cleared is not Errno.None)
+        {
+            throw OperatorException.FromErrno(cleared, "osd mkfs: the ends of the device cannot be cleared");
+        }
         Errno written = osd.Key is null ? Errno.None
             : await osd.Key.WriteAsync(device, osd.Format.Device, device.SizeBytes);
         if (written is not Errno.None)

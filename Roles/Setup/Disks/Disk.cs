@@ -40,7 +40,7 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
         }
     }
 
-    /// <summary>Clears the first and the last MiB of an OSD's device, after which it counts as empty. A
+    /// <summary>Clears both ends of an OSD's device, after which it counts as empty, for blkid too. A
     /// label goes last, so that the device is recognised until then.</summary>
     public static void Clear(string path)
     {
@@ -54,6 +54,9 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
     {
         using AlignedMemory zeros = new(ForeignData.LookedAtBytes);
         const int Bytes = ForeignData.LookedAtBytes, Area = HeaderBlock.AreaBytes;
+        // Without margins, the data of clients would still look like signatures.
+        Errno cleared = await Margins.ClearAsync(device);
+        if (cleared is not Errno.None) { return cleared; }
         (long, int)[] parts = [(0, Bytes), (device.SizeBytes - Bytes, Bytes - Area), (device.SizeBytes - Area, Area)];
         foreach ((long offset, int bytes) in parts)
         {

@@ -84,8 +84,8 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
             HostPaths.Delete(environment);
         }
         throw new OperatorException(ExitCode.Failed, $"{DeviceOf(osd)} does not lead to {device}, the disk of "
-            + $"{osd.Name}. udev skips a disk for which 'wipefs {device}' lists anything, and FASTBLOCK_DEVICE in "
-            + $"{environment} wins over its link. Remove the cause, and repeat the command");
+            + $"{osd.Name}. udev skips a disk for which 'fastblock inspect --udev {device}' shows another use, and "
+            + $"FASTBLOCK_DEVICE in {environment} wins over its link. Remove the cause, and repeat the command");
     }
 
     /// <summary>Gives a gateway that is about to start the name of its host: the host may forget no other.</summary>

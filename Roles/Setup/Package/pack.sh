@@ -49,7 +49,7 @@ root=$work/common
 install -D -m 755 "$executable" "$root/usr/bin/fastblock"
 copy "$files/units" lib/systemd/system
 put "$files/sysusers.conf" lib/sysusers.d/fastblock.conf
-put "$files/69-fastblock.rules" lib/udev/rules.d/69-fastblock.rules
+for rule in "$files"/*.rules; do put "$rule" "lib/udev/rules.d/${rule##*/}"; done
 put "$files/completion/fastblock.bash" share/bash-completion/completions/fastblock
 put "$files/completion/fastblock.zsh" share/zsh/site-functions/_fastblock
 put "$files/completion/fastblock.fish" share/fish/vendor_completions.d/fastblock.fish

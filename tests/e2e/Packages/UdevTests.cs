@@ -47,6 +47,23 @@ public sealed class UdevTests
         Shell.Fastblock("inspect", "--udev", Path.GetDirectoryName(store)!).Refused(2, "neither");
     }
 
+    /// <summary>A guest writes blocks that look like those of VMFS, until the first MiBs of the log are full of
+    /// them.</summary>
+    [Needs("fio", "blkid", "mkswap")]
+    public void No_data_of_a_client_looks_like_a_signature_but_another_use_of_the_device_does()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "256M", "--pgs", "1");
+        _ = Shell.Run("fio", "--name=signatures", "--ioengine=nbd", $"--uri={cluster.NbdUri}", "--rw=write", "--bs=32k",
+            "--iodepth=16", "--size=6m", "--buffer_pattern=0x0dd001c0").Ok();
+        cluster.Stop();
+        string osd = Path.Combine(cluster.Root, "osd.0.img");
+        CommandResult probed = Shell.Run("env", "PATH=/usr/sbin:/sbin:/usr/bin:/bin", "blkid", "--probe", osd);
+        Assert.Equal((2, ""), (probed.Code, probed.Output + probed.Error));
+        Assert.DoesNotMatch("OTHER_USE", UdevProperties.Of(osd));
+        _ = Shell.Run("env", "PATH=/usr/sbin:/sbin:/usr/bin:/bin", "mkswap", osd).Ok();
+        Assert.Matches("\nFASTBLOCK_OTHER_USE=swap space\n", UdevProperties.Of(osd));
+    }
+
     private static string NewStore()
     {
         string store = Path.Combine(TestPackages.NewFolder(), "mon.img");
