@@ -46,7 +46,7 @@ internal static class Program
             Console.Error.WriteLine($"fastblock: {denied.Message}");
             return (int)ExitCode.Permission;
         }
-        catch (IOException failure) // a full disk, a closed pipe
+        catch (Exception failure) when (failure is IOException or OutOfMemoryException) // a full disk, a closed pipe
         {
             Console.Error.WriteLine($"fastblock: {failure.Message}");
             return (int)ExitCode.Failed;

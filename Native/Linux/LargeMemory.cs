@@ -17,7 +17,7 @@ internal static unsafe class LargeMemory
             Libc.MAP_PRIVATE | Libc.MAP_ANONYMOUS | Libc.MAP_NORESERVE, -1, 0);
         if (memory == Libc.MAP_FAILED)
         {
-            throw new InsufficientMemoryException($"{bytes} bytes of memory cannot be mapped");
+            throw new InsufficientMemoryException($"the kernel refuses {bytes / Units.MiB} MiB of memory for a device");
         }
         Advise(memory, bytes);
         return (byte*)memory;

@@ -38,7 +38,7 @@ internal sealed unsafe class BufferPool : IBufferOwner, IDisposable
         long total = 0;
         foreach ((int bytes, int count) in classes) { total += (long)bytes * count; }
         RegionBytes = total;
-        _region = (byte*)NativeMemory.AlignedAlloc((nuint)total, Units.BlockBytes);
+        _region = Allocate(total);
         LargeMemory.Advise(_region, total);
         long at = 0;
         for (int c = 0; c < classes.Length; c++)
@@ -111,6 +111,18 @@ internal sealed unsafe class BufferPool : IBufferOwner, IDisposable
     public void AddReclaimer(Action reclaim) => _reclaimers.Add(reclaim);
 
     public void RemoveReclaimer(Action reclaim) => _reclaimers.Remove(reclaim);
+
+    private static byte* Allocate(long bytes)
+    {
+        try
+        {
+            return (byte*)NativeMemory.AlignedAlloc((nuint)bytes, Units.BlockBytes);
+        }
+        catch (OutOfMemoryException)
+        {
+            throw new InsufficientMemoryException($"the kernel refuses {bytes / Units.MiB} MiB of memory for buffers");
+        }
+    }
 
     private void Guarantee(BufferUse use, int sizeClass, int count) =>
         _guaranteed[((int)use * _classCount.Length) + sizeClass] = count;

@@ -97,6 +97,7 @@ internal static class NbdCommand
                     "--take-over makes no sense with --read-only, which owns nothing");
             }
             CoreMask.Require(options.CoreMask);
+            FrontEndBuffers.Fit("nbd", options.CoreMask);
             return ClusterSession.Run(config, json: false, CommonOptions.TimeoutOf(parsed),
                 session => NbdService.RunAsync(session, options), FrontEndBuffers.Classes);
         });

@@ -91,7 +91,7 @@ internal sealed class VstartCluster : IDisposable
         if (_options.Detach)
         {
             Say(
-                $"the cluster continues in the background; end it with: fastblock vstart stop --dir "
+                $"the cluster continues in the background; end it with: {VstartReport.Command} vstart stop --dir "
                     + $"{ShellText.Quote(_options.Directory)}");
             return ExitCode.Ok;
         }
@@ -101,7 +101,7 @@ internal sealed class VstartCluster : IDisposable
             if (_servers.ReportDeaths())
             {
                 Say(
-                    $"start what is missing with: fastblock vstart --detach --no-bench --dir "
+                    $"start what is missing with: {VstartReport.Command} vstart --detach --no-bench --dir "
                         + $"{ShellText.Quote(_options.Directory)}");
             }
         }
@@ -127,6 +127,7 @@ internal sealed class VstartCluster : IDisposable
         bool hasServers = _directory.Servers().Exists(_servers.IsRunning);
         _settings = VstartPlan.Decide(_options, _directory, hasServers);
         VstartKeys.Check(_settings, _directory);
+        VstartMemory.Require(_settings, Math.Max(Mons.Count, _options.Mons ?? 1), MemoryLimit.Own);
         RequireFreeNbdPort();
         return hasServers;
     }

@@ -21,8 +21,8 @@ internal static class VstartCommand
         Option<int?> shards = Number("--shards", "Shards of every OSD (default 1).");
         Option<string?> size = new("--size")
         {
-            Description = "Size of each OSD's device (default 4G); image vol/demo gets half of the pool's room, at "
-                + "most 8G.",
+            Description = "Size of each OSD's device (default 4G, or less if memory devices would not fit); image "
+                + "vol/demo gets half of the pool's room, at most 8G.",
             HelpName = "SIZE",
         };
         Option<string?> device = new("--device")

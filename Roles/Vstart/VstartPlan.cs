@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
@@ -68,6 +69,7 @@ internal static class VstartPlan
     {
         int osds = options.Osds ?? before.Osds;
         int replicasDefault = osds >= VstartOptions.ReplicasDefault ? VstartOptions.ReplicasDefault : 1;
+        bool inMemory = options.InMemory ?? before.InMemory;
         VstartSettings settings = before with
         {
             Osds = osds,
@@ -75,8 +77,9 @@ internal static class VstartPlan
                 ?? (before.Replicas is > 0 and int replicas && replicas <= osds ? replicas : replicasDefault),
             Pgs = options.Pgs ?? before.Pgs,
             Shards = options.Shards ?? before.Shards,
-            SizeBytes = options.SizeBytes ?? before.SizeBytes,
-            InMemory = options.InMemory ?? before.InMemory,
+            SizeBytes = options.SizeBytes
+                ?? (inMemory ? VstartMemory.DeviceBytes(before.SizeBytes, osds, MemoryLimit.Own) : before.SizeBytes),
+            InMemory = inMemory,
             Keys = VstartKeys.Wanted,
             MonAddresses = [],
             MetricsPorts = new(StringComparer.Ordinal),

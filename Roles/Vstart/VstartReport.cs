@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Vstart;
 
@@ -42,6 +43,9 @@ internal sealed class VstartReport(VstartDirectory directory, VstartSettings set
         json.WriteEndObject();
     }, _ => { });
 
+    /// <summary>The word that runs fastblock in the user's shell.</summary>
+    public static string Command => IsInPath() ? "fastblock" : ShellText.Quote(PathFromHere());
+
     /// <summary>Prints the report for people. The cluster's status has been printed before.</summary>
     public void PrintText()
     {
@@ -54,7 +58,7 @@ internal sealed class VstartReport(VstartDirectory directory, VstartSettings set
               qemu-img info {NbdUri}
               sudo nbd-client -N {image} {NbdAddress.Replace(":", " ", StringComparison.Ordinal)} /dev/nbd0
             {NvmfLine}command line:
-              fastblock --config {ShellText.Quote(directory.Config)} status
+              {Command} --config {ShellText.Quote(directory.Config)} status
             {KeyLine}status page:
               {PageUrl}
             metrics for Prometheus:
@@ -66,6 +70,16 @@ internal sealed class VstartReport(VstartDirectory directory, VstartSettings set
         output.WriteLine($"logs and pid files: {directory.Root}/logs, {directory.Root}/pids");
         output.WriteLine();
         output.Flush();
+    }
+
+    private static bool IsInPath() => Array.Exists((Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'),
+        folder => File.Exists(Path.Combine(folder, "fastblock")));
+
+    private static string PathFromHere()
+    {
+        string path = Path.GetRelativePath(Environment.CurrentDirectory, OwnExecutable.Path);
+        return path.StartsWith("../", StringComparison.Ordinal) ? OwnExecutable.Path
+            : path.Contains('/', StringComparison.Ordinal) ? path : $"./{path}";
     }
 
     private bool HasKey => VstartKeys.AreUsed(settings, directory);

@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using System.IO;
+using System.Security.Cryptography;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -22,6 +23,24 @@ public sealed class MemoryTests
         long before = Resident(cluster, "mon.0");
         for (int i = 0; i < 60; i++) { _ = cluster.Cli("status").Ok(); }
         Assert.InRange(Resident(cluster, "mon.0") - before, long.MinValue, 6 * MiB);
+    }
+
+    /// <summary>The limit on data refuses large mappings, as a small machine does.</summary>
+    [Needs("nbdcopy")]
+    public void Every_server_works_in_little_memory_and_says_when_there_is_too_little()
+    {
+        static string[] Within(int mib) => ["sh", "-c", $"ulimit -d {mib << 10} && exec \"$@\"", "-", Binary.Path];
+        static CommandResult Run(string[] command) => Shell.Run(command[0], command[1..]);
+        using VstartCluster cluster =
+            VstartCluster.Over(Path.Combine(Directory.CreateTempSubdirectory("fb").FullName, "c"), _ => []);
+        string[] vstart = ["vstart", "--dir", cluster.Root, "--no-bench", "--detach", "--nbd-port", "0", "--nvmf",
+            "--size", "256M", "--pgs", "4"];
+        Run([.. Within(150), .. vstart]).Refused(5, "MiB of memory, but 'ulimit -d' is 150 MiB");
+        _ = Run([.. Within(500), .. vstart]).Ok();
+        string data = Path.Combine(cluster.Root, "data");
+        File.WriteAllBytes(data, RandomNumberGenerator.GetBytes(64 << 20));
+        _ = Shell.Run("sh", "-c", "nbdcopy --request-size=33554432 \"$1\" \"$2\" && nbdcopy --request-size=33554432 "
+            + "\"$2\" \"$1.read\" && cmp --bytes=64M \"$1\" \"$1.read\"", "-", data, cluster.NbdUri).Ok();
     }
 
     private static long Resident(VstartCluster cluster, string server)

@@ -103,6 +103,7 @@ internal static class NvmfCommand
                 throw new OperatorException(ExitCode.Usage, "--nqn and --read-only need an image: POOL/IMAGE");
             }
             CoreMask.Require(options.CoreMask);
+            FrontEndBuffers.Fit("nvmf", options.CoreMask);
             return ClusterSession.Run(config, json: false, CommonOptions.TimeoutOf(parsed),
                 session => NvmfService.RunAsync(session, options), FrontEndBuffers.Classes);
         });

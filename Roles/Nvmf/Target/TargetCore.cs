@@ -16,9 +16,6 @@ namespace Fastblock.Roles.Nvmf.Target;
 /// <summary>One core of a gateway: its connections, and the buffers that they share. Belongs to its reactor.</summary>
 internal sealed class TargetCore : IIterationHook
 {
-    /// <summary>Part of the buffers for data that comes with commands.</summary>
-    private const long CapsuleBytes = FrontEndBuffers.BudgetBytes / 4;
-
     /// <summary>Buffer bytes that each connection may use at any time: its largest transfer.</summary>
     private const long GuaranteedBytes = NvmfLimits.TransferBytes;
 
@@ -45,6 +42,9 @@ internal sealed class TargetCore : IIterationHook
         Exchanges = new Exchanges(reactor);
         reactor.AddIterationHook(this);
     }
+
+    /// <summary>Part of the buffers for data that comes with commands.</summary>
+    private static long CapsuleBytes => FrontEndBuffers.BudgetBytes / 4;
 
     public Reactor Reactor { get; }
     public int Index { get; }

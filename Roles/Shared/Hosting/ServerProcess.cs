@@ -30,7 +30,10 @@ internal sealed class ServerProcess : IDisposable
 
     public ServerProcess(ServerProcessOptions options)
     {
-        int index = 0;
+        int index = 0, reactors = Math.Max(1, BitOperations.PopCount(options.CoreMask));
+        options = options with { Buffers = PoolSizes.Fit(options.Buffers, reactors, MemoryLimit.Own) };
+        PoolSizes.Require(options.Name, PoolSizes.BaseBytes + (reactors * PoolSizes.BytesOf(options.Buffers)),
+            MemoryLimit.Own);
         for (ulong mask = options.CoreMask == 0 ? 1 : options.CoreMask; mask != 0; mask &= mask - 1)
         {
             int? core = options.CoreMask == 0 ? null : BitOperations.TrailingZeroCount(mask);
@@ -175,6 +178,7 @@ internal sealed class ServerProcess : IDisposable
     private sealed class Call(Func<ReactorTask> work, Action<string> fail) : IRunnable
     {
         public void Run() =>
-            work().Forget(error => fail(error is OperatorException ? error.Message : error.ToString()));
+            work().Forget(error =>
+                fail(error is OperatorException or OutOfMemoryException ? error.Message : error.ToString()));
     }
 }

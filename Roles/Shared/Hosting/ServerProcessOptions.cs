@@ -16,7 +16,8 @@ internal sealed record ServerProcessOptions
     public WaitStrategy Poll { get; init; } = WaitStrategy.Adaptive;
     public long SpinNanos { get; init; } = ReactorOptions.DefaultSpinNanos;
 
-    /// <summary>Buffers of each reactor, smallest first: bytes of one, and how many.</summary>
+    /// <summary>Buffers of each reactor, smallest first: bytes of one, and how many. A process with little memory gets
+    /// fewer.</summary>
     public (int Bytes, int Count)[] Buffers { get; init; } =
     [
         ((int)(4 * Units.KiB), 4096),

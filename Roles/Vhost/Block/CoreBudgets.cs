@@ -17,5 +17,5 @@ internal sealed class CoreBudgets
     /// <summary>Returns a budget that guarantees each disk one piece of the largest size,
     /// or as much in smaller ones.</summary>
     private static ByteBudget OfPieces(long bytes) =>
-        new(bytes / 4 / BlkRequest.MaxPieceBytes * BlkRequest.MaxPieceCost, BlkRequest.MaxPieceCost);
+        new(bytes / 4 * BlkRequest.MaxPieceCost / BlkRequest.MaxPieceBytes, BlkRequest.MaxPieceCost);
 }

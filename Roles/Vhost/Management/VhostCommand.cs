@@ -67,6 +67,7 @@ internal static class VhostCommand
                 MetricsAddress = parsed.GetValue(metrics) ?? config.Vhost.MetricsAddress,
             };
             CoreMask.Require(options.CoreMask);
+            FrontEndBuffers.Fit("vhost", options.CoreMask);
             return ClusterSession.Run(config, json: false, CommonOptions.TimeoutOf(parsed),
                 session => VhostService.RunAsync(session, options), FrontEndBuffers.Classes);
         });

@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Shared.Client.Sessions;
@@ -12,6 +13,10 @@ internal sealed class ByteBudget(long partBytes, long guaranteedBytes)
     private const int Parts = 4;
 
     private readonly long _allBytes = Parts * partBytes;
+
+    /// <summary>Larger work starts when this much is free. A small budget would never have room for it.</summary>
+    private readonly long _largestBytes = Parts * partBytes * 2 / 3;
+
     private readonly long _partBytes = Sabotage.Is(SabotageKind.BudgetWithoutShares) ? Parts * partBytes : partBytes;
     private readonly long _guaranteedBytes = Sabotage.Is(SabotageKind.BudgetWithoutShares) ? 0 : guaranteedBytes;
     private readonly RingQueue<BudgetShare> _line = new(16);
@@ -85,7 +90,7 @@ internal sealed class ByteBudget(long partBytes, long guaranteedBytes)
             {
                 // The first share stays first until it has its part. Otherwise shares with much in flight would always
                 // take the free bytes first.
-                if (UnderWayBytes + first.Waiting[0].BudgetBytes > _allBytes) { return; }
+                if (UnderWayBytes + Math.Min(first.Waiting[0].BudgetBytes, _largestBytes) > _allBytes) { return; }
                 TakeNext(first);
             }
             _ = _line.PopFront();

@@ -6,6 +6,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Shared.Client.Sessions;
 
@@ -44,7 +45,7 @@ internal sealed class ClientReactor : IDisposable
         WaitStrategy strategy = WaitStrategy.Adaptive, (int Bytes, int Count)[]? classes = null)
     {
         BootClock clock = new();
-        BufferPool buffers = new(classes ?? BufferClasses);
+        BufferPool buffers = new(classes ?? PoolSizes.Fit(BufferClasses, reactors: 1, MemoryLimit.Own));
         // Short-lived: registering 100 MiB of buffers would cost more than it saves.
         Errno error = UringEventSource.TryCreate(clock, buffers, new UringOptions { WithoutRegisteredBuffers = true },
             out UringEventSource? source, out string whyNot);

@@ -1,24 +1,56 @@
+using System;
+using System.Numerics;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Shared.Client.Sessions;
 
-/// <summary>Buffers of a process that serves images, and the budget that all of its clients share.</summary>
+/// <summary>Buffers of each core of a process that serves images, and the budget that its clients share.</summary>
 internal static class FrontEndBuffers
 {
-    /// <summary>Budget of all clients together; at least the largest request.</summary>
-    public const long BudgetBytes = 48 * Units.MiB;
+    private const long MaxBudgetBytes = 48 * Units.MiB;
+    private const long MinBudgetBytes = 4 * Units.MiB;
 
-    /// <summary>Size classes of the buffers. Each size covers the budget when all requests are just too large for
-    /// the next smaller one, and adds some buffers for arriving replies. Without those, the acknowledgements
+    /// <summary>Buffers for a request of 32 MiB in the smallest objects, and for some others beside it.</summary>
+    private const long MinMediumBuffers = 528;
+
+    /// <summary>Buffers for a request of 32 MiB in the largest parts, and for some others beside it.</summary>
+    private const long MinSpareBuffers = 96;
+
+    /// <summary>Budget of all clients of a core together.</summary>
+    public static long BudgetBytes { get; private set; } = MaxBudgetBytes;
+
+    public static (int Bytes, int Count)[] Classes => ClassesOf(BudgetBytes);
+
+    /// <summary>Chooses the budget of this process. Called once, before any pool is made.</summary>
+    /// <param name="role">Name of the server, for the refusal where memory lacks.</param>
+    /// <param name="coreMask">Cores of the server; 0 = one.</param>
+    public static void Fit(string role, ulong coreMask) =>
+        BudgetBytes = BudgetOf(role, Math.Max(1, BitOperations.PopCount(coreMask)), MemoryLimit.Own);
+
+    /// <summary>Returns the largest budget whose pools fit into the memory, or else the smallest.</summary>
+    internal static long BudgetOf(string role, int cores, MemoryLimit memory)
+    {
+        // Untouched buffers cost nothing: ordinary loads touch the budget in two or three classes.
+        PoolSizes.Require(role, PoolSizes.BaseBytes + (cores * 3 * MinBudgetBytes), memory);
+        long budget = MaxBudgetBytes;
+        while (budget > MinBudgetBytes && !PoolSizes.Fits(ClassesOf(budget), cores, memory)) { budget -= Units.MiB; }
+        return budget;
+    }
+
+    /// <summary>Returns the size classes of the buffers. Each size covers the budget when all requests are just too
+    /// large for the next smaller one, and adds some buffers for arriving replies. Without those, the acknowledgements
     /// behind a reply, which free other buffers, could not arrive. When the budget is used up, each virtual disk
-    /// may exceed it by 4 MiB and each NBD connection by 2 MiB. The largest size has enough for 256 of these.
-    /// Untouched memory costs nothing.</summary>
-    public static readonly (int Bytes, int Count)[] Classes =
+    /// may exceed it by 4 MiB and each NBD connection by 2 MiB. With the largest budget, the largest size has enough
+    /// for 256 of these.</summary>
+    internal static (int Bytes, int Count)[] ClassesOf(long budgetBytes) =>
     [
-        ((int)(4 * Units.KiB), 8192),
-        ((int)(16 * Units.KiB), (int)(BudgetBytes / (4 * Units.KiB))),
-        ((int)(64 * Units.KiB), (int)(BudgetBytes / (16 * Units.KiB))),
-        ((int)(128 * Units.KiB), (int)(BudgetBytes / (64 * Units.KiB))),
-        ((int)(512 * Units.KiB), (int)(BudgetBytes / (128 * Units.KiB)) + 1024),
+        ((int)(4 * Units.KiB), (int)Math.Max(2048, 8192 * budgetBytes / MaxBudgetBytes)),
+        ((int)(16 * Units.KiB), (int)(budgetBytes / (4 * Units.KiB))),
+        ((int)(64 * Units.KiB), (int)Math.Max(MinMediumBuffers, budgetBytes / (16 * Units.KiB))),
+        ((int)(128 * Units.KiB), (int)(budgetBytes / (64 * Units.KiB))),
+        ((int)(512 * Units.KiB),
+            (int)((budgetBytes / (128 * Units.KiB)) + Math.Max(MinSpareBuffers, 1024 * budgetBytes / MaxBudgetBytes))),
     ];
 }
