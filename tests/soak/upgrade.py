@@ -5,7 +5,8 @@ Three monitors and three OSDs on files. Two NBD servers, one of each release, ca
 them and verifies, pass after pass. The old one is stopped before keys are required. The new one starts without a key,
 finds its file after 'auth add', and works until after 'auth require'. Each load must finish a further pass after
 each step, and any failed I/O ends the script with an error.
---old is the executable of the older release; the new one is out/fastblock or $FASTBLOCK_BINARY."""
+It starts from each release in turn, which tests/e2e/guest/released.sh builds once. --old names one version, or any
+older executable. The new one is out/fastblock or $FASTBLOCK_BINARY."""
 
 import argparse
 import os
@@ -16,6 +17,7 @@ import threading
 import cluster as servers
 
 NEW = servers.BINARY
+RELEASES = ["0.1.0", "0.2.0"]
 
 
 class Load(threading.Thread):
@@ -76,11 +78,15 @@ def upgrade(cluster, name):
     cluster.until(cluster.is_whole, f"all PGs to be clean after {name}")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--old", required=True)
-    options = parser.parse_args()
-    servers.BINARY = options.old
+def executable_of(old: str) -> str:
+    if old not in RELEASES:
+        return old
+    script = os.path.join(servers.HERE, "..", "e2e", "guest", "released.sh")
+    return subprocess.run(["bash", script, old], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+
+
+def upgrade_from(executable: str) -> None:
+    servers.BINARY = executable
     cluster = servers.Cluster(mons=3, osds=3, size="700M", network=False)
     keep = True
     try:
@@ -88,7 +94,7 @@ def main():
         for image in ("vol/a", "vol/b"):
             cluster.cli("image", "create", image, "--size", "64M")
         cluster.until(cluster.is_whole, "all PGs to be clean")
-        old, new = Load(cluster, "old", options.old, "vol/a"), Load(cluster, "new", NEW, "vol/b")
+        old, new = Load(cluster, "old", executable, "vol/a"), Load(cluster, "new", NEW, "vol/b")
         done("the start", old, new)
         servers.BINARY = NEW
         for name in cluster.nodes:
@@ -100,7 +106,7 @@ def main():
         cluster.until(lambda: '"last_seen_ms":null' not in cluster.cli("auth", "ls", "new", "--json").replace(" ", ""),
                       "the new client to come with its key")
         done("auth add", old, new)
-        old.finish()  # its release knows no keys
+        old.finish()  # it has no key
         # Refused for as long as a connection without a key is left.
         cluster.until(lambda: "required" in cluster.cli("auth", "require", check=False), "keys to be required")
         done("auth require", new)
@@ -111,6 +117,15 @@ def main():
         keep = False
     finally:
         cluster.close(keep=keep)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--old", metavar="VERSION|FILE")
+    options = parser.parse_args()
+    for old in [options.old] if options.old else RELEASES:
+        print(f"from {old}", flush=True)
+        upgrade_from(executable_of(old))
 
 
 if __name__ == "__main__":

@@ -34,6 +34,7 @@ public sealed class NewHostTests
         PullDisk(guest, load);
         Upgrade(guest, load);
         load.Finish();
+        ReuseDisk(guest);
         Purge(guest);
     }
 
@@ -75,14 +76,14 @@ public sealed class NewHostTests
         init = Regex.Replace(init, @" --(yes|disks \S+|serve \S+)", "");
         Assert.Contains("fastblock join ", guest.Run($"{init} --disks free --yes --serve nvmf --shards 1"),
             StringComparison.Ordinal);
-        // The tests of two hosts run 'join'.
-        foreach (string line in lines.FindAll(line => !Regex.IsMatch(line, "^fastblock (init|join)")))
-        {
-            _ = guest.Run(line);
-        }
         _ = guest.Run($"echo {LateDisk} > {Drivers}/bind && fastblock osd mkfs --device /dev/vdd --timeout 200");
         _ = guest.Await("systemctl is-active fastblock-osd@2");
         Assert.Equal("/dev/vdd", guest.Run("realpath /dev/fastblock/osd-2"));
+        // The tests of two hosts run 'join'. Here one host has all OSDs, and few PGs spare the emulated processor.
+        foreach (string line in lines.FindAll(line => !Regex.IsMatch(line, "^fastblock (init|join)")))
+        {
+            _ = guest.Await(Regex.Replace(line, "^fastblock pool create .*", "$0 --failure-domain osd --pgs 1"));
+        }
     }
 
     /// <summary>Connects and mounts at boot, as docs/operate/nvmf.md says.</summary>
@@ -129,6 +130,15 @@ public sealed class NewHostTests
             load.AwaitMore();
             return !Array.Exists(Show(guest, "WatchdogTimestampMonotonic"), time => Array.IndexOf(fed, time) >= 0);
         });
+    }
+
+    /// <summary>A file system that leaves a label at the end of the disk keeps its OSD from starting.</summary>
+    private static void ReuseDisk(DebianGuest guest)
+    {
+        _ = guest.Run("systemctl stop fastblock-osd@2 && disk=$(realpath /dev/fastblock/osd-2) "
+            + "&& mkfs.ext4 -q -F -E nodiscard -O ^has_journal $disk 8M && udevadm trigger --settle --action=add $disk "
+            + "&& udevadm info $disk | grep ID_FS_TYPE=ext4 && [ ! -e /dev/fastblock/osd-2 ]");
+        Assert.NotEqual(0, guest.Try("systemctl is-active fastblock-osd@2").Code);
     }
 
     private static void Purge(DebianGuest guest)

@@ -18,10 +18,11 @@ public sealed class OwnUnitsTests
     [Needs("qemu-system-x86_64", "busybox", "cpio", "gcc", "debugfs", "dpkg-deb", "readelf", "git")]
     public void The_package_takes_over_the_first_release_under_load_with_its_devices_where_they_are()
     {
-        string released = TestPackages.Released;
+        string released = TestPackages.Released("0.1.0");
         using DebianGuest guest = new(disks: 2, TestPackages.Deb, released,
             RepositoryFiles.PathOf("docs", "fastblock-vhost.service"));
         MakeByHand(guest, Path.GetFileName(released));
+        ForgeSignatures(guest);
         SteadyLoad load = guest.Load("/var/lib/fastblock/vhost/vm");
         string pids = guest.Run($"systemctl show --value --property=MainPID {OldUnits}");
 
@@ -42,6 +43,7 @@ public sealed class OwnUnitsTests
         AwaitHealth(guest, load);
         Replace(guest, load, "my-osd", "osd-2", $"FASTBLOCK_OPTIONS={Address}:7410\\nFASTBLOCK_DEVICE=/srv/osd.img",
             "enable --now fastblock-osd@2");
+        RequireOwnDisks(guest);
         _ = guest.Run("systemctl reenable fastblock-vhost && systemctl restart fastblock-vhost");
         load.Finish();
 
@@ -77,6 +79,36 @@ public sealed class OwnUnitsTests
         _ = guest.Run($"fastblock image create vol/vm --size 16M {Patient}");
         _ = guest.Await("[ -S /var/lib/fastblock/vhost/rpc.sock ]");
         _ = guest.Run($"fastblock vhost disk create vm vol/vm {Patient}");
+    }
+
+    /// <summary>Puts into the last units of both disks what a client's data may be there: the signatures of a RAID and
+    /// of ZFS. A rule in the place of those of md, btrfs and LVM asks blkid again, and takes what it finds.</summary>
+    private static void ForgeSignatures(DebianGuest guest)
+    {
+        const string Put = "dd conv=notrunc,fsync status=none bs=512";
+        const long Sectors = 2 << 20;
+        _ = guest.Run($"printf 'Promise Technology, Inc.' | {Put} of=/dev/vdb seek={Sectors - 399}");
+        _ = guest.Run($"for i in 0 2 4 6; do printf '\\x0c\\xb1\\xba' | {Put} of=/dev/vdc "
+            + $"seek=$(({Sectors - 768} + i)); done");
+        Assert.Equal("promise_fasttrack_raid_member\nzfs_member",
+            guest.Run("blkid --probe --output value --match-tag TYPE /dev/vdb /dev/vdc"));
+        _ = guest.Run("""mkdir -p /etc/udev/rules.d && printf '%s\n' 'KERNEL=="vd[bc]", IMPORT{builtin}="blkid"' """
+            + """'ENV{ID_FS_TYPE}=="*_member", SYMLINK+="taken/%k"' > /etc/udev/rules.d/64-other.rules """
+            + "&& udevadm control --reload && udevadm trigger --settle /dev/vdb /dev/vdc");
+        Assert.Equal("vdb\nvdc", guest.Run("ls /dev/taken"));
+    }
+
+    /// <summary>The forged signatures stop no OSD, and other rules do not see them.</summary>
+    private static void RequireOwnDisks(DebianGuest guest)
+    {
+        const string Pids = "systemctl show --value --property=MainPID fastblock-osd@0 fastblock-osd@1";
+        string pids = guest.Run(Pids);
+        _ = guest.Run("udevadm trigger --settle /dev/vdb /dev/vdc");
+        Assert.Equal("/dev/vdb\n/dev/vdc", guest.Run("realpath /dev/fastblock/osd-[01]"));
+        Assert.Equal("fastblock\nfastblock",
+            guest.Run("udevadm info --query=property --property=ID_FS_TYPE --value /dev/vdb /dev/vdc"));
+        Assert.Equal("", guest.Run("find /dev -path '/dev/taken/*'"));
+        Assert.Equal(pids, guest.Run(Pids));
     }
 
     private static void Replace(DebianGuest guest, SteadyLoad load, string old, string name, string variables,

@@ -7,7 +7,7 @@ using Fastblock.Tests.Unit.Config;
 
 namespace Fastblock.Tests.E2e.Packages;
 
-/// <summary>The commands of the README before its section "Test", as the user of a package types them.</summary>
+/// <summary>The commands of the README before its section "Limits", as the user of a package types them.</summary>
 internal static class ReadmeCommands
 {
     /// <summary>Lines of the blocks that make a cluster of hosts.</summary>
@@ -24,11 +24,12 @@ internal static class ReadmeCommands
     private static IEnumerable<List<string>> Blocks()
     {
         string text = File.ReadAllText(RepositoryFiles.PathOf("README.md"));
-        string[] parts = text[..text.IndexOf("\n## Test", StringComparison.Ordinal)].Split("```");
+        string[] parts = text[..text.IndexOf("\n## Limits", StringComparison.Ordinal)].Split("```");
         for (int i = 1; i < parts.Length; i += 2)
         {
             yield return [.. parts[i].Split('\n').Skip(1)
-                .Select(line => Regex.Replace(line, @"(^|\s)#.*|^sudo |(?<=^|^sudo )out/(?=fastblock )", "").Trim())
+                .Select(line => Regex.Replace(line, @"(^|\s)#.*|^sudo |^sh build\.ps1 && |out/(?=fastblock )", "")
+                    .Trim())
                 .Where(line => !Regex.IsMatch(line, @"^($|(git|cd|sh|dotnet|apt|dnf|export) )"))];
         }
     }

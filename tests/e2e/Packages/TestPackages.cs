@@ -28,16 +28,14 @@ internal static class TestPackages
     /// <summary>The same executable in a package of a higher version.</summary>
     public static string NextDeb => Next.Value;
 
-    /// <summary>The executable of commit 782b7e7.</summary>
-    public static string Released
+    /// <summary>Returns the executable of a release, such as 0.2.0.</summary>
+    public static string Released(string version)
     {
-        get
-        {
-            CommandResult result = Shell.Run("bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "released.sh"));
-            if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
-            Assert.True(result.Code == 0, result.Error);
-            return result.Output.Trim();
-        }
+        CommandResult result =
+            Shell.Run("bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "released.sh"), version);
+        if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
+        Assert.True(result.Code == 0, result.Error);
+        return result.Output.Trim();
     }
 
     /// <summary>Makes a folder that is deleted when the tests end.</summary>

@@ -1,12 +1,16 @@
 #!/bin/bash
-# released.sh - prints the path of the executable of the first release, commit 782b7e7.
+# released.sh [VERSION] - prints the path of the executable of a release: 0.1.0 (the default) or 0.2.0.
 # It is built from the history of this clone once (2 minutes of processor time), and kept in $XDG_CACHE_HOME/fastblock-guest.
 # Exit code 77: not possible here, the reason is on stderr.
 set -u -o pipefail
-commit=782b7e7
+case ${1:-0.1.0} in
+    0.1.0) commit=782b7e7 ;;
+    0.2.0) commit=e14fa4e ;;
+    *) echo "released.sh: there is no release $1" >&2; exit 2 ;;
+esac
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fastblock-guest
 skip() { echo "released.sh: $*" >&2; exit 77; }
-mkdir -p "$cache" 2> /dev/null && exec 9> "$cache/released.lock" || skip "$cache cannot be written"
+mkdir -p "$cache" 2> /dev/null && exec 9> "$cache/released-$commit.lock" || skip "$cache cannot be written"
 flock 9 # a test waits for a build that was started before it
 if [ ! -e "$cache/fastblock-$commit" ]; then
     top=$(dirname "$0")/../../..
@@ -17,6 +21,6 @@ if [ ! -e "$cache/fastblock-$commit" ]; then
     # No server of the build may outlive it: it would keep the lock.
     dotnet publish "$work/fastblock.csproj" -c Release -o "$work/out" --nologo -v quiet --disable-build-servers \
         -p:RunAnalyzers=false -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:DebugType=none -p:DebugSymbols=false >&2 9>&- || exit 1
-    cp "$work/out/fastblock" "$cache/released.new" && mv "$cache/released.new" "$cache/fastblock-$commit" || exit 1
+    cp "$work/out/fastblock" "$cache/$commit.new" && mv "$cache/$commit.new" "$cache/fastblock-$commit" || exit 1
 fi
 echo "$cache/fastblock-$commit"
