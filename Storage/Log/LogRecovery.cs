@@ -359,7 +359,7 @@ internal sealed class LogRecovery : IDisposable
             if (MustMatch(in record) && !image.PayloadMatches(_offset, in record)) { return false; }
             records = records[bytes..];
         }
-        return true;
+        return image.TailsMatch(_offset, in header);
     }
 
     /// <summary>True if the payload must match its checksums. A payload outside the log was durable before its record

@@ -23,6 +23,7 @@ internal sealed unsafe class LogWrite : IoRequest
         public int RecordBytes;
         public int PayloadBlocks;
         public int Records;
+        public ulong Tails;
     }
 
     private readonly DiskLog _log;
@@ -118,6 +119,7 @@ internal sealed unsafe class LogWrite : IoRequest
         bool added = TryAddSegment(memory, bytes);
         Invariant.Require(added);
         Last.PayloadBlocks += bytes / Units.BlockBytes;
+        Last.Tails = PayloadTails.Add(Last.Tails, new ReadOnlySpan<byte>(memory, bytes));
     }
 
     /// <summary>Adds a listener for the last batch, once.</summary>
@@ -150,6 +152,7 @@ internal sealed unsafe class LogWrite : IoRequest
                 HeaderBlocks = batch.HeaderBlocks,
                 PayloadBlocks = batch.PayloadBlocks,
                 RecordCount = batch.Records,
+                Tails = batch.Tails,
             };
             Span<byte> blocks = _staging.Span(batch.Staging, batch.HeaderBlocks * Units.BlockBytes);
             int end = BatchHeader.SizeBytes + batch.RecordBytes;

@@ -53,7 +53,8 @@ internal sealed partial class PgWrites
             (status, crc) = await _shard.Repairs.ReadFromAsync(_pg, rewrite.Holders[i], op.Header.ObjectId,
                 op.Header.FirstBlock, buffer);
         }
-        if (status == Errno.None && crc == rewrite.Crc && crc != _shard.Objects.ZeroBlockCrc)
+        // Only the bytes tell a hole: data may have the checksum of zeros.
+        if (status == Errno.None && crc == rewrite.Crc && !isNobodys && HasData(buffer.Span(0, Units.BlockBytes)))
         {
             op.Header.Flags = PgOpHeader.FirstBlockInPayload;
             op.Payload = buffer;

@@ -20,6 +20,10 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// <summary>Maximum number of pending parts: no leader sends more at once.</summary>
     private const int MaxParts = 64;
 
+    /// <summary>Checksums of all blocks that end in their own CRC-32C, with and without its final inversion. They do
+    /// not tell an old version of such a block from a new one.</summary>
+    private const uint SelfCheckedCrc = 0x48674BC7, SelfCheckedRawCrc = uint.MaxValue;
+
     /// <summary>One message.</summary>
     private sealed class Part
     {
@@ -181,7 +185,8 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
                 continue;
             }
             Errno status = await read.RunAsync(pg.Id, target, block, 1, part.Payload, offset);
-            if (status == Errno.None && read.Crcs[0] == part.Crcs[i]) { continue; }
+            bool isSame = read.Crcs[0] == part.Crcs[i] && part.Crcs[i] is not (SelfCheckedCrc or SelfCheckedRawCrc);
+            if (status == Errno.None && isSame) { continue; }
             Reached.Mark("osd: block without a good copy taken over");
             part.Payload.Span(offset, Units.BlockBytes).Clear();
             shard.Repairs.Add(pg.Id, target, block);

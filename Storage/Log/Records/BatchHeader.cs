@@ -32,7 +32,7 @@ internal readonly record struct BatchHeader
     internal const int HeaderBlocksAt = 88;
     internal const int PayloadBlocksAt = 92;
     internal const int RecordCountAt = 96;
-    internal const int EndAt = 100;
+    internal const int TailsAt = 120;
 
     /// <summary>CRC-32C of bytes [4, 128); also the chain value that the next batch carries.</summary>
     public uint Checksum { get; init; }
@@ -68,6 +68,9 @@ internal readonly record struct BatchHeader
     public int PayloadBlocks { get; init; }
     public int RecordCount { get; init; }
 
+    /// <summary>Digest of the payload blocks: see <see cref="PayloadTails"/>.</summary>
+    public ulong Tails { get; init; }
+
     public int TotalBytes => (HeaderBlocks + PayloadBlocks) * Units.BlockBytes;
 
     /// <summary>Completes a batch whose records are in place: writes header and checksums.</summary>
@@ -92,6 +95,7 @@ internal readonly record struct BatchHeader
         BinaryPrimitives.WriteInt32LittleEndian(head[HeaderBlocksAt..], HeaderBlocks);
         BinaryPrimitives.WriteInt32LittleEndian(head[PayloadBlocksAt..], PayloadBlocks);
         BinaryPrimitives.WriteInt32LittleEndian(head[RecordCountAt..], RecordCount);
+        BinaryPrimitives.WriteUInt64LittleEndian(head[TailsAt..], Tails);
         uint checksum = Crc32C.Compute(head[VersionAt..]);
         BinaryPrimitives.WriteUInt32LittleEndian(head[ChecksumAt..], checksum);
         return checksum;
@@ -125,6 +129,7 @@ internal readonly record struct BatchHeader
             HeaderBlocks = BinaryPrimitives.ReadInt32LittleEndian(at[HeaderBlocksAt..]),
             PayloadBlocks = BinaryPrimitives.ReadInt32LittleEndian(at[PayloadBlocksAt..]),
             RecordCount = BinaryPrimitives.ReadInt32LittleEndian(at[RecordCountAt..]),
+            Tails = BinaryPrimitives.ReadUInt64LittleEndian(at[TailsAt..]),
         };
         return header.HeaderBlocks is >= 1 and <= LogLimits.MaxBatchHeaderBlocks
             && header.PayloadBlocks is >= 0 and <= LogLimits.MaxBatchPayloadBlocks

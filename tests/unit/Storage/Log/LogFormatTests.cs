@@ -33,8 +33,17 @@ public class LogFormatTests
         Assert.Equal(1, BinaryPrimitives.ReadInt32LittleEndian(blocks.AsSpan(88)));
         Assert.Equal(2, BinaryPrimitives.ReadInt32LittleEndian(blocks.AsSpan(92)));
         Assert.Equal(1, BinaryPrimitives.ReadInt32LittleEndian(blocks.AsSpan(96)));
-        Assert.True(blocks.AsSpan(100, 28).IndexOfAnyExcept((byte)0) < 0, "reserved bytes are zero");
+        Assert.True(blocks.AsSpan(100, 20).IndexOfAnyExcept((byte)0) < 0, "reserved bytes are zero");
+        Assert.Equal(0x1122334455667788UL, BinaryPrimitives.ReadUInt64LittleEndian(blocks.AsSpan(120)));
         Assert.Equal(Crc32C.Compute(blocks.AsSpan(4, 124)), BinaryPrimitives.ReadUInt32LittleEndian(blocks));
+    }
+
+    [Fact]
+    public void The_digest_of_tails_is_pinned()
+    {
+        byte[] block = new byte[4096];
+        for (int i = 0; i < block.Length; i++) { block[i] = (byte)(i % 251); }
+        Assert.Equal(0xF5BCE3537DE56E8DUL, PayloadTails.Add(PayloadTails.None, block));
     }
 
     [Fact]
@@ -153,6 +162,7 @@ public class LogFormatTests
             HeaderBlocks = 1,
             PayloadBlocks = 2,
             RecordCount = 1,
+            Tails = 0x1122334455667788,
         };
         _ = header.Seal(blocks);
         return blocks;

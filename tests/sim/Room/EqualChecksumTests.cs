@@ -1,0 +1,90 @@
+using System;
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Repair;
+using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Osd.StateTransfer;
+using Fastblock.Storage.Objects;
+using Fastblock.Tests.Sim.Cluster;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Room;
+
+/// <summary>Repairs of blocks that end in their own CRC-32C, and so have the checksum of other contents.</summary>
+public sealed class EqualChecksumTests
+{
+    private static readonly ObjectId Target = new(OneClient.Image.Id, 1);
+
+    /// <summary>The follower's old block may be of any age.</summary>
+    [Theory]
+    [InlineData(0U)]
+    [InlineData(uint.MaxValue)]
+    public void An_old_block_does_not_stand_in_for_a_newer_one_that_the_leader_has_lost(uint inversion)
+    {
+        using OneShard world = new(34);
+        _ = new OneClient(world);
+        byte[] old = Block(1, inversion), lost = Block(2, inversion);
+        Transfer(world, version: 1, old, Crc32C.Compute(old), flags: 0);
+        Transfer(world, version: 2, new byte[Units.BlockBytes], Crc32C.Compute(lost), StateTransferMessage.Lost);
+        Assert.NotEqual(Errno.None, world.ReadBlock(Target, 0).Status);
+    }
+
+    [Fact]
+    public void Data_with_the_checksum_of_zeros_are_not_made_a_hole()
+    {
+        using OneShard world = new(35);
+        _ = new OneClient(world);
+        uint zeros = world.Shard!.Objects.ZeroBlockCrc;
+        byte[] block = Block(1, inversion: Crc32C.Compute(new byte[Units.BlockBytes - sizeof(uint)]));
+        Assert.Equal(zeros, Crc32C.Compute(block));
+        Transfer(world, version: 1, block, zeros, flags: 0);
+        DataStatus? status = null;
+        world.Do(shard => RewriteAsync(shard).Forget());
+        world.Require(() => status is not null, "the block is logged again");
+        Assert.Equal((DataStatus.Ok, ObjectRead.Source.Log),
+            (status!.Value, world.Shard.Objects.Locate(OneShard.Pg, Target, 0).Source));
+
+        async ReactorTask RewriteAsync(OsdShard shard) =>
+            status = await shard.Pgs[0].Writes.RewriteAsync(Target, 0, new BlockRewrite(zeros, [shard.Identity.Id]));
+    }
+
+    /// <param name="inversion">Bits in which the end differs from the CRC-32C of the bytes before it.</param>
+    private static byte[] Block(byte contents, uint inversion)
+    {
+        byte[] block = new byte[Units.BlockBytes];
+        Array.Fill(block, contents);
+        BinaryPrimitives.WriteUInt32LittleEndian(block.AsSpan(^4), Crc32C.Compute(block.AsSpan(..^4)) ^ inversion);
+        return block;
+    }
+
+    /// <summary>Installs an object of one block, as a state transfer does.</summary>
+    private static void Transfer(OneShard world, ulong version, byte[] block, uint crc, byte flags)
+    {
+        Errno? answer = null;
+        world.Do(shard =>
+        {
+            StateTransferObjects objects = new(shard, shard.Pgs[0], version, true, (_, status) => answer = status);
+            PooledBuffer payload = shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.Peer)!;
+            block.CopyTo(payload.Span(0, Units.BlockBytes));
+            uint[] items = [crc, 0];
+            StateTransferMessage message = new()
+            {
+                Op = StateTransferOp.Data,
+                Flags = flags,
+                Count = 1,
+                Pg = OneShard.Pg,
+                Object = Target,
+                Version = version,
+                Items = MemoryMarshal.AsBytes(items.AsSpan()),
+            };
+            Assert.True(objects.TryTake(in message, payload));
+            payload.Release();
+        });
+        world.Require(() => answer is not null, "the object is installed");
+        Assert.Equal(Errno.None, answer);
+    }
+}
