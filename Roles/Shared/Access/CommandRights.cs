@@ -65,6 +65,8 @@ internal static class CommandRights
         CommandOneofCase.NamespaceRemove => CommandRight.Manage,
         CommandOneofCase.GatewayForget => CommandRight.Admin,
         CommandOneofCase.GatewayAnnounce => CommandRight.Write,
+        CommandOneofCase.ImageOffer => CommandRight.Read, // a gateway may serve it read-only
+        CommandOneofCase.HostView => CommandRight.Read,
         CommandOneofCase.Reservation => CommandRight.Write,
 
         CommandOneofCase.ImageUsage => CommandRight.Read,
