@@ -114,6 +114,9 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     /// <summary>Bytes that new writes can still get.</summary>
     public long FreeBytes => Math.Max(0, AvailableAus(0)) * _options.AuBytes;
 
+    /// <summary>True if more is promised to writes than is free, the reserve apart.</summary>
+    public bool IsOverbooked => AvailableAus(0) < 0;
+
     internal OnodeTable Onodes => _onodes;
     internal OverlayTable Overlay => _overlay;
     internal Blobstore Blobs => _blobs;

@@ -87,6 +87,9 @@ public sealed class FullDeviceTests
         RequireContents(cluster, server, written);
         Shell.Until("the monitors to say that an OSD is full", () => cluster.HealthCodes().Contains("OSD_FULL"));
 
+        // Stored blocks need no room. These lie in several PGs.
+        for (int at = 0; at < 16; at += 4) { Assert.True(Write(server, at, Stamp(at)), $"MiB {at}" + cluster.Logs()); }
+
         // Every second object (4 MiB) goes: more than the reserve that keeps the device usable.
         for (int at = 0; at < ImageMib; at += 8)
         {

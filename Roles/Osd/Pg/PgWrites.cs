@@ -8,6 +8,7 @@ using Fastblock.Roles.Osd.Repair;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
+using Fastblock.Storage.Objects;
 
 namespace Fastblock.Roles.Osd.Pg;
 
@@ -90,7 +91,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Answer(link, request.Tag, DataStatus.BadChecksum, header.ImageId);
             return;
         }
-        if ((request.PayloadBlocks > 0 && IsFull)
+        if ((request.PayloadBlocks > 0 && IsFull && !MayOverwrite(in header))
             || (request.Op == DataOp.OpenSession && !HasRoomFor(header.ImageId)))
         {
             _pg.Answer(link, request.Tag, DataStatus.NoSpace, header.ImageId);
@@ -153,7 +154,20 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     internal bool HasRoomFor(ImageId image) => _shard.HasRoomForImages || _pg.Sessions.Find(image) is not null;
 
     /// <summary>True if one of the replicas has no room for new data.</summary>
-    private bool IsFull => _shard.IsFull || _pg.Group!.HasFullPeer || IsFullInMap();
+    private bool IsFull => _shard.IsFull || _pg.Group!.HasFullPeer(isOverwrite: false) || IsFullInMap();
+
+    /// <summary>True if a write goes on although a replica is full: all its blocks are stored, so it needs no room.
+    /// A hole may need room even inside an allocated unit, if the device is a sparse file.</summary>
+    private bool MayOverwrite(in PgOpHeader header)
+    {
+        if (!_shard.Host.TakesOverwrites || _pg.Group!.HasFullPeer(isOverwrite: true)) { return false; }
+        for (int block = header.FirstBlock; block < header.FirstBlock + header.Blocks; block++)
+        {
+            BlockSource place = _shard.Objects.Locate(_pg.Id, header.ObjectId, block);
+            if (place.Source is ObjectRead.Source.Hole) { return false; }
+        }
+        return true;
+    }
 
     /// <summary>True if the map lists a living voter as full. Only voters count: no write waits for a replica that is
     /// still being filled.</summary>

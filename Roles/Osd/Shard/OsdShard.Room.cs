@@ -26,6 +26,11 @@ internal sealed partial class OsdShard
     /// none may take the last of it.</summary>
     private bool IsHostFull => _room.FreeBytes < Math.Min(_room.WantedBytes, FullReserveBytes);
 
+    /// <summary>True if every block in the log has a place to move home to. Otherwise overwrites would fill the log,
+    /// and the trim that makes room could not be logged.</summary>
+    private bool CanCleanLog => !Objects.IsOverbooked
+        && _room.FreeBytes >= Math.Min(_room.WantedBytes, Objects.ReservedBytes * Identity.Shards);
+
     /// <summary>Measures the room of the device; called with every report.</summary>
     internal void MeasureRoom()
     {

@@ -143,6 +143,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         if (Objects.HasEarlyWrites) { Objects.OnLogDurable(SharedLog.DurableSequence); }
         if (_withWaitingReads.Count > 0) { BeginWaitingReads(); }
         Host.IsStoreFull = IsFull;
+        Host.TakesOverwrites = !Host.IsStoreFull || CanCleanLog;
         // free space again: all entries that were taken beyond the room now have theirs
         if (_beyondRoomBytes > 0 && Objects.FreeBytes > 0) { _beyondRoomBytes = 0; }
         if (_toPump.Count == 0) { return; }
@@ -221,7 +222,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
 
     /// <summary>True if large writes may take new places before the log releases the old ones. They must
     /// never fill the shard that way.</summary>
-    public override bool HasRoomToSpare => FreeBytes > FullReserveBytes + SharedLog.TotalBytes;
+    public override bool HasRoomToSpare => FreeBytes > FullReserveBytes + SharedLog.TotalBytes && !IsHostFull;
 
     public override void OnPgCorrupted(PgReplica pg)
     {

@@ -64,6 +64,10 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>True if the peer's store takes no new data, by its last message on this connection.</summary>
     public bool IsFull { get; set; }
 
+    /// <summary>True if the peer takes writes over stored blocks even when it is full, by its last Raft frame. Older
+    /// versions never say so.</summary>
+    public bool TakesOverwrites { get; set; }
+
     /// <summary>True if the peer is about to end and takes no leadership, by its last
     /// message on this connection.</summary>
     public bool IsEnding { get; set; }
@@ -187,6 +191,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     {
         if (_writer.IsEmpty) { return; }
         _writer.SenderIsFull = _host.IsStoreFull;
+        _writer.SenderTakesOverwrites = _host.TakesOverwrites;
         _writer.SenderIsEnding = _host.IsRetiring;
         _writer.SenderIsShort = ToldShort = _host.TellsShort();
         Errno status = _connection is { } connection && IsUp

@@ -228,16 +228,15 @@ internal sealed partial class RaftGroup : IHeartbeatView
 
     /// <summary>True if a member that takes part has no room for new data. Entries with data would wait for its
     /// acknowledgement, perhaps forever, and operations that free space would wait behind them.</summary>
-    public bool HasFullPeer
+    /// <param name="isOverwrite">True = members that take writes over stored blocks do not count.</param>
+    public bool HasFullPeer(bool isOverwrite)
     {
-        get
+        for (int i = 0; i < _peers.Length; i++)
         {
-            for (int i = 0; i < _peers.Length; i++)
-            {
-                if (_peers[i].Link.IsFull && _peers[i].IsReachable && _node.Peers[i].IsVoter) { return true; }
-            }
-            return false;
+            bool refuses = _peers[i].Link.IsFull && !(isOverwrite && _peers[i].Link.TakesOverwrites);
+            if (refuses && _peers[i].IsReachable && _node.Peers[i].IsVoter) { return true; }
         }
+        return false;
     }
 
     // ---- the log's room ----

@@ -71,6 +71,10 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     /// next message or heartbeat.</summary>
     public bool IsStoreFull { get; set; }
 
+    /// <summary>True if the role's store takes writes over stored blocks, even if it is full. Set by the role; peers
+    /// learn it with the next message.</summary>
+    public bool TakesOverwrites { get; set; }
+
     /// <summary>Called once when the log fails.</summary>
     public Action<Errno>? OnFailed { get; set; }
 

@@ -22,6 +22,7 @@ internal static class RaftFrameFormat
     public const ushort SenderIsFull = 1;
     public const ushort SenderIsEnding = 2;
     public const ushort SenderIsShort = 4;
+    public const ushort SenderTakesOverwrites = 0x100;
     public const int MessageBytes = 72;
     public const int EntryBytes = 16;
     public const int EntryCountOffset = 66;

@@ -26,6 +26,9 @@ internal ref struct RaftFrameReader
     /// <summary>True if the sender's store takes no new data.</summary>
     public bool SenderIsFull { get; private init; }
 
+    /// <summary>True if the sender takes writes over stored blocks, even if its store is full.</summary>
+    public bool SenderTakesOverwrites { get; private init; }
+
     /// <summary>True if the sender is about to end and takes no leadership.</summary>
     public bool SenderIsEnding { get; private init; }
 
@@ -49,6 +52,7 @@ internal ref struct RaftFrameReader
         reader = new RaftFrameReader(body, payloadBytes, messages)
         {
             SenderIsFull = (flags & RaftFrameFormat.SenderIsFull) != 0,
+            SenderTakesOverwrites = (flags & RaftFrameFormat.SenderTakesOverwrites) != 0,
             SenderIsEnding = (flags & RaftFrameFormat.SenderIsEnding) != 0,
             SenderIsShort = (flags & RaftFrameFormat.SenderIsShort) != 0,
         };

@@ -31,6 +31,9 @@ internal sealed class RaftFrameWriter
     /// <summary>Tells the receiver that this node's store takes no new data.</summary>
     public bool SenderIsFull { get; set; }
 
+    /// <summary>Tells the receiver that this node takes writes over stored blocks, even if its store is full.</summary>
+    public bool SenderTakesOverwrites { get; set; }
+
     /// <summary>Tells the receiver that this node is about to end.</summary>
     public bool SenderIsEnding { get; set; }
 
@@ -43,6 +46,7 @@ internal sealed class RaftFrameWriter
         {
             BinaryPrimitives.WriteUInt64LittleEndian(_body, (ulong)_messages);
             int flags = (SenderIsFull ? RaftFrameFormat.SenderIsFull : 0)
+                | (SenderTakesOverwrites ? RaftFrameFormat.SenderTakesOverwrites : 0)
                 | (SenderIsEnding ? RaftFrameFormat.SenderIsEnding : 0)
                 | (SenderIsShort ? RaftFrameFormat.SenderIsShort : 0);
             BinaryPrimitives.WriteUInt16LittleEndian(_body.AsSpan(RaftFrameFormat.FlagsOffset), (ushort)flags);

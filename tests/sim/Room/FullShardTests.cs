@@ -1,0 +1,75 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Osd.Shard;
+using Fastblock.Tests.Sim.Cluster;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Room;
+
+/// <summary>A full shard takes writes over stored blocks, and no others. Promises to writes of another image fill
+/// it.</summary>
+public sealed class FullShardTests
+{
+    private const int Blocks = 64;
+
+    [Fact]
+    public void Overwrites_go_on_for_more_than_a_round_of_the_log()
+    {
+        using OneShard world = new(31);
+        OneClient client = Filled(world);
+        ulong sequence = 2;
+        for (long bytes = 0; bytes < 2 * world.Shard!.SharedLog.TotalBytes; bytes += Blocks * Units.BlockBytes)
+        {
+            Assert.Equal(DataStatus.Ok, Run(world, client, sequence++, (s, n) => client.WriteBlocks(s, n, Blocks)));
+            // The cleaner withdraws the second promise of the first write.
+            world.Do(shard => PromiseUntil(shard, image: 8, () => shard.IsFull));
+        }
+        Assert.Equal(DataStatus.Ok, Run(world, client, sequence++, (s, n) => client.Write(s, n, Units.SectorBytes)));
+        Assert.Equal(DataStatus.NoSpace, Run(world, client, sequence, (s, n) => client.WriteBlocks(s, n, Blocks + 1)));
+        Assert.True(world.Shard.IsFull);
+    }
+
+    /// <summary>The log could not be cleaned, and would have no room left for a trim.</summary>
+    [Fact]
+    public void A_shard_that_has_promised_more_than_it_has_takes_none()
+    {
+        using OneShard world = new(32);
+        OneClient client = Filled(world);
+        world.Do(shard => PromiseUntil(shard, image: 9, () => shard.Objects.IsOverbooked));
+        Assert.Equal(DataStatus.NoSpace, Run(world, client, 2, (s, n) => client.WriteBlocks(s, n, 1)));
+    }
+
+    [Fact]
+    public void Monitors_know_at_which_usage_a_shard_is_full()
+    {
+        using OneShard world = new(33);
+        _ = Filled(world);
+        long usable = new DeviceSpace(world.Shard!.SizeBytes, 0, world.Shard.SizeBytes).UsableBytes(shards: 1);
+        Assert.InRange(world.Shard.Objects.HeldBytes, usable, usable + Units.MiB);
+    }
+
+    private static OneClient Filled(OneShard world)
+    {
+        OneClient client = new(world);
+        Assert.Equal(DataStatus.Ok, Run(world, client, 1, (s, n) => client.WriteBlocks(s, n, Blocks)));
+        world.Do(shard => PromiseUntil(shard, image: 8, () => shard.IsFull));
+        return client;
+    }
+
+    private static void PromiseUntil(OsdShard shard, ulong image, Func<bool> isEnough)
+    {
+        for (uint index = 0; !isEnough(); index++)
+        {
+            shard.Objects.ReserveLogged(OneShard.Pg, new ObjectId(new ImageId(image), index), 0, 1);
+        }
+    }
+
+    private static DataStatus Run(OneShard world, OneClient client, ulong sequence, Action<OsdShard, ulong> send)
+    {
+        world.Do(shard => send(shard, sequence));
+        world.Require(() => client.Answers.ContainsKey(1 + sequence), "the write is answered");
+        return client.Answers[1 + sequence];
+    }
+}
