@@ -138,7 +138,7 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.Health => Answer(
                 new ControlReply { HealthResult = await _reports.HealthAsync(View(rights), nowNanos) }),
             ControlRequest.CommandOneofCase.Df => Answer(
-                new ControlReply { DfResult = await _reports.DfAsync(View(rights)) }),
+                new ControlReply { DfResult = await _reports.DfAsync(View(rights), request.Df.LeavingHost) }),
             ControlRequest.CommandOneofCase.PgStats => Answer(
                 new ControlReply
                 {

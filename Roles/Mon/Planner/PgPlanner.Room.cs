@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Planner;
@@ -11,8 +11,33 @@ namespace Fastblock.Roles.Mon.Planner;
 internal sealed partial class PgPlanner
 {
     /// <summary>True if the PG waits for its turn to move.</summary>
-    public bool IsWaiting(PgInfo pg) => pg.IsSettled
-        && (Goals.MoveOf(pg) is not null || !PgMembership.IsSameSet(NextTarget(pg), pg.Members));
+    public bool IsWaiting(PgInfo pg)
+    {
+        if (!pg.IsSettled) { return false; }
+        int lost = 0;
+        foreach (PgMember member in pg.Members) { lost += HasLost(pg, member) ? 1 : 0; }
+        return Goals.MoveOf(pg) is not null || (lost > 0 && lost < pg.Members.Count);
+    }
+
+    /// <summary>Returns the PGs that stay as they are because a member of their goal has no room, each with that member
+    /// and its own size.</summary>
+    public async ReactorTask<List<(PgInfo Pg, OsdId Osd, long Bytes)>> FindWaitingForRoomAsync()
+    {
+        await Goals.UpdateAsync();
+        List<(PgInfo Pg, OsdId Osd, long Bytes)> waiting = [];
+        CopyRoom room = await CopyRoom.CountAsync(facts);
+        foreach (PgInfo pg in Map.Pgs)
+        {
+            if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
+            if (pg.State is not PgState.Active || !pg.IsSettled || Goals.MoveOf(pg) is null) { continue; }
+            if (Map.Cluster!.Has(ClusterFlag.Norebalance) && !MissesReplica(pg)) { continue; }
+            if (PgMembership.IsSameSet(NextTarget(pg, room, out OsdId? cramped), pg.Members) && cramped is { } osd)
+            {
+                waiting.Add((pg, osd, room.BytesOf(pg)));
+            }
+        }
+        return waiting;
+    }
 
     /// <summary>Returns the bytes to copy to members of the goal that do not vote yet,
     /// or were away for too long.</summary>
@@ -32,7 +57,7 @@ internal sealed partial class PgPlanner
     private long BytesTo(PgInfo pg, PgMember member) =>
         Math.Max(0, (facts.LeaderStat(pg)?.UsedBytes ?? 0) - (facts.StatOf(pg, member)?.UsedBytes ?? 0));
 
-    private bool MayStart(RecoveryLoad load, PgInfo pg, List<PgMember> next)
+    private bool MayStart(RecoveryLoad load, CopyRoom room, PgInfo pg, List<PgMember> next)
     {
         _ = facts.LeaderStat(pg, out OsdId leader);
         bool copies = false;
@@ -43,50 +68,22 @@ internal sealed partial class PgPlanner
             if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd) || !osd.Up || osd.Full) { return false; }
             if (load.PgsAt(member.Osd) >= facts.Options.MaxRecoveries) { return false; }
             // A member that is already being filled continues.
-            if (!pg.IsTarget(member)
-                && (osd.NearFull || Progress.HasStalled(osd.Id) || !HasRoomFor(load, pg, member)))
-            {
-                return false;
-            }
+            if (!pg.IsTarget(member) && (Progress.HasStalled(osd.Id) || !room.Knows(osd.Id))) { return false; }
         }
         return !copies || load.PgsAt(leader) < facts.Options.MaxRecoveries;
     }
 
-    /// <summary>True if the PG's data fit into its shard of the OSD, in addition to all data there and on their way.
-    /// Filling the shard must not make it full for all its other PGs.</summary>
-    private bool HasRoomFor(RecoveryLoad load, PgInfo pg, PgMember member)
+    /// <summary>Books the copies that a new target begins, and releases the room of those that it gives up.</summary>
+    private static void Rebook(CopyRoom room, PgInfo pg, List<PgMember> next)
     {
-        // the OSD will report soon
-        if (!facts.TryGetReport(member.Osd, out OsdReport? osd) || !osd!.HasStats) { return false; }
-        if (osd.SizeBytes <= 0) { return true; }
-        long room = osd.SizeBytes / Map.Cluster!.Shards / 100 * facts.Options.FullPercent;
-        long there = load.UsedAt(member.Osd, pg.Shard) ?? AddUsed(load, osd, pg.Shard);
-        return Units.SaturatingAdd(Units.SaturatingAdd(load.ComingTo(member.Osd, pg.Shard), there), BytesTo(pg, member))
-            <= room;
-    }
-
-    /// <summary>Counts the data that all PGs of an OSD have there, once for each step of rebalancing.</summary>
-    private long AddUsed(RecoveryLoad load, OsdReport osd, int shard)
-    {
-        for (int s = 0; s < Map.Cluster!.Shards; s++) { load.AddUsed(osd.Id, s, 0); }
-        foreach (PgStat stat in osd.Pgs.Values)
+        foreach (PgMember member in next)
         {
-            if (Map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg))
-            {
-                load.AddUsed(osd.Id, pg.Shard, Math.Max(0, stat.UsedBytes));
-            }
+            if (!pg.IsTarget(member)) { room.Book(pg, member.Osd, room.BytesTo(pg, member)); }
         }
-        return load.UsedAt(osd.Id, shard) ?? 0;
-    }
-
-    private void AddComing(RecoveryLoad load, PgInfo pg, IReadOnlyList<PgMember> target)
-    {
-        foreach (PgMember member in target)
+        foreach (PgMember member in pg.Members)
         {
-            if (!PgMembership.Contains(pg.Voters, member))
-            {
-                load.AddComing(member.Osd, pg.Shard, BytesTo(pg, member));
-            }
+            if (PgMembership.Contains(next, member) || PgMembership.Contains(pg.Voters, member)) { continue; }
+            room.Book(pg, member.Osd, -room.BytesOf(pg));
         }
     }
 

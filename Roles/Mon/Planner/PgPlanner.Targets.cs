@@ -17,13 +17,13 @@ internal sealed partial class PgPlanner
         List<PgInfo> urgent = [];
         List<PgInfo> others = [];
         RecoveryLoad load = new();
+        CopyRoom room = await CopyRoom.CountAsync(facts);
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (pg.State is not PgState.Active || pg.Recovery is { IsPending: true }) { continue; }
             AddRecoveries(load, pg, pg.Members, 1);
-            if (!pg.IsSettled) { AddComing(load, pg, pg.Members); }
-            bool isUrgent = MissesReplica(pg) || WaitsForRoom(pg);
+            bool isUrgent = MissesReplica(pg) || WaitsForRoom(pg, room);
             if (!isUrgent && Goals.MoveOf(pg) is null) { continue; }
             (isUrgent ? urgent : others).Add(pg);
         }
@@ -31,32 +31,32 @@ internal sealed partial class PgPlanner
         foreach (PgInfo pg in urgent)
         {
             if (left <= 0) { return; }
-            if (Steps.IsDue()) { await Steps.RestAsync(); }
-            left -= Step(changes, load, pg);
+            if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
+            left -= Step(changes, load, room, pg);
         }
         if (Map.Cluster!.Has(ClusterFlag.Norebalance)) { return; }
         foreach (PgInfo pg in others)
         {
             if (left <= 0) { return; }
-            if (Steps.IsDue()) { await Steps.RestAsync(); }
-            left -= Step(changes, load, pg);
+            if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
+            left -= Step(changes, load, room, pg);
         }
     }
 
     /// <returns>Number of changed records: 1 or 0.</returns>
-    private int Step(MonChanges changes, RecoveryLoad load, PgInfo pg)
+    private int Step(MonChanges changes, RecoveryLoad load, CopyRoom room, PgInfo pg)
     {
-        List<PgMember> next = NextTarget(pg);
+        List<PgMember> next = NextTarget(pg, room, out _);
         if (PgMembership.IsSameSet(next, pg.Members) || facts.LeaderStat(pg) is null) { return 0; }
         // This transaction already has a newer record of the PG, from its leader's report.
         if (changes.Has(MapKeys.Pg(pg.Id))) { return 0; }
         // A change that has begun is finished first, unless it is stuck.
-        if (!pg.IsSettled && !IsStuck(pg)) { return 0; }
+        if (!pg.IsSettled && !IsStuck(pg, room)) { return 0; }
         AddRecoveries(load, pg, pg.Members, -1);
-        bool starts = MayStart(load, pg, next);
+        bool starts = MayStart(load, room, pg, next);
         AddRecoveries(load, pg, starts ? next : pg.Members, 1);
         if (!starts) { return 0; }
-        AddComing(load, pg, next);
+        Rebook(room, pg, next);
         changes.Put(pg with
         {
             Members = [.. next],
@@ -67,29 +67,47 @@ internal sealed partial class PgPlanner
     }
 
     /// <summary>Returns the members that should hold the PG next: the goal, except for two kinds of members. A member
-    /// that lost its replica rejoins as a new one, once the PG's log no longer names the old one. A full newcomer is
-    /// left out if a member that has the data can stay in its place.</summary>
-    private List<PgMember> NextTarget(PgInfo pg)
+    /// that lost its replica rejoins as a new one, once the PG's log no longer names the old one. A newcomer without
+    /// room is left out, and another OSD takes its place if one can.</summary>
+    /// <param name="cramped">A member of the goal that has no room; null = none.</param>
+    private List<PgMember> NextTarget(PgInfo pg, CopyRoom room, out OsdId? cramped)
     {
         List<PgMember> next = [];
-        List<PgMember>? full = null;
+        int open = 0;
+        cramped = null;
         foreach (PgMember member in Goals.GoalOf(pg))
         {
             if (HasLost(pg, member)) { continue; }
-            if (IsFullNewcomer(pg, member)) { (full ??= []).Add(member); }
+            if (room.Lacks(pg, member, next)) { (cramped, open) = (member.Osd, open + 1); }
             else { next.Add(member); }
         }
-        foreach (PgMember member in full ?? []) { next.Add(FindStaying(pg, next) ?? member); }
+        for (; open > 0 && FindStandIn(pg, room, next) is { } other; open--) { next.Add(other); }
         // Newcomers become voters together. While replicas are missing, a newcomer that cannot receive data must not
         // keep the others from voting.
         List<PgMember> there = next.FindAll(member => PgMembership.Contains(pg.Voters, member) || TakesIn(pg, member));
         if (there.Count > CountLasting(pg)) { return there; }
+        // Lack of room removes no voter, not even one that is gone: its OSD may come back.
+        if (open > 0) { next = new List<PgMember>(pg.Voters).FindAll(voter => !HasLost(pg, voter)); }
         return next.Count > 0 ? next : [.. pg.Members];
     }
 
-    /// <summary>Finds a live voter that the goal leaves out, in a failure domain
-    /// without a member of <paramref name="next"/>.</summary>
-    private PgMember? FindStaying(PgInfo pg, List<PgMember> next)
+    /// <summary>Finds a member for the place of a newcomer without room. A voter that may stay costs no copy. Then
+    /// comes an OSD that is being filled already, then any with room, and last a voter that should leave.</summary>
+    private PgMember? FindStandIn(PgInfo pg, CopyRoom room, List<PgMember> next)
+    {
+        return FindBeside(pg, next, pg.Voters, (_, osd) => PlannerInput.IsPlaceable(osd))
+            ?? FindBeside(pg, next, pg.Members,
+                (member, osd) => PlannerInput.IsPlaceable(osd) && TakesIn(pg, member) && !room.Lacks(pg, member, next))
+            ?? room.Choose(pg, next, CanBegin, out _)
+            ?? FindBeside(pg, next, pg.Voters, (_, osd) => osd.Up);
+
+        bool CanBegin(OsdInfo osd) => osd.Up && room.Knows(osd.Id) && !pg.Has(osd.Id) && !Progress.HasStalled(osd.Id);
+    }
+
+    /// <summary>Finds a suitable one of <paramref name="members"/> that has its replica, in a failure domain without a
+    /// member of <paramref name="next"/>.</summary>
+    private PgMember? FindBeside(PgInfo pg, List<PgMember> next, IReadOnlyList<PgMember> members,
+        Func<PgMember, OsdInfo, bool> suits)
     {
         if (!Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool)) { return null; }
         SortedSet<string> domains = new(StringComparer.Ordinal);
@@ -100,15 +118,13 @@ internal sealed partial class PgPlanner
                 _ = domains.Add(PlannerInput.DomainOf(osd, pool.FailureDomain));
             }
         }
-        foreach (PgMember voter in pg.Voters)
+        foreach (PgMember member in members)
         {
-            if (PgMembership.Contains(Goals.GoalOf(pg), voter) || PgMembership.Contains(next, voter)
-                || HasLost(pg, voter))
+            if (Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Device == member.Device && !HasLost(pg, member)
+                && !domains.Contains(PlannerInput.DomainOf(osd, pool.FailureDomain)) && suits(member, osd))
             {
-                continue;
+                return member;
             }
-            bool isThere = Map.TryGetOsd(voter.Osd, out OsdInfo? osd) && osd.Up && osd.Device == voter.Device;
-            if (isThere && !domains.Contains(PlannerInput.DomainOf(osd!, pool.FailureDomain))) { return voter; }
         }
         return null;
     }
@@ -127,11 +143,11 @@ internal sealed partial class PgPlanner
         return next[0].Osd;
     }
 
-    /// <summary>True if a change should be abandoned for another one. Such a change waits for an OSD that is out, is
-    /// full, makes no progress, lost its replica, or keeps others from voting.</summary>
-    private bool IsStuck(PgInfo pg)
+    /// <summary>True if a change should be abandoned for another one. Such a change waits for an OSD that is out, lacks
+    /// room, makes no progress, lost its replica, or keeps others from voting.</summary>
+    private bool IsStuck(PgInfo pg, CopyRoom room)
     {
-        if (WaitsForRoom(pg) || WaitsForOneThatIsDown(pg)) { return true; }
+        if (WaitsForRoom(pg, room) || WaitsForOneThatIsDown(pg)) { return true; }
         foreach (PgMember member in pg.Members)
         {
             if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd) || !osd.In || osd.Weight == 0 || HasLost(pg, member))
@@ -161,20 +177,16 @@ internal sealed partial class PgPlanner
         return isOneDown && isOneReady;
     }
 
-    /// <summary>True if the PG is moving to an OSD that has become full.</summary>
-    private bool WaitsForRoom(PgInfo pg)
+    /// <summary>True if the PG is moving to an OSD that no longer has the room.</summary>
+    private static bool WaitsForRoom(PgInfo pg, CopyRoom room)
     {
         if (pg.IsSettled) { return false; }
         foreach (PgMember member in pg.Members)
         {
-            if (IsFullNewcomer(pg, member)) { return true; }
+            if (room.Lacks(pg, member, [])) { return true; }
         }
         return false;
     }
-
-    /// <summary>True if the member does not have the data yet, and is too full to take any.</summary>
-    private bool IsFullNewcomer(PgInfo pg, PgMember member) =>
-        !PgMembership.Contains(pg.Voters, member) && Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Full;
 
     /// <summary>True if the PG has fewer replicas than it should, or one that will never answer. Such a PG is moved
     /// before all others.</summary>

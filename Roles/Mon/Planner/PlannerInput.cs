@@ -19,13 +19,15 @@ internal static class PlannerInput
         return CountDomains(placed) >= replicas ? placed : osds;
     }
 
-    /// <summary>Returns the OSDs that may get PGs: in, with a weight, and started at least once.</summary>
+    /// <summary>True if the OSD may get PGs: it is in, has a weight, and was started at least once.</summary>
+    public static bool IsPlaceable(OsdInfo osd) => osd is { In: true, Weight: > 0, Boots: > 0 };
+
     private static List<PlacementOsd> PlaceableOsds(ClusterMap map, FailureDomain domain)
     {
         List<PlacementOsd> osds = [];
         foreach (OsdInfo osd in map.Osds)
         {
-            if (!osd.In || osd.Weight == 0 || osd.Boots == 0) { continue; }
+            if (!IsPlaceable(osd)) { continue; }
             osds.Add(new PlacementOsd(osd.Id, osd.Weight, DomainOf(osd, domain)));
         }
         return osds;

@@ -35,7 +35,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         CheckRecovery(result);
         await CheckDamageAsync(result);
         CheckRecovered(result);
-        CheckSpace(result);
+        await CheckSpaceAsync(result);
         await CheckImagesAsync(result, view, nowNanos);
         await CheckGatewaysAsync(result, view, nowNanos);
         CheckKeys(result);

@@ -82,9 +82,9 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
     public ReactorTask<HealthResult> HealthAsync(MapView view, long nowNanos) => _health.MakeAsync(view, nowNanos);
 
     /// <inheritdoc cref="StatusAsync"/>
-    public async ReactorTask<DfResult> DfAsync(MapView view)
+    public async ReactorTask<DfResult> DfAsync(MapView view, string leavingHost = "")
     {
-        DfResult whole = await _usage.MakeAsync();
+        DfResult whole = await _usage.MakeAsync(view.SeesStatus ? leavingHost : "");
         if (view.SeesStatus) { return whole; }
         DfResult result = new();
         foreach (PoolUsage pool in whole.Pools)

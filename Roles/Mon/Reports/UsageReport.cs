@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -14,9 +15,14 @@ internal sealed class UsageReport(MonFacts facts)
     private ClusterMap Map => facts.Map;
     private WorkSteps Steps => facts.Steps;
 
-    public async ReactorTask<DfResult> MakeAsync()
+    /// <param name="leavingHost">Host whose replicas are to be tried on the others; empty = none.</param>
+    public async ReactorTask<DfResult> MakeAsync(string leavingHost)
     {
         DfResult result = new();
+        if (leavingHost.Length > 0 && await new RoomForecast(facts).FindCrampedAsync(leavingHost) is { } cramped)
+        {
+            result.CrampedPool = cramped.Name;
+        }
         SortedDictionary<uint, OsdUsage> osds = [];
         SortedDictionary<uint, PoolUsage> pools = [];
         SharedRoom shared = new();
@@ -53,7 +59,8 @@ internal sealed class UsageReport(MonFacts facts)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             AddUsage(pg, osds, pools);
         }
-        foreach (PoolInfo pool in Map.Pools) { pools[pool.Id.Value].AvailableBytes = Available(pool, osds); }
+        SharedRoom living = SharedRoom.OfLiving(facts);
+        foreach (PoolInfo pool in Map.Pools) { pools[pool.Id.Value].AvailableBytes = Available(pool, living); }
         result.Osds.AddRange(osds.Values);
         result.Pools.AddRange(pools.Values);
         return result;
@@ -76,8 +83,9 @@ internal sealed class UsageReport(MonFacts facts)
     }
 
     /// <summary>Returns how much one copy of the pool's data may grow before the first of its OSDs is full. Data
-    /// spreads over the PGs evenly, so an OSD that holds k of n PGs takes k/n of it.</summary>
-    private long Available(PoolInfo pool, SortedDictionary<uint, OsdUsage> osds)
+    /// spreads over the PGs evenly, so an OSD that holds k of n PGs takes k/n of it. A file system below
+    /// several OSDs takes the shares of them all.</summary>
+    private long Available(PoolInfo pool, SharedRoom shared)
     {
         SortedDictionary<uint, int> held = [];
         foreach (PgInfo? pg in Map.PgsOf(pool.Id))
@@ -89,15 +97,31 @@ internal sealed class UsageReport(MonFacts facts)
             }
         }
         long available = long.MaxValue;
-        foreach (KeyValuePair<uint, int> entry in held)
+        SortedDictionary<ulong, int> heldBelow = [];
+        foreach ((uint id, int replicas) in held)
         {
             // The OSD was removed, and its PGs are on their way elsewhere. Or it has been down ever since this monitor
             // began to lead, and nothing is known about it.
-            if (!osds.TryGetValue(entry.Key, out OsdUsage? usage) || usage.SizeBytes == 0) { continue; }
-            long free = Math.Max(0, (usage.SizeBytes / 100 * facts.Options.FullPercent) - usage.UsedBytes);
-            System.Int128 room = (System.Int128)free * pool.PgCount / entry.Value;
-            if (room < available) { available = (long)room; }
+            if (!Map.TryGetOsd(new OsdId(id), out _) || !facts.TryGetReport(new OsdId(id), out OsdReport? osd)
+                || osd!.SizeBytes == 0)
+            {
+                continue;
+            }
+            Limit(DeviceSpace.Of(osd), replicas);
+            heldBelow[osd.Room.Source] = heldBelow.GetValueOrDefault(osd.Room.Source) + replicas;
+        }
+        foreach ((ulong source, int replicas) in heldBelow)
+        {
+            if (shared.SpaceOf(source) is { } space) { Limit(space, replicas); }
         }
         return available == long.MaxValue ? 0 : available;
+
+        void Limit(DeviceSpace space, int replicas)
+        {
+            long full = Math.Min(space.SizeBytes / 100 * facts.Options.FullPercent,
+                space.UsableBytes(Map.Cluster!.Shards));
+            Int128 room = (Int128)Math.Max(0, full - space.UsedBytes) * pool.PgCount / replicas;
+            if (room < available) { available = (long)room; }
+        }
     }
 }

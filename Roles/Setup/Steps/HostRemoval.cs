@@ -163,8 +163,9 @@ internal sealed class HostRemoval(ThisHost host)
         }
         if (WhyInUse(map) is { } used) { return used; }
         // Later, the room would count data that have been copied already.
-        return State.Leaving.Length > 0 ? null : WhyNoMajority(map)
-            ?? RoomElsewhere.WhyNoRoom(map, Cluster.Ask(new ControlRequest { Df = new DfRequest() }).DfResult, _name);
+        if (State.Leaving.Length > 0) { return null; }
+        ControlRequest usage = new() { Df = new DfRequest { LeavingHost = _name } };
+        return WhyNoMajority(map) ?? RoomElsewhere.WhyNoRoom(map, Cluster.Ask(usage).DfResult, _name);
     }
 
     /// <returns>Null unless an image is open with this host's key, or by one of its front ends.</returns>
@@ -245,7 +246,8 @@ internal sealed class HostRemoval(ThisHost host)
             ? $", {SizeText.Format(recovery.BytesLeft)} to copy" : "";
         foreach (HealthItem item in status.Health?.Items ?? [])
         {
-            if (item.Code is "OSD_DOWN" or "OSD_NEARFULL" or "OSD_FULL" or "RECOVERY_STALLED" or "PG_NO_QUORUM")
+            if (item.Code is "OSD_DOWN" or "OSD_NEARFULL" or "OSD_FULL" or "RECOVERY_STALLED" or "PG_NO_QUORUM"
+                or "RECOVERY_NO_ROOM")
             {
                 text += $"; {item.Summary}";
             }

@@ -48,9 +48,16 @@ internal static class RoomElsewhere
         return null;
     }
 
-    /// <returns>Null if the other OSDs together have room for the host's data, otherwise the reason.</returns>
+    /// <param name="usage">Answer to a request that names the host as leaving.</param>
+    /// <returns>Null if the other OSDs have room for the host's data, otherwise the reason.</returns>
     public static string? WhyNoRoom(ClusterMap map, DfResult usage, string host)
     {
+        if (usage.CrampedPool.Length > 0)
+        {
+            return $"the OSDs that may hold its replicas of pool {usage.CrampedPool} would be nearly full before "
+                + "they have them all. Add OSDs first, or remove images";
+        }
+        // Older monitors try no placement, and a new leader may not know all OSDs yet. The sums must fit in any case.
         long needed = 0, room = 0;
         foreach (OsdUsage used in usage.Osds)
         {

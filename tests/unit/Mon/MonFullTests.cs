@@ -46,9 +46,9 @@ public sealed class MonFullTests
         Assert.All(mon.Map.Pgs, pg => Assert.True(pg.IsSettled));
     }
 
-    /// <summary>With the replica of a dead OSD nobody can stay, so the move waits; and nobody waits for it.</summary>
+    /// <summary>With the replica of a dead OSD no voter can stay, so another OSD gets the copy.</summary>
     [Fact]
-    public void What_waits_for_a_full_osd_keeps_no_other_recovery_from_beginning()
+    public void A_recovery_to_an_osd_that_gets_full_turns_to_another_one()
     {
         MonFixture mon = new MonFixture().WithOsds(6).WithPool(pgs: 64);
         mon.Do(new ControlRequest { OsdMark = new OsdMarkRequest { Ids = { 2 } } });
@@ -60,13 +60,15 @@ public sealed class MonFullTests
         mon.Tick();
         PgInfo[] begun = [.. mon.Map.Pgs.Where(pg => !pg.IsSettled && Votes(pg, 0))];
         Assert.Equal(mon.Options.MaxRecoveries, begun.Length);
-        foreach (PgInfo pg in begun) { Fill(mon, Joining(pg), isFull: true); }
-        mon.Tick();
-        LeadBy(mon, 0);
-        mon.Tick();
-        Assert.All(begun, pg =>
-            Assert.True(mon.Map.TryGetPg(pg.Id, out PgInfo? now) && !now.IsSettled && Joining(now) == Joining(pg)));
-        Assert.Equal(2 * begun.Length, mon.Map.Pgs.Count(pg => !pg.IsSettled && Votes(pg, 0)));
+        uint full = Joining(begun[0]);
+        Fill(mon, full, isFull: true);
+        for (int i = 0; i < 3; i++)
+        {
+            mon.Tick();
+            LeadBy(mon, 0);
+        }
+        Assert.DoesNotContain(mon.Map.Pgs, pg => !pg.IsSettled && Joining(pg) == full);
+        Assert.Equal(begun.Length, mon.Map.Pgs.Count(pg => !pg.IsSettled && Votes(pg, 0)));
     }
 
     [Theory]

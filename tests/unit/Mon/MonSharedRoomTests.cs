@@ -35,6 +35,19 @@ public sealed class MonSharedRoomTests
         Assert.InRange(status.SizeBytes, status.UsedBytes, 4000 * Units.MiB);
     }
 
+    /// <summary>Three replicas of each byte land on the file system, which is full at 95 %.</summary>
+    [Theory]
+    [InlineData(600, 190)]
+    [InlineData(1500, 475)]
+    [InlineData(9000, 1266)] // the devices are the limit
+    public void Max_avail_counts_its_free_space_once(long free, long available)
+    {
+        _ = _mon.WithPool();
+        for (uint osd = 0; osd < 4; osd++) { Report(osd, source: 7, wanted: 1000, free); }
+        DfResult df = _mon.Do(new ControlRequest { Df = new DfRequest() }).DfResult;
+        Assert.InRange(df.Pools[0].AvailableBytes / Units.MiB, available - 1, available);
+    }
+
     /// <summary>In MiB. The OSD leaves out what it cannot get, as the product does.</summary>
     private void Report(uint osd, ulong source, long wanted, long free, long used = 0)
     {

@@ -1,0 +1,235 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.Planner;
+
+/// <summary>
+/// The room that copies of PGs may take: on each shard of each OSD, and on each file system that OSDs share. Copies
+/// under way count with all their bytes. A copy begins only if it ends below "nearly full", and is given up halfway
+/// between that and "full". The rest belongs to clients (docs/decisions/room-for-copies.md).
+/// <para>An instance serves one step of the planner, or one report. It counts an OSD when it is first asked about
+/// it.</para>
+/// </summary>
+internal sealed class CopyRoom
+{
+    /// <summary>Shares of the usable bytes up to which copies begin, and go on. They decide on small and on sparse
+    /// devices, whose reserves are large.</summary>
+    private const int BeginPercent = 90, GoOnPercent = 95;
+
+    /// <summary>Number of OSDs that are compared for one replica, if one of them has room.</summary>
+    private const int Compared = 16;
+
+    /// <summary>Bound of sums, so that no report makes them overflow.</summary>
+    private const long MostBytes = 1L << 60;
+
+    /// <summary>A shard, or a shared file system.</summary>
+    private sealed class Space(long beginBytes, long goOnBytes)
+    {
+        /// <summary>Bytes of the replicas that are to stay, once they are complete.</summary>
+        public long Kept;
+
+        /// <summary>Other used bytes: replicas that leave, checksums, and data newer than the reports of PGs.</summary>
+        public long Others;
+
+        public long Left => beginBytes - Kept - Others;
+        public bool IsOverbooked => Kept > goOnBytes;
+    }
+
+    private sealed record OsdSpaces(Space[] Shards, Space? Source);
+
+    private readonly MonFacts _facts;
+    private readonly Dictionary<uint, OsdSpaces?> _osds = [];
+    private readonly Dictionary<ulong, Space?> _sources = [];
+    private readonly Dictionary<uint, List<(OsdInfo Osd, string Domain)>> _places = [];
+    private readonly List<string> _takenDomains = [];
+    private SharedRoom? _shared;
+    private int _work;
+
+    private CopyRoom(MonFacts facts) => _facts = facts;
+
+    private ClusterMap Map => _facts.Map;
+
+    /// <summary>Returns the present room, with the copies under way booked.</summary>
+    public static async ReactorTask<CopyRoom> CountAsync(MonFacts facts)
+    {
+        CopyRoom room = new(facts);
+        foreach (PgInfo pg in facts.Map.Pgs)
+        {
+            if (facts.Steps.IsDue(room.TakeWork())) { await facts.Steps.RestAsync(); }
+            if (pg.IsSettled) { continue; }
+            foreach (PgMember member in pg.Members)
+            {
+                if (!PgMembership.Contains(pg.Voters, member)) { room.Book(pg, member.Osd, room.BytesTo(pg, member)); }
+            }
+        }
+        return room;
+    }
+
+    /// <summary>Returns the items of work since the last call, for <see cref="WorkSteps"/>: at least one.</summary>
+    public int TakeWork()
+    {
+        (int work, _work) = (_work + 1, 0);
+        return work;
+    }
+
+    /// <summary>Returns the bytes of the PG's data, as its leader or else its largest replica reports them.</summary>
+    public long BytesOf(PgInfo pg)
+    {
+        if (_facts.LeaderStat(pg) is { } leader) { return leader.UsedBytes; }
+        long most = 0;
+        foreach (PgMember member in pg.Holders) { most = Math.Max(most, _facts.StatOf(pg, member)?.UsedBytes ?? 0); }
+        return most;
+    }
+
+    /// <summary>Returns the bytes of the PG's data that the member lacks.</summary>
+    public long BytesTo(PgInfo pg, PgMember member) =>
+        Math.Max(0, BytesOf(pg) - (_facts.StatOf(pg, member)?.UsedBytes ?? 0));
+
+    /// <summary>True if the OSD has reported its replicas. Any other one seems to have room for everything.</summary>
+    public bool Knows(OsdId osd) => _facts.TryGetReport(osd, out OsdReport? report) && report!.HasStats;
+
+    /// <summary>Notes that the OSD gets <paramref name="bytes"/> more of the PG; negative = fewer.</summary>
+    public void Book(PgInfo pg, OsdId osd, long bytes)
+    {
+        if (SpacesOf(osd) is not { } spaces) { return; }
+        Space shard = ShardOf(spaces, pg);
+        shard.Kept = Add(shard.Kept, bytes);
+        if (spaces.Source is { } source) { source.Kept = Add(source.Kept, bytes); }
+    }
+
+    /// <summary>True if the member has no vote, and no room to begin its copy or to go on with it.</summary>
+    /// <param name="beside">Other members of the PG's next target.</param>
+    public bool Lacks(PgInfo pg, PgMember member, List<PgMember> beside)
+    {
+        if (PgMembership.Contains(pg.Voters, member) || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return false; }
+        if (!pg.IsTarget(member)) { return LeftOn(osd, pg, beside) < BytesTo(pg, member); }
+        return osd.Full || (SpacesOf(osd.Id) is { } spaces && BytesTo(pg, member) > 0
+            && (ShardOf(spaces, pg).IsOverbooked || spaces.Source is { IsOverbooked: true }));
+    }
+
+    /// <summary>Looks for an OSD with room for one more replica of the PG, and prefers one with much room.</summary>
+    /// <param name="beside">Other members of the PG. Their failure domains are taken.</param>
+    /// <param name="may">Says which of the pool's OSDs may be chosen.</param>
+    /// <param name="hasPlaces">False if there is no such OSD in a free failure domain, with or without room.</param>
+    public PgMember? Choose(PgInfo pg, List<PgMember> beside, Predicate<OsdInfo> may, out bool hasPlaces)
+    {
+        hasPlaces = false;
+        if (!Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool)) { return null; }
+        List<(OsdInfo Osd, string Domain)> places = PlacesOf(pool);
+        _takenDomains.Clear();
+        foreach (PgMember member in beside)
+        {
+            if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { continue; }
+            _takenDomains.Add(PlannerInput.DomainOf(osd, pool.FailureDomain));
+        }
+        OsdInfo? best = null;
+        (long mostLeft, int seen) = (BytesOf(pg) - 1, 0);
+        for (int i = 0; i < places.Count && (best is null || seen < Compared); i++, _work++)
+        {
+            (OsdInfo osd, string domain) = places[(int)((((long)pg.Id.Number * Compared) + i) % places.Count)];
+            if (_takenDomains.Contains(domain) || !may(osd)) { continue; }
+            seen++;
+            long left = LeftOn(osd, pg, beside);
+            if (left > mostLeft) { (best, mostLeft) = (osd, left); }
+        }
+        hasPlaces = seen > 0;
+        return best is null ? null : new PgMember(best.Id, best.Device);
+    }
+
+    /// <summary>Returns the bytes of the PG that may begin to move to the OSD; negative = not even an empty
+    /// PG.</summary>
+    private long LeftOn(OsdInfo osd, PgInfo pg, List<PgMember> beside)
+    {
+        if (osd.Full || osd.NearFull) { return -1; }
+        if (SpacesOf(osd.Id) is not { } spaces) { return MostBytes; }
+        long left = ShardOf(spaces, pg).Left;
+        if (spaces.Source is not { } source) { return left; }
+        long shared = source.Left;
+        foreach (PgMember other in beside)
+        {
+            // Newcomers that begin together are not booked yet.
+            if (!pg.Has(other.Osd) && SpacesOf(other.Osd)?.Source == source) { shared -= BytesOf(pg); }
+        }
+        return Math.Min(left, shared);
+    }
+
+    private List<(OsdInfo Osd, string Domain)> PlacesOf(PoolInfo pool)
+    {
+        if (_places.TryGetValue(pool.Id.Value, out List<(OsdInfo Osd, string Domain)>? places)) { return places; }
+        _places.Add(pool.Id.Value, places = []);
+        foreach (PlacementOsd place in PlannerInput.PlaceableOsds(Map, pool.FailureDomain, pool.Replicas))
+        {
+            if (Map.TryGetOsd(place.Id, out OsdInfo? osd)) { places.Add((osd, place.Domain)); }
+        }
+        _work += places.Count;
+        return places;
+    }
+
+    /// <returns>Null if the OSD has not reported its space.</returns>
+    private OsdSpaces? SpacesOf(OsdId id)
+    {
+        if (_osds.TryGetValue(id.Value, out OsdSpaces? spaces)) { return spaces; }
+        if (_facts.TryGetReport(id, out OsdReport? report) && report is { HasStats: true, SizeBytes: > 0 }
+            && Map.TryGetOsd(id, out OsdInfo? osd))
+        {
+            spaces = new OsdSpaces(CountShards(new PgMember(id, osd.Device), report), SourceOf(report.Room.Source));
+        }
+        _osds.Add(id.Value, spaces);
+        return spaces;
+    }
+
+    private Space[] CountShards(PgMember self, OsdReport report)
+    {
+        Space[] shards = new Space[Map.Cluster!.Shards];
+        for (int s = 0; s < shards.Length; s++) { shards[s] = SpaceOf(DeviceSpace.Of(report), shards.Length); }
+        long counted = 0;
+        foreach (PgStat stat in report.Pgs.Values)
+        {
+            if (!Map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg)) { continue; }
+            Space shard = shards[pg.Shard % shards.Length];
+            counted = Add(counted, stat.UsedBytes);
+            if (!pg.IsTarget(self)) { shard.Others = Add(shard.Others, stat.UsedBytes); }
+            else
+            {
+                // A voter that was away gets what it lacks, without the planner's consent.
+                long lacking = PgMembership.Contains(pg.Voters, self) ? BytesTo(pg, self) : 0;
+                shard.Kept = Add(shard.Kept, stat.UsedBytes + lacking);
+            }
+        }
+        foreach (Space shard in shards) { shard.Others += Math.Max(0, report.UsedBytes - counted) / shards.Length; }
+        _work += report.Pgs.Count;
+        return shards;
+    }
+
+    private Space? SourceOf(ulong id)
+    {
+        if (_sources.TryGetValue(id, out Space? source)) { return source; }
+        if ((_shared ??= SharedRoom.OfLiving(_facts)).SpaceOf(id) is { } device)
+        {
+            source = SpaceOf(device, parts: 1);
+            source.Kept = Math.Min(device.UsedBytes, MostBytes);
+        }
+        _sources.Add(id, source);
+        return source;
+    }
+
+    /// <summary>Makes an empty space with the limits of one of a device's equal parts.</summary>
+    private Space SpaceOf(DeviceSpace device, int parts)
+    {
+        long size = Math.Min(device.SizeBytes, MostBytes) / parts;
+        if (Sabotage.Is(SabotageKind.RecoveryFillsUp)) { return new Space(size, size); }
+        long usable = device.UsableBytes(Map.Cluster!.Shards) / parts;
+        (int near, int full) = (_facts.Options.NearFullPercent, _facts.Options.FullPercent);
+        return new Space(Math.Min(size / 100 * near, usable / 100 * BeginPercent),
+            Math.Min(size / 200 * (near + full), usable / 100 * GoOnPercent));
+    }
+
+    private static Space ShardOf(OsdSpaces spaces, PgInfo pg) => spaces.Shards[pg.Shard % spaces.Shards.Length];
+
+    private static long Add(long sum, long bytes) => Math.Clamp(sum + bytes, 0, MostBytes);
+}

@@ -1,0 +1,23 @@
+using System;
+using Fastblock.Native.Base;
+
+namespace Fastblock.Roles.Mon.State;
+
+/// <summary>The space of an OSD's device, or of a file system below several of them.</summary>
+/// <param name="SizeBytes">Bytes for data, as far as the storage below can hold them.</param>
+/// <param name="PromisedBytes">Size from which the OSD computes its reserves. Above <paramref name="SizeBytes"/> if a
+/// sparse file cannot grow that far.</param>
+internal readonly record struct DeviceSpace(long SizeBytes, long UsedBytes, long PromisedBytes)
+{
+    public static DeviceSpace Of(OsdReport osd) =>
+        new(osd.SizeBytes, osd.UsedBytes, osd.SizeBytes + Math.Max(0, osd.Room.WantedBytes - osd.Room.FreeBytes));
+
+    /// <summary>Returns the size without the reserves of the shards and their object stores. At this usage an OSD
+    /// refuses new data, whatever its percentage is.</summary>
+    public long UsableBytes(int shards)
+    {
+        long shard = PromisedBytes / shards;
+        long reserve = Math.Max(4 * Units.MiB, shard / 50) + Math.Clamp(shard / 200, Units.MiB, 256 * Units.MiB);
+        return Math.Max(0, SizeBytes - (reserve * shards));
+    }
+}
