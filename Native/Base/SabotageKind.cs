@@ -192,8 +192,29 @@ internal enum SabotageKind
     /// assumes that they are empty.</summary>
     ObjectsUnnoted,
 
-    /// <summary>A replica that its group contradicts stays as it is.</summary>
+    /// <summary>A replica that its group contradicts goes on taking part.</summary>
     DivergedReplicaKept,
+
+    /// <summary>A replica that its group has gone on without is deleted unasked.</summary>
+    DivergedReplicaDeleted,
+
+    /// <summary>An OSD takes every position that a witness names for its own.</summary>
+    PositionsIgnored,
+
+    /// <summary>Runs of a log have ascending numbers, which a copy reaches again.</summary>
+    RunsCounted,
+
+    /// <summary>An OSD takes every position of the present run for its own, although its memory is reverted.</summary>
+    PresentRunTrusted,
+
+    /// <summary>Replicas take part before any witness has confirmed the device.</summary>
+    VotesBeforeAsking,
+
+    /// <summary>A shard tells positions that are not durable yet.</summary>
+    PositionToldEarly,
+
+    /// <summary>A replica goes on with peers that have forgotten what it remembers of them.</summary>
+    OverruledReplicaVotes,
 
     /// <summary>Zeros that should keep their space become holes.</summary>
     KeptZerosFreed,

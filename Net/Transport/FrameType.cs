@@ -33,6 +33,9 @@ internal enum FrameType : byte
     Heartbeat = 33,
     HeartbeatAck = 34,
 
+    /// <summary>Shard to shard: how far the logs of both have come, by which an old copy is recognised.</summary>
+    Position = 35,
+
     /// <summary>State transfer of replicated state to a follower that the log no longer reaches.</summary>
     RecoveryRequest = 48,
     RecoveryReply = 49,

@@ -12,8 +12,8 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock osd in|out|reweight|move|rm</c>: the operator's changes to OSDs, as subcommands of the osd
-/// role's command.</summary>
+/// <summary><c>fastblock osd in|out|reweight|move|rm|clear-mark</c>: the operator's changes to OSDs, as subcommands of
+/// the osd role's command.</summary>
 internal static class OsdAdminCommands
 {
     public static IEnumerable<Command> Create()
@@ -23,17 +23,56 @@ internal static class OsdAdminCommands
         yield return CreateReweight();
         yield return CreateMove();
         yield return CreateRemove();
+        yield return CreateClearMark();
     }
 
     private static Argument<string> IdArgument() => new("ID") { Description = "Number of the OSD: 3 or osd.3." };
 
+    private static Argument<string[]> IdsArgument() => new("ID")
+    {
+        Description = "Numbers of OSDs: 3 or osd.3.",
+        Arity = ArgumentArity.OneOrMore,
+    };
+
+    private static ManualCommand CreateClearMark()
+    {
+        Argument<string[]> ids = IdsArgument();
+        ManualCommand clear = new("clear-mark", "End the warning that OSDs were started on old copies.",
+            "fastblock osd clear-mark 3", "fastblock osd clear-mark 3 4");
+        clear.Arguments.Add(ids);
+        return clear.Does(parsed =>
+        {
+            OsdMarkRequest request = new();
+            foreach (string id in parsed.GetRequiredValue(ids)) { request.ClearRestored.Add(ParseId(id)); }
+            return ClusterSession.Run(parsed, async session =>
+            {
+                _ = await session.AskAsync(new ControlRequest { OsdMark = request }, "osd clear-mark");
+                ClusterMap map = await session.MapAsync();
+                foreach (uint id in request.ClearRestored)
+                {
+                    if (!map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.IsRestored) { continue; }
+                    throw new OperatorException(ExitCode.WrongState,
+                        $"the mark of osd.{id} stays: upgrade all monitors, and give the command again");
+                }
+                CommandOutput.Print(session.Json, json =>
+                {
+                    json.WriteStartObject();
+                    json.WriteStartArray("cleared");
+                    foreach (uint id in request.ClearRestored) { json.WriteNumberValue(id); }
+                    json.WriteEndArray();
+                    json.WriteEndObject();
+                }, output =>
+                {
+                    foreach (uint id in request.ClearRestored) { output.WriteLine($"osd.{id}: the mark is gone"); }
+                });
+                return ExitCode.Ok;
+            });
+        });
+    }
+
     private static ManualCommand CreateMark(string name, string description, bool isIn)
     {
-        Argument<string[]> ids = new("ID")
-        {
-            Description = "Numbers of OSDs: 3 or osd.3.",
-            Arity = ArgumentArity.OneOrMore,
-        };
+        Argument<string[]> ids = IdsArgument();
         ManualCommand mark = new(name, description, $"fastblock osd {name} 3", $"fastblock osd {name} 3 4 5");
         mark.Arguments.Add(ids);
         return mark.Does(parsed =>

@@ -33,7 +33,8 @@ internal static class PgRecoverCommand
         };
         Option<bool> all = new("--all")
         {
-            Description = "Every PG without a majority, or without a leader for 5 s (or, with --clear-mark, marked).",
+            Description = "Every PG without a majority, without a leader for 5 s, or with a diverged replica "
+                + "(or, with --clear-mark, marked).",
         };
         Option<bool> accept = new("--accept-data-loss")
         {
@@ -49,6 +50,10 @@ internal static class PgRecoverCommand
             Description = "Go on from a damaged replica where no whole one is left. "
                 + "What cannot be read there is an I/O error until it is written again.",
         };
+        Option<bool> discard = new("--discard")
+        {
+            Description = "Give up the replicas that have diverged, with the writes that only they have.",
+        };
         Option<bool> yes = new("--yes") { Description = "Do not ask. Needed where there is no terminal." };
         Option<bool> clear = new("--clear-mark")
         {
@@ -58,9 +63,13 @@ internal static class PgRecoverCommand
             "Let PGs whose majority is lost for good continue from one replica, or begin again when none is left. What that "
                 + "replica lacks is lost.",
             "fastblock pg recover 1.2f", "fastblock pg recover 1.2f --accept-data-loss",
-            "fastblock pg recover --all --accept-data-loss --yes", "fastblock pg recover --all --clear-mark");
+            "fastblock pg recover --all --accept-data-loss --yes", "fastblock pg recover --all --clear-mark",
+            "fastblock pg recover 1.2f --discard --accept-data-loss");
         recover.Arguments.Add(targets);
-        foreach (Option option in (Option[])[all, accept, from, damaged, yes, clear]) { recover.Options.Add(option); }
+        foreach (Option option in (Option[])[all, accept, from, damaged, discard, yes, clear])
+        {
+            recover.Options.Add(option);
+        }
         return recover.Does(parsed =>
         {
             List<PgId> pgs = [];
@@ -68,6 +77,12 @@ internal static class PgRecoverCommand
             if (parsed.GetValue(all) == (pgs.Count > 0))
             {
                 throw new OperatorException(ExitCode.Usage, "give PGs, or --all");
+            }
+            bool discards = parsed.GetValue(discard);
+            if (discards && (parsed.GetValue(from) is not null || parsed.GetValue(damaged) || parsed.GetValue(clear)))
+            {
+                throw new OperatorException(ExitCode.Usage,
+                    "--discard goes with none of --from, --damaged and --clear-mark");
             }
             if (parsed.GetValue(clear)) { return ClusterSession.Run(parsed, session => ClearAsync(session, pgs)); }
             bool accepts = parsed.GetValue(accept);
@@ -78,20 +93,22 @@ internal static class PgRecoverCommand
                     "there is no terminal to ask for a confirmation: nothing was done; --yes does it without asking");
             }
             uint? wanted = parsed.GetValue(from) is { } name ? OsdAdminCommands.ParseId(name) : null;
-            return Run(parsed, pgs, wanted, parsed.GetValue(damaged), accepts, asks);
+            return Run(parsed, pgs, new Wish(wanted, parsed.GetValue(damaged), discards), accepts, asks);
         });
     }
 
-    private static ExitCode Run(
-        ParseResult parsed, List<PgId> pgs, uint? wanted, bool takesDamaged, bool accepts, bool asks)
+    /// <summary>The operator's choice: the options --from, --damaged and --discard.</summary>
+    private readonly record struct Wish(uint? From, bool TakesDamaged, bool Discards);
+
+    private static ExitCode Run(ParseResult parsed, List<PgId> pgs, Wish wish, bool accepts, bool asks)
     {
         List<PgRecoverPlan> plans = [];
         bool json = parsed.GetValue(CommonOptions.Json);
         ExitCode looked = ClusterSession.Run(parsed, async session =>
         {
-            foreach (PgId pg in await ChosenAsync(session, pgs))
+            foreach (PgId pg in await ChosenAsync(session, pgs, wish))
             {
-                plans.Add(await PlanAsync(session, pg, wanted, takesDamaged));
+                plans.Add(await PlanAsync(session, pg, wish));
             }
             return ExitCode.Ok;
         });
@@ -102,7 +119,7 @@ internal static class PgRecoverCommand
         if (!json || asks) { PgRecoverTable.Write(plans, json ? Console.Error : Console.Out); }
         if (accepts && ready > 0)
         {
-            if (asks && !Confirm(ready))
+            if (asks && !Confirm(ready, wish))
             {
                 throw new OperatorException(ExitCode.Usage, "not confirmed: nothing was done");
             }
@@ -125,27 +142,33 @@ internal static class PgRecoverCommand
         return ExitCode.Ok;
     }
 
-    private static bool Confirm(int pgs)
+    private static bool Confirm(int pgs, Wish wish)
     {
         TextWriter terminal = Console.Error;
+        string lost = wish.Discards ? "only the diverged replicas have" : "the others had and these replicas lack";
         terminal.Write(string.Create(CultureInfo.InvariantCulture,
-            $"What the others had and these replicas lack is lost forever, for {pgs} {(pgs == 1 ? "PG" : "PGs")}. "
-                + $"Type 'yes' to go on: "));
+            $"What {lost} is lost forever, for {pgs} {(pgs == 1 ? "PG" : "PGs")}. Type 'yes' to go on: "));
         terminal.Flush();
         return Console.In.ReadLine()?.Trim() == "yes";
     }
 
-    private static async ReactorTask<List<PgId>> ChosenAsync(ClusterSession session, List<PgId> pgs)
+    private static async ReactorTask<List<PgId>> ChosenAsync(ClusterSession session, List<PgId> pgs, Wish wish)
     {
-        _ = await session.MapAsync();
-        return pgs.Count > 0 ? pgs : await PgRecoverSearch.FindAsync(session.Mon, session.Reactor, session.LeftNanos);
+        ClusterMap map = await session.MapAsync();
+        if (pgs.Count > 0) { return pgs; }
+        if (!wish.Discards) { return await PgRecoverSearch.FindAsync(session.Mon, session.Reactor, session.LeftNanos); }
+        List<PgId> diverged = [];
+        foreach (PgInfo pg in map.Pgs)
+        {
+            if (pg.Undecided(map).Count > 0) { diverged.Add(pg.Id); }
+        }
+        return diverged;
     }
 
     /// <summary>Collects what the monitors know of the PG, and what each of its OSDs reports.</summary>
-    private static async ReactorTask<PgRecoverPlan> PlanAsync(
-        ClusterSession session, PgId pg, uint? wanted, bool takesDamaged)
+    private static async ReactorTask<PgRecoverPlan> PlanAsync(ClusterSession session, PgId pg, Wish wish)
     {
-        PgRecoverRequest look = new() { Pg = pg.Value, CheckOnly = true, Damaged = takesDamaged };
+        PgRecoverRequest look = new() { Pg = pg.Value, CheckOnly = true, Damaged = wish.TakesDamaged };
         ControlReply reply = await session.AskAsync(new ControlRequest { PgRecover = look }, "pg recover");
         PgRecoverPlan plan = new(pg, reply.PgRecoverResult);
         int shard = session.Mon.Map.TryGetPg(pg, out PgInfo? info) ? info.Shard : 0;
@@ -160,7 +183,7 @@ internal static class PgRecoverCommand
                 question, (ushort)shard, Math.Min(ReplicaPatienceNanos, session.LeftNanos / 2));
             if (answer.PgReplicaResult is { } replica) { plan.Replicas[member.Osd] = replica; }
         }
-        plan.Choose(wanted);
+        if (wish.Discards) { plan.ChooseDiscard(); } else { plan.Choose(wish.From); }
         return plan;
     }
 
@@ -170,8 +193,9 @@ internal static class PgRecoverCommand
         PgRecoverRequest request = new()
         {
             Pg = plan.Pg.Value,
-            From = plan.From ?? 0,
-            Empty = plan.From is null,
+            From = plan.Discards ? uint.MaxValue : plan.From ?? 0,
+            Empty = plan.From is null && !plan.Discards,
+            Discard = plan.Discards,
             Damaged = plan.IsDamaged,
         };
         plan.End(await session.Mon.RequestAsync(new ControlRequest { PgRecover = request }, session.LeftNanos));

@@ -27,6 +27,23 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
     /// <summary>True if no complete replica is left, so that the PG continues from a damaged one.</summary>
     public bool IsDamaged => result.Damaged;
 
+    /// <summary>True if the PG's diverged replicas are to be given up.</summary>
+    public bool Discards { get; private set; }
+
+    /// <summary>The OSDs that keep a diverged replica, in words; empty = none.</summary>
+    public string DivergedOn
+    {
+        get
+        {
+            List<string> osds = [];
+            foreach (PgRecoverMember member in Members)
+            {
+                if (member.Aside is PgAside.Diverged) { osds.Add($"osd.{member.Osd}"); }
+            }
+            return string.Join(" and ", osds);
+        }
+    }
+
     /// <summary>Outcome of the command to the monitors; null = it was not sent.</summary>
     public ControlStatus? Outcome { get; private set; }
 
@@ -50,6 +67,10 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
         if (IsUnknown) { Refusal += "; it may have been done all the same: give the command again, that does no harm"; }
     }
 
+    /// <summary>Plans to give the diverged replicas up. That needs none of their OSDs.</summary>
+    public void ChooseDiscard() =>
+        (Discards, Refusal) = (true, DivergedOn.Length > 0 ? "" : "none of its replicas has diverged");
+
     /// <summary>Chooses the wanted replica, or the one whose log would win an election. That log has every acknowledged
     /// entry that any other replica has.</summary>
     public void Choose(uint? wanted)
@@ -58,6 +79,13 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
         if (result.Empty)
         {
             if (wanted is not null) { Refusal = "no replica is left: it can only begin again, empty"; }
+            return;
+        }
+        bool hasDiverged = DivergedOn.Length > 0;
+        if (wanted is null && hasDiverged)
+        {
+            Refusal = $"it went on without writes that are kept on {DivergedOn}: --from continues from such a replica "
+                + "and loses what was written since, --discard gives it up";
             return;
         }
         if (wanted is null && FindSilent() is { } silent)
@@ -75,7 +103,8 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
             if (!(IsDamaged ? replica.Damaged : replica.Whole)) { continue; }
             if (replica.HasLeader)
             {
-                Refusal = $"osd.{member.Osd} knows a leader: nothing is to be recovered";
+                Refusal = $"osd.{member.Osd} knows a leader: "
+                    + (hasDiverged ? "--discard keeps its side" : "nothing is to be recovered");
                 return;
             }
             if (best is not null

@@ -18,7 +18,8 @@ internal static class PgRecoverSearch
 
     private const long PollNanos = 200 * Units.NanosPerMilli;
 
-    /// <summary>Returns the PGs without a majority, and those that remain without a leader for some seconds.</summary>
+    /// <summary>Returns the PGs without a majority, those with a diverged replica, and those that remain without a
+    /// leader for some seconds.</summary>
     /// <param name="mons">Client of the monitors. Its map must be as new as the cluster
     /// was when the command began.</param>
     /// <param name="reactor">Reactor of <paramref name="mons"/>.</param>
@@ -39,7 +40,8 @@ internal static class PgRecoverSearch
                 PgId id = new(status.Pg);
                 bool isPending = mons.Map.TryGetPg(id, out PgInfo? pg) && pg.Recovery is { IsPending: true };
                 bool isLeaderless = status.State is "inactive" or "unknown";
-                if (isPending || isLeaderless || status.State == "noquorum") { found.Add(id); }
+                bool hasDiverged = pg?.Undecided(mons.Map).Count > 0;
+                if (isPending || isLeaderless || hasDiverged || status.State == "noquorum") { found.Add(id); }
                 mayPass |= isLeaderless && !isPending;
             }
             if (!mayPass || reactor.NowNanos >= enough) { return found; }

@@ -45,6 +45,7 @@ internal static class PgRecoverTable
             json.WriteBoolean("under_way", plan.IsUnderWay);
             json.WriteString("refusal", plan.Refusal);
             json.WriteBoolean("damaged", plan.IsDamaged);
+            json.WriteBoolean("discard", plan.Discards);
             json.WriteStartArray("members");
             foreach (PgRecoverMember member in plan.Members) { WriteMember(json, plan, member); }
             json.WriteEndArray();
@@ -57,6 +58,10 @@ internal static class PgRecoverTable
     {
         if (plan.Refusal.Length > 0) { return plan.Refusal; }
         if (plan.IsUnderWay) { return "is under way already"; }
+        if (plan.Discards)
+        {
+            return $"{(plan.IsDone ? "gives" : "would give")} up what only {plan.DivergedOn} has";
+        }
         string verb = plan.IsDone ? "continues" : "would continue";
         if (plan is { From: { } from, IsDamaged: true })
         {
@@ -80,7 +85,7 @@ internal static class PgRecoverTable
         string floor = replica is null || replica.FloorIndex == 0 ? "-"
             : $"{Number(replica.FloorIndex)} ({Number(replica.FloorTerm)})";
         table.Add(plan.Pg.ToString(), $"osd.{member.Osd}", member.Voter ? "voter" : "learner", StateOf(member),
-            ReplicaText(member, replica),
+            ReplicaText(member, replica) + (member.Aside is PgAside.None ? "" : $", {AsideText(member)}"),
             replica is null ? "?" : $"{Number(replica.LastIndex)} ({Number(replica.LastTerm)})",
             replica is null ? "?" : Number(replica.Commit),
             replica is null ? "?" : Number(replica.Applied), floor, replica is null ? "?" : Number(replica.Objects),
@@ -95,6 +100,9 @@ internal static class PgRecoverTable
         : replica is null ? "no answer" : member.Whole && replica.Whole ? "whole"
         : replica.Damaged ? "damaged" : "incomplete";
 
+    private static string AsideText(PgRecoverMember member) =>
+        member.Aside is PgAside.Diverged ? "diverged" : member.Aside is PgAside.Restored ? "restored" : "";
+
     private static void WriteMember(Utf8JsonWriter json, PgRecoverPlan plan, PgRecoverMember member)
     {
         json.WriteStartObject();
@@ -105,6 +113,7 @@ internal static class PgRecoverTable
         json.WriteNumber("silent_ms", member.SilentMs);
         json.WriteBoolean("has_replica", member.HasReplica);
         json.WriteBoolean("whole", member.Whole);
+        json.WriteString("aside", AsideText(member));
         if (plan.Replicas.TryGetValue(member.Osd, out PgReplicaResult? replica))
         {
             json.WriteNumber("last_index", replica.LastIndex);

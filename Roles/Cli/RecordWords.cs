@@ -32,6 +32,13 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         {
             return TryAddPgRecord(row.With("pg", pg.ToString()), key[PgKeys.PrefixBytes..], value);
         }
+        if (key is [(byte)'w', _, _, _, _] && value.Length >= LogPosition.SizeBytes)
+        {
+            LogPosition position = LogPosition.Read(value);
+            _ = row.With("record", "position").With("osd", BinaryPrimitives.ReadUInt32BigEndian(key[1..]))
+                .With("line", position.Line).With("run", position.Run).With("batch", position.Batch);
+            return true;
+        }
         if (OnodeRecord.TryReadKey(key, out ObjectKey obj))
         {
             _ = row.With("record", "object").With("pg", new PgId(obj.Group).ToString()).With("image", obj.Image)
@@ -139,6 +146,10 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
                     .With("owner_generation", NumberAt(value, 1))
                     .With("size_bytes", NumberAt(value, 2)).With("lowest_unfinished", NumberAt(value, 3))
                     .With("open", NumberAt(value, 4) == 1 ? "yes" : "no").With("as_of", NumberAt(value, 5));
+                return true;
+            case (1, 'x') when AsideRecord.TryRead(value, out AsideRecord aside):
+                _ = row.With("record", "aside").With("reason", aside.Reason.ToString())
+                    .With("incarnation", aside.Incarnation);
                 return true;
             case (1, 'm'):
                 _ = row.With("record", "scrub");

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Reports;
+using Fastblock.Roles.Osd.Restores;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Client.Monitors;
@@ -66,6 +67,9 @@ internal sealed class OsdHeartbeat
 
     /// <summary>The OSD's key; null = it has none.</summary>
     public OwnKeyKeeper? OwnKey { get; init; }
+
+    /// <summary>Exchanges positions with the monitors; null = none are exchanged.</summary>
+    public MonWitness? Witness { get; init; }
 
     public OsdHeartbeat(Reactor reactor, MonClient mons, OsdOptions options, OsdIdentity identity,
         NetAddress publicAddress, NetAddress clusterAddress, IReadOnlyList<OsdShard> shards, Log log)
@@ -163,6 +167,7 @@ internal sealed class OsdHeartbeat
             _isBooted = true;
             WaitsFor = "";
             _lastWhy = "";
+            Witness?.OnAnswer(reply.OsdBootResult.Positions, _latest); // first: the boot lets replicas take part
             foreach (OsdShard shard in _shards) { shard.Reactor.Post(new BootDelivery(shard, _boots)); }
             AskForAll();
             _log.Info($"osd.{_identity.Id.Value} is up at {_public}");
@@ -214,6 +219,7 @@ internal sealed class OsdHeartbeat
         DeviceRoom room = _latest[0]?.Room ?? default;
         (beat.RoomSource, beat.RoomWantedBytes, beat.RoomFreeBytes) = (room.Source, room.WantedBytes, room.FreeBytes);
         AddPeers(beat);
+        Witness?.AddTo(beat, _latest);
         _options.ListWithoutRdma?.Invoke(beat.WithoutRdma);
         _isHasty = false; // this beat sends everything
         beat.Pgs.AddRange(_pending.Values);
@@ -224,6 +230,7 @@ internal sealed class OsdHeartbeat
         ControlReply reply = await _mons.RequestAsync(new ControlRequest { OsdHeartbeat = beat },
             2 * Units.NanosPerSecond);
         OsdHeartbeatResult? result = reply.Status is ControlStatus.StatusOk ? reply.OsdHeartbeatResult : null;
+        if (result is { WantBoot: false }) { Witness?.OnAnswer(result.Positions, _latest); }
         if (result is { WantFull: false })
         {
             _isBooted &= !result.WantBoot;

@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Reports;
+using Fastblock.Roles.Osd.Restores;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.StateTransfer;
@@ -31,6 +32,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     private readonly Log _log;
     private readonly List<OsdShard> _shards = [];
     private readonly List<SeatAcceptor> _acceptors = [];
+    private readonly MonWitness _witness = new();
     private IReadOnlyList<ShardContext> _seats;
     private OsdHeartbeat? _heartbeat;
     private MonClient? _mons;
@@ -113,13 +115,16 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             string? wrong = await ReactorCall.RunAsync(Reactor, shard.Reactor, () => shard.StartAsync(label));
             if (wrong is not null) { return wrong; }
             _shards.Add(shard);
+            _witness.Add(shard, shard.Copies);
         }
+        uint line = _witness.HighestLine();
         if (_ownKey is not null) { await _ownKey.MakeAsync(); }
         foreach (OsdShard shard in _shards)
         {
             _ = await ReactorCall.RunAsync(Reactor, shard.Reactor, () =>
             {
                 shard.RecallMap();
+                shard.Copies.OnCopy(line);
                 shard.Serve();
                 return null;
             });
@@ -234,6 +239,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             _shards, _log)
         {
             OwnKey = _ownKey,
+            Witness = (_options.Abilities & OsdAbilities.Positions) != 0 ? _witness : null,
             OnRefused = text => OnRefused?.Invoke(text),
         };
         _heartbeat.RunAsync().Start();

@@ -95,6 +95,7 @@ internal static class LabelInspector
                 .With("start_segment", s.StartSegment).With("start_batch", s.StartBatch)
                 .With("start_chain", Hex(s.StartChain))
                 .With("durable_batch", s.DurableBatch).With("term_ceiling", s.TermCeiling)
+                .With("runs", s.Runs?.Count ?? 0).With("line", s.Runs?.Line ?? 0)
                 .With("flags", s.Flags.ToString().Replace(", ", "+"));
     }
 

@@ -46,6 +46,7 @@ internal readonly record struct ShardSuperblock
     internal const int GenerationFirstBatchAt = 160;
     internal const int TermCeilingAt = 296;
     internal const int SealBatchAt = 304;
+    internal const int RunsAt = 312;
 
     /// <summary>Term ceiling of a new part. It spares the first elections a write.</summary>
     public const ulong FirstTermCeiling = 64;
@@ -94,6 +95,9 @@ internal readonly record struct ShardSuperblock
     /// with it. 0 = there is none.</summary>
     public ulong SealBatch { get; init; }
 
+    /// <summary>Newest openings of an OSD's log; null = none is recorded.</summary>
+    public ShardRuns? Runs { get; init; }
+
     /// <summary>Returns the offset of place <paramref name="place"/> (0 to 3) in the part.
     /// Places 0 and 1 are pair 0.</summary>
     public static long PlaceOffset(int place) =>
@@ -125,6 +129,7 @@ internal readonly record struct ShardSuperblock
         BinaryPrimitives.WriteUInt64LittleEndian(block[GenerationFirstBatchAt..], GenerationFirstBatch);
         BinaryPrimitives.WriteUInt64LittleEndian(block[TermCeilingAt..], TermCeiling);
         BinaryPrimitives.WriteUInt64LittleEndian(block[SealBatchAt..], SealBatch);
+        Runs?.Write(block[RunsAt..]);
         HeaderBlock.Seal(block, Magic, Version);
     }
 
@@ -164,6 +169,7 @@ internal readonly record struct ShardSuperblock
             GenerationFirstBatch = BinaryPrimitives.ReadUInt64LittleEndian(block[GenerationFirstBatchAt..]),
             TermCeiling = BinaryPrimitives.ReadUInt64LittleEndian(block[TermCeilingAt..]),
             SealBatch = BinaryPrimitives.ReadUInt64LittleEndian(block[SealBatchAt..]),
+            Runs = ShardRuns.Read(block[RunsAt..]),
         };
         if (!read.IsSound()) { return BlockState.Damaged; }
         superblock = read;

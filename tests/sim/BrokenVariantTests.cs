@@ -176,6 +176,18 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_emptied_osd_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("emptied", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
+    /// <summary>The seeds take the stories in turn: each search begins at the one that is made for it.</summary>
+    [Theory]
+    [InlineData(nameof(SabotageKind.PositionsIgnored), 2, 30)]
+    [InlineData(nameof(SabotageKind.VotesBeforeAsking), 1, 30)]
+    [InlineData(nameof(SabotageKind.PositionToldEarly), 4, 30)]
+    [InlineData(nameof(SabotageKind.PresentRunTrusted), 6, 30)]
+    [InlineData(nameof(SabotageKind.RunsCounted), 5, 100)]
+    [InlineData(nameof(SabotageKind.OverruledReplicaVotes), 5, 100)]
+    [InlineData(nameof(SabotageKind.DivergedReplicaDeleted), 5, 30)]
+    public void The_restore_scenario_notices(string kind, ulong first, ulong last) =>
+        Expect(FixedSeeds.FindBug("restores", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
+
     /// <summary>Without generations, the late writes of the old gateway are accepted.</summary>
     [Theory]
     [InlineData(nameof(SabotageKind.SessionsHalfOpen), 40, 150)]

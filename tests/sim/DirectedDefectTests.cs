@@ -18,7 +18,7 @@ namespace Fastblock.Tests.Sim;
 public sealed class DirectedDefectTests(ITestOutputHelper output)
 {
     [Theory]
-    [InlineData(nameof(SabotageKind.DivergedReplicaKept), "a replica has to be made again")]
+    [InlineData(nameof(SabotageKind.DivergedReplicaKept), "a replica is set aside")]
     [InlineData(nameof(SabotageKind.KeptZerosFreed), "Expected: True")]
     [InlineData(nameof(SabotageKind.BudgetWithoutShares), "")]
     [InlineData(nameof(SabotageKind.UnreachableOsdKept), "it is down")]
@@ -42,7 +42,8 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
         switch (defect)
         {
             case SabotageKind.DivergedReplicaKept:
-                new CopiedDevicesTests().Replicas_of_different_moments_become_one_again(seed: 1, elections: 0);
+                new CopiedDevicesTests().Replicas_of_different_moments_become_one_again(seed: 1, elections: 0,
+                    keepsNewest: false);
                 break;
             case SabotageKind.KeptZerosFreed:
                 new ZeroFillTests().Are_written_like_data_at_any_sector(offset: 0, length: 4096);

@@ -34,6 +34,7 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
         result.Empty = result.Refusal.Length == 0 && !result.UnderWay && IsNothingLeft(result);
         ControlReply reply = new() { PgRecoverResult = result };
         if (request.CheckOnly) { return Answer(reply); }
+        if (request.Discard) { return Discard(pg); }
         if (result.UnderWay)
         {
             return IsSameWish(pg, request) ? Answer(reply) : Refuse(ControlStatus.StatusWrongState, UnderWayText(pg));
@@ -55,9 +56,26 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
             string kind = result.Damaged ? "" : "complete ";
             return Refuse(ControlStatus.StatusWrongState, $"osd.{request.From} has no {kind}replica of it");
         }
+        if (HasDiverged(pg) && chosen!.Aside is not PgAside.Diverged && facts.LeaderStat(pg) is not null)
+        {
+            return Refuse(ControlStatus.StatusWrongState,
+                $"it has a leader, and osd.{request.From} has not diverged: --discard gives the other side up");
+        }
         GoOnFrom(changes, pg, new OsdId(request.From), result.Damaged, wallMillis);
         return Do(changes, reply);
     }
+
+    /// <summary>Gives the diverged replicas up. Their OSDs then treat them like those of an old copy.</summary>
+    private MonVerdict Discard(PgInfo pg)
+    {
+        MonChanges changes = new(facts.Store);
+        List<DivergedReplica> discarded = [];
+        foreach (DivergedReplica replica in pg.Diverged) { discarded.Add(replica with { IsDiscarded = true }); }
+        if (HasDiverged(pg)) { changes.Put(pg with { Diverged = discarded }); }
+        return Do(changes);
+    }
+
+    private bool HasDiverged(PgInfo pg) => pg.Undecided(Map).Count > 0;
 
     private MonVerdict ClearMark(PgInfo pg)
     {
@@ -111,7 +129,7 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
     /// <summary>True if a pending recovery waits in vain: its replica is gone for good, or no longer usable.</summary>
     private bool IsPendingInVain(PgInfo pg) => pg.Recovery is { IsPending: true, From: { } from }
         && (facts.IsGivenUp(pg, from)
-            || (!pg.Recovery.IsDamaged && facts.OldStatOf(pg, from) is { Role: PgRole.Lost }));
+            || (!pg.Recovery.IsDamaged && facts.OldStatOf(pg, from) is { Role: PgRole.Lost, Whole: false }));
 
     private PgRecoverMember Describe(PgInfo pg, PgMember member, long nowNanos)
     {
@@ -122,12 +140,16 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
                 || PgMembership.Contains(pg.Reported?.Outgoing ?? [], member),
             GivenUp = facts.IsGivenUp(pg, member),
         };
+        bool hasDiverged = pg.Undecided(Map).Contains(member);
+        described.Aside = hasDiverged ? PgAside.Diverged
+            : facts.OldStatOf(pg, member) is { Aside: PgAside.Restored } ? PgAside.Restored : PgAside.None;
         if (described.GivenUp || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return described; }
         PgStat? stat = facts.OldStatOf(pg, member);
         described.Up = osd.Up;
         described.SilentMs = osd.Up ? 0 : facts.SilenceNanos(osd.Id, nowNanos) / Units.NanosPerMilli;
         described.HasReplica = stat is not null;
-        described.Whole = stat is { Whole: true, Durable: true, Role: not (PgRole.Lost or PgRole.CatchingUp) };
+        described.Whole = stat is { Whole: true, Durable: true, Role: not (PgRole.Lost or PgRole.CatchingUp) }
+            or { Whole: true, Aside: not PgAside.None };
         described.PublicAddress = osd.PublicAddress?.ToString() ?? "";
         return described;
     }
@@ -154,12 +176,12 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
                     + $"or give it up with 'fastblock osd rm {member.Osd.Value} --force --allow-data-loss'";
             }
             if (!isKnown) { return $"osd.{member.Osd.Value} has not reported its replicas yet; ask again in a moment"; }
-            if (facts.OldStatOf(pg, member) is { Role: PgRole.Leader or PgRole.Follower })
+            if (!HasDiverged(pg) && facts.OldStatOf(pg, member) is { Role: PgRole.Leader or PgRole.Follower })
             {
                 return $"it has a leader, as osd.{member.Osd.Value} says: nothing is to be recovered";
             }
         }
-        if (HasMajority(pg) && !leaderless.Contains(pg, nowNanos))
+        if (!HasDiverged(pg) && HasMajority(pg) && !leaderless.Contains(pg, nowNanos))
         {
             return "a majority is up and will elect a leader by itself; if it has none in half a minute, ask again";
         }

@@ -9,7 +9,8 @@ using static Fastblock.Roles.Mon.Decisions.RequestChecks;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>Decides the operator's commands for OSDs: in, out, weight, host and rack.</summary>
+/// <summary>Decides the operator's commands for OSDs: in, out, weight, host and rack, the mark of an old
+/// copy.</summary>
 internal sealed class OsdAdminCommands(MonFacts facts, OsdStates states)
 {
     private ClusterMap Map => facts.Map;
@@ -31,7 +32,12 @@ internal sealed class OsdAdminCommands(MonFacts facts, OsdStates states)
             }
             if (marked != osd) { changes.Put(marked); }
         }
-        if (!request.In && Map.Cluster!.Has(ClusterFlag.Norebalance))
+        foreach (uint id in request.ClearRestored)
+        {
+            if (!Map.TryGetOsd(new OsdId(id), out OsdInfo? osd)) { return NoSuchOsd(id); }
+            if (osd.IsRestored) { changes.Put(osd with { IsRestored = false }); }
+        }
+        if (!request.In && request.Ids.Count > 0 && Map.Cluster!.Has(ClusterFlag.Norebalance))
         {
             text =
                 "norebalance is set: OSDs that are up keep what they have until 'fastblock cluster unset norebalance'";

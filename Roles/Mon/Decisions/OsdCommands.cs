@@ -193,7 +193,8 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         };
         changes.Put(booted);
         facts.OsdReports.Of(osd.Id).OnBooted(nowNanos);
-        return Do(changes, new ControlReply { OsdBootResult = new OsdBootResult { Boots = booted.Boots } });
+        OsdBootResult result = new() { Boots = booted.Boots, Positions = facts.Witness.Of(osd.Id) };
+        return Do(changes, new ControlReply { OsdBootResult = result });
     }
 
     /// <summary>Notes the machine on which an OSD has booted. Only then is it known which machine its host and rack
@@ -226,7 +227,10 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             report.StatsNanos = nowNanos;
         }
         if (request.StoreFull) { report.NoRoomUntilNanos = nowNanos + MonLimits.NoRoomNanos; }
-        return Answer(new ControlReply { OsdHeartbeatResult = new OsdHeartbeatResult { WantFull = wantFull } });
+        facts.Witness.Take(osd, request);
+        facts.RestoreMarks.Take(osd, request);
+        OsdHeartbeatResult result = new() { WantFull = wantFull, Positions = facts.Witness.Of(osd.Id) };
+        return Answer(new ControlReply { OsdHeartbeatResult = result });
     }
 
     public MonVerdict Stop(OsdStopRequest request)

@@ -62,6 +62,7 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
         }
         MonChanges changes = new(facts.Store);
         changes.Delete(MapKeys.Osd(osd.Id));
+        changes.Delete(OsdWitness.KeyOf(osd.Id));
         if (!await pgMaker.TryMakeAnewAsync(changes, gone, osd, wallMillis))
         {
             return Refuse(ControlStatus.StatusWrongState,
@@ -100,6 +101,10 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
     private void WeighLoss(PgInfo pg, OsdInfo osd, List<string> lost, List<PgInfo> gone)
     {
         bool isPending = pg.Recovery is { IsPending: true };
+        if (pg.Undecided(Map).Exists(member => member.Osd == osd.Id))
+        {
+            lost.Add($"pg {pg.Id}: its diverged replica has writes that the others lack");
+        }
         if (!isPending && CanDecide(pg)) { return; }
         List<string> others = [];
         foreach (PgMember member in DataHolders.Of(pg))

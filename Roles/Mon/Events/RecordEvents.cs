@@ -33,6 +33,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             else if (MapKeys.TryParseImage(key, out ImageId image)) { OfImage(image, value); }
             else if (MapKeys.TryParseGateway(key, out _)) { OfGateway(value); }
         }
+        if (request?.PgRecover is { Discard: true } discard)
+        {
+            Add("PG_RECOVERED", $"pg {new PgId(discard.Pg)} gives its diverged replicas up");
+        }
         return _events;
     }
 

@@ -25,7 +25,8 @@ internal sealed partial class HealthReport
             [PgHealth.Unknown] = [],
             [PgHealth.NoQuorum] = [],
         };
-        SortedDictionary<uint, int> lost = [];
+        SortedDictionary<uint, int> lost = [], restored = [];
+        List<string> diverged = [];
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
@@ -35,8 +36,16 @@ internal sealed partial class HealthReport
                 : $"pg {pg.Id}");
             foreach (PgMember member in pg.Holders)
             {
-                if (facts.StatOf(pg, member) is not { Role: PgRole.Lost }) { continue; }
-                lost[member.Osd.Value] = lost.GetValueOrDefault(member.Osd.Value) + 1;
+                if (facts.StatOf(pg, member) is not { Role: PgRole.Lost, Aside: not PgAside.Diverged } stat)
+                {
+                    continue;
+                }
+                SortedDictionary<uint, int> counts = stat.Aside is PgAside.Restored ? restored : lost;
+                counts[member.Osd.Value] = counts.GetValueOrDefault(member.Osd.Value) + 1;
+            }
+            if (pg.Diverged.Count > 0 && pg.Undecided(Map) is { Count: > 0 } kept)
+            {
+                diverged.Add($"pg {pg.Id}: kept on {string.Join(", ", kept.ConvertAll(on => $"osd.{on.Osd.Value}"))}");
             }
         }
         AddItem(result, HealthCode.PgNoQuorum, found[PgHealth.NoQuorum]);
@@ -50,6 +59,21 @@ internal sealed partial class HealthReport
         List<string> lostOn = [];
         foreach (KeyValuePair<uint, int> osd in lost) { lostOn.Add($"osd.{osd.Key}: {osd.Value} PGs"); }
         AddItem(result, HealthCode.OsdLostData, lostOn);
+        AddItem(result, HealthCode.PgDiverged, diverged);
+        CheckRestored(result, restored);
+    }
+
+    /// <param name="waiting">Number of replicas that are set aside, by OSD.</param>
+    private void CheckRestored(HealthResult result, SortedDictionary<uint, int> waiting)
+    {
+        List<string> restored = [];
+        foreach (OsdInfo osd in Map.Osds)
+        {
+            if (!osd.IsRestored) { continue; }
+            restored.Add(waiting.TryGetValue(osd.Id.Value, out int count)
+                ? $"osd.{osd.Id.Value}: {count} replicas take no part" : $"osd.{osd.Id.Value}");
+        }
+        AddItem(result, HealthCode.OsdRestored, restored);
     }
 
     /// <summary>Lists the OSDs that a PG misses, and why: ": osd.1 is down, osd.2 is not reached by
@@ -61,6 +85,8 @@ internal sealed partial class HealthReport
         foreach (PgMember voter in pg.Voters)
         {
             string why = !facts.IsUp(voter) ? "is down"
+                : facts.StatOf(pg, voter) is { Aside: PgAside.Restored } ? "has an old copy"
+                : facts.StatOf(pg, voter) is { Aside: PgAside.Diverged } ? "has diverged"
                 : facts.StatOf(pg, voter) is { Role: PgRole.Lost } ? "has lost its replica"
                 : leader is null || leader.MembersSeen.Contains(voter.Osd.Value) ? ""
                 : upkeep.Votes.IsMissedBy(voter.Osd, leaderId) ? $"is not reached by osd.{leaderId.Value}"

@@ -8,14 +8,18 @@ namespace Fastblock.Roles.Mon.State;
 internal static class DataHolders
 {
     /// <summary>Returns the members of the incarnation that has the data: while a recovery is pending, the previous
-    /// one.</summary>
+    /// one. Diverged replicas count even if they are members no more.</summary>
     public static IReadOnlyList<PgMember> Of(PgInfo pg)
     {
-        if (pg.Recovery is not { IsPending: true } recovery) { return pg.Holders; }
+        if (pg.Recovery is not { IsPending: true } && pg.Diverged.Count == 0) { return pg.Holders; }
         List<PgMember> holders = [.. pg.Holders];
-        foreach (PgMember member in recovery.Left)
+        foreach (PgMember member in pg.Recovery?.Left ?? [])
         {
             if (!PgMembership.Contains(holders, member)) { holders.Add(member); }
+        }
+        foreach ((PgMember member, _, bool isDiscarded) in pg.Diverged)
+        {
+            if (!isDiscarded && !PgMembership.Contains(holders, member)) { holders.Add(member); }
         }
         return holders;
     }

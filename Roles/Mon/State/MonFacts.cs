@@ -25,6 +25,8 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public ImageLoads ImageLoads { get; } = new(options.OwnerTtlNanos);
     public GatewayTimes Gateways { get; } = new(options.OwnerTtlNanos);
     public ImageMoves ImageMoves { get; } = new();
+    public OsdWitness Witness { get; } = new(store);
+    public RestoreMarks RestoreMarks { get; } = new(store);
 
     /// <summary>Splits long work into steps. Only heartbeats are handled between them, so the map stays as it
     /// is.</summary>
@@ -70,6 +72,8 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         ImageLoads.Reset();
         Gateways.Reset(nowNanos);
         ImageMoves.Reset();
+        Witness.Reset();
+        RestoreMarks.Reset();
         Servers.Reset();
     }
 

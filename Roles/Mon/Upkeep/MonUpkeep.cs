@@ -35,9 +35,11 @@ internal sealed class MonUpkeep(MonFacts facts)
         await Planner.FinishRecoveriesAsync(changes);
         await Leaderless.NoteAsync(nowNanos);
         await Images.FinishAsync(changes);
+        facts.RestoreMarks.Store(changes);
         // Rebalancing needs a map that does not change meanwhile, so it waits until the steps above change nothing.
         if (changes.IsEmpty && facts.Options.MovesPgs) { await Planner.RebalanceAsync(changes); }
         await Planner.Progress.MeasureAsync(nowNanos);
+        facts.Witness.Store(changes, nowNanos);
         return changes.IsEmpty ? null : changes;
     }
 

@@ -17,6 +17,9 @@ internal sealed partial class PgReplica
     /// those that cannot be repaired.</summary>
     private (long Scrubbed, ulong Objects, ulong Damaged, ulong Unrepairable) _reportedHealth;
 
+    /// <summary>Of a replica that is set aside: the reason, and the index of the map's configuration.</summary>
+    private (PgAside Reason, ulong Index) _reportedAside;
+
     /// <summary>Epoch of the newest map record that this replica has followed. Older records have no effect on
     /// it.</summary>
     public ulong FollowedEpoch { get; set; }
@@ -67,7 +70,10 @@ internal sealed partial class PgReplica
         (ulong damaged, ulong hopeless) = _shard.Repairs.CountOf(Id);
         (long Scrubbed, ulong Objects, ulong Damaged, ulong Unrepairable) health = (Scrub.FinishedMillis,
             Scrub.Objects, damaged, hopeless + _shard.Scrubs.DifferentIn(Id));
-        if (!always && now == _reported && health == _reportedHealth) { return null; }
+        ulong lostAt = Known?.Reported?.Index ?? 0;
+        (PgAside, ulong) aside = Aside.Reason is PgAside.None ? default : (Aside.Reason, lostAt);
+        if (!always && now == _reported && health == _reportedHealth && aside == _reportedAside) { return null; }
+        _reportedAside = aside;
         _reported = now;
         _reportedHealth = health;
         PgStat stat = new()
@@ -90,7 +96,11 @@ internal sealed partial class PgReplica
             Joining = !Group.Members.IsMember(_shard.Self),
             Membership = NewMembership(),
             RepeatsFreeing = repeats,
+            Aside = Aside.Reason,
+            AsideId = Aside.Id,
         };
+        // Like the replica of an emptied device, so that the PG replaces it.
+        if (Aside.Reason is PgAside.Restored) { (stat.Durable, stat.Remains, stat.Commit) = (false, true, lostAt); }
         for (int i = 0; i < count; i++) { stat.MembersSeen.Add(seen[i].Value); }
         if (Group.IsLeader) { Followers.AddPutOff(stat); }
         Followers.AddLacking(stat);
@@ -122,7 +132,7 @@ internal sealed partial class PgReplica
     {
         get
         {
-            if (Group!.IsCorrupted) { return PgRole.Lost; }
+            if (Group!.IsCorrupted || Aside.Reason is not PgAside.None) { return PgRole.Lost; }
             if (Group.IsRecovering) { return PgRole.CatchingUp; }
             if (Group.IsLeader) { return PgRole.Leader; }
             return Group.LeaderHint.IsNone ? PgRole.Candidate : PgRole.Follower;

@@ -53,8 +53,8 @@ internal sealed partial class PgReplica : IStateMachine
     /// <summary>The map's record; null when the map does not (yet) name this PG. Replaced on every change.</summary>
     public PgInfo? Info { get; set; }
 
-    /// <summary>True if the group has continued without this replica (<see cref="PgShard.OnPgDiverged"/>).</summary>
-    public bool IsGivenUp { get; set; }
+    /// <summary>Mark of a replica that is kept, but takes no part in its group; default = it has none.</summary>
+    public AsideRecord Aside { get; set; }
 
     /// <summary>True if the replica exists on this OSD's disk.</summary>
     public bool IsDurable { get; set; }

@@ -72,6 +72,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
     {
         bool sound = shard.TryGetPg(message.Pg, out pg) && pg.Group is { } group
             && group.Config.Incarnation == message.Incarnation && message.Block < pg.BlocksPerObject
+            && pg.Aside == default // its versions may be those of another history
             && (!(group.IsRecovering || group.IsCorrupted) || Sabotage.Is(SabotageKind.RepairFromAnotherVersion));
         if (sound) { return Errno.None; }
         bool waits = pg?.Group is { IsRecovering: true } mine && mine.Config.Incarnation == message.Incarnation;

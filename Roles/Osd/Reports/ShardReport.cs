@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Fastblock.Net.Proto;
 using Fastblock.Storage.Device;
+using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd.Reports;
 
@@ -22,4 +23,13 @@ internal sealed record ShardReport(
     public DeviceRoom Room { get; init; }
 
     public PeerReport Peers { get; init; } = PeerReport.Empty;
+
+    /// <summary>Position of the shard's log.</summary>
+    public LogPosition Position { get; init; }
+
+    /// <summary>Runs of that log, by which the monitors' word is judged.</summary>
+    public ShardRuns? Runs { get; init; }
+
+    /// <summary>True if the shard waits for the monitors to confirm its position.</summary>
+    public bool HasDispute { get; init; }
 }

@@ -32,7 +32,10 @@ internal static class OsdAbilities
     /// <inheritdoc cref="DataAbilities.ObjectLists"/>
     public const ulong ObjectLists = DataAbilities.ObjectLists;
 
+    /// <summary>Connections that begin with the positions of both logs.</summary>
+    public const ulong Positions = 1UL << 29;
+
     /// <summary>All abilities that this version announces.</summary>
     public const ulong All = ScrubMarks | MemberChanges | Rewrites | LostBlocks | ObjectChanges | ReplicaReads
-        | CompareAndWrite | ObjectLists;
+        | CompareAndWrite | ObjectLists | Positions;
 }

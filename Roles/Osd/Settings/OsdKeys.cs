@@ -5,7 +5,7 @@ using Fastblock.Native.Base;
 namespace Fastblock.Roles.Osd.Settings;
 
 /// <summary>Keys of the cluster's records that a shard keeps: "a" and an OSD's id (4 bytes, big-endian) for its map
-/// record, "c" for the cluster's own record.</summary>
+/// record, "w" and the id for the position of its log, "c" for the cluster's own record.</summary>
 internal static class OsdKeys
 {
     public const int PeerBytes = 5;
@@ -14,15 +14,25 @@ internal static class OsdKeys
 
     public static ReadOnlySpan<byte> PeerPrefix => "a"u8;
 
-    public static void Peer(OsdId osd, Span<byte> key)
+    public static ReadOnlySpan<byte> PositionPrefix => "w"u8;
+
+    public static void Peer(OsdId osd, Span<byte> key) => Write(PeerPrefix, osd, key);
+
+    public static void Position(OsdId osd, Span<byte> key) => Write(PositionPrefix, osd, key);
+
+    public static bool TryReadPeer(ReadOnlySpan<byte> key, out OsdId osd) => TryRead(PeerPrefix, key, out osd);
+
+    public static bool TryReadPosition(ReadOnlySpan<byte> key, out OsdId osd) => TryRead(PositionPrefix, key, out osd);
+
+    private static void Write(ReadOnlySpan<byte> prefix, OsdId osd, Span<byte> key)
     {
-        key[0] = (byte)'a';
+        key[0] = prefix[0];
         BinaryPrimitives.WriteUInt32BigEndian(key[1..], osd.Value);
     }
 
-    public static bool TryReadPeer(ReadOnlySpan<byte> key, out OsdId osd)
+    private static bool TryRead(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> key, out OsdId osd)
     {
-        bool isPeer = key.Length == PeerBytes && key.StartsWith(PeerPrefix);
+        bool isPeer = key.Length == PeerBytes && key.StartsWith(prefix);
         osd = isPeer ? new OsdId(BinaryPrimitives.ReadUInt32BigEndian(key[1..])) : default;
         return isPeer;
     }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
@@ -58,6 +59,7 @@ internal sealed partial class OsdShard
     {
         if (_boots > 0) { return; } // a repeated boot after a silence: the known map is still new enough
         _boots = boots;
+        Copies.OnConfirmed(); // a copy has been told so before
         SettleAgain();
     }
 
@@ -72,6 +74,13 @@ internal sealed partial class OsdShard
             {
                 if (IsKeptSuspended(pg, info)) { return; }
                 Drop(pg, "its PG was made again");
+                RetrySoon(info.Id);
+                return;
+            }
+            Copies.Aside.TakeDiscard(pg, info);
+            if (IsReplaced(pg, info))
+            {
+                Drop(pg, "it is made again from the others");
                 RetrySoon(info.Id);
                 return;
             }
@@ -173,6 +182,8 @@ internal sealed partial class OsdShard
         }
         bool isOther = info.Incarnation > pg.Group!.Config.Incarnation;
         if (isOther && IsKeptSuspended(pg, info)) { return; }
+        Copies.Aside.TakeDiscard(pg, info);
+        if (!isOther && pg.Aside.Reason is PgAside.Diverged) { return; }
         bool isTold = info.Incarnation == pg.Group.Config.Incarnation
             && pg.Group.MayBeDeleted(new Term(info.Reported?.Term ?? 0), new LogIndex(info.Reported?.Index ?? 0));
         if (!isOther && !isTold && !takesAll)

@@ -36,6 +36,7 @@ internal sealed partial class OsdShard
         _deviceWatch.Look(Reactor.NowNanos);
         ProposePurges();
         RegainRoom();
+        Copies.Tend();
         bool all = _reportAll || Reactor.NowNanos >= _nextFullReport;
         List<PgStat> stats = [];
         foreach (PgReplica pg in Replicas.Values)
@@ -57,6 +58,9 @@ internal sealed partial class OsdShard
         {
             HasNoRoom = IsFull,
             Room = _room,
+            Position = Copies.Own.Now,
+            Runs = Copies.Own.Runs,
+            HasDispute = Copies.HasDispute,
             Peers = (_peerWatch ??= new PeerWatch(Host, _options.PeerSilentNanos)).Look(Map, Reactor.NowNanos),
         };
         _owner.OnShardReport(report);

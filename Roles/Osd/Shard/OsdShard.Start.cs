@@ -63,6 +63,7 @@ internal sealed partial class OsdShard
         _mover = new ObjectMover(Objects);
         ObjectLoadResult loaded = Objects.Load(newestFirst: SharedLog.IsDamaged);
         Errno placed = await SharedLog.UsePlacesAsync(Objects);
+        if (placed == Errno.None) { placed = await Copies.Own.BeginRunAsync(); }
         if (placed != Errno.None) { return $"shard {Index}: its superblock cannot be written ({placed})"; }
         if (loaded.Damaged > 0)
         {
@@ -73,6 +74,7 @@ internal sealed partial class OsdShard
         }
         Host = new RaftHost(Reactor, Transport, SharedLog, Kv, replay, HostOptions(), Reactor.Prng.Fork(), _log)
         {
+            Gate = Copies,
             OnFailed = status =>
             {
                 Objects.Durability.OnLogFailed(status); // ends every wait for the log
@@ -86,6 +88,7 @@ internal sealed partial class OsdShard
         FindUnopened();
         string? wrong = OpenGroups();
         if (wrong is not null) { return wrong; }
+        Copies.Aside.Recall();
         FindLeftovers();
         return null;
     }
@@ -98,6 +101,7 @@ internal sealed partial class OsdShard
         Reactor.AddIterationHook(this);
         RecallPeers();
         Host.Start();
+        Copies.Start();
         Scrubs.Start();
         Reactor.Arm(_reportTimer, Reactor.NowNanos);
     }
@@ -170,6 +174,7 @@ internal sealed partial class OsdShard
         Reactor.Disarm(_reportTimer);
         Reactor.Disarm(_retryMap);
         Reactor.Disarm(_settleOn);
+        Copies.Stop();
         MapCopy?.Stop();
         Repairs.Stop();
         Scrubs.Stop();

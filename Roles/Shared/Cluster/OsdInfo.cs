@@ -64,6 +64,12 @@ internal sealed record OsdInfo
     /// comes back when they do.</summary>
     public bool Unreachable { get; init; }
 
+    /// <summary>Newest line of the device that began with an old copy; 0 = none.</summary>
+    public uint RestoredLine { get; init; }
+
+    /// <summary>True if the device was found to be an old copy, until the operator clears the mark.</summary>
+    public bool IsRestored { get; init; }
+
     /// <summary>Key by which the OSD proves who it is; none = it has none yet.</summary>
     public PublicKey Key { get; init; }
 
@@ -103,6 +109,8 @@ internal sealed record OsdInfo
             AutoOut = record.AutoOut,
             DownReason = record.DownReason,
             Unreachable = record.Unreachable,
+            RestoredLine = record.RestoredLine,
+            IsRestored = record.Restored,
             Key = PublicKey.TryRead(record.PublicKey.Span, out PublicKey key) ? key : default,
             Changed = changed,
         };
@@ -130,6 +138,8 @@ internal sealed record OsdInfo
         AutoOut = AutoOut,
         DownReason = DownReason,
         Unreachable = Unreachable,
+        RestoredLine = RestoredLine,
+        Restored = IsRestored,
         PublicKey = KeyBytes.Of(Key),
     }.ToByteArray();
 

@@ -22,7 +22,7 @@ internal sealed record PgInfo
     {
         (Id, Members, Reported, Incarnation) = (other.Id, other.Members, other.Reported, other.Incarnation);
         (Shard, State, PreferredLeader, Changed) = (other.Shard, other.State, other.PreferredLeader, other.Changed);
-        Recovery = other.Recovery;
+        (Recovery, Diverged) = (other.Recovery, other.Diverged);
     }
 
     public PgId Id { get; init; }
@@ -49,6 +49,9 @@ internal sealed record PgInfo
     /// <summary>Set after the PG continued from one replica because it had lost its majority for good; null = never, or
     /// the mark was cleared.</summary>
     public PgRecovery? Recovery { get; init; }
+
+    /// <summary>Replicas with writes that the PG has gone on without. They need not be members.</summary>
+    public IReadOnlyList<DivergedReplica> Diverged { get; init; } = [];
 
     /// <summary>Revision of the last change of this record: the PG's own epoch.</summary>
     public Epoch Changed { get; init; }
@@ -87,6 +90,18 @@ internal sealed record PgInfo
     /// <summary>True if the member takes part by the last report, as a voter or as a learner.</summary>
     public bool IsReported(PgMember member) => Reported?.Has(member) ?? IsTarget(member);
 
+    /// <summary>Returns the diverged replicas that wait for the operator: neither they nor their OSDs are given
+    /// up.</summary>
+    public List<PgMember> Undecided(ClusterMap map)
+    {
+        List<PgMember> waiting = [];
+        foreach (DivergedReplica replica in Diverged)
+        {
+            if (!replica.IsDiscarded && map.TryGetOsd(replica.Member.Osd, out _)) { waiting.Add(replica.Member); }
+        }
+        return waiting;
+    }
+
     /// <returns>False if the bytes are no valid record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, Epoch changed, out PgInfo info)
     {
@@ -102,9 +117,15 @@ internal sealed record PgInfo
         if (record.Reported is not null && !PgMembership.TryRead(record.Reported, out reported)) { return false; }
         PgRecovery? recovery = null;
         if (record.Recovery is not null && !PgRecovery.TryRead(record.Recovery, out recovery)) { return false; }
+        DivergedReplica[] diverged = record.Diverged.Count == 0 ? [] : new DivergedReplica[record.Diverged.Count];
+        for (int i = 0; i < diverged.Length; i++)
+        {
+            if (!DivergedReplica.TryRead(record.Diverged[i], out diverged[i])) { return false; }
+        }
         info = new PgInfo
         {
             Recovery = recovery,
+            Diverged = diverged,
             Id = new PgId(new PoolId(record.Pool), record.Number),
             Members = members,
             Reported = reported,
@@ -131,6 +152,7 @@ internal sealed record PgInfo
             Recovery = Recovery?.ToRecord(),
         };
         PgMembership.AddMembers(record.Members, Members);
+        foreach (DivergedReplica replica in Diverged) { record.Diverged.Add(replica.ToRecord()); }
         return record.ToByteArray();
     }
 

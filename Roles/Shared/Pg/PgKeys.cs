@@ -11,6 +11,7 @@ namespace Fastblock.Roles.Shared.Pg;
 /// - "i" and the image (8 bytes, big-endian): one session
 /// - "r" and an index (8 bytes, big-endian): refused entries
 /// - "m": the progress of the scrub
+/// - "x": the mark of a replica that is set aside
 /// docs/internals/on-disk-format.md, "PG state".</summary>
 internal static class PgKeys
 {
@@ -40,6 +41,12 @@ internal static class PgKeys
     {
         Prefix(pg, key);
         key[PrefixBytes] = (byte)'m';
+    }
+
+    public static void Aside(PgId pg, Span<byte> key)
+    {
+        Prefix(pg, key);
+        key[PrefixBytes] = (byte)'x';
     }
 
     /// <returns>False if the key does not belong to a PG's state.</returns>

@@ -50,6 +50,9 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
 
     public bool IsUp { get; private set; }
 
+    /// <summary>True if the right peer has greeted. The link is up once the host's gate has opened it.</summary>
+    public bool IsConnected { get; private set; }
+
     /// <summary>True if the peer answers the merged heartbeats, so that groups led here
     /// may rest. Updated by <see cref="Watch"/>.</summary>
     public bool IsAnswering { get; private set; }
@@ -247,17 +250,32 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
             return;
         }
         _failures = 0;
-        PeerInstance = instance;
         Features = connection.PeerHello.Features;
-        IsOnThisMachine = connection.PeerHello.IsOnThisMachine;
+        IsConnected = true;
+        if (_host.Gate is { } gate) { gate.OnConnected(Id); } else { Open(); }
+    }
+
+    /// <summary>Lets the groups use the connection.</summary>
+    public void Open()
+    {
+        PeerInstance = _connection!.PeerHello.Instance;
+        IsOnThisMachine = _connection.PeerHello.IsOnThisMachine;
         IsUp = true;
         _host.OnLinkChanged(this);
     }
 
+    /// <summary>Sends a frame of the host's gate on a link that is connected.</summary>
+    public void SendPosition(ReadOnlySpan<byte> body)
+    {
+        if (_connection!.TrySend(FrameType.Position, body) != Errno.None) { _connection?.Close(Errno.NoBuffers); }
+    }
+
     public void OnFrame(IConnection connection, in Frame frame)
     {
-        if (connection != _connection || !IsUp) { return; }
-        if (!_host.OnFrame(this, connection, in frame))
+        if (connection != _connection || !IsConnected) { return; }
+        bool isSound = frame.Type is FrameType.Position ? _host.Gate is { } gate && gate.OnPosition(Id, frame.Body)
+            : !IsUp || _host.OnFrame(this, connection, in frame);
+        if (!isSound)
         {
             _host.Log.Warn($"peer {Id}: its {frame.Type} message makes no sense; it connects again");
             connection.Close(Errno.Protocol);
@@ -298,6 +316,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         if (wasUp) { DownSince = _host.Reactor.NowNanos; }
         _connection = null;
         IsUp = false;
+        IsConnected = false;
         IsOnThisMachine = false;
         IsFull = false;
         IsEnding = false;

@@ -123,9 +123,12 @@ internal sealed partial class RaftHost
     public void OnLogDurable(ulong sequence)
     {
         if (Failure != Errno.None) { return; }
+        (bool hasEntry, bool hasVote) = (false, false);
         while (!_notes.IsEmpty && _notes[0].Sequence <= sequence)
         {
             LogNote note = _notes.PopFront();
+            hasEntry |= note.Kind is LogNoteKind.Entry;
+            hasVote |= note.Kind is LogNoteKind.HardState;
             switch (note.Kind)
             {
                 case LogNoteKind.Entry:
@@ -145,6 +148,7 @@ internal sealed partial class RaftHost
             }
             note.Waiter?.OnCommitted(default);
         }
+        if (hasEntry || hasVote) { Gate?.OnPromised(sequence, hasVote); }
         // One step per group for all its entries of the batch.
         foreach (RaftGroup group in _touched) { group.StepDurable(); }
         _touched.Clear();

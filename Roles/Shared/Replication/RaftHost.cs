@@ -78,6 +78,9 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     /// <summary>Called once when the log fails.</summary>
     public Action<Errno>? OnFailed { get; set; }
 
+    /// <summary>Null = links and opened groups need no leave.</summary>
+    public ILinkGate? Gate { get; init; }
+
     /// <summary>Frames of type Raft sent to peers since the start.</summary>
     public long RaftFramesSent { get; internal set; }
 
@@ -200,7 +203,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         group.Load(_replay);
         _replay.Forget(id);
         Add(group);
-        if (stored.IsSuspended) { group.Suspend(); } else { group.BecomeDurable(); }
+        if (stored.IsSuspended) { group.Suspend(); } else if (Gate is null) { group.BecomeDurable(); }
         return Errno.None;
     }
 

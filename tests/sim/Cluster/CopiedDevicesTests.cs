@@ -2,31 +2,35 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Settings;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.World;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Cluster;
 
 /// <summary>Devices that were copied one after the other from a running cluster: two of three replicas have
-/// forgotten what they acknowledged.</summary>
+/// forgotten what they acknowledged. The OSDs tell no positions, so only the logs show it.</summary>
 public sealed class CopiedDevicesTests
 {
     [Theory]
-    [InlineData(1, 0)]
-    [InlineData(2, 0)]
+    [InlineData(1, 0, false)]
+    [InlineData(2, 0, true)]
     // the newest replica has entries of later terms than the other two have heard of: it may lead first
-    [InlineData(3, 3)]
-    [InlineData(4, 3)]
-    public void Replicas_of_different_moments_become_one_again(ulong seed, int elections)
+    [InlineData(3, 3, false)]
+    [InlineData(4, 3, true)]
+    public void Replicas_of_different_moments_become_one_again(ulong seed, int elections, bool keepsNewest)
     {
-        SimResult result = SimRunner.Run("copied", seed, world => new CopiedDevices(world, elections));
+        SimResult result = SimRunner.Run("copied", seed, world => new CopiedDevices(world, elections, keepsNewest));
         if (result.Failure != null) { throw new SimFailure(result.Report); }
     }
 
-    private sealed class CopiedDevices(SimWorld world, int elections) : ClusterScenario(world, Shape)
+    private sealed class CopiedDevices(SimWorld world, int elections, bool keepsNewest)
+        : ClusterScenario(world, Shape)
     {
         private static ClusterDraw Shape(ClusterDraw draw) => draw.WithSmallEntries() with
         {
@@ -44,6 +48,7 @@ public sealed class CopiedDevicesTests
 
         public override void Run()
         {
+            foreach (OsdNode osd in Osds) { osd.Abilities &= ~OsdAbilities.Positions; }
             Build();
             ClientNode client = new(this, 0, Images[0], isReader: false);
             client.Start();
@@ -72,7 +77,14 @@ public sealed class CopiedDevicesTests
             Osds[2].Start();
             Await("the newest is there", () => Osds[2].IsStarted, 10 * Units.NanosPerSecond);
             List<PgReplica> newest = [.. Osds[2].Server!.Shards[0].Pgs];
-            Await("a replica has to be made again", () => newest.Any(pg => pg.IsGivenUp), 20 * Units.NanosPerSecond);
+            Await("a replica is set aside", () => newest.Any(pg => pg.Aside != default), 20 * Units.NanosPerSecond);
+            World.RunFor(20 * Units.NanosPerSecond);
+            RestoreOperator admin = new(this);
+            admin.AwaitHealth("PG_DIVERGED", "PG_DEGRADED");
+            Require(newest.SequenceEqual(Osds[2].Server!.Shards[0].Pgs), "a replica was deleted unasked");
+            if (keepsNewest) { admin.Recover(from: Osds[2]); } else { admin.Discard(); }
+            admin.AwaitHealth(keepsNewest ? ["PG_DATA_LOSS_ACCEPTED"] : []);
+            Require(keepsNewest == newest.SequenceEqual(Osds[2].Server!.Shards[0].Pgs), "the wrong side has won");
             Await("every replica takes part again", () => Osds.All(IsWhole), 60 * Units.NanosPerSecond);
             World.RunFor(5 * Units.NanosPerSecond);
             long before = Violations();
@@ -97,6 +109,6 @@ public sealed class CopiedDevicesTests
 
         private static bool IsWhole(OsdNode osd) => osd.IsStarted && osd.Server!.Shards[0].Pgs.Count == 2
             && osd.Server.Shards[0].Pgs.All(pg => pg.Group is { IsRecovering: false, IsCorrupted: false }
-                && pg.IsWhole);
+                && pg is { IsWhole: true, Aside.Reason: PgAside.None });
     }
 }

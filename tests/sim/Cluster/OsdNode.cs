@@ -58,6 +58,9 @@ internal sealed class OsdNode : ISimNode
     /// <summary>It lost its data: its replicas stay out.</summary>
     public bool WasEmptied { get; private set; }
 
+    /// <summary>It runs on an old copy of its device, which the cluster may notice.</summary>
+    public bool WasRestored { get; set; }
+
     /// <summary>Its medium is not what was written there: it may answer with errors, stay out
     /// of PGs, or refuse to start.</summary>
     public bool IsDamaged { get; set; }
@@ -131,7 +134,8 @@ internal sealed class OsdNode : ISimNode
                 _ = text.Append(pg.Group is { } group
                     ? $" [{pg.Id} t{group.Term} {(group.IsLeader ? group.IsReady ? "LEADER" : "leader" : "-")} last "
                         + $"{group.LastIndex} commit {group.Commit} applied "
-                        + $"{group.Applied}{(group.IsRecovering ? " recovering" : "")}]"
+                        + $"{group.Applied}{(group.IsRecovering ? " recovering" : "")}"
+                        + $"{(pg.Aside == default ? "" : $" {pg.Aside.Reason}")}]"
                     : $" [{pg.Id} lost]");
             }
         }

@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
@@ -17,6 +18,7 @@ using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.World;
 using Xunit;
 
@@ -173,7 +175,10 @@ public sealed class StateTransferSinkTests
             });
             Await("an answer", () => leader.Answers.Count > 0, Units.NanosPerSecond);
             Require(leader.Answers.Single() == Errno.Stale, "the state is refused");
-            Await("the replica has to be made again", () => pg.IsGivenUp, 10 * Units.NanosPerSecond);
+            Await("the replica is set aside", () => pg.Aside.Reason is PgAside.Diverged, 10 * Units.NanosPerSecond);
+            RestoreOperator admin = new(this);
+            admin.AwaitHealth("PG_DIVERGED", "PG_DEGRADED");
+            admin.Discard();
             Await("another one takes part", () => osd.Server!.Shards[0].Pgs.Any(other => other != pg && other.IsWhole),
                 60 * Units.NanosPerSecond);
         }

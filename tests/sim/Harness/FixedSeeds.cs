@@ -7,6 +7,7 @@ using Fastblock.Tests.Sim.Groups;
 using Fastblock.Tests.Sim.Lanes;
 using Fastblock.Tests.Sim.Nvmf;
 using Fastblock.Tests.Sim.Protocol;
+using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Harness;
@@ -53,6 +54,7 @@ internal static class FixedSeeds
         ["lostmajority"] = new Entry(16, world => new LostMajorityScenario(world)),
         ["monchanges"] = new Entry(12, world => new MonitorChangeScenario(world)),
         ["oldmonitor"] = new Entry(12, world => new OldMonitorScenario(world)),
+        ["restores"] = new Entry(14, world => new RestoreScenario(world)),
         ["keys"] = new Entry(8, world => new KeysScenario(world)),
         ["gateways"] = new Entry(8, world => new GatewayScenario(world)),
         ["lanes"] = new Entry(40, world => new LaneScenario(world)),

@@ -1,4 +1,7 @@
+using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg;
 
 namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 
@@ -48,11 +51,18 @@ internal partial class ClusterScenario
     private void CrashOneOsd()
     {
         OsdNode osd = _osds[World.Prng.Below(_osds.Count)];
-        if (IsRetired(osd) || !osd.Host.IsRunning) { return; }
+        if (IsRetired(osd) || !osd.IsStarted || !HasAllWitnesses(osd)) { return; }
         if (World.Prng.Below(2) == 0) { osd.Host.CutPower(); } else { osd.Host.Kill(); }
         World.RunFor(World.Prng.Between(1, 3000) * Units.NanosPerMilli);
         if (!osd.Host.IsRunning) { osd.Start(); }
     }
+
+    /// <summary>Without monitors, a replica takes part after a start only if all other voters confirm it.</summary>
+    private bool HasAllWitnesses(OsdNode osd) => osd.Server!.Shards.All(shard => shard.Pgs.All(pg =>
+        pg.Group!.Members.All.ToArray().All(id => _osds.Exists(other => Holds(other, id, pg, shard.Index)))));
+
+    private static bool Holds(OsdNode osd, NodeId id, PgReplica pg, int shard) => osd.IsStarted && osd.Id == id.Value
+        && osd.Device == pg.Group!.Members.InstanceOf(id) && osd.Server!.Shards[shard].TryGetPg(pg.Id, out _);
 
     private bool HasWriter(SimImage image) =>
         _clients.Exists(client => client.WritesTo(image) && client.Work is { IsFenced: false });

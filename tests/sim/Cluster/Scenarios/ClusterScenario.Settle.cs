@@ -49,6 +49,7 @@ internal partial class ClusterScenario
             if (difference.Length == 0) { break; }
             World.RunFor(Units.NanosPerSecond);
         }
+        CopyChecker.Check(_osds);
         if (difference.Length > 0) { throw new SimFailure($"replicas do not become equal: {difference}{State()}"); }
         Await("all buffers back in their pools", () => HeldBuffers().Length == 0, 10 * Units.NanosPerSecond,
             () => HeldBuffers() + State());

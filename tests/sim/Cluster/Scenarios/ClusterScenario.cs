@@ -171,6 +171,7 @@ internal partial class ClusterScenario : Scenario
     {
         foreach (OsdNode osd in _osds) { RestChecker.RequireNoDamage(osd); }
         _lostReplicas.Check(World.Now);
+        CopyChecker.Check(_osds);
         WatchForDamage();
     });
 

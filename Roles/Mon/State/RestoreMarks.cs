@@ -1,0 +1,82 @@
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Raft;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.State;
+
+/// <summary>Brings restored devices and diverged replicas from the heartbeats into the map. There they outlast a
+/// leading monitor, and an OSD that is down. OSDs repeat their news, so none is lost with a transaction.</summary>
+internal sealed class RestoreMarks(MonStore store)
+{
+    private readonly SortedDictionary<uint, uint> _restored = [];
+    private readonly SortedDictionary<(ulong Pg, uint Osd), PgStat> _replicas = [];
+
+    /// <inheritdoc cref="MonFacts.Reset"/>
+    public void Reset()
+    {
+        _restored.Clear();
+        _replicas.Clear();
+    }
+
+    /// <summary>Notes where a heartbeat differs from the map.</summary>
+    public void Take(OsdInfo osd, OsdHeartbeatRequest request)
+    {
+        if (request.Restored != osd.RestoredLine) { _restored[osd.Id.Value] = request.Restored; }
+        foreach (PgStat stat in request.Pgs)
+        {
+            if (store.Map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg)
+                && (stat.Aside is PgAside.Diverged || pg.Diverged.Count > 0))
+            {
+                _replicas[(stat.Pg, osd.Id.Value)] = stat;
+            }
+        }
+    }
+
+    /// <summary>Changes the records that the transaction has not changed yet. The others follow in later
+    /// ticks.</summary>
+    public void Store(MonChanges changes)
+    {
+        foreach ((uint id, uint line) in new List<KeyValuePair<uint, uint>>(_restored))
+        {
+            if (changes.Has(MapKeys.Osd(new OsdId(id)))) { continue; }
+            _ = _restored.Remove(id);
+            if (!store.Map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || osd.RestoredLine == line) { continue; }
+            changes.Put(osd with { RestoredLine = line, IsRestored = osd.IsRestored || line > osd.RestoredLine });
+        }
+        int left = MonLimits.PgsPerTransaction;
+        foreach (((ulong id, uint osd), PgStat stat) in new List<KeyValuePair<(ulong, uint), PgStat>>(_replicas))
+        {
+            if (left == 0) { return; }
+            if (changes.Has(MapKeys.Pg(new PgId(id)))) { continue; }
+            _ = _replicas.Remove((id, osd));
+            if (!store.Map.TryGetPg(new PgId(id), out PgInfo? pg)
+                || !store.Map.TryGetOsd(new OsdId(osd), out OsdInfo? holder)
+                || Follow(pg, new PgMember(holder.Id, holder.Device), stat) is not { } diverged)
+            {
+                continue;
+            }
+            changes.Put(pg with { Diverged = diverged });
+            left--;
+        }
+    }
+
+    /// <returns>The PG's diverged replicas after a member's report; null = they are the same.</returns>
+    private static List<DivergedReplica>? Follow(PgInfo pg, PgMember member, PgStat stat)
+    {
+        List<DivergedReplica> replicas = [.. pg.Diverged];
+        bool isDiverged = stat.Aside is PgAside.Diverged && stat.Incarnation == pg.Incarnation;
+        if (isDiverged && replicas.Exists(known => known.Member == member && known.Id == stat.AsideId)) { return null; }
+        bool wasListed = replicas.RemoveAll(known => known.Member == member) > 0;
+        if (!isDiverged) { return wasListed ? replicas : null; }
+        if (replicas.Count >= RaftLimits.MaxMembers && replicas.RemoveAll(known => known.IsDiscarded) == 0)
+        {
+            return null;
+        }
+        replicas.Add(new DivergedReplica(member, stat.AsideId));
+        return replicas;
+    }
+}

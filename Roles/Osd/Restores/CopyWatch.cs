@@ -1,0 +1,274 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Shared.Replication;
+using Fastblock.Roles.Shared.Replication.Wire;
+using Fastblock.Storage.Label;
+
+namespace Fastblock.Roles.Osd.Restores;
+
+/// <summary>
+/// Keeps a shard on an old copy of its device from voting (docs/decisions/restored-devices.md). Each connection to a
+/// peer begins with both sides' words: the position of the other that each remembers.
+/// <code>
+///   the peer's word         this shard                                 result
+///   passes                  any                                        the link opens if the own word passes, too
+///   is foreign              has no PG that works                       this device is a copy
+///   is foreign              has one, and the monitors confirm it       the peer's replicas have diverged
+/// </code>
+/// Replicas that were opened from the device wait for their witnesses: see <see cref="MayTakePart"/>.
+/// </summary>
+internal sealed class CopyWatch : ILinkGate
+{
+    /// <summary>Time after the start for which a replica waits for all its witnesses. A running peer dials within
+    /// 500 ms.</summary>
+    private const long PatienceNanos = 700 * Units.NanosPerMilli;
+
+    /// <summary>Time after the start for which a replica waits for the monitors, which may have to elect a
+    /// leader.</summary>
+    private const long MonitorsNanos = 2 * Units.NanosPerSecond;
+
+    /// <summary>Time after which waiting replicas are worth a line in the log.</summary>
+    private const long ComplainNanos = 5 * Units.NanosPerSecond;
+
+    private readonly PgShard _shard;
+    private readonly Log _log;
+    private readonly PeerPositions _remembered;
+    private readonly OrderedTable<NodeId, Peer> _peers = new();
+    private readonly List<RaftGroup> _held = [];
+    private readonly CallbackTimer _patience;
+    private long _confirmedAt = long.MinValue;
+    private long _startedAt;
+    private bool _hasComplained;
+
+    public CopyWatch(PgShard shard, Log log, Action<Errno> onFailed)
+    {
+        (_shard, _log) = (shard, log);
+        Aside = new AsideReplicas(shard, log);
+        Own = new OwnPosition(shard, Aside, onFailed);
+        _remembered = new PeerPositions(shard);
+        _patience = new CallbackTimer(_ => Release());
+    }
+
+    public AsideReplicas Aside { get; }
+    public OwnPosition Own { get; }
+
+    /// <summary>Tells all shards of the OSD that the device is a copy, and the line to begin; set by the OSD.</summary>
+    public Action<uint>? OnCopyFound { get; set; }
+
+    /// <summary>True while a peer's foreign word waits for the monitors.</summary>
+    public bool HasDispute => _peers.Values.Exists(static peer => peer.Verdict is WordVerdict.Disputed);
+
+    private RaftHost Host => _shard.Host;
+
+    /// <summary>Begins to wait for the witnesses. Call it when all replicas are open.</summary>
+    public void Start()
+    {
+        _remembered.ForgetRemoved();
+        _startedAt = _shard.Reactor.NowNanos;
+        foreach (PgReplica pg in _shard.Pgs) { _held.Add(pg.Group!); }
+        if (_held.Count > 0) { _shard.Reactor.Arm(_patience, _startedAt + PatienceNanos); }
+        Release();
+    }
+
+    public void Stop() => _shard.Reactor.Disarm(_patience);
+
+    /// <summary>Called when the monitors have answered, and their word has passed.</summary>
+    public void OnConfirmed()
+    {
+        _confirmedAt = _shard.Reactor.NowNanos;
+        Release();
+    }
+
+    /// <summary>Called when any shard has found that the device is a copy.</summary>
+    /// <param name="line">The line to begin.</param>
+    public void OnCopy(uint line)
+    {
+        if (!Own.Leave(line)) { return; }
+        Reached.Mark("osd: device is an old copy");
+        _log.Error(
+            $"shard {_shard.Layout.Shard}: the device is an old copy, the cluster remembers more of it; its replicas "
+                + $"take no part until they are made again, or 'fastblock pg recover' continues from them");
+    }
+
+    /// <summary>Tells the peers the position, and goes on with open disputes. Called with each report.</summary>
+    public void Tend()
+    {
+        _ = Aside.TrySave();
+        _remembered.Save();
+        foreach (Peer peer in _peers.Values) { Answer(peer); }
+        Release();
+        if (_held.Count == 0 || _hasComplained || _shard.Reactor.NowNanos < _startedAt + ComplainNanos) { return; }
+        _hasComplained = true;
+        _log.Warn(
+            $"{_held.Count} replicas wait for the monitors, or for all other OSDs of their PGs: only these can tell "
+                + $"that the device is no old copy");
+    }
+
+    public void OnConnected(NodeId peer)
+    {
+        PeerLink link = Host.Link(peer);
+        if (!_peers.TryGetValue(peer, out Peer? state)) { _peers.Add(peer, state = new Peer(link)); }
+        (state.Word, state.Verdict, state.Judged) = (null, WordVerdict.None, WordVerdict.None);
+        // An older version remembers no position, and so confirms every start.
+        if ((link.Features & Host.Options.Features & OsdAbilities.Positions) is null or 0) { Open(state); }
+        else { Send(state); }
+    }
+
+    public bool OnPosition(NodeId peer, ReadOnlySpan<byte> body)
+    {
+        if (!PositionFrame.TryRead(body, out PositionFrame frame)) { return false; }
+        Peer state = _peers.GetValueOrDefault(peer)!;
+        if (frame.Verdict is WordVerdict.Passed) { _remembered.Remember(peer, frame.Own); }
+        if (state.Link.IsUp) { return true; }
+        if (state.Word != frame.Word) { state.HeardAt = _shard.Reactor.NowNanos; }
+        (state.Word, state.Judged) = (frame.Word, frame.Verdict);
+        Answer(state);
+        return true;
+    }
+
+    public void OnPromised(ulong batch, bool hasVote)
+    {
+        Own.Batch = Sabotage.Is(SabotageKind.PositionToldEarly) ? _shard.SharedLog.LastSequence + 1 : batch;
+        if (!hasVote) { return; }
+        // At once: a forgotten vote gives a term two leaders, whose entries cannot be told apart.
+        foreach (Peer peer in _peers.Values) { Tell(peer); }
+    }
+
+    /// <summary>Takes the next step with a peer.</summary>
+    private void Answer(Peer peer)
+    {
+        if (peer.Link.IsUp)
+        {
+            Tell(peer);
+            return;
+        }
+        if (!peer.Link.IsConnected) { (peer.Word, peer.Verdict, peer.Judged) = (null, default, default); }
+        if (peer.Word is not { } word) { return; }
+        bool hasGivenWay = peer.Judged is WordVerdict.Overruled && TryGiveWay(peer);
+        WordVerdict before = peer.Verdict;
+        peer.Verdict = Judge(peer, word);
+        if (hasGivenWay || peer.Verdict != before) { Send(peer); }
+        if (peer is { Verdict: WordVerdict.Passed, Judged: WordVerdict.Passed, Link.IsConnected: true }) { Open(peer); }
+    }
+
+    private WordVerdict Judge(Peer peer, LogPosition word)
+    {
+        if (!OwnPosition.IsForeign(Own.Runs, word, peer.Told.Batch)) { return WordVerdict.Passed; }
+        if (peer.Verdict is WordVerdict.Overruled) { return WordVerdict.Overruled; }
+        if (Own.IsLeaving) { return WordVerdict.Disputed; }
+        if (!HasWorkingPg())
+        {
+            OnCopyFound?.Invoke(word.Line + 1);
+            return WordVerdict.Disputed;
+        }
+        // A machine that was reverted with its memory believes in its leaders for one more election time.
+        if (_confirmedAt < peer.HeardAt + (2 * Host.ElectionTimeoutNanos)) { return WordVerdict.Disputed; }
+        Reached.Mark("osd: a peer's word is overruled");
+        _log.Error(
+            $"osd.{peer.Link.Id.Value} remembers more of this device, which is an old copy; the monitors do not, and "
+                + $"the PGs have gone on: that OSD keeps its replicas of them aside");
+        return WordVerdict.Overruled;
+    }
+
+    private bool HasWorkingPg() => _shard.Pgs.Exists(static pg =>
+        pg.Group is { Members.Voters.Length: > 1 } group && (group.IsLeader || !group.LeaderHint.IsNone));
+
+    /// <summary>Sets the replicas aside that this shard shares with a peer that has overruled its word. Then forgets
+    /// the word: after a crash before that, the dispute begins again.</summary>
+    /// <returns>False if the log has no room now.</returns>
+    private bool TryGiveWay(Peer peer)
+    {
+        foreach (PgReplica pg in _shard.Pgs)
+        {
+            bool isShared = pg.Group!.Members.IsMember(peer.Link.Id);
+            if (isShared && !Sabotage.Is(SabotageKind.OverruledReplicaVotes)) { Aside.SetDiverged(pg); }
+        }
+        if (!Aside.TrySave()) { return false; }
+        _remembered.Remember(peer.Link.Id, default);
+        peer.Judged = WordVerdict.Disputed;
+        return true;
+    }
+
+    private void Tell(Peer peer)
+    {
+        if (peer.Verdict is WordVerdict.Passed && peer.Told != Own.Now) { Send(peer); }
+    }
+
+    private void Send(Peer peer)
+    {
+        if (!peer.Link.IsConnected) { return; }
+        bool tells = peer.Verdict is WordVerdict.Passed;
+        if (tells) { peer.Told = Own.Now; }
+        Span<byte> body = stackalloc byte[PositionFrame.SizeBytes];
+        new PositionFrame(peer.Verdict, _remembered.Of(peer.Link.Id), tells ? peer.Told : default).Write(body);
+        peer.Link.SendPosition(body);
+    }
+
+    private void Open(Peer peer)
+    {
+        peer.HasConfirmed = true;
+        peer.Link.Open();
+        Release();
+    }
+
+    private void Release()
+    {
+        if (_held.Count == 0) { return; }
+        _ = _held.RemoveAll(group =>
+        {
+            if (group.IsSuspended || Host.FindGroup(group.Id) != group) { return true; }
+            if (!MayTakePart(group)) { return false; }
+            group.BecomeDurable();
+            return true;
+        });
+    }
+
+    /// <summary>True if the monitors and all other voters have confirmed this shard. After a short time either is
+    /// enough, unless a voter that is connected has not agreed.</summary>
+    private bool MayTakePart(RaftGroup group)
+    {
+        if (Sabotage.Is(SabotageKind.VotesBeforeAsking)) { return true; }
+        bool byVoters = group.Members != RaftMembers.Unknown;
+        foreach (NodeId id in group.Members.All)
+        {
+            if (id == _shard.Self || !group.Members.IsVoter(id)) { continue; }
+            Peer? peer = _peers.GetValueOrDefault(id);
+            if (peer is { HasConfirmed: true }) { continue; }
+            if (peer is { Word: not null, Link.IsConnected: true }) { return false; }
+            byVoters = false;
+        }
+        long waited = _shard.Reactor.NowNanos - _startedAt;
+        return _confirmedAt != long.MinValue ? byVoters || waited >= PatienceNanos
+            : byVoters && waited >= MonitorsNanos;
+    }
+
+    /// <summary>The exchange with one peer.</summary>
+    private sealed class Peer(PeerLink link)
+    {
+        public PeerLink Link { get; } = link;
+
+        /// <summary>The peer's word on this connection; null = it has not arrived.</summary>
+        public LogPosition? Word { get; set; }
+
+        /// <summary>Time at which the word arrived.</summary>
+        public long HeardAt { get; set; }
+
+        /// <summary>This shard's judgement of the peer's word.</summary>
+        public WordVerdict Verdict { get; set; }
+
+        /// <summary>The peer's judgement of this shard's word.</summary>
+        public WordVerdict Judged { get; set; }
+
+        /// <summary>Newest position that the peer was told by this process. A reverted memory lacks later ones,
+        /// however far its log has come since.</summary>
+        public LogPosition Told { get; set; }
+
+        /// <summary>True if the link has been open since the start.</summary>
+        public bool HasConfirmed { get; set; }
+    }
+}

@@ -1,0 +1,87 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Tests.Sim.Harness;
+
+namespace Fastblock.Tests.Sim.Restores;
+
+/// <summary>An operator who follows the manual after devices were put back.</summary>
+internal sealed class RestoreOperator
+{
+    private readonly ClusterScenario _cluster;
+    private readonly AdminNode _admin;
+
+    public RestoreOperator(ClusterScenario cluster)
+    {
+        _cluster = cluster;
+        _admin = new AdminNode(cluster, $"operator{cluster.World.Hosts.Count}");
+        _admin.Start();
+    }
+
+    public static IEnumerable<PgReplica> ReplicasOf(OsdNode osd) =>
+        osd.IsStarted ? osd.Server!.Shards.SelectMany(shard => shard.Pgs) : [];
+
+    /// <summary>Waits until health has exactly these of the codes for old copies and PGs.</summary>
+    public void AwaitHealth(params string[] wanted)
+    {
+        string[] watched = ["OSD_RESTORED", "OSD_LOST_DATA", "MON_STORE_OLD"];
+        string[] codes = [];
+        for (int i = 0; i < 240; i++)
+        {
+            HealthResult? health = _admin.Try(new ControlRequest { Health = new HealthRequest() })?.HealthResult;
+            codes = [.. (health?.Items ?? []).Select(item => item.Code)
+                .Where(code => watched.Contains(code) || code.StartsWith("PG_", StringComparison.Ordinal))];
+            if (health is not null && codes.Order().SequenceEqual(wanted.Order())) { return; }
+            if (codes.Contains("MON_STORE_OLD"))
+            {
+                _ = _admin.Try(new ControlRequest { MonRecover = new MonRecoverRequest() });
+            }
+            _cluster.World.RunFor(250 * Units.NanosPerMilli);
+        }
+        throw new SimFailure($"health says [{string.Join(' ', codes)}], not [{string.Join(' ', wanted)}]:"
+            + string.Concat(_cluster.Osds.Select(osd => $"\n  {osd.Host.Name}: {osd.Describe()}")));
+    }
+
+    /// <summary>Lets each PG continue from its longest log, or from the replica of an OSD.</summary>
+    public void Recover(OsdNode? from = null)
+    {
+        foreach (PgInfo pg in _admin.Map.Pgs.Where(pg => from is null || pg.Diverged.Count > 0).ToList())
+        {
+            OsdNode best = from ?? _cluster.Osds.MaxBy(osd => ReplicasOf(osd).Where(replica => replica.Id == pg.Id)
+                .Select(replica => (replica.Group!.LastTerm.Value, replica.Group.LastIndex.Value)).FirstOrDefault())!;
+            _ = _admin.Command("pg recover",
+                new ControlRequest { PgRecover = new PgRecoverRequest { Pg = pg.Id.Value, From = best.Id!.Value } });
+        }
+    }
+
+    /// <summary>Gives all diverged replicas up.</summary>
+    public void Discard()
+    {
+        foreach (PgInfo pg in _admin.Map.Pgs.ToList())
+        {
+            PgRecoverRequest request = new() { Pg = pg.Id.Value, From = uint.MaxValue, Discard = true };
+            _ = _admin.Command("pg recover --discard", new ControlRequest { PgRecover = request });
+        }
+    }
+
+    /// <summary>Clears the marks of exactly these OSDs, which must have them.</summary>
+    public void ClearMarks(IEnumerable<OsdNode> osds)
+    {
+        uint[] ids = [.. osds.Select(osd => osd.Id!.Value).Order()];
+        bool AreMarked() => _admin.Map.Osds.Where(osd => osd.IsRestored).Select(osd => osd.Id.Value).SequenceEqual(ids);
+        if (!_cluster.World.RunUntil(AreMarked, 10 * Units.NanosPerSecond))
+        {
+            throw new SimFailure($"not exactly osd {string.Join(", ", ids)} are marked as restored");
+        }
+        _ = _admin.Command("osd clear-mark",
+            new ControlRequest { OsdMark = new OsdMarkRequest { ClearRestored = { ids } } });
+    }
+
+    public void Leave() => _admin.Stop();
+}

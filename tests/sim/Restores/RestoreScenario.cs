@@ -1,0 +1,299 @@
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Restores;
+using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Storage.Label;
+using Fastblock.Tests.Sim.Checks;
+using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.World;
+
+namespace Fastblock.Tests.Sim.Restores;
+
+/// <summary>Devices are copied under load, running or stopped, and put back later: one, two or all, with and without
+/// the monitors' own. The seeds take the stories in turn. A write is lost only with its last replica, or on the
+/// operator's word, and no write after the restore is. Ordinary trouble follows.</summary>
+internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, Shape)
+{
+    private readonly LossChecker _losses = new();
+    private readonly List<(ISimNode Node, byte[]?[] Medium)> _copies = [];
+    private string _story = "";
+
+    public override int ZeroPercent => 0;
+
+    private Prng Prng => World.Prng;
+
+    public override string Describe() => $"{base.Describe()}; {_story}";
+
+    private static ClusterDraw Shape(ClusterDraw draw) => draw.WithSmallEntries() with
+    {
+        Osds = 3,
+        Replicas = 3,
+        EmptyOneOsd = false,
+        KillClients = false,
+        TakeOverPerMillion = 0,
+        ReadPercent = 50,
+        OperationsPerSecond = 60,
+        TroubleNanos = draw.TroubleNanos / 4,
+    };
+
+    protected override void OnImageMade(ImageLife image) => image.History.Losses = _losses;
+
+    protected override void MakeTrouble()
+    {
+        int first = Prng.Below(3), second = (first + 1 + Prng.Below(2)) % 3;
+        (OsdNode a, OsdNode b, OsdNode c) = (Osds[first], Osds[second], Osds[3 - first - second]);
+        Wait(500, 1500);
+        switch (World.Seed % 7)
+        {
+            case 0: OneWhileAnotherLags(a, b, c, hasMonitors: true); break;
+            case 1: OneWhileAnotherLags(a, b, c, hasMonitors: false); break;
+            case 2: TwoOfThree(a, b, c); break;
+            case 3: EveryOsd(); break;
+            case 4: WholeCluster(); break;
+            case 5: TwoWithTheMonitors(a, b, c); break;
+            default: OneWithItsMemory(a); break;
+        }
+        base.MakeTrouble();
+    }
+
+    /// <summary>The copy and the lagging replica are a majority that lacks acknowledged writes.</summary>
+    private void OneWhileAnotherLags(OsdNode restored, OsdNode lagging, OsdNode keeper, bool hasMonitors)
+    {
+        _story = $"{restored.Host.Name} while {lagging.Host.Name} lags{(hasMonitors ? "" : ", no monitors")}";
+        Copy([restored]);
+        Crash([lagging]);
+        Work();
+        Crash(hasMonitors ? [restored, keeper] : [restored, keeper, .. Mons]);
+        PutBack();
+        Start([restored, lagging]);
+        Wait(1000, 4000);
+        if (Prng.Below(2) == 0) { Restart(restored); }
+        Wait(1, 3000);
+        keeper.Start();
+        Wait(2000, 3000);
+        Start(Mons);
+        RestoreOperator admin = new(this);
+        admin.AwaitHealth("OSD_RESTORED");
+        admin.ClearMarks([restored]);
+        admin.AwaitHealth();
+        admin.Leave();
+    }
+
+    /// <summary>The third OSD has everything, and comes late.</summary>
+    private void TwoOfThree(OsdNode a, OsdNode b, OsdNode keeper)
+    {
+        _story = $"all but {keeper.Host.Name}";
+        Copy([a, b]);
+        Work();
+        EndClients();
+        Await("the third has everything", () => RestoreOperator.ReplicasOf(keeper).All(HasLongestLog),
+            30 * Units.NanosPerSecond, State);
+        Crash(Osds);
+        PutBack();
+        Start([a, b]);
+        StartClients();
+        Wait(1000, 5000);
+        keeper.Start();
+        RestoreOperator admin = new(this);
+        admin.AwaitHealth("OSD_RESTORED", "PG_NO_QUORUM");
+        Accept(admin, [a, b]);
+    }
+
+    private void EveryOsd()
+    {
+        _story = "all OSDs";
+        Copy(Osds);
+        Work();
+        EndClients();
+        Crash(Osds);
+        PutBack();
+        Start(Osds);
+        RestoreOperator admin = new(this);
+        admin.AwaitHealth("OSD_RESTORED", "PG_NO_QUORUM");
+        Accept(admin, Osds);
+        LearnWhatIsLeft();
+    }
+
+    /// <summary>Nothing can notice, and nothing may be raised.</summary>
+    private void WholeCluster()
+    {
+        _story = "the whole cluster";
+        foreach (OsdNode osd in Osds) { CutPowerWhileWriting(osd); }
+        Copy([.. Osds, .. Mons]);
+        Work();
+        EndClients();
+        Crash([.. Osds, .. Mons]);
+        PutBack();
+        foreach (OsdNode osd in Osds) { osd.WasRestored = false; }
+        Start([.. Mons, .. Osds]);
+        LearnWhatIsLeft();
+        RestoreOperator admin = new(this);
+        admin.AwaitHealth();
+        admin.Leave();
+    }
+
+    /// <summary>The witnesses hear of the OSD while its newest batches are not durable, and never will be.</summary>
+    private void CutPowerWhileWriting(OsdNode osd)
+    {
+        ulong before = osd.Server!.Shards[0].Copies.Own.Batch;
+        _ = World.RunUntil(() => osd.Server.Shards[0].Copies.Own.Batch != before, Units.NanosPerSecond);
+        osd.Disk.Faults.SlowFactor = 100_000;
+        Wait(1000, 1200);
+        osd.Host.CutPower();
+        osd.Disk.Faults.SlowFactor = 1;
+        osd.Start();
+        Work();
+    }
+
+    /// <summary>Only the third OSD knows better, and comes when the others have gone on.</summary>
+    private void TwoWithTheMonitors(OsdNode a, OsdNode b, OsdNode keeper)
+    {
+        _story = $"all but {keeper.Host.Name}, and the monitors";
+        Copy([a, b, .. Mons]);
+        Work();
+        EndClients();
+        Crash([.. Osds, .. Mons]);
+        PutBack();
+        Start([.. Mons, a, b]);
+        LearnWhatIsLeft();
+        for (int i = 0; i < 3; i++) { Work(); }
+        if (Prng.Below(2) == 0)
+        {
+            Restart(a);
+            Restart(b);
+            Work();
+        }
+        keeper.Start();
+        RestoreOperator admin = new(this);
+        admin.AwaitHealth("PG_DIVERGED", "PG_DEGRADED");
+        if (Prng.Below(2) == 0) { Restart(keeper); }
+        Work();
+        Require(RestoreOperator.ReplicasOf(keeper).Count(pg => pg is { IsWhole: true, Aside.Reason: PgAside.Diverged })
+            == Draw.PgCount, "not all diverged replicas are kept");
+        admin.Discard();
+        admin.AwaitHealth();
+        admin.Leave();
+    }
+
+    /// <summary>No process of the simulator can be reverted. So its peers get what it would have told them in the
+    /// time that it has lost.</summary>
+    private void OneWithItsMemory(OsdNode reverted)
+    {
+        _story = $"{reverted.Host.Name} with its memory";
+        reverted.WasRestored = true;
+        World.Network.Isolate(reverted.Host);
+        Wait(8000, 9000);
+        foreach (OsdNode witness in Osds.Where(osd => osd != reverted))
+        {
+            foreach (OsdShard shard in witness.Server!.Shards)
+            {
+                OsdShard own = reverted.Server!.Shards[shard.Index];
+                LogPosition later = own.Copies.Own.Now with { Batch = own.Copies.Own.Batch + 1 };
+                witness.Host.Process!.Seats[shard.Index].Do(() => new PeerPositions(shard).Remember(own.Self, later));
+            }
+        }
+        Wait(100, 200);
+        World.Network.HealAll();
+        RestoreOperator admin = new(this);
+        admin.AwaitHealth("OSD_RESTORED");
+        admin.ClearMarks([reverted]);
+        admin.Leave();
+    }
+
+    private void Accept(RestoreOperator admin, IReadOnlyList<OsdNode> restored)
+    {
+        if (Prng.Below(2) == 0) { Restart(restored[0]); }
+        Await("all copies are set aside", () => restored.All(osd => osd.IsStarted
+            && RestoreOperator.ReplicasOf(osd).All(pg => pg.Aside.Reason is PgAside.Restored))
+            && Osds.All(osd => osd.IsStarted), 30 * Units.NanosPerSecond, State);
+        admin.Recover();
+        admin.AwaitHealth("OSD_RESTORED", "PG_DATA_LOSS_ACCEPTED");
+        admin.ClearMarks(restored);
+        admin.Leave();
+    }
+
+    private bool HasLongestLog(PgReplica pg) => Osds.SelectMany(RestoreOperator.ReplicasOf)
+        .All(other => other.Id != pg.Id || other.Group!.LastIndex <= pg.Group!.Applied);
+
+    /// <summary>Copies the devices at one moment; half of the seeds stop their processes for it.</summary>
+    private void Copy(IReadOnlyList<ISimNode> nodes)
+    {
+        _losses.KeepAllSoFar();
+        bool stops = Prng.Below(2) == 0;
+        _story += stops ? ", copied at rest" : ", copied at work";
+        if (stops) { Crash(nodes); }
+        foreach (ISimNode node in nodes) { _copies.Add((node, node.Host.Disks[0].Copy())); }
+        if (!stops) { return; }
+        Start(nodes);
+        Work();
+    }
+
+    private void PutBack()
+    {
+        Wait(100, 500); // writes of a killed process end
+        foreach ((ISimNode node, byte[]?[] medium) in _copies)
+        {
+            node.Host.Disks[0].PutBack(medium);
+            if (node is OsdNode osd) { osd.WasRestored = true; }
+        }
+    }
+
+    /// <summary>Lets clients write to every shard that has a PG, and witnesses hear of it.</summary>
+    private void Work()
+    {
+        long wanted = Operations + 60;
+        Await("clients go on", () => Operations >= wanted, 60 * Units.NanosPerSecond, State);
+        Wait(1500, 2500);
+    }
+
+    /// <summary>Reads everything, which must be one prefix of its history, and starts the clients again.</summary>
+    private void LearnWhatIsLeft()
+    {
+        PoolInfo pool = new() { Id = new PoolId(1), PgCount = (int)Draw.PgCount };
+        _losses.BeginLearning((image, sector) => Placement.PgOf(pool,
+            new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes))));
+        ReadAllBack();
+        _story += $", {_losses.Check()} writes lost";
+        StartClients();
+    }
+
+    private void EndClients()
+    {
+        foreach (ClientNode client in Clients) { client.Kill(); }
+        Wait(500, 1000);
+    }
+
+    private void StartClients()
+    {
+        foreach (ClientNode client in Clients) { client.Start(); }
+    }
+
+    private void Crash(IEnumerable<ISimNode> nodes)
+    {
+        foreach (ISimNode node in nodes)
+        {
+            if (Prng.Below(2) == 0) { node.Host.CutPower(); } else { node.Host.Kill(); }
+        }
+    }
+
+    private static void Start(IEnumerable<ISimNode> nodes)
+    {
+        foreach (ISimNode node in nodes.Where(node => !node.Host.IsRunning)) { node.Start(); }
+    }
+
+    private void Restart(OsdNode osd)
+    {
+        Crash([osd]);
+        Wait(1, 500);
+        osd.Start();
+    }
+
+    private void Wait(int fromMillis, int toMillis) =>
+        World.RunFor(Prng.Between(fromMillis, toMillis) * Units.NanosPerMilli);
+}
