@@ -190,7 +190,7 @@ internal sealed partial class MonServer
     private bool MustHearAnOsd(ControlRequest request)
     {
         bool isNumbered = request.CommandCase is ControlRequest.CommandOneofCase.ImageAcquire
-            or ControlRequest.CommandOneofCase.ImageCreate
+            or ControlRequest.CommandOneofCase.ImageCreate or ControlRequest.CommandOneofCase.ImageCreateEncrypted
             or ControlRequest.CommandOneofCase.PoolCreate or ControlRequest.CommandOneofCase.OsdNew;
         if (!isNumbered || _facts.OsdReports.HasAny || _reactor.NowNanos - _leadsSince >= FirstWordNanos)
         {

@@ -81,19 +81,8 @@ internal sealed partial class MonServer
             command.Reply = ControlCodec.Reply(ControlStatus.StatusWrongState, BehindText);
             return null;
         }
-        if (command.Request!.CommandCase is ControlRequest.CommandOneofCase.Status
-            or ControlRequest.CommandOneofCase.Health
-            or ControlRequest.CommandOneofCase.Overview
-            or ControlRequest.CommandOneofCase.MonRemove
-            or ControlRequest.CommandOneofCase.OkToStop
-            or ControlRequest.CommandOneofCase.Versions
-            or ControlRequest.CommandOneofCase.ConfigList
-            or ControlRequest.CommandOneofCase.SubsystemCreate
-            or ControlRequest.CommandOneofCase.AuthMode)
-        {
-            UpdateMonStatus();
-        }
-        if (command.Request.CommandCase is ControlRequest.CommandOneofCase.AuthList
+        UpdateMonStatus(); // for every command: any decision may depend on what all monitors know
+        if (command.Request!.CommandCase is ControlRequest.CommandOneofCase.AuthList
             or ControlRequest.CommandOneofCase.AuthRotate
             or ControlRequest.CommandOneofCase.AuthStatus
             or ControlRequest.CommandOneofCase.AuthMode)
