@@ -248,7 +248,8 @@ internal static class ImageKeyCommands
                 KernelSecrets.Instance, rounds);
             return (wrapped, file, whyNot.Length > 0 ? $"{secret.Source}: {whyNot}" : "");
         });
-        return slot is not null ? (slot, made) : throw new OperatorException(ExitCode.Failed, wrong);
+        return slot is not null ? (slot, made)
+            : throw new OperatorException(ExitCode.Failed, $"{wrong}; nothing was changed");
     }
 
     /// <summary>Asks the monitors. After a refusal, a key file that was made for the request is of no use.</summary>

@@ -16,10 +16,61 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
 
     private const string KeyFileWord = "fastblock-image-key ";
     private const string DataKeyWord = "fastblock-data-key ";
+    private const string KeyFileHead = "# Opens encrypted images of fastblock";
+    private const string DataKeyHead = "# Data key of the fastblock image";
+
+    /// <summary>Marks of keys that serve another purpose: PEM, cluster keys, SSH, age, and secrets of NVMe.</summary>
+    private static readonly string[] OtherKeys =
+    [
+        "-----BEGIN ", "fastblock-key-1:", "ssh-rsa AAAA", "ssh-ed25519 AAAA", "ecdsa-sha2-nistp", "AGE-SECRET-KEY-",
+        "DHHC-1:", "NVMeTLSkey-1:",
+    ];
+
+    /// <summary>What the contents look like, if that is not what they were taken as; empty = no doubt. Such a secret
+    /// still opens a slot that was made with it, but gets no new one.</summary>
+    public string Doubt { get; private init; } = "";
 
     /// <summary>Recognises the contents of a file. Whatever is not a key that fastblock has written is a passphrase,
     /// without the end of its line.</summary>
     public static ImageSecret Parse(ReadOnlySpan<byte> content, string source)
+    {
+        ImageSecret secret = Decode(content, source);
+        return secret with
+        {
+            Doubt = LooksLikeProgram(content) ? "it looks like a program, but cannot be executed (chmod +x)"
+                : secret.Kind == ImageSecretKind.Passphrase ? DoubtOfPassphrase(content) : "",
+        };
+    }
+
+    /// <summary>True for the beginning of a script or of an executable.</summary>
+    public static bool LooksLikeProgram(ReadOnlySpan<byte> content)
+    {
+        if (content.StartsWith("\u007fELF"u8)) { return true; }
+        ReadOnlySpan<char> text = LettersOf(content).AsSpan().TrimStart();
+        // One line may be a generated password that begins with these two characters.
+        return text.StartsWith("#!") && (text[2..].TrimStart().StartsWith('/') || text.TrimEnd().Contains('\n'));
+    }
+
+    private static string DoubtOfPassphrase(ReadOnlySpan<byte> content)
+    {
+        string text = LettersOf(content);
+        return Has(KeyFileWord.Trim()) || Has(DataKeyWord.Trim()) || Has(KeyFileHead) || Has(DataKeyHead)
+            ? "it looks like a key file of fastblock, but its key is damaged or missing"
+            : Array.Exists(OtherKeys, Has) ? "it looks like a key for another purpose" : "";
+
+        bool Has(string mark) => text.Contains(mark, StringComparison.Ordinal);
+    }
+
+    /// <summary>Returns a text without its byte order mark, also if an editor has saved it as UTF-16.</summary>
+    private static string LettersOf(ReadOnlySpan<byte> content)
+    {
+        bool isWide = content is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..];
+        string text = Encoding.Latin1.GetString(isWide ? content[2..]
+            : content is [0xEF, 0xBB, 0xBF, ..] ? content[3..] : content);
+        return isWide ? text.Replace("\0", "", StringComparison.Ordinal) : text;
+    }
+
+    private static ImageSecret Decode(ReadOnlySpan<byte> content, string source)
     {
         foreach (string line in Encoding.ASCII.GetString(content).Split('\n'))
         {
@@ -37,18 +88,17 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
         return new ImageSecret(ImageSecretKind.Passphrase, content.ToArray(), source);
     }
 
-    /// <summary>Makes a random key and the file that holds it.</summary>
-    public static (ImageSecret Secret, string Text) Create(ISecretSource random, string path)
+    /// <summary>Returns the text of a file with a new random key.</summary>
+    public static string NewKeyFile(ISecretSource random)
     {
         byte[] key = new byte[KeyFileBytes];
         random.Fill(key);
-        return (new ImageSecret(ImageSecretKind.KeyFile, key, path),
-            $"# Opens encrypted images of fastblock: keep it secret, and keep a copy.\n{KeyFileWord}{ToHex(key)}\n");
+        return $"{KeyFileHead}: keep it secret, and keep a copy.\n{KeyFileWord}{ToHex(key)}\n";
     }
 
     /// <summary>Returns the file that 'image key export' writes.</summary>
     public static string TextOf(DataKey key, string image) => string.Create(CultureInfo.InvariantCulture,
-        $"# Data key of the fastblock image {image}: reads all of it, for ever. dm-crypt: aes-xts-plain64.\n"
+        $"{DataKeyHead} {image}: reads all of it, for ever. dm-crypt: aes-xts-plain64.\n"
             + $"{DataKeyWord}{ToHex(key.Bytes)}\n");
 
     private static string ToHex(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(bytes);

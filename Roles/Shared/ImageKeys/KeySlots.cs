@@ -30,10 +30,23 @@ internal static class KeySlots
         return (int)Math.Clamp(Sample * Units.NanosPerSecond / nanos, MinRounds, MaxRounds);
     }
 
+    /// <summary>Makes a slot, and opens it as a client would. A slot that does not give the key back could replace the
+    /// only one that does.</summary>
     /// <param name="image">pool/image, for a program.</param>
     /// <param name="rounds">Rounds of PBKDF2, for a passphrase.</param>
     /// <returns>The new slot, or the reason why there is none.</returns>
     public static (ImageKeySlot? Slot, string WhyNot) Wrap(DataKey key, ImageSecret secret, string image, string note,
+        ISecretSource random, int rounds)
+    {
+        if (secret.Doubt.Length > 0) { return (null, $"{secret.Doubt}, so it is not taken as a passphrase"); }
+        (ImageKeySlot? slot, string wrong) = Make(key, secret, image, note, random, rounds);
+        if (slot is null) { return (null, wrong); }
+        (DataKey? back, wrong) = Open(slot, secret, image);
+        return back is not null && back.Bytes.SequenceEqual(key.Bytes) ? (slot, "")
+            : (null, $"it does not unwrap what it has wrapped: {(wrong.Length > 0 ? wrong : "it gave another key")}");
+    }
+
+    private static (ImageKeySlot? Slot, string WhyNot) Make(DataKey key, ImageSecret secret, string image, string note,
         ISecretSource random, int rounds)
     {
         if (secret.Kind == ImageSecretKind.Program)
@@ -85,10 +98,13 @@ internal static class KeySlots
         {
             if (slot.Kind != KindOf(secret.Kind)) { continue; }
             tried++;
-            (DataKey? key, string wrong) = secret.Kind == ImageSecretKind.Program
-                ? KeyProgram.Unwrap(secret.Source, image, slot.Wrapped.ToStringUtf8()) : (TryOpen(slot, secret), "");
+            (DataKey? key, string wrong) = Open(slot, secret, image);
             if (key is not null && key.Check == check) { return new OpenedSlot(key, slot.Number, ""); }
             if (wrong.Length > 0) { said = $": {wrong}"; }
+        }
+        if (secret.Doubt.Length > 0)
+        {
+            return new OpenedSlot(null, 0, $"it is encrypted, and {secret.Source} does not open it: {secret.Doubt}");
         }
         string kind = secret.Kind switch
         {
@@ -101,6 +117,10 @@ internal static class KeySlots
                 + $"'fastblock image key ls {image}' lists its keys"
             : $"it is encrypted, and {secret.Source} does not open it{said}");
     }
+
+    private static (DataKey? Key, string WhyNot) Open(ImageKeySlot slot, ImageSecret secret, string image) =>
+        secret.Kind == ImageSecretKind.Program ? KeyProgram.Unwrap(secret.Source, image, slot.Wrapped.ToStringUtf8())
+            : (TryOpen(slot, secret), "");
 
     private static ImageKeyKind KindOf(ImageSecretKind kind) => kind switch
     {

@@ -25,6 +25,12 @@ internal sealed class SecretPlace(string place)
 
     public bool IsNowhere => place.Length == 0;
 
+    public bool IsFolder => Directory.Exists(place);
+
+    /// <summary>Returns the file that a folder has for this image alone; null = there is none.</summary>
+    public string? FindOwnFile(string image) =>
+        IsFolder && Path.Combine(place, image) is var own && File.Exists(own) ? own : null;
+
     /// <summary>Reads the secret of an image. Throws an <see cref="OperatorException"/> if there is none.</summary>
     /// <param name="image">pool/image.</param>
     public ImageSecret Read(string image)
@@ -45,8 +51,8 @@ internal sealed class SecretPlace(string place)
         return ReadFile(path);
     }
 
-    /// <summary>Reads the secret that is to open an image from now on. A missing file is made, with a random
-    /// key.</summary>
+    /// <summary>Reads the secret that is to open an image from now on. A missing file is made, with a random key, and
+    /// read back.</summary>
     /// <param name="made">Path of the file if it was made.</param>
     public ImageSecret ReadOrMake(string image, ISecretSource random, out string? made)
     {
@@ -54,11 +60,10 @@ internal sealed class SecretPlace(string place)
         if (place == "-") { return Typed(image, isNew: true); }
         string path = PathFor(image);
         if (File.Exists(path)) { return ReadFile(path); }
-        (ImageSecret secret, string text) = ImageSecret.Create(random, path);
         if (Directory.Exists(place)) { _ = Directory.CreateDirectory(Path.GetDirectoryName(path)!); }
-        WriteSecret(path, text);
+        WriteSecret(path, ImageSecret.NewKeyFile(random));
         made = path;
-        return secret;
+        return ReadFile(path);
     }
 
     /// <summary>Writes a new file that only its owner may read.</summary>
@@ -101,7 +106,7 @@ internal sealed class SecretPlace(string place)
         {
             if (OperatingSystem.IsLinux() && (File.GetUnixFileMode(path) & AnyExecute) != 0)
             {
-                return new ImageSecret(ImageSecretKind.Program, [], Path.GetFullPath(path));
+                return TryReadKey(path) ?? new ImageSecret(ImageSecretKind.Program, [], Path.GetFullPath(path));
             }
             using FileStream file = File.OpenRead(path);
             return ReadAll(file, path);
@@ -112,14 +117,30 @@ internal sealed class SecretPlace(string place)
         }
     }
 
+    /// <summary>Reads an executable file that is a key of fastblock. Some file systems mark every file so.</summary>
+    private static ImageSecret? TryReadKey(string path)
+    {
+        try
+        {
+            using FileStream file = File.OpenRead(path);
+            ImageSecret secret = ReadAll(file, path);
+            return secret is { Kind: not ImageSecretKind.Passphrase, Doubt: "" } ? secret : null;
+        }
+        catch (Exception error) when (error is UnauthorizedAccessException or OperatorException)
+        {
+            return null; // a program may be large, and need not be readable
+        }
+    }
+
     private static ImageSecret ReadAll(Stream from, string source)
     {
         byte[] content = new byte[ImageSecret.MaxBytes + 1];
         int bytes = from.ReadAtLeast(content, content.Length, throwOnEndOfStream: false);
         if (bytes > ImageSecret.MaxBytes)
         {
-            throw new OperatorException(ExitCode.Usage,
-                $"{source} is no key: it has more than {ImageSecret.MaxBytes} bytes");
+            throw new OperatorException(ExitCode.Usage, ImageSecret.LooksLikeProgram(content)
+                ? $"{source} looks like a program, but cannot be executed (chmod +x)"
+                : $"{source} is no key: it has more than {ImageSecret.MaxBytes} bytes");
         }
         ImageSecret secret = ImageSecret.Parse(content.AsSpan(0, bytes), source);
         content.AsSpan().Clear();

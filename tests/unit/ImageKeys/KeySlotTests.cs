@@ -90,6 +90,52 @@ public sealed class KeySlotTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("cat >/dev/null; echo null", "no data key")]
+    [InlineData("test $1 = wrap && cat", "exit code 1")]
+    [InlineData("tr A-Y B-Z", "another key")]
+    public void A_program_that_does_not_give_the_key_back_gets_no_slot(string script, string why) =>
+        Assert.Contains(why, WhyNoSlot(Script(script)), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("#!/bin/sh\ncat\n", "chmod +x")]
+    [InlineData("\ufeff\r\n#! /usr/bin/env python3\r\n", "chmod +x")]
+    [InlineData("\u007fELF\u0002", "chmod +x")]
+    [InlineData("fastblock-image-key 0123\n", "damaged")]
+    [InlineData("  fastblock-data-key\n0123\n", "damaged")]
+    [InlineData("# Opens encrypted images of fastblock: keep it secret, and keep a copy.\n", "damaged")]
+    [InlineData("-----BEGIN PUBLIC KEY-----\nMCow\n", "another purpose")]
+    [InlineData("fastblock-key-1:AAAA", "another purpose")]
+    public void What_looks_like_a_program_or_a_key_is_no_new_passphrase(string text, string why)
+    {
+        string file = FileOf("odd", text);
+        Assert.Contains(why, WhyNoSlot(file), StringComparison.Ordinal);
+        Assert.Contains(why, Open(file).WhyNot, StringComparison.Ordinal);
+        // A slot that an earlier version has made of it still opens.
+        ImageSecret typed = new(ImageSecretKind.Passphrase, new SecretPlace(file).Read(Image).Bytes, "typed");
+        _record.Slots.Add(KeySlots.Wrap(_key, typed, Image, "", KernelSecrets.Instance, rounds: 100).Slot);
+        Assert.NotNull(Open(file).Key);
+    }
+
+    [Fact]
+    public void A_key_file_stays_one_with_an_x_bit_and_is_noticed_as_utf_16()
+    {
+        Assert.Equal(1u, Add(PathOf("made.key")));
+        File.WriteAllText(PathOf("wide"), File.ReadAllText(PathOf("made.key")), System.Text.Encoding.Unicode);
+        Assert.Contains("damaged", WhyNoSlot(PathOf("wide")), StringComparison.Ordinal);
+        File.SetUnixFileMode(PathOf("made.key"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Assert.Equal(1u, Open(PathOf("made.key")).Number);
+        Assert.Equal(2u, Add(FileOf("generated", "#!x9$Tk\n")));
+    }
+
+    private string WhyNoSlot(string place)
+    {
+        (ImageKeySlot? slot, string wrong) =
+            KeySlots.Wrap(_key, new SecretPlace(place).Read(Image), Image, "", KernelSecrets.Instance, rounds: 100);
+        Assert.Null(slot);
+        return wrong;
+    }
+
     private string PathOf(string name) => Path.Combine(_folder, name);
 
     private string FileOf(string name, string text)
