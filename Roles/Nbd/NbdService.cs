@@ -59,7 +59,7 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
         _tls = NbdTls.TryCreate(_options, _session.Config.Nbd.TlsClients, log);
         _options.Reload.Follow(log, _session.MonNames,
             ("nbd.tls_clients", config => _tls?.Change(config.Nbd.TlsClients)));
-        new ServerReporter(reactor, _session.Mon, _options.Reload, $"nbd.{_options.Image}").Start();
+        ServerReporter.StartFor(_session, _options.Reload, $"nbd.{_options.Image}");
         bool hasOthers = BitOperations.PopCount(_options.CoreMask) > 1;
         NbdStrangers? strangers = _tls is null && _options.Tls != TlsMode.Off ? new(_options.Listen, log) : null;
         if (strangers is not null) { _session.Mon.AddListener(strangers); }

@@ -176,6 +176,69 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         AssertSecret(gateway.Pid, gateway.Log);
     }
 
+    /// <summary>Goal: nobody who names a key for an image writes it in the clear.</summary>
+    [Fact]
+    public void A_key_that_is_named_for_a_plain_image_refuses_it()
+    {
+        const string Name = "vol/plain";
+        string folder = Path.Combine(_cluster.Root, "named"), all = Path.Combine(folder, "default");
+        _ = Directory.CreateDirectory(Path.Combine(folder, "vol"));
+        File.WriteAllText(all, "a passphrase");
+        _cluster.Cli("image", "create", Name, "--size", "1M").Ok();
+        _cluster.Cli("nbd", Name, "--socket", $"{folder}.sock", "--image-key", all).Refused(8, "not encrypted");
+        _cluster.Cli("nvmf", Name, "--listen", $"127.0.0.1:{TestPorts.Next()}", "--image-key", all)
+            .Refused(8, "not encrypted");
+        string[] bench = ["bench", "rw", Name, "--rw", "read", "--time", "0.1", "--image-key", folder];
+        _cluster.Cli(bench).Ok();
+        File.Copy(all, Path.Combine(folder, Name));
+        _cluster.Cli(bench).Refused(8, "not encrypted");
+    }
+
+    /// <summary>Goal: a key program that hangs holds up its own image alone, and the health names it.</summary>
+    [Fact]
+    public void A_key_program_that_hangs_is_named_and_holds_up_no_other_image()
+    {
+        string folder = Path.Combine(_cluster.Root, "programs"), program = Path.Combine(folder, "default");
+        _ = Directory.CreateDirectory(folder);
+        File.WriteAllText(program, "#!/bin/sh\nwhile test $2 = vol/hung -a -e $0.hangs; do sleep 0.1; done\ncat\n");
+        Shell.Run("chmod", "+x", program).Ok();
+        string nqn = _cluster.Cli("subsystem", "create", "hung", "--allow", "any", "--json").Json().GetProperty("nqn")
+            .GetString()!;
+        foreach (string image in (string[])["vol/hung", "vol/prompt"])
+        {
+            _cluster.Cli("image", "create", image, "--size", "1M", "--encrypt", "--image-key", folder).Ok();
+            _cluster.Cli("subsystem", "add", "hung", image).Ok();
+        }
+        File.WriteAllText($"{program}.hangs", "");
+        using NvmfProcess gateway = new(_cluster, "hung", "--image-key", folder);
+        List<SocketWire> wires = [];
+        string Health() => _cluster.Cli("health").Output;
+        try
+        {
+            Shell.Until("the health to name both", () => Health() is var text
+                && text.Contains("KEY_PROGRAM_HUNG", StringComparison.Ordinal)
+                && text.Contains("VOLUME_UNAVAILABLE", StringComparison.Ordinal)
+                && text.Contains($"key program {program} gives no answer", StringComparison.Ordinal));
+            Assert.Contains(program, gateway.Log, StringComparison.Ordinal);
+            HostQueue queue = HostController.Connect(() =>
+            {
+                wires.Add(new SocketWire(new IPEndPoint(IPAddress.Loopback, gateway.Port)));
+                return wires[^1];
+            }, HostName.Number(1), nqn, keepAliveMillis: 0).Queues[0];
+            Shell.Until("the other volume to open", () => queue.Run(NvmeCommand.Read(2, 0, 8)).Status == 0);
+            Assert.Equal(0x82, queue.Run(NvmeCommand.Read(1, 0, 8)).Status);
+            File.Delete($"{program}.hangs");
+            Shell.Until("the volume to open", () => queue.Run(NvmeCommand.Read(1, 0, 8)).Status == 0);
+            Shell.Until("the health to name none", () => !Health().Contains("vol/hung", StringComparison.Ordinal));
+        }
+        finally
+        {
+            File.Delete($"{program}.hangs");
+            wires.ForEach(wire => wire.Dispose());
+        }
+        _cluster.Cli("subsystem", "rm", "hung", "--force").Ok();
+    }
+
     /// <summary>True if a process of another group than root's is dumpable. Otherwise its files in /proc belong to
     /// root's group.</summary>
     private static bool MayDumpCore(int pid) =>

@@ -29,6 +29,8 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.ImageRelease => Image("write to", request.ImageRelease.Image),
         CommandOneofCase.ImageRenew =>
             Image(request.ImageRenew.Generation > 0 ? "write to" : "read", request.ImageRenew.Image),
+        CommandOneofCase.ImageOffer => Image("serve", request.ImageOffer.Image),
+        CommandOneofCase.HostView => Image("serve", request.HostView.Image),
         CommandOneofCase.Reservation => Image("write to", request.Reservation.Image),
         CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway without writing to", null, null, "POOL")],
         CommandOneofCase.Turn => [new CommandTarget("restart hosts without managing", NoPool, null, "*")],

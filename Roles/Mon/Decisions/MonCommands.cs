@@ -198,6 +198,8 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.SubsystemRemove => _subsystems.Remove(request.SubsystemRemove),
             ControlRequest.CommandOneofCase.NamespaceAdd => _subsystems.Add(request.NamespaceAdd),
             ControlRequest.CommandOneofCase.NamespaceRemove => _subsystems.Remove(request.NamespaceRemove),
+            ControlRequest.CommandOneofCase.ImageOffer => _subsystems.Offer(request.ImageOffer),
+            ControlRequest.CommandOneofCase.HostView => _subsystems.View(request.HostView, NameOf(asker)),
             ControlRequest.CommandOneofCase.SubsystemHost => _subsystems.ChangeHost(request.SubsystemHost),
             ControlRequest.CommandOneofCase.HostSecret => _hostSecrets.Set(request.HostSecret),
             ControlRequest.CommandOneofCase.HostSecrets => _hostSecrets.List(request.HostSecrets),

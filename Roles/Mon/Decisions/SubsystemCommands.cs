@@ -14,6 +14,9 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// <summary>Decides which volumes NVMe over Fabrics offers, and to which hosts. Gateways follow the records.</summary>
 internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
 {
+    private const int MaxPathChars = 1024;
+
+    private NsidHistory History => new(facts.Store);
     private ClusterMap Map => facts.Map;
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
@@ -77,7 +80,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         changes.Delete(MapKeys.Subsystem(subsystem.Nqn));
         string secrets = HostSecretCommands.KeyOf(subsystem.Nqn);
         if (facts.Store.TryGet(secrets, out _)) { changes.Delete(secrets); }
-        foreach (NamespaceInfo volume in subsystem.Namespaces) { ForgetReservation(changes, volume.Image); }
+        foreach (NamespaceInfo volume in subsystem.Namespaces) { Retire(changes, subsystem, volume); }
         return Do(changes, ResultOf(subsystem));
     }
 
@@ -102,7 +105,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             return Refuse(ControlStatus.StatusExists,
                 $"subsystem {NameOf(subsystem.Nqn)} has a volume {request.Nsid} already");
         }
-        uint nsid = request.Nsid > 0 ? request.Nsid : NextNsid(subsystem);
+        uint nsid = request.Nsid > 0 ? request.Nsid : NextNsid(subsystem, image.Id);
         if (nsid == 0)
         {
             return Refuse(ControlStatus.StatusFailed, $"subsystem {NameOf(subsystem.Nqn)} has "
@@ -110,8 +113,46 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         }
         List<NamespaceInfo> volumes = [.. subsystem.Namespaces];
         int at = volumes.FindIndex(volume => volume.Nsid > nsid);
-        volumes.Insert(at < 0 ? volumes.Count : at, new NamespaceInfo(nsid, image.Id));
-        return Put(subsystem with { Namespaces = volumes, LastNsid = nsid }, nsid);
+        bool isReused = History.HadOther(subsystem.Nqn, nsid, image.Id);
+        volumes.Insert(at < 0 ? volumes.Count : at, new NamespaceInfo(nsid, image.Id, IsReused: isReused));
+        MonVerdict verdict = Put(subsystem with { Namespaces = volumes, LastNsid = nsid }, nsid);
+        verdict.Reply.SubsystemResult?.Reused = isReused;
+        return verdict;
+    }
+
+    /// <summary>Notes an image that a gateway serves without a record, and tells whether its number is
+    /// reused.</summary>
+    public MonVerdict Offer(ImageOfferRequest request)
+    {
+        if (!Nqns.IsValid(request.Nqn)) { return Invalid($"that is no NQN: {Nqns.Rule}"); }
+        if (!Map.TryGetImage(new ImageId(request.Image), out ImageInfo? image) || image.State is not ImageState.Ready)
+        {
+            return Refuse(ControlStatus.StatusNotFound, $"there is no image with id {request.Image} any more");
+        }
+        bool isReused = History.HadOther(request.Nqn, 1, image.Id)
+            || (Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded)
+                && recorded.TryGetNamespace(1, out NamespaceInfo other) && other.Image != image.Id);
+        MonChanges changes = new(facts.Store);
+        History.Note(changes, request.Nqn, new NamespaceInfo(1, image.Id, IsReused: isReused));
+        ControlReply reply = new() { SubsystemResult = new() { Nqn = request.Nqn, Nsid = 1, Reused = isReused } };
+        return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
+    }
+
+    /// <summary>Tells whether a host has identified the image that has a reused number, or notes that it has.</summary>
+    /// <param name="keyName">Of the gateway. Its word counts only for gateways with the same key.</param>
+    public MonVerdict View(HostViewRequest request, string keyName)
+    {
+        if (!Nqns.IsValid(request.Nqn) || request.Path.Length > MaxPathChars || request.Image == 0)
+        {
+            return Invalid($"this needs an NQN, an image and a path of at most {MaxPathChars} characters");
+        }
+        string name = $"{request.Nqn}\n{keyName}\n{request.Path}";
+        NamespaceInfo volume = new(request.Nsid, new ImageId(request.Image));
+        MonChanges changes = new(facts.Store);
+        if (request.Identified) { History.Set(changes, name, volume); }
+        bool isKnown = request.Identified || History.IsLast(name, volume);
+        ControlReply reply = new() { SubsystemResult = new() { Nsid = request.Nsid, Reused = !isKnown } };
+        return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
 
     public MonVerdict Remove(NamespaceRemoveRequest request)
@@ -129,7 +170,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         NamespaceInfo removed = volumes[at];
         volumes.RemoveAt(at);
         MonVerdict verdict = Put(subsystem with { Namespaces = volumes }, removed.Nsid);
-        if (verdict.Changes is not null) { ForgetReservation(verdict.Changes, removed.Image); }
+        if (verdict.Changes is not null) { Retire(verdict.Changes, subsystem, removed); }
         return verdict;
     }
 
@@ -207,21 +248,26 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     };
 
     /// <summary>Returns the next free number after the last one. Hosts that still know a removed volume would take
-    /// another one with its number for the same.</summary>
-    private static uint NextNsid(SubsystemInfo subsystem)
+    /// another one with its number for the same, so such a number is the last choice.</summary>
+    private uint NextNsid(SubsystemInfo subsystem, ImageId image)
     {
-        uint nsid = subsystem.LastNsid;
+        uint nsid = subsystem.LastNsid, reused = 0;
         for (int i = 0; i < ClusterLimits.MaxNamespaces; i++)
         {
             nsid = nsid >= ClusterLimits.MaxNamespaces ? 1 : nsid + 1;
-            if (!subsystem.TryGetNamespace(nsid, out _)) { return nsid; }
+            if (subsystem.TryGetNamespace(nsid, out _)) { continue; }
+            if (!History.HadOther(subsystem.Nqn, nsid, image)) { return nsid; }
+            if (reused == 0) { reused = nsid; }
         }
-        return 0;
+        return reused;
     }
 
-    private void ForgetReservation(MonChanges changes, ImageId image)
+    /// <summary>Remembers the number of a volume that is removed, and forgets its reservation.</summary>
+    private void Retire(MonChanges changes, SubsystemInfo subsystem, NamespaceInfo volume)
     {
-        if (facts.Store.TryGet(MapKeys.Reservation(image), out _)) { changes.Delete(MapKeys.Reservation(image)); }
+        History.Note(changes, subsystem.Nqn, volume);
+        string reservation = MapKeys.Reservation(volume.Image);
+        if (facts.Store.TryGet(reservation, out _)) { changes.Delete(reservation); }
     }
 
     /// <summary>Finds a subsystem by its short name or its NQN.</summary>

@@ -40,7 +40,7 @@ internal static class CommandEvents
     {
         CommandOneofCase.OsdNew or CommandOneofCase.OsdBoot or CommandOneofCase.OsdStop or CommandOneofCase.NodeKey
             or CommandOneofCase.ImageAcquire or CommandOneofCase.ImageRelease or CommandOneofCase.GatewayAnnounce
-            => null,
+            or CommandOneofCase.ImageOffer or CommandOneofCase.HostView => null,
         CommandOneofCase.Reservation => request.Reservation.Action is ReservationAction.ReservationPreempt
             or ReservationAction.ReservationClear
             ? OfImage(map, request.Reservation.Image, "RESERVATION_TAKEN", "had its reservation preempted or cleared")

@@ -19,6 +19,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
 {
     private readonly PgPlanner _planner = upkeep.Planner;
     private readonly PgConditions _conditions = new(facts, upkeep.Planner);
+    private readonly UnopenedImages _unopened = new(facts);
 
     private ClusterMap Map => facts.Map;
     private WorkSteps Steps => facts.Steps;
@@ -38,6 +39,8 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         await CheckSpaceAsync(result);
         await CheckImagesAsync(result, view, nowNanos);
         await CheckGatewaysAsync(result, view, nowNanos);
+        AddItem(result, HealthCode.VolumeUnavailable, await _unopened.ListAsync(view, nowNanos, of => of.Unavailable));
+        AddItem(result, HealthCode.KeyProgramHung, await _unopened.ListAsync(view, nowNanos, of => of.HungPrograms));
         CheckKeys(result);
         CheckMetrics(result);
         CheckRdma(result);

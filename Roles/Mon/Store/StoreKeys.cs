@@ -37,6 +37,9 @@ internal static class StoreKeys
     /// <summary>HostSettingsRecord: the settings that every host gets when it joins.</summary>
     public const string HostSettings = "secret/hosts";
 
+    /// <summary>Lists of the images that numbers of NVMe volumes have stood for: see NsidHistory.</summary>
+    public const string NsidHistory = "nsid/";
+
     /// <summary>Outcomes of commands, by number.</summary>
     public const string Requests = "req/";
 

@@ -62,7 +62,8 @@ internal static class IdentifyPages
         BinaryPrimitives.WriteUInt16LittleEndian(page[266..], 353); // warning temperature, 80 °C in kelvin
         BinaryPrimitives.WriteUInt16LittleEndian(page[268..], 363);
         page[342] = 10; // seconds that a path may be in transition
-        page[343] = 1 << 0 | 1 << 1 | 1 << 4 | 1 << 6; // optimized, non-optimized, change; groups never change
+        // optimized, non-optimized, inaccessible, change; groups never change
+        page[343] = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 4 | 1 << 6;
         BinaryPrimitives.WriteUInt32LittleEndian(page[344..], ClusterLimits.MaxNamespaces);
         BinaryPrimitives.WriteUInt32LittleEndian(page[348..], ClusterLimits.MaxNamespaces);
         page[512] = 0x66; // 64 bytes

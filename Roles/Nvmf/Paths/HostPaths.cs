@@ -126,6 +126,14 @@ internal sealed partial class HostPaths(Guid self, PathLimits limits)
     public static bool IsOptimized(PathController controller, PathVolume volume) =>
         volume.IsHome && ChosenOf(volume, controller.Peer) == controller;
 
+    /// <summary>Tells all hosts that the path to a volume which is not open has another state.</summary>
+    public void AnnounceChange(long now)
+    {
+        Changes++;
+        _hasNews = true;
+        Publish(now);
+    }
+
     /// <summary>Called at <see cref="DueNanos"/>.</summary>
     public void Tick(long now)
     {

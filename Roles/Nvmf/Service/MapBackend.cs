@@ -35,6 +35,27 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
         };
     }
 
+    public bool IsServedElsewhere(ImageId image) => mon.Map.TryGetImage(image, out ImageInfo? info) && info.Owned
+        && info.OwnerInstance != instance && mon.Map.Fabrics.TryGetGatewayOf(info.OwnerInstance, out GatewayInfo? owner)
+        && owner.IsAlive && owner.Instance == info.OwnerInstance;
+
+    public async ReactorTask<bool?> HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path, bool isIdentified)
+    {
+        ControlReply reply = await mon.RequestAsync(new ControlRequest
+        {
+            HostView = new HostViewRequest
+            {
+                Nqn = nqn,
+                Nsid = volume.Nsid,
+                Image = volume.Image.Value,
+                Path = path,
+                Identified = isIdentified,
+            },
+        }, OpenNanos);
+        return reply.Status is ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection ? null
+            : reply.SubsystemResult is { Reused: false };
+    }
+
     public async ReactorTask<(ushort Status, ReservationInfo? Now)> ReserveAsync(ImageId image, Guid host,
         ReservationChange change)
     {
@@ -90,16 +111,16 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
         _ => null,
     };
 
-    public async ReactorTask<(IVolume? Volume, string Text)> OpenAsync(NamespaceInfo volume)
+    public async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> OpenAsync(NamespaceInfo volume)
     {
         if (!mon.Map.TryGetImage(volume.Image, out ImageInfo? image)
             || !mon.Map.TryGetPool(image.Pool, out PoolInfo? pool))
         {
-            return (null, "the image was removed");
+            return (null, new ImageOpenResult(Errno.NotFound, "the image was removed"));
         }
         ClusterVolume opened = new(cores);
         ImageOpenResult result = await opened.OpenAsync(pool.Name, image.Name,
             $"nvmf on {Environment.MachineName}, pid {Environment.ProcessId}", OpenNanos);
-        return result.IsOk ? (opened, "") : (null, result.Text);
+        return (result.IsOk ? opened : null, result);
     }
 }

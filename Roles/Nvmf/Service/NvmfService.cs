@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nvmf.Pages;
@@ -37,6 +38,7 @@ internal sealed class NvmfService : IRunnable
     private readonly ReactorSignal<bool> _ended = new();
     private readonly List<RdmaListener> _rdma = [];
     private Registration? _registration;
+    private volatile Gateway? _gateway;
     private string _lost = "";
 
     private NvmfService(ClusterSession session, NvmfServeOptions options) => (_session, _options) = (session, options);
@@ -60,13 +62,14 @@ internal sealed class NvmfService : IRunnable
             Health, _session.Config.Nvmf.MetricsKeys, log);
         using EndSignals signals = new(OnSignal);
         ClusterMap map = await _session.MapAsync();
-        SubsystemInfo? only = _options.Image is { } spec ? SubsystemFor(map, spec) : null;
+        (_session.ImageKeys.ServesManyImages, _session.ImageKeys.GivesUpEarly) = (_options.Image is null, true);
+        SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(SubsystemFor(map, spec)) : null;
         List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll,
             hasRdma: _options.RdmaListen.Count > 0);
         _options.Reload.Follow(log, _session.MonNames,
             ("nvmf.poll", config => cores.ForEach(core => core.Reactor.Strategy = config.Nvmf.Poll)));
         new RefusalReport(_session.Reactor, _session.Mon, log).Start();
-        new ServerReporter(_session.Reactor, _session.Mon, _options.Reload, $"nvmf.{_options.Name}").Start();
+        ServerReporter.StartFor(_session, _options.Reload, $"nvmf.{_options.Name}", AddUnavailable);
         try
         {
             MapBackend backend = new(_session.Mon, _session.Instance, cores.ConvertAll(core => core.Volumes),
@@ -77,6 +80,7 @@ internal sealed class NvmfService : IRunnable
                 Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true),
             };
             gateway.Keeper = new PathKeeper(_session.Reactor, _session.Mon, _session.Instance, gateway, log);
+            _gateway = gateway;
             List<PortRecord> ports = Listen(cores[0], gateway);
             for (int i = 0; i < _options.RdmaListen.Count; i++)
             {
@@ -126,7 +130,29 @@ internal sealed class NvmfService : IRunnable
         }
     }
 
-    private (bool IsHealthy, string Text) Health() => (!_ended.IsSet, _ended.IsSet ? "ending" : "serving");
+    private (bool IsHealthy, string Text) Health() => _ended.IsSet ? (false, "ending")
+        : _gateway?.Trouble is { Length: > 0 } trouble ? (false, trouble) : (true, "serving");
+
+    private void AddUnavailable(ServerReport report)
+    {
+        foreach (GatewayVolume volume in _gateway?.Volumes ?? [])
+        {
+            if (volume.Failure is { } failure) { ImageTroubles.Add(report.Unavailable, volume.Image, failure.Text); }
+        }
+    }
+
+    /// <summary>Asks the monitors whether hosts may know another image under this NQN. Without an answer they
+    /// may. Monitors of older versions keep no history.</summary>
+    private async ReactorTask<SubsystemInfo> OfferAsync(SubsystemInfo only)
+    {
+        NamespaceInfo volume = only.Namespaces[0];
+        ControlReply reply = await _session.Mon.RequestAsync(new ControlRequest
+        {
+            ImageOffer = new ImageOfferRequest { Nqn = only.Nqn, Image = volume.Image.Value },
+        }, _session.LeftNanos);
+        bool isReused = reply.SubsystemResult?.Reused ?? !ClusterSession.IsUnknown(reply);
+        return only with { Namespaces = [volume with { IsReused = isReused }] };
+    }
 
     /// <summary>Returns the command by which a Linux host connects.</summary>
     private static string ConnectLine(PortRecord port, string nqn) =>
@@ -160,6 +186,10 @@ internal sealed class NvmfService : IRunnable
         {
             throw new OperatorException(ExitCode.NotFound,
                 $"there is no image '{spec}'{_session.Mon.Unseen($"--write {spec}")}");
+        }
+        if (image.Encryption is null && _session.ImageKeys.WhyNotPlain(spec.ToString()) is { } wrong)
+        {
+            throw new OperatorException(ExitCode.Permission, $"image '{spec}' cannot be opened: {wrong}");
         }
         string name = $"{spec.Pool}.{spec.Image}";
         return new SubsystemInfo

@@ -133,15 +133,18 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
                 break;
             case One when !Controller.IsDiscovery && view is not null:
                 IdentifyPages.WriteNamespace(bytes, view.Facts, gateway.Offers);
+                Controller.OnIdentified(view, isIds: false);
                 break;
             case One when !Controller.IsDiscovery && !isUnknown:
                 bytes.Clear(); // a number without a volume
                 break;
             case List when !Controller.IsDiscovery && nsid < uint.MaxValue - 1:
                 IdentifyPages.WriteList(bytes, NumbersAbove(nsid));
+                Controller.OnListed(nsid);
                 break;
             case Descriptors when !Controller.IsDiscovery && view is not null:
                 IdentifyPages.WriteDescriptors(bytes, view.Volume.Uuid);
+                Controller.OnIdentified(view, isIds: true);
                 break;
             case Limits when !Controller.IsDiscovery && request.Command.Cdw11 >> 24 == 0:
                 IdentifyPages.WriteLimits(bytes);
@@ -238,19 +241,16 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
             if (view is null) { continue; }
             PathVolume? path = view.Volume.Path;
             bool isBest = path is not null && HostPaths.IsOptimized(Controller.Path!, path);
-            groups.Add(new AnaGroup(view.Nsid, isBest ? AnaState.Optimized : AnaState.NonOptimized,
-                gateway.Keeper.Paths.Changes));
+            AnaState state = isBest ? AnaState.Optimized
+                : view.Volume.Refusal == NvmeStatus.Inaccessible ? AnaState.Inaccessible : AnaState.NonOptimized;
+            groups.Add(new AnaGroup(view.Nsid, state, gateway.Keeper.Paths.Changes));
         }
         return groups;
     }
 
     private void OnRead(byte log)
     {
-        if (log == LogPages.ChangedNamespaces)
-        {
-            Controller.ChangedNamespaces.Clear();
-            Controller.Events.OnRead(IdentifyPages.NamespaceEvents);
-        }
+        if (log == LogPages.ChangedNamespaces) { Controller.OnChangesRead(); }
         if (log == LogPages.Reservations)
         {
             _ = Controller.Notices.TryDequeue(out _);

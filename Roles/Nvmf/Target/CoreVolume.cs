@@ -11,6 +11,9 @@ internal sealed class CoreVolume
     /// <summary>The image; null = not open yet.</summary>
     public IImage? Image { get; set; }
 
+    /// <inheritdoc cref="GatewayVolume.Refusal"/>
+    public ushort Refusal { get; set; }
+
     public VolumeStats Stats { get; } = new();
 
     /// <summary>True once the records do not name the volume any more.</summary>

@@ -41,10 +41,7 @@ internal sealed partial class Gateway : IPathTarget
             case PathActionKind.Open when view is not null:
                 view.IsOpen = true;
                 view.TakeAsked();
-                foreach (TargetCore core in _cores)
-                {
-                    core.Reactor.Post(new Posted(() => view.Volume.On(core).Resume()));
-                }
+                Resume(view.Volume);
                 break;
             case PathActionKind.Shut:
                 ShutAsync(view, action).Start();

@@ -7,6 +7,8 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
+using Fastblock.Roles.Nvmf.Wire;
+using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Nvmf.Target;
@@ -22,6 +24,10 @@ internal sealed partial class Gateway
     private IReadOnlyList<PortRecord> _ports = [];
     private string _discovery = ""; // all that the log depends on
     private ulong _discoveryChanges;
+    private volatile string _trouble = "";
+
+    /// <summary>Any thread: one line about the volumes that cannot be opened; empty = there are none.</summary>
+    public string Trouble => _trouble;
 
     /// <summary>Volumes that are served.</summary>
     public IReadOnlyCollection<GatewayVolume> Volumes => _volumes.Values;
@@ -67,6 +73,33 @@ internal sealed partial class Gateway
             foreach (TargetCore core in _cores) { core.Reactor.Post(new Posted(volume.On(core).Close)); }
             CloseAsync(volume).Start();
         }
+        FollowFailures();
+    }
+
+    /// <summary>Judges the held I/O of a volume again, on all cores.</summary>
+    public void Resume(GatewayVolume volume)
+    {
+        foreach (TargetCore core in _cores) { core.Reactor.Post(new Posted(volume.On(core).Resume)); }
+    }
+
+    /// <summary>Notes that a host has identified a volume, or opens its gate if it has done so earlier.</summary>
+    public async ReactorTask RememberAsync(NamespaceView view, bool isIdentified)
+    {
+        (NvmfController controller, GatewayVolume volume) = (view.Controller, view.Volume);
+        if (isIdentified && volume.KnownTo.Count < NvmfLimits.Controllers)
+        {
+            _ = volume.KnownTo.Add((controller.Host.Subsystem, view.Nsid, controller.PathName));
+        }
+        bool? isKnown = null;
+        while (isKnown is null && !controller.IsDead && controller.ViewOf(view.Nsid) == view)
+        {
+            isKnown = await _backend.HasIdentifiedAsync(controller.Host.Subsystem,
+                new NamespaceInfo(view.Nsid, volume.Image), controller.PathName, isIdentified);
+            if (isKnown is null) { await First.Reactor.Delay(ReopenNanos); }
+        }
+        if (isKnown != true) { return; }
+        view.Gate?.OnRemembered();
+        view.FollowGate();
     }
 
     /// <summary>Returns the discovery log for a host: what it may connect to.</summary>
@@ -142,6 +175,7 @@ internal sealed partial class Gateway
         {
             NamespaceView? before = nsid < old.Length ? old[nsid] : null;
             NamespaceView? now = nsid < views.Length ? views[nsid] : null;
+            if (before is not null && before != now) { _ = controller.Withdrawn.TryAdd(nsid, before.Volume.Uuid); }
             if (before != now || (now is not null && resized.Contains(now.Volume)))
             {
                 _ = controller.ChangedNamespaces.Add(nsid);
@@ -161,24 +195,66 @@ internal sealed partial class Gateway
         {
             if (!_volumes.TryGetValue((info.Image, info.Snapshot), out GatewayVolume? volume)) { continue; }
             NamespaceView? known = controller.ViewOf(info.Nsid);
-            views[info.Nsid] = known?.Volume == volume ? known : new NamespaceView(controller, info.Nsid, volume);
+            views[info.Nsid] = known?.Volume == volume ? known
+                : new NamespaceView(controller, info.Nsid, volume, GateFor(controller, in info, volume));
         }
         return views;
     }
 
+    /// <summary>Returns a gate if the controller's host may mean another volume by this number.</summary>
+    private static NamespaceGate? GateFor(NvmfController controller, in NamespaceInfo info, GatewayVolume volume)
+    {
+        bool isReplaced = controller.ViewOf(info.Nsid) is not null
+            || (controller.Withdrawn.TryGetValue(info.Nsid, out Guid shown) && shown != volume.Uuid);
+        bool isDoubtful = isReplaced
+            || (info.IsReused && !volume.KnownTo.Contains((controller.Host.Subsystem, info.Nsid, controller.PathName)));
+        return isDoubtful && !Sabotage.Is(SabotageKind.NamespaceUnidentified) ? new NamespaceGate(isReplaced) : null;
+    }
+
+    /// <summary>Answers the I/O of volumes that will not open by waiting, such as those without a key. A host whose
+    /// command gets no answer resets the controller of all its volumes.</summary>
+    private void FollowFailures()
+    {
+        int failed = 0;
+        string first = "";
+        foreach (GatewayVolume volume in _volumes.Values)
+        {
+            if (volume.Failure is { } failure && failed++ == 0) { first = $"{volume.Name}: {failure.Text}"; }
+            ushort refusal = !IsLasting(volume.Failure) ? NvmeStatus.Success
+                : _backend.IsServedElsewhere(volume.Image) ? NvmeStatus.Inaccessible : NvmeStatus.NamespaceNotReady;
+            if (refusal == volume.Refusal) { continue; }
+            bool isNews = refusal == NvmeStatus.Inaccessible || volume.Refusal == NvmeStatus.Inaccessible;
+            volume.Refusal = refusal;
+            foreach (TargetCore core in _cores)
+            {
+                core.Reactor.Post(new Posted(() => volume.On(core).Refusal = refusal));
+            }
+            Resume(volume);
+            if (isNews) { Keeper.Paths.AnnounceChange(First.Reactor.NowNanos); }
+        }
+        _trouble = failed == 0 ? "" : $"{failed} of {_volumes.Count} volumes cannot be opened; {first}";
+    }
+
+    private static bool IsLasting(ImageOpenResult? failure) =>
+        failure?.Status is Errno.NotPermitted or Errno.NotSupported;
+
     private async ReactorTask OpenAsync(GatewayVolume volume, NamespaceInfo info)
     {
-        string last = "";
         while (!_isStopping && _volumes.ContainsValue(volume))
         {
-            (IVolume? opened, string text) = await _backend.OpenAsync(info);
+            (IVolume? opened, ImageOpenResult result) = await _backend.OpenAsync(info);
             if (opened is not null)
             {
                 await UseAsync(volume, opened);
                 return;
             }
-            if (text != last) { _log.Warn($"volume {volume.Name} cannot be opened, and is tried again: {text}"); }
-            last = text;
+            // Silent monitors do not bring a missing key.
+            if (result != volume.Failure && (IsLasting(result) || !IsLasting(volume.Failure)))
+            {
+                _log.Warn($"volume {volume.Name} cannot be opened, and is tried again: {result.Text}");
+                volume.Failure = result;
+                FollowFailures();
+            }
             await First.Reactor.Delay(ReopenNanos);
         }
     }
@@ -199,6 +275,10 @@ internal sealed partial class Gateway
                 volume.On(core).Resume();
             }));
         }
+        if (volume.Failure is null) { return; }
+        _log.Info($"volume {volume.Name} is open");
+        volume.Failure = null;
+        FollowFailures();
     }
 
     private async ReactorTask CloseAsync(GatewayVolume volume)

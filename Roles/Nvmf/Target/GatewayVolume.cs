@@ -1,7 +1,9 @@
 using System;
+using System.Collections.Generic;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Nvmf.Paths;
+using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Nvmf.Target;
@@ -52,6 +54,16 @@ internal sealed class GatewayVolume
 
     /// <summary>First core: the volume's state in the decisions about paths; null = not open yet.</summary>
     public PathVolume? Path { get; set; }
+
+    /// <summary>First core: the last failure to open the image; null = it is open, or its first attempt goes
+    /// on.</summary>
+    public ImageOpenResult? Failure { get; set; }
+
+    /// <summary>Status of all I/O while the image is known not to open; Success = I/O waits for the image.</summary>
+    public ushort Refusal { get; set; }
+
+    /// <summary>First core: hosts that have identified the volume under a reused number, by their paths.</summary>
+    public HashSet<(string Subsystem, uint Nsid, string Path)> KnownTo { get; } = [];
 
     /// <summary>First core: true if the records name it.</summary>
     public bool IsWanted { get; set; }

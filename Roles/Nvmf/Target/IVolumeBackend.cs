@@ -3,6 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Wire;
+using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Nvmf.Target;
@@ -15,7 +16,20 @@ internal interface IVolumeBackend
 
     /// <summary>Opens an image for reading, on all cores.</summary>
     /// <returns>The volume, or the reason for the failure.</returns>
-    ReactorTask<(IVolume? Volume, string Text)> OpenAsync(NamespaceInfo volume);
+    ReactorTask<(IVolume? Volume, ImageOpenResult Result)> OpenAsync(NamespaceInfo volume);
+
+    /// <summary>True if another gateway that is alive owns the image.</summary>
+    bool IsServedElsewhere(ImageId image) => false;
+
+    /// <summary>Asks whether a host has identified the volume that has a reused number now.</summary>
+    /// <param name="path">Names the host and its way to this gateway.</param>
+    /// <param name="isIdentified">True to tell that it just has.</param>
+    /// <returns>Null if the cluster has not answered.</returns>
+    async ReactorTask<bool?> HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path, bool isIdentified)
+    {
+        await ReactorTask.Completed;
+        return false;
+    }
 
     /// <summary>Asks for a change of a reservation. A backend may have none.</summary>
     /// <returns>The status for the host, and the reservation as it is now; null = unchanged.</returns>

@@ -59,8 +59,7 @@ internal sealed partial class IoCommands
         {
             return NvmeStatus.InvalidField;
         }
-        first.View = second.View = queue.Seat.Controller.ViewOf(first.Command.Nsid);
-        if (first.View is null) { return NvmeStatus.InvalidNamespace; }
+        if (first.View is null || first.View != second.View) { return NvmeStatus.InvalidNamespace; }
         ushort status = CheckRange(first, bytes);
         if (status != NvmeStatus.Success) { return status; }
         const uint BlockSectors = Units.BlockBytes / Units.SectorBytes;

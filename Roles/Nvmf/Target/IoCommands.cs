@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Images;
 
@@ -33,18 +34,19 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
             Refuse(request, NvmeStatus.InvalidOpcode); // to end a queue, the host closes the connection
             return;
         }
+        request.FindView();
         if (IsAlone(request)) { Execute(request); }
     }
 
     private void Execute(NvmeRequest request)
     {
-        request.View = queue.Seat.Controller.ViewOf(request.Command.Nsid);
-        if (request.View is null)
+        // The volume may have gone, or its number to another one, while the data was on its way.
+        if (request.View is null || request.View != queue.Seat.Controller.ViewOf(request.Command.Nsid))
         {
             bool isFlushOfAll = request.Command is { Opcode: NvmeOpcode.Flush, Nsid: uint.MaxValue };
             request.Status = isFlushOfAll ? NvmeStatus.Success : NvmeStatus.InvalidNamespace;
             request.IsStarted = true;
-            EndIfDone(request); // the volume may have gone while the data was on its way
+            EndIfDone(request);
             return;
         }
         switch (request.Command.Opcode)
@@ -136,6 +138,11 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         CoreVolume volume = request.View!.Volume.On(Core);
         if (queue.IsGone) { End(io, NvmeStatus.AccessTransition); }
         else if (volume.IsGone) { End(io, NvmeStatus.InvalidNamespace); }
+        else if (request.Gate?.Judge(io.Op == ImageOp.Read) is { } verdict and not GateVerdict.Pass)
+        {
+            Stop(io, request.View, verdict);
+        }
+        else if (volume.Refusal != NvmeStatus.Success) { End(io, RefusalOf(volume, request.View)); }
         else if (!request.View.Allows(io.Op)) { End(io, NvmeStatus.ReservationConflict); }
         else if (io.Op != ImageOp.Read && (mustAsk || !request.View.IsOpen)) { HoldWrite(io, request.View); }
         else if (volume.Image is null) { volume.Hold(io); }
@@ -200,6 +207,26 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         Errno.NotSupported => NvmeStatus.InvalidOpcode,
         _ => NvmeStatus.InternalError,
     };
+
+    /// <summary>Only a host that manages its paths can be sent to another gateway.</summary>
+    private static ushort RefusalOf(CoreVolume volume, NamespaceView view) =>
+        view.Controller.Path is { KnowsPaths: true } ? volume.Refusal : NvmeStatus.NamespaceNotReady;
+
+    /// <summary>Keeps an I/O from a volume that its host may not mean.</summary>
+    private void Stop(ImageIo io, NamespaceView view, GateVerdict verdict)
+    {
+        if (verdict == GateVerdict.Hold)
+        {
+            view.Volume.On(Core).Hold(io);
+            view.Controller.NoteHeld(view);
+            return;
+        }
+        view.Controller.NoteRefusal("I/O on a reused volume number", StatusOf(verdict));
+        End(io, StatusOf(verdict));
+    }
+
+    private static ushort StatusOf(GateVerdict verdict) =>
+        verdict == GateVerdict.Refuse ? NvmeStatus.InvalidNamespace : NvmeStatus.AccessTransition;
 
     /// <summary>Keeps a write until the gateway has decided about its path.</summary>
     private void HoldWrite(ImageIo io, NamespaceView view)

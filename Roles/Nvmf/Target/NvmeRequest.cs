@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Reactor;
+using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Sessions;
 
@@ -24,7 +25,10 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
     public ushort Status { get; set; }
 
     /// <summary>The volume, as the command's controller sees it.</summary>
-    public NamespaceView? View { get; set; }
+    public NamespaceView? View { get; private set; }
+
+    /// <summary>The gate that was shut when the command came; null = there was none.</summary>
+    public NamespaceGate? Gate { get; private set; }
 
     /// <summary>Data from the host that no I/O has taken over yet.</summary>
     public PooledBuffer? Buffer { get; set; }
@@ -79,6 +83,14 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
     /// known.</summary>
     public ReadOnlySpan<uint> BlockCrcs => _crcs.AsSpan(0, _crcCount);
 
+    /// <summary>Finds the volume when the command arrives. Its number may stand for another one when the data
+    /// has.</summary>
+    public void FindView()
+    {
+        View = queue.Seat.Controller.ViewOf(Command.Nsid);
+        Gate = View?.Gate;
+    }
+
     /// <summary>Returns room for the sums.</summary>
     public Span<uint> MakeBlockCrcs(int blocks)
     {
@@ -108,7 +120,7 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
         Buffer?.Release();
         Buffer = null;
         _crcCount = 0;
-        (Status, View, Partner) = (NvmeStatus.Success, null, null);
+        (Status, View, Gate, Partner) = (NvmeStatus.Success, null, null, null);
         (DataAt, DataBytes, CapsuleBytes, AwaitedBytes, AwaitedAt) = (0, 0, 0, 0, 0);
         (IosInFlight, Started, IsStarted, IsInUse, BudgetBytes, ReadBytes) = (0, 0, false, false, 0, 0);
     }

@@ -55,6 +55,12 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
     /// <summary>Volumes that have changed since the host last read their list.</summary>
     public SortedSet<uint> ChangedNamespaces { get; } = [];
 
+    /// <summary>Volumes that have lost their numbers, until the host reads a list without them.</summary>
+    public Dictionary<uint, Guid> Withdrawn { get; } = [];
+
+    /// <summary>True once the host has read the list of volumes.</summary>
+    private bool HasListed { get; set; }
+
     /// <summary>News about reservations that the host has not read yet, the oldest first.</summary>
     public Queue<(ReservationNotice Notice, uint Nsid)> Notices { get; } = new();
 
@@ -90,6 +96,71 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
         NamespaceView?[] views = Views;
         return nsid < (uint)views.Length ? views[nsid] : null;
     }
+
+    /// <summary>Called when the host reads the numbers of the volumes above <paramref name="after"/>.</summary>
+    public void OnListed(uint after)
+    {
+        HasListed = true;
+        foreach (uint nsid in Withdrawn.Keys)
+        {
+            if (nsid > after && ViewOf(nsid) is null) { _ = Withdrawn.Remove(nsid); }
+        }
+    }
+
+    /// <summary>Called when the host reads the page of a volume, or its identifiers.</summary>
+    public void OnIdentified(NamespaceView view, bool isIds)
+    {
+        long now = gateway.First.Reactor.NowNanos;
+        _ = Withdrawn.Remove(view.Nsid);
+        foreach (NamespaceView? other in Views) { other?.Gate?.OnScanGoesOn(now); }
+        if (view.Gate is not { } gate) { return; }
+        bool scansAlongside = HasListed && QueuesInUse != 0 && (Events.Wanted & IdentifyPages.NamespaceEvents) != 0;
+        view.FollowGate(gate.OnIdentified(isIds, scansAlongside, now));
+    }
+
+    /// <summary>Called when the host has read the list of changed volumes.</summary>
+    public void OnChangesRead()
+    {
+        ChangedNamespaces.Clear();
+        Events.OnRead(IdentifyPages.NamespaceEvents);
+        foreach (NamespaceView? view in Views)
+        {
+            view?.Gate?.OnChangesRead();
+            view?.FollowGate();
+        }
+    }
+
+    /// <summary>Tells the host that a volume has changed.</summary>
+    public void AskForScan(uint nsid)
+    {
+        _ = ChangedNamespaces.Add(nsid);
+        Events.Raise(IdentifyPages.NamespaceEvents);
+    }
+
+    /// <summary>Judges the held I/O of a volume again, now and at <paramref name="dueNanos"/>.</summary>
+    public void Resume(NamespaceView view, long dueNanos)
+    {
+        gateway.First.Reactor.Disarm(view);
+        if (dueNanos != long.MaxValue) { gateway.First.Reactor.Arm(view, dueNanos); }
+        gateway.Resume(view.Volume);
+    }
+
+    /// <summary>Names the host and its way to the gateway: the same after a reconnect.</summary>
+    public string PathName => $"{host.Host} {host.HostId} {address} {Port?.Text}";
+
+    /// <summary>Asks the cluster whether the host has identified a volume before, or tells it so. A Linux without
+    /// multipath ends its queued I/O before it scans, so only this memory can let that I/O pass.</summary>
+    public void AskMemory(NamespaceView view, bool isIdentified)
+    {
+        if (Path is { KnowsPaths: false } && !IsDead && ViewOf(view.Nsid) == view)
+        {
+            gateway.RememberAsync(view, isIdentified).Start();
+        }
+    }
+
+    /// <summary>Any core: notes that the gate of a volume has held an I/O.</summary>
+    public void NoteHeld(NamespaceView view) =>
+        gateway.First.Reactor.Post(new Posted(() => view.OnHeld(gateway.First.Reactor.NowNanos)));
 
     /// <summary>Any core: asks the gateway to decide about writes that wait.</summary>
     public void AskToWrite(NamespaceView view) =>

@@ -23,6 +23,7 @@ internal static class NvmeStatus
     public const ushort TransportError = 0x022;
     public const ushort OutOfRange = 0x080 | DoNotRetry;
     public const ushort NoSpace = 0x081 | DoNotRetry;
+    public const ushort NamespaceNotReady = 0x082 | DoNotRetry;
     public const ushort ReservationConflict = 0x083 | DoNotRetry;
 
     // Command specific
@@ -38,6 +39,9 @@ internal static class NvmeStatus
     // Media
     public const ushort Unrecovered = 0x281 | DoNotRetry;
     public const ushort CompareFailed = 0x285 | DoNotRetry;
+
+    /// <summary>This path does not lead to the volume: the host repeats the command on another one.</summary>
+    public const ushort Inaccessible = 0x302;
 
     /// <summary>The path changes: the host reads the ANA log and repeats the command.</summary>
     public const ushort AccessTransition = 0x303;

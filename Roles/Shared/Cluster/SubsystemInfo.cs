@@ -91,7 +91,7 @@ internal sealed record SubsystemInfo
             NamespaceRecord one = record.Namespaces[i];
             if (one.Nsid <= last || one.Nsid > ClusterLimits.MaxNamespaces || one.Image == 0) { return false; }
             last = one.Nsid;
-            namespaces[i] = new NamespaceInfo(one.Nsid, new ImageId(one.Image), one.Snapshot);
+            namespaces[i] = new NamespaceInfo(one.Nsid, new ImageId(one.Image), one.Snapshot, one.Reused);
         }
         SortedSet<string> hosts = new(record.Hosts, StringComparer.Ordinal);
         List<SecuredHost> secured = [];
@@ -148,6 +148,7 @@ internal sealed record SubsystemInfo
                 Nsid = one.Nsid,
                 Image = one.Image.Value,
                 Snapshot = one.Snapshot,
+                Reused = one.IsReused,
             });
         }
         return record.ToByteArray();

@@ -101,7 +101,7 @@ internal static class CommonOptions
         }
         if (parsed.GetResult(ImageKey) is not null && parsed.GetValue(ImageKey) is string imageKey)
         {
-            config = config with { Client = config.Client with { ImageKeys = imageKey } };
+            config = config with { Client = config.Client with { ImageKeys = imageKey, IsImageKeyGiven = true } };
         }
         string? key = parsed.GetValue(Key) ?? Environment.GetEnvironmentVariable(KeyPlaces.Variable);
         if (string.IsNullOrWhiteSpace(key)) { key = config.Cluster.Key; }

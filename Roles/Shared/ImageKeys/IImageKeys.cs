@@ -10,6 +10,11 @@ internal interface IImageKeys
     /// <summary>Returns the data key if an earlier call has found it.</summary>
     DataKey? Find(ImageInfo image);
 
+    /// <summary>Judges an image that is not encrypted.</summary>
+    /// <param name="name">pool/image.</param>
+    /// <returns>Null if it may be opened. Otherwise a key was named for it, and its user expects encryption.</returns>
+    string? WhyNotPlain(string name) => null;
+
     /// <summary>Unwraps the data key of an image. Never throws.</summary>
     /// <param name="name">pool/image, for messages and for programs.</param>
     /// <param name="slots">The wrapped forms of the key, as the monitors have them.</param>

@@ -1,4 +1,6 @@
+using System;
 using System.Collections.Concurrent;
+using System.Collections.Generic;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -11,54 +13,147 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Shared.ImageKeys;
 
 /// <summary>Opens encrypted images with the secrets at one place. Remembers data keys, since servers open their images
-/// again and again.</summary>
-internal sealed class ImageKeyring(SecretPlace place) : IImageKeys
+/// again and again. Each image is unlocked on a thread of its own, so a key program that hangs holds up no
+/// other.</summary>
+/// <param name="isGiven">True if the place comes from the command line, not from a setting.</param>
+internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock, Log log) : IImageKeys
 {
-    /// <summary>Time for which a failure is remembered. Servers try again many times a second.</summary>
+    /// <summary>Time for which a failure is given as the answer. Servers try again many times a second.</summary>
     private const long FailureNanos = 5 * Units.NanosPerSecond;
 
+    /// <summary>Time for which a failure is kept: longer than a server takes to try again.</summary>
+    private const long KeptNanos = 15 * Units.NanosPerSecond;
+
+    /// <summary>Limits of the searches at a time: all, and those that are younger than
+    /// <see cref="YoungNanos"/>.</summary>
+    private const int MaxRunning = 256, MaxYoung = 8;
+
+    private const long YoungNanos = 500 * Units.NanosPerMilli;
+    private const long LongestLookNanos = 50 * Units.NanosPerMilli;
+
     private readonly ConcurrentDictionary<ulong, DataKey> _found = new();
-    private readonly ConcurrentDictionary<ulong, (string Text, long UntilNanos)> _failed = new();
-    private readonly Lock _gate = new(); // one at a time: a passphrase takes a core for a second
-    private readonly BootClock _clock = new();
+    private readonly Dictionary<ulong, KeyAttempt> _attempts = [];
+    private readonly List<KeyAttempt> _running = [];
+    private readonly Lock _gate = new();
+    private readonly Lock _passphrases = new(); // one at a time: a passphrase takes a core for a second
+
+    /// <summary>True for a server whose images are named later. Its key is meant for the encrypted ones.</summary>
+    public bool ServesManyImages { get; set; }
+
+    /// <summary>True if an open fails as soon as its key program counts as hung. A later open finds the
+    /// answer.</summary>
+    public bool GivesUpEarly { get; set; }
 
     public DataKey? Find(ImageInfo image) =>
         image.Encryption is { } how && _found.TryGetValue(how.Check, out DataKey? key) ? key : null;
 
+    public string? WhyNotPlain(string name)
+    {
+        if (place.FindOwnFile(name) is { } file)
+        {
+            return $"it is not encrypted, but {file} is a key for it: remove that file, or copy the image into one "
+                + "that was made with --encrypt";
+        }
+        if (!isGiven || place.IsNowhere || place.IsFolder) { return null; }
+        if (!ServesManyImages)
+        {
+            return "it is not encrypted, but --image-key names a key for it: leave the option out, or copy the image "
+                + "into one that was made with --encrypt";
+        }
+        log.Warn($"image {name} is not encrypted: --image-key has no effect on it");
+        return null;
+    }
+
     public async ReactorTask<UnlockResult> UnlockAsync(Reactor reactor, string name, ImageInfo image,
         ImageKeyRecord slots)
     {
-        ulong check = image.Encryption!.Check;
-        if (_failed.TryGetValue(check, out (string Text, long UntilNanos) failed)
-            && _clock.NowNanos < failed.UntilNanos)
+        for (long pause = Units.NanosPerMilli; ; pause = Math.Min(2 * pause, LongestLookNanos))
         {
-            return new UnlockResult(null, failed.Text);
+            if (Advance(name, image, slots) is { } result) { return result; }
+            await reactor.Delay(pause);
         }
-        OpenedSlot opened = await BlockingWork.RunAsync(reactor, () => Unlock(name, check, slots));
-        if (opened.Key is null) { _failed[check] = (opened.WhyNot, _clock.NowNanos + FailureNanos); }
-        return new UnlockResult(opened.Key, opened.WhyNot);
+    }
+
+    /// <summary>Returns the searches whose key program hangs.</summary>
+    public List<KeyAttempt> Hung()
+    {
+        List<KeyAttempt> hung = [];
+        lock (_gate)
+        {
+            long now = clock.NowNanos;
+            foreach ((ulong check, KeyAttempt attempt) in _attempts)
+            {
+                if (IsOver(attempt, now, KeptNanos)) { _ = _attempts.Remove(check); }
+                else if (attempt.IsHung(now)) { hung.Add(attempt); }
+            }
+        }
+        return hung;
     }
 
     /// <summary>Finds the data key, and the slot that has it. Blocks.</summary>
-    public OpenedSlot Unlock(string name, ulong check, ImageKeyRecord slots)
+    public OpenedSlot Unlock(string name, ulong check, ImageKeyRecord slots, KeyAttempt? attempt = null)
     {
         if (OpenSslLibrary.WhyMissing is { } missing)
         {
             return new OpenedSlot(null, 0, $"it is encrypted, which needs OpenSSL: {missing}");
         }
         CoreDumps.Forbid();
+        ImageSecret secret;
+        try { secret = place.Read(name); }
+        catch (OperatorException error) { return new OpenedSlot(null, 0, error.Message); }
+        if (attempt is not null && secret.Kind == ImageSecretKind.Program)
+        {
+            lock (_gate) { attempt.Program = secret.Source; }
+        }
+        OpenedSlot opened;
+        if (secret.Kind != ImageSecretKind.Passphrase) { opened = KeySlots.Unwrap(slots, secret, name, check); }
+        else
+        {
+            lock (_passphrases) { opened = KeySlots.Unwrap(slots, secret, name, check); }
+        }
+        if (opened.Key is null) { return opened; }
+        _found[check] = opened.Key;
+        if (secret.Doubt.Length > 0)
+        {
+            log.Warn($"image {name} was opened with the text of {secret.Source} as its passphrase: {secret.Doubt}");
+        }
+        return opened;
+    }
+
+    private static bool IsOver(KeyAttempt attempt, long nowNanos, long forNanos) =>
+        attempt.Outcome is not null && nowNanos - attempt.EndedNanos >= forNanos;
+
+    /// <summary>Begins a search if there is none, and the limits allow one.</summary>
+    /// <returns>Null while the caller has to wait.</returns>
+    private UnlockResult? Advance(string name, ImageInfo image, ImageKeyRecord slots)
+    {
+        if (Find(image) is { } key) { return new UnlockResult(key, ""); }
+        ulong check = image.Encryption!.Check;
         lock (_gate)
         {
-            try
+            long now = clock.NowNanos;
+            if (_attempts.TryGetValue(check, out KeyAttempt? last) && !IsOver(last, now, FailureNanos))
             {
-                OpenedSlot opened = KeySlots.Unwrap(slots, place.Read(name), name, check);
-                if (opened.Key is not null) { _found[check] = opened.Key; }
-                return opened;
+                return GivesUpEarly && last.IsHung(now) ? new UnlockResult(null, last.HungText)
+                    : last.Outcome is { } outcome ? new UnlockResult(outcome.Key, outcome.WhyNot) : null;
             }
-            catch (OperatorException error)
-            {
-                return new OpenedSlot(null, 0, error.Message);
-            }
+            bool isBusy = _running.Count >= MaxYoung && now - _running[^MaxYoung].BeganNanos < YoungNanos;
+            if (isBusy || _running.Count >= MaxRunning) { return null; }
+            KeyAttempt attempt = _attempts[check] = new KeyAttempt(image.Id, now, last?.IsHung(now) ?? false);
+            _running.Add(attempt);
+            new Thread(() => Search(attempt, name, check, slots)) { Name = "image key", IsBackground = true }.Start();
+            return null;
+        }
+    }
+
+    private void Search(KeyAttempt attempt, string name, ulong check, ImageKeyRecord slots)
+    {
+        CoreSet.FreeThisThread(); // or it would take the core of the reactor that caused it
+        OpenedSlot outcome = Unlock(name, check, slots, attempt);
+        lock (_gate)
+        {
+            (attempt.Outcome, attempt.EndedNanos) = (outcome, clock.NowNanos);
+            _ = _running.Remove(attempt);
         }
     }
 }

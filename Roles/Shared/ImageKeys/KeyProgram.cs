@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Shared.ImageKeys;
 /// </code></summary>
 internal static class KeyProgram
 {
-    private const int TimeLimitMillis = 30_000;
+    public const int TimeLimitMillis = 30_000;
 
     public static (string? Wrapped, string WhyNot) Wrap(string program, string image, DataKey key)
     {
@@ -56,7 +56,9 @@ internal static class KeyProgram
             {
                 // It ended without reading: its exit code tells more.
             }
-            if (!reading.Wait(TimeLimitMillis) || !process.WaitForExit(TimeLimitMillis))
+            long began = Environment.TickCount64;
+            if (!reading.Wait(TimeLimitMillis)
+                || !process.WaitForExit((int)Math.Max(0, began + TimeLimitMillis - Environment.TickCount64)))
             {
                 process.Kill(entireProcessTree: true);
                 return (null, $"it did not end within {TimeLimitMillis / 1000} s");

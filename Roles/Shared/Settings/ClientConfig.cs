@@ -13,4 +13,7 @@ internal sealed record ClientConfig
 
     /// <summary>Keys of encrypted images: a folder, a file or a program.</summary>
     public string ImageKeys { get; init; } = "";
+
+    /// <summary>True if <see cref="ImageKeys"/> comes from --image-key.</summary>
+    public bool IsImageKeyGiven { get; init; }
 }

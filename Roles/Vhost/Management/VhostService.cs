@@ -50,7 +50,8 @@ internal sealed class VhostService : IRunnable
         _options.Reload.Follow(log, _session.MonNames,
             ("vhost.poll", config => cores.ForEach(core => core.Reactor.Strategy = config.Vhost.Poll)));
         new RefusalReport(_session.Reactor, _session.Mon, log).Start();
-        new ServerReporter(_session.Reactor, _session.Mon, _options.Reload, $"vhost.{HostName.Full}").Start();
+        ServerReporter.StartFor(_session, _options.Reload, $"vhost.{HostName.Full}");
+        _session.ImageKeys.ServesManyImages = true;
         try
         {
             VhostServer server = new(_session, cores, _options.Folder, metrics, log);

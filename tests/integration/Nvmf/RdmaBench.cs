@@ -165,10 +165,10 @@ internal sealed class RdmaBench : IVolumeBackend, IVolume, ILogOutput, IDisposab
     IVolumeBackend.VolumeDescription? IVolumeBackend.Describe(in NamespaceInfo volume) =>
         new("vol/demo", new Guid(1, 2, 3, new byte[8]), Data.Length, IsReadOnly: false);
 
-    async ReactorTask<(IVolume? Volume, string Text)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
+    async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
         await ReactorTask.Completed;
-        return (this, "");
+        return (this, default);
     }
 
     IImage IVolume.ImageOn(int core) => Images[core];

@@ -44,6 +44,81 @@ public sealed class MonSubsystemTests
     }
 
     [Fact]
+    public void A_subsystem_that_is_made_again_gives_its_old_numbers_to_no_other_image()
+    {
+        (_, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), Create());
+        Assert.Equal(1u, Add("x").SubsystemResult.Nsid);
+        MakeAgain();
+        Assert.Equal(2u, Add("y").SubsystemResult.Nsid);
+        MakeAgain();
+        Assert.Equal((1u, 2u), (Add("x").SubsystemResult.Nsid, Add("y").SubsystemResult.Nsid));
+        Assert.DoesNotContain(Db.Namespaces, volume => volume.IsReused);
+
+        void MakeAgain()
+        {
+            _ = _mon.Do(new ControlRequest { SubsystemRemove = new() { Subsystem = "db", Force = true } });
+            Assert.Equal(ControlStatus.StatusOk, Create().Status);
+        }
+    }
+
+    [Fact]
+    public void A_number_that_is_asked_for_again_is_given_and_marked()
+    {
+        (_, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), Create());
+        Assert.Equal([false, false, true, true, true], ((string[])["x", "x", "y", "y", "x"]).Select(image =>
+        {
+            Assert.Equal(7u, Add(image, nsid: 7).SubsystemResult.Nsid);
+            bool isReused = Db.Namespaces.Single().IsReused;
+            _ = Take(image);
+            return isReused;
+        }).ToArray());
+    }
+
+    [Fact]
+    public void A_gateway_of_one_image_hears_whether_its_nqn_had_another()
+    {
+        ulong x = _mon.CreateImage("x").ImageCreateResult.Id, y = _mon.CreateImage("y").ImageCreateResult.Id;
+        const string Nqn = "nqn.2026-01.org.example:s";
+        bool IsReused(string nqn, ulong image) =>
+            _mon.Do(new ControlRequest { ImageOffer = new() { Nqn = nqn, Image = image } }).SubsystemResult.Reused;
+        Assert.Equal([false, false, true, true, true], ((ulong[])[x, x, y, y, x]).Select(image => IsReused(Nqn, image))
+            .ToArray());
+        (_, _) = (Create(Nqn), Create());
+        Assert.Equal(2u, Add("x", subsystem: Nqn).SubsystemResult.Nsid);
+        _ = Add("y");
+        Assert.True(IsReused(Db.Nqn, x));
+    }
+
+    [Fact]
+    public void A_host_is_known_to_mean_only_the_image_that_it_has_identified_last()
+    {
+        ulong x = _mon.CreateImage("x").ImageCreateResult.Id, y = _mon.CreateImage("y").ImageCreateResult.Id;
+        bool Means(ulong image, bool identified = false, string path = "a") => !_mon.Do(new ControlRequest
+        {
+            HostView = new() { Nqn = Host, Nsid = 1, Image = image, Path = path, Identified = identified },
+        }).SubsystemResult.Reused;
+        Assert.Equal((false, true, true, false), (Means(x), Means(x, identified: true), Means(x), Means(y)));
+        Assert.Equal((true, false, true), (Means(y, identified: true), Means(x), Means(y)));
+        Assert.False(Means(y, path: "b"));
+    }
+
+    [Fact]
+    public void The_history_of_numbers_is_bounded_and_keeps_the_newest()
+    {
+        const int Most = NsidHistory.Lists * NsidHistory.EntriesOfList;
+        NsidHistory history = new(_mon.Store);
+        MonChanges changes = new(_mon.Store);
+        for (int i = 0; i < 2 * Most; i++)
+        {
+            history.Note(changes, $"nqn.{i / 1024}", new NamespaceInfo((uint)(i % 1024) + 1, new(1)));
+        }
+        Assert.InRange(changes.Entries.Values.Sum(list => list!.Length), 8 * Most, 16 * Most);
+        _mon.Apply(changes);
+        Assert.All(Enumerable.Range((2 * Most) - 10_000, 10_000),
+            i => Assert.True(history.HadOther($"nqn.{i / 1024}", (uint)(i % 1024) + 1, new(2))));
+    }
+
+    [Fact]
     public void A_subsystem_has_a_name_of_the_cluster_and_a_serial_number_of_its_own()
     {
         SubsystemResult made = Create(hosts: Host).SubsystemResult;
@@ -92,8 +167,8 @@ public sealed class MonSubsystemTests
         Assert.Equal(4u, Add("b").SubsystemResult.Nsid);
         Assert.Equal(1024u, Add("c", nsid: 1024).SubsystemResult.Nsid);
         _ = _mon.CreateImage("d");
-        Assert.Equal(2u, Add("d").SubsystemResult.Nsid);
-        Assert.Equal([1u, 2u, 4u, 1024u], Db.Namespaces.Select(volume => volume.Nsid));
+        Assert.Equal(5u, Add("d").SubsystemResult.Nsid);
+        Assert.Equal([1u, 4u, 5u, 1024u], Db.Namespaces.Select(volume => volume.Nsid));
     }
 
     [Fact]

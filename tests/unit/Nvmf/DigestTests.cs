@@ -59,10 +59,10 @@ public sealed class DigestTests : IVolumeBackend
     IVolumeBackend.VolumeDescription? IVolumeBackend.Describe(in NamespaceInfo volume) =>
         new(_image.Name, Guid.Empty, _image.SizeBytes, IsReadOnly: false);
 
-    async ReactorTask<(IVolume? Volume, string Text)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
+    async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
         await ReactorTask.Completed;
-        return (new Volume(new RamVolume(_bench.Image), _image), "");
+        return (new Volume(new RamVolume(_bench.Image), _image), default);
     }
 
     private MemoryWire Connect(Gateway gateway)

@@ -7,6 +7,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Target;
+using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Xunit;
@@ -30,7 +31,7 @@ public sealed class HostLifeTests
         (queue.CapsuleDataBytes, queue.KeptRequests) = (0, requests);
         HostIo io = queue.Submit(NvmeCommand.Deallocate(1, 1), NvmeCommand.Ranges((0, 8)));
         Assert.True(queue.Step());
-        RemoveVolume(bench);
+        bench.Serve();
         queue.Answer(requests[0]);
         Assert.Equal(NoNamespace, queue.Finish(io).Status);
         bench.AssertAtRest();
@@ -44,7 +45,7 @@ public sealed class HostLifeTests
         bench.Image.IsReadOnly = true; // as if another gateway had taken it
         HostIo io = queue.Submit(NvmeCommand.Write(1, 0, 1), new byte[512]);
         bench.Pump(20);
-        RemoveVolume(bench);
+        bench.Serve();
         Assert.Equal(NoNamespace, queue.Finish(io).Status);
         bench.AssertAtRest();
     }
@@ -143,20 +144,16 @@ public sealed class HostLifeTests
 
     private static void HangUp(HostQueue queue) => ((MemoryWire)queue.Wire).Stream.HangUp();
 
-    private static void RemoveVolume(TargetBench bench) => bench.Gateway.Serve(
-        [TargetBench.Subsystem with { Namespaces = [] }],
-        [new PortRecord(1, new NetAddress(IPAddress.Loopback, 4420))]);
-
     /// <summary>The cluster has the image, but cannot open it yet.</summary>
     private sealed class ClosedVolume : IVolumeBackend
     {
         public IVolumeBackend.VolumeDescription Describe(in NamespaceInfo volume) =>
             new("vol/demo", Guid.Empty, TargetBench.ImageBytes, IsReadOnly: false) { AtomicBytes = AtomicBytes };
 
-        public async ReactorTask<(IVolume? Volume, string Text)> OpenAsync(NamespaceInfo volume)
+        public async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> OpenAsync(NamespaceInfo volume)
         {
             await ReactorTask.Completed;
-            return (null, "a PG has no majority");
+            return (null, new ImageOpenResult(Errno.TimedOut, "a PG has no majority"));
         }
     }
 }

@@ -20,7 +20,11 @@ internal sealed partial class ImageClient
     /// <summary>Finds the data key, before the image is taken from anybody.</summary>
     private async ReactorTask<ImageOpenResult> FindKeyAsync(ImageInfo image, long deadline)
     {
-        if (image.Encryption is not { } how) { return new ImageOpenResult(Errno.None, ""); }
+        if (image.Encryption is not { } how)
+        {
+            return Options.Keys?.WhyNotPlain(Name) is { } wrong ? new ImageOpenResult(Errno.NotPermitted, wrong)
+                : new ImageOpenResult(Errno.None, "");
+        }
         if (how.Cipher != ImageCipherInfo.AesXts)
         {
             return new ImageOpenResult(Errno.NotSupported,

@@ -49,8 +49,10 @@ internal sealed partial class ImageClient
         }
         if (mode != ImageOpenMode.Fence) // which reads and writes nothing
         {
+            long began = Reactor.NowNanos;
             ImageOpenResult unlocked = await FindKeyAsync(info, deadline);
             if (!unlocked.IsOk) { return unlocked; }
+            deadline += Reactor.NowNanos - began; // a slow key must not use up the time of the monitors
         }
         PooledBuffer? zeros = Reactor.Buffers.TryRent(Units.BlockBytes);
         if (zeros is null) { return new ImageOpenResult(Errno.NoBuffers, "no buffer is free"); }

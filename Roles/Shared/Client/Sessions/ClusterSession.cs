@@ -36,9 +36,10 @@ internal sealed class ClusterSession
             Vhost = config.Vhost with { MetricsKeys = Follow(config.Vhost.MetricsKeys) },
             Nvmf = config.Nvmf with { MetricsKeys = Follow(config.Nvmf.MetricsKeys) },
         };
-        ImageKeys = new ImageKeyring(new SecretPlace(config.Client.ImageKeys));
         Keys = keys;
         _log = new Log("client", reactor.Clock, new StderrLogOutput(), config.Log.Level);
+        ImageKeys = new ImageKeyring(new SecretPlace(config.Client.ImageKeys), config.Client.IsImageKeyGiven,
+            reactor.Clock, _log);
         Prepare(transport);
         Json = json;
         Reactor = reactor;

@@ -21,6 +21,21 @@ internal sealed class ServerReporter(Reactor reactor, MonClient mons, ConfigRelo
     /// <summary>Stamp of the settings that the monitor has; null = it has none.</summary>
     private uint? _known;
 
+    /// <summary>Adds to each report the images that the server cannot open.</summary>
+    private Action<ServerReport>? AddTroubles { get; init; }
+
+    /// <summary>Starts the reports of a front end, which name its key programs that hang.</summary>
+    /// <param name="addMore">Adds its other troubles.</param>
+    public static void StartFor(ClusterSession session, ConfigReload settings, string name,
+        Action<ServerReport>? addMore = null) => new ServerReporter(session.Reactor, session.Mon, settings, name)
+        {
+            AddTroubles = report =>
+            {
+                ImageTroubles.AddHungPrograms(report, session.ImageKeys);
+                addMore?.Invoke(report);
+            },
+        }.Start();
+
     public void Start() => reactor.Arm(this, reactor.NowNanos);
 
     public override void OnTimer(long nowNanos) => ReportAsync().Start();
@@ -28,6 +43,7 @@ internal sealed class ServerReporter(Reactor reactor, MonClient mons, ConfigRelo
     private async ReactorTask ReportAsync()
     {
         ServerReport report = settings.Describe(name, _known);
+        AddTroubles?.Invoke(report);
         ControlReply reply = await mons.RequestAsync(new ControlRequest { ServerReport = report }, RetryNanos);
         long pause = RetryNanos;
         if (reply is { Status: ControlStatus.StatusOk, SettingList: { } list })

@@ -71,6 +71,7 @@ internal sealed class HostController
     /// <summary>Takes what has come on the admin queue. As Linux does, it asks for the next event at once.</summary>
     public void TakeEvents()
     {
+        AskForEvent(); // it may have come while another command ran
         while (Admin.Wire.HasBytes && Admin.Step()) { AskForEvent(); }
     }
 

@@ -9,6 +9,7 @@ using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Target;
+using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -63,9 +64,9 @@ internal sealed class RamTarget : IVolumeBackend, IStreamListener
     IVolumeBackend.VolumeDescription? IVolumeBackend.Describe(in NamespaceInfo volume) =>
         new(_image.Name, new Guid(1, 2, 3, new byte[8]), _image.SizeBytes, IsReadOnly: false);
 
-    async ReactorTask<(IVolume? Volume, string Text)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
+    async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
         await ReactorTask.Completed;
-        return (new RamVolume(_image), "");
+        return (new RamVolume(_image), default);
     }
 }

@@ -8,6 +8,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Target;
+using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -45,12 +46,25 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         Gateway = new Gateway([Core], new GatewayOptions { Number = 1 }, this, log);
         Gateway.Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true);
         Gateway.Keeper = new PathKeeper(Reactor, mon, instance, Gateway, log);
-        Gateway.Serve([Subsystem], [new PortRecord(1, new NetAddress(IPAddress.Loopback, 4420))]);
+        Serve([.. Subsystem.Namespaces]);
     }
 
     public ManualClock Clock { get; } = new();
     public Reactor Reactor { get; }
     public RamImage Image { get; }
+
+    /// <summary>The image with id 2, which is served only when a test says so.</summary>
+    public RamImage Other => field ??= new RamImage(Reactor, new byte[Units.MiB], new Prng(2));
+
+    /// <summary>Why <see cref="Other"/> does not open; null = it does.</summary>
+    public ImageOpenResult? OtherFailure { get; set; }
+
+    /// <summary>True if another gateway owns the images.</summary>
+    public bool HasOtherOwner { get; set; }
+
+    /// <summary>Hosts of which the cluster knows that they have identified a volume.</summary>
+    public HashSet<(string Path, NamespaceInfo Volume)> Identified { get; init; } = [];
+
     public TargetCore Core { get; }
     public Gateway Gateway { get; }
     public List<string> Lines { get; } = [];
@@ -65,6 +79,18 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         AnyHost = true,
         Namespaces = [new NamespaceInfo(1, new ImageId(1))],
     };
+
+    /// <summary>Gives the subsystem these volumes.</summary>
+    public void Serve(params NamespaceInfo[] volumes) => Gateway.Serve([Subsystem with { Namespaces = volumes }],
+        [new PortRecord(1, new NetAddress(IPAddress.Loopback, 4420))]);
+
+    /// <summary>Lets time pass.</summary>
+    public void Wait(long nanos)
+    {
+        Pump(10);
+        Clock.NowNanos += nanos;
+        Pump(10);
+    }
 
     public MemoryWire Connect()
     {
@@ -130,13 +156,27 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     }
 
     IVolumeBackend.VolumeDescription? IVolumeBackend.Describe(in NamespaceInfo volume) =>
-        new(Image.Name, new Guid(1, 2, 3, new byte[8]), Image.SizeBytes, IsReadOnly: false);
+        new(Image.Name, new Guid((int)volume.Image.Value, 2, 3, new byte[8]), ImageOf(volume).SizeBytes,
+            IsReadOnly: false);
 
-    async ReactorTask<(IVolume? Volume, string Text)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
+    async ReactorTask<bool?> IVolumeBackend.HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path,
+        bool isIdentified)
     {
         await ReactorTask.Completed;
-        return (new RamVolume(Image), "");
+        if (isIdentified) { _ = Identified.Add((path, volume)); }
+        return Identified.Contains((path, volume));
+    }
+
+    bool IVolumeBackend.IsServedElsewhere(ImageId image) => HasOtherOwner;
+
+    async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
+    {
+        await ReactorTask.Completed;
+        return ImageOf(volume) != Image && OtherFailure is { } failure ? (null, failure)
+            : (new RamVolume(ImageOf(volume)), default);
     }
 
     void ILogOutput.Write(string line) => Lines.Add(line);
+
+    private RamImage ImageOf(NamespaceInfo volume) => volume.Image.Value == 2 ? Other : Image;
 }

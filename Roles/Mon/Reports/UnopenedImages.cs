@@ -1,0 +1,51 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.Reports;
+
+/// <summary>Lists the images that front ends report they cannot open, for the health.</summary>
+internal sealed class UnopenedImages(MonFacts facts)
+{
+    /// <param name="view">What the asker may see. Other images appear without their names and causes.</param>
+    /// <param name="troublesOf">Selects one list of a report.</param>
+    public async ReactorTask<List<string>> ListAsync(MapView view, long nowNanos,
+        Func<ServerReport, IList<ImageTrouble>> troublesOf)
+    {
+        List<string> lines = [];
+        foreach (ServerReport report in facts.Servers.Clients(nowNanos))
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            IList<ImageTrouble> troubles = troublesOf(report);
+            for (int i = 0; i < Math.Min(troubles.Count, ImageTroubles.MaxListed); i++)
+            {
+                if (LineOf(view, report, troubles[i]) is { } line) { lines.Add(line); }
+            }
+        }
+        lines.Sort(StringComparer.Ordinal);
+        return lines;
+    }
+
+    private string? LineOf(MapView view, ServerReport report, ImageTrouble trouble)
+    {
+        if (!facts.Map.TryGetImage(new ImageId(trouble.Image), out ImageInfo? image)
+            || !facts.Map.TryGetPool(image.Pool, out PoolInfo? pool) || !MaySpeakOf(report, image))
+        {
+            return null;
+        }
+        if (!view.Sees(image.Pool, image.Id)) { return $"image {image.Id.Value}"; }
+        return $"{pool.Name}/{image.Name} at {report.Name} on {report.Host}: {ImageTroubles.Clean(trouble.Text)}"
+            + (trouble.More > 0 ? $" (and {trouble.More} more there)" : "");
+    }
+
+    /// <summary>Any key may report as a front end. Its word counts only for images that it may read.</summary>
+    private bool MaySpeakOf(ServerReport report, ImageInfo image) => report.KeyName.Length == 0
+        || (facts.Map.Clients.TryGet(report.KeyName, out ClientInfo? client)
+            && client.Allows(AuthLevel.Read, image.Pool, image.Id));
+}

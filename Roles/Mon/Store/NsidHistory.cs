@@ -1,0 +1,82 @@
+using System;
+using System.Buffers.Binary;
+using System.Globalization;
+using Fastblock.Native.Base;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.Store;
+
+/// <summary>Remembers which image a volume number has stood for, also after its subsystem is gone, and which one a host
+/// has identified last (docs/decisions/numbers-of-nvme-volumes.md). A name is the NQN, or the NQN with a host.
+/// <para>A hash of name and number selects one of <see cref="Lists"/> keys. Its value has the newest entries first,
+/// each of 16 bytes: the hash and the image, little-endian. So the history is bounded without upkeep.</para></summary>
+internal sealed class NsidHistory(MonStore store)
+{
+    public const int Lists = 4096;
+    public const int EntriesOfList = 16;
+
+    private const int EntryBytes = 16;
+
+    /// <summary>Stands in the place of the image if there were several.</summary>
+    private const ulong Several = 0;
+
+    /// <summary>True if a host may know another image under this number.</summary>
+    public bool HadOther(string name, uint nsid, ImageId image) => ImageOf(name, nsid) is { } had && had != image.Value;
+
+    /// <summary>True if the number stands for this image, and no other.</summary>
+    public bool IsLast(string name, NamespaceInfo volume) => ImageOf(name, volume.Nsid) == volume.Image.Value;
+
+    /// <summary>Notes that hosts have seen a volume under its number, beside those before it.</summary>
+    public void Note(MonChanges changes, string name, NamespaceInfo volume) => Set(changes, name,
+        volume.IsReused || HadOther(name, volume.Nsid, volume.Image) ? volume with { Image = new(Several) } : volume);
+
+    /// <summary>Notes a volume in the place of those before it.</summary>
+    public void Set(MonChanges changes, string name, NamespaceInfo volume)
+    {
+        (ulong hash, ulong image) = (HashOf(name, volume.Nsid), volume.Image.Value);
+        string key = KeyOf(hash);
+        byte[] list = changes.Entries.TryGetValue(key, out byte[]? changed) ? changed! : Stored(key);
+        int at = Find(list, hash);
+        if (at == 0 && ImageAt(list, at) == image) { return; }
+        byte[] now = at < 0 ? [.. new byte[EntryBytes], .. list]
+            : [.. new byte[EntryBytes], .. list.AsSpan(0, at), .. list.AsSpan(at + EntryBytes)];
+        BinaryPrimitives.WriteUInt64LittleEndian(now, hash);
+        BinaryPrimitives.WriteUInt64LittleEndian(now.AsSpan(sizeof(ulong)), image);
+        changes.Put(key, now[..Math.Min(now.Length, EntriesOfList * EntryBytes)]);
+    }
+
+    private ulong? ImageOf(string name, uint nsid)
+    {
+        ulong hash = HashOf(name, nsid);
+        byte[] list = Stored(KeyOf(hash));
+        return Find(list, hash) is >= 0 and int at ? ImageAt(list, at) : null;
+    }
+
+    private byte[] Stored(string key) => store.TryGet(key, out StoreValue value) ? value.Bytes : [];
+
+    private static string KeyOf(ulong hash) =>
+        StoreKeys.NsidHistory + ((hash >> 32) % Lists).ToString("x3", CultureInfo.InvariantCulture);
+
+    private static int Find(byte[] list, ulong hash)
+    {
+        for (int at = 0; at + EntryBytes <= list.Length; at += EntryBytes)
+        {
+            if (BinaryPrimitives.ReadUInt64LittleEndian(list.AsSpan(at)) == hash) { return at; }
+        }
+        return -1;
+    }
+
+    private static ulong ImageAt(byte[] list, int at) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(list.AsSpan(at + sizeof(ulong)));
+
+    /// <summary>FNV-1a of "NSID NAME". Stores keep it, so it never changes.</summary>
+    private static ulong HashOf(string name, uint nsid)
+    {
+        ulong hash = 0xCBF29CE484222325;
+        foreach (char c in string.Create(CultureInfo.InvariantCulture, $"{nsid} {name}"))
+        {
+            hash = unchecked((hash ^ c) * 0x100000001B3);
+        }
+        return hash;
+    }
+}
