@@ -9,7 +9,7 @@ namespace Fastblock.Tests.Sim.Cluster;
 /// data. Method: see <see cref="SalvageWorld"/>.</summary>
 public sealed class SalvageTests
 {
-    private const int Seeds = 12;
+    private const int Seeds = 24;
 
     [Fact]
     [Reaches("osd: blocks that may be lost marked")]
