@@ -17,6 +17,7 @@ using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Management;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
@@ -62,7 +63,8 @@ internal sealed class NvmfService : IRunnable
             Health, _session.Config.Nvmf.MetricsKeys, log);
         using EndSignals signals = new(OnSignal);
         ClusterMap map = await _session.MapAsync();
-        (_session.ImageKeys.ServesManyImages, _session.ImageKeys.GivesUpEarly) = (_options.Image is null, true);
+        _session.ImageKeys.ServesManyImages = _options.Image is null;
+        _session.ImageKeys.PatienceNanos = KeyAttempt.HungNanos; // commands of hosts wait meanwhile
         SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(SubsystemFor(map, spec)) : null;
         List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll,
             hasRdma: _options.RdmaListen.Count > 0);

@@ -40,9 +40,9 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
     /// <summary>True for a server whose images are named later. Its key is meant for the encrypted ones.</summary>
     public bool ServesManyImages { get; set; }
 
-    /// <summary>True if an open fails as soon as its key program counts as hung. A later open finds the
+    /// <summary>Time after which an open fails whose key program hangs. The program runs on, and a later open finds its
     /// answer.</summary>
-    public bool GivesUpEarly { get; set; }
+    public long PatienceNanos { get; set; } = long.MaxValue;
 
     public DataKey? Find(ImageInfo image) =>
         image.Encryption is { } how && _found.TryGetValue(how.Check, out DataKey? key) ? key : null;
@@ -134,7 +134,8 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
             long now = clock.NowNanos;
             if (_attempts.TryGetValue(check, out KeyAttempt? last) && !IsOver(last, now, FailureNanos))
             {
-                return GivesUpEarly && last.IsHung(now) ? new UnlockResult(null, last.HungText)
+                bool givesUp = last.IsHung(now) && now - last.BeganNanos >= PatienceNanos;
+                return givesUp ? new UnlockResult(null, last.HungText)
                     : last.Outcome is { } outcome ? new UnlockResult(outcome.Key, outcome.WhyNot) : null;
             }
             bool isBusy = _running.Count >= MaxYoung && now - _running[^MaxYoung].BeganNanos < YoungNanos;

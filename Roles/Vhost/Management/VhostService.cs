@@ -52,6 +52,7 @@ internal sealed class VhostService : IRunnable
         new RefusalReport(_session.Reactor, _session.Mon, log).Start();
         ServerReporter.StartFor(_session, _options.Reload, $"vhost.{HostName.Full}");
         _session.ImageKeys.ServesManyImages = true;
+        _session.ImageKeys.PatienceNanos = 20 * Units.NanosPerSecond; // `vhost disk` waits 30 s for its answer
         try
         {
             VhostServer server = new(_session, cores, _options.Folder, metrics, log);
