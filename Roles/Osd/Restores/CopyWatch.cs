@@ -183,14 +183,25 @@ internal sealed class CopyWatch : ILinkGate
     /// <returns>False if the log has no room now.</returns>
     private bool TryGiveWay(Peer peer)
     {
+        SortedSet<uint> ofAside = [], ofOthers = [];
         foreach (PgReplica pg in _shard.Pgs)
         {
             bool isShared = pg.Group!.Members.IsMember(peer.Link.Id);
             if (isShared && !Sabotage.Is(SabotageKind.OverruledReplicaVotes)) { Aside.SetDiverged(pg); }
+            foreach (NodeId id in pg.Group.Members.All) { _ = (isShared ? ofAside : ofOthers).Add(id.Value); }
         }
         if (!Aside.TrySave()) { return false; }
         _remembered.Remember(peer.Link.Id, default);
         peer.Judged = WordVerdict.Disputed;
+        // Words that guard no replica any more. Overruled later, they would hit those that the operator has chosen.
+        ofAside.ExceptWith(ofOthers);
+        foreach (uint id in ofAside)
+        {
+            NodeId other = new(id);
+            if (other == peer.Link.Id || Host.FindLink(other) is not { IsUp: false }) { continue; }
+            _remembered.Remember(other, default);
+            if (_peers.TryGetValue(other, out Peer? state)) { Send(state); }
+        }
         return true;
     }
 

@@ -38,10 +38,7 @@ internal sealed class RestoreOperator
             codes = [.. (health?.Items ?? []).Select(item => item.Code)
                 .Where(code => watched.Contains(code) || code.StartsWith("PG_", StringComparison.Ordinal))];
             if (health is not null && codes.Order().SequenceEqual(wanted.Order())) { return; }
-            if (codes.Contains("MON_STORE_OLD"))
-            {
-                _ = _admin.Try(new ControlRequest { MonRecover = new MonRecoverRequest() });
-            }
+            if (codes.Contains("MON_STORE_OLD")) { RecoverMonitors(); }
             _cluster.World.RunFor(250 * Units.NanosPerMilli);
         }
         throw new SimFailure($"health says [{string.Join(' ', codes)}], not [{string.Join(' ', wanted)}]:"
@@ -51,7 +48,7 @@ internal sealed class RestoreOperator
     /// <summary>Lets each PG continue from its longest log, or from the replica of an OSD.</summary>
     public void Recover(OsdNode? from = null)
     {
-        foreach (PgInfo pg in _admin.Map.Pgs.Where(pg => from is null || pg.Diverged.Count > 0).ToList())
+        foreach (PgInfo pg in Pgs().Where(pg => from is null || pg.Diverged.Count > 0))
         {
             OsdNode best = from ?? _cluster.Osds.MaxBy(osd => ReplicasOf(osd).Where(replica => replica.Id == pg.Id)
                 .Select(replica => (replica.Group!.LastTerm.Value, replica.Group.LastIndex.Value)).FirstOrDefault())!;
@@ -63,7 +60,7 @@ internal sealed class RestoreOperator
     /// <summary>Gives all diverged replicas up.</summary>
     public void Discard()
     {
-        foreach (PgInfo pg in _admin.Map.Pgs.ToList())
+        foreach (PgInfo pg in Pgs())
         {
             PgRecoverRequest request = new() { Pg = pg.Id.Value, From = uint.MaxValue, Discard = true };
             _ = _admin.Command("pg recover --discard", new ControlRequest { PgRecover = request });
@@ -84,4 +81,19 @@ internal sealed class RestoreOperator
     }
 
     public void Leave() => _admin.Stop();
+
+    /// <summary>Returns the PGs once the map has followed what health has said.</summary>
+    private List<PgInfo> Pgs()
+    {
+        _cluster.World.RunFor(Units.NanosPerSecond);
+        return [.. _admin.Map.Pgs];
+    }
+
+    /// <summary>The OSD that knew better may have taken the old monitors' map since: that needs --force.</summary>
+    private void RecoverMonitors()
+    {
+        ControlReply? reply = _admin.Try(new ControlRequest { MonRecover = new MonRecoverRequest() });
+        if (reply is not { Status: ControlStatus.StatusWrongState }) { return; }
+        _ = _admin.Try(new ControlRequest { MonRecover = new MonRecoverRequest { Force = true } });
+    }
 }

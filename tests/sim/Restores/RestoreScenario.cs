@@ -174,8 +174,11 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, S
         admin.AwaitHealth("PG_DIVERGED", "PG_DEGRADED");
         if (Prng.Below(2) == 0) { Restart(keeper); }
         Work();
-        Require(RestoreOperator.ReplicasOf(keeper).Count(pg => pg is { IsWhole: true, Aside.Reason: PgAside.Diverged })
-            == Draw.PgCount, "not all diverged replicas are kept");
+        // A shard that had no write after the copy has nothing to keep.
+        int[] unkept = [.. keeper.Server!.Shards.Where(shard => shard.Pgs.Exists(pg => pg.Aside != default))
+            .Select(shard => shard.Pgs.Count(pg => pg is not { IsWhole: true, Aside.Reason: PgAside.Diverged }))];
+        Require(unkept.Length > 0 && unkept.Sum() == 0 && RestoreOperator.ReplicasOf(keeper).Count() == Draw.PgCount,
+            "not all diverged replicas are kept");
         admin.Discard();
         admin.AwaitHealth();
         admin.Leave();
