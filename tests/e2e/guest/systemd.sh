@@ -1,5 +1,5 @@
 #!/bin/bash
-# systemd.sh SOCKET CONSOLE NETWORK NUMBER DISKS [FILE...] - a guest with Debian 12 and a real systemd, on one processor and with 1,000 MiB.
+# systemd.sh SOCKET CONSOLE NETWORK NUMBER DISKS [FILE...] - a guest with Debian 12 and a real systemd, on one processor.
 # Tests use it through tests/e2e/Packages/DebianGuest.cs:
 #
 #     using DebianGuest guest = new(disks: 1, TestPackages.Deb);
@@ -55,7 +55,7 @@ for disk in $(seq 0 "$disks"); do
     drives+=(-drive "if=none,id=disk$disk,file=$work/disk$disk,format=raw,cache=unsafe,discard=unmap" -device "virtio-blk-pci,drive=disk$disk,serial=disk$disk")
 done
 kernel_options="no5lvl nokaslr ipv6.disable=1 apparmor=0 init_on_alloc=0 nowatchdog reboot=t"
-boot "$console" -smp 1 -m 1000 "${drives[@]}" -chardev "socket,id=orders,path=$socket,server=on,wait=on" -serial chardev:orders \
+boot "$console" -smp 1 -m 2048 "${drives[@]}" -chardev "socket,id=orders,path=$socket,server=on,wait=on" -serial chardev:orders \
     -netdev "dgram,id=net,local.type=unix,local.path=$network/net$number,remote.type=unix,remote.path=$network/net$((3 - number))" \
     -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$number"
 until_end $((SECONDS + 2400))
