@@ -87,11 +87,12 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>Returns a random time within half an election timeout. The preferred leader
-    /// draws from its first part.</summary>
+    /// draws from its first part. A shunned node lets the others try twice before.</summary>
     private long Jitter()
     {
         long half = _electionTimeout / 2;
         long first = _electionTimeout * PreferredPercent / 100;
+        if (IsShunned) { return (2 * _electionTimeout) + _prng.Between(0, half); }
         if (_preferred.IsNone) { return _prng.Between(0, half); }
         return _preferred == _self ? _prng.Between(0, first) : _prng.Between(first, half);
     }

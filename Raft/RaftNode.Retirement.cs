@@ -16,6 +16,9 @@ internal sealed partial class RaftNode
     private LogIndex _durableSeen;
     private long _durableSeenAt;
 
+    /// <summary>True if this node should lead only where no other voter can. It then campaigns late.</summary>
+    public bool IsShunned { get; set; }
+
     /// <summary>Stops this node from campaigning. It still votes and takes entries.</summary>
     public void Retire() => _isRetiring = true;
 

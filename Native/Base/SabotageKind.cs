@@ -289,6 +289,39 @@ internal enum SabotageKind
     /// <summary>A leader keeps an uncommitted entry that it cannot read.</summary>
     UnreadableEntryKept,
 
+    /// <summary>An OSD that is much slower than its peers keeps its leaderships.</summary>
+    OutlierLeads,
+
+    /// <summary>An OSD whose device hangs stays up.</summary>
+    HungDeviceStaysUp,
+
+    /// <summary>Reads wait for a slow device although another replica leads by now.</summary>
+    StuckReadsKept,
+
+    /// <summary>Leaders give way to a preferred one that they have lost again and again.</summary>
+    FlappingOsdLeads,
+
+    /// <summary>A relapse does not make an OSD's probation longer.</summary>
+    ShunWithoutBackOff,
+
+    /// <summary>A device counts as slow whatever those of its peers take.</summary>
+    ShunWithoutPeers,
+
+    /// <summary>A device counts as slow by its times under load.</summary>
+    ShunWithoutTrial,
+
+    /// <summary>A link counts as sound when small frames have passed it.</summary>
+    SmallPingsTrusted,
+
+    /// <summary>Followers pass no request on to their leader.</summary>
+    NeverForwarded,
+
+    /// <summary>A leader serves forwarded requests of any OSD.</summary>
+    ForwardWithoutRights,
+
+    /// <summary>Monitors ignore that OSDs have heard the owner of an image.</summary>
+    OwnerAtOsdsIgnored,
+
     /// <summary>A node is believed with any key that the authority has ever signed for its number.</summary>
     NodeKeyNotCompared,
 

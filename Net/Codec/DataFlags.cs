@@ -20,5 +20,13 @@ internal enum DataFlags : byte
     /// has announced <see cref="DataAbilities.ReplicaReads"/>.</summary>
     AnyReplica = 4,
 
-    All = NoHole | Resent | AnyReplica,
+    /// <summary>A follower shall pass the request on to its leader. Only for an OSD that has announced
+    /// <see cref="DataAbilities.HalfFailures"/>.</summary>
+    Forward = 32,
+
+    /// <summary>The sender owns the image and reaches no monitor. The OSD tells the monitors that it lives. Needs the
+    /// right to write, and <see cref="DataAbilities.HalfFailures"/>.</summary>
+    WithoutMonitors = 64,
+
+    All = NoHole | Resent | AnyReplica | Forward | WithoutMonitors,
 }

@@ -14,4 +14,11 @@ internal enum DataReplyFlags : byte
     /// <summary>Read: every block of the range is a hole. No payload and no CRCs are
     /// sent, and the bytes are zeros.</summary>
     Zeroes = 2,
+
+    /// <summary>The sender has passed the request on. <see cref="DataReply.LeaderHint"/> names the OSD that has
+    /// answered, unless the status is NotLeader.</summary>
+    Forwarded = 4,
+
+    /// <summary>With NotLeader: the sender is shunned, and serves no reads as a follower.</summary>
+    Shunned = 8,
 }

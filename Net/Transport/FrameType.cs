@@ -36,6 +36,9 @@ internal enum FrameType : byte
     /// <summary>Shard to shard: how far the logs of both have come, by which an old copy is recognised.</summary>
     Position = 35,
 
+    /// <summary>Shard to shard: the times of the sender's device, and its opinion of the receiver.</summary>
+    Vitals = 36,
+
     /// <summary>State transfer of replicated state to a follower that the log no longer reaches.</summary>
     RecoveryRequest = 48,
     RecoveryReply = 49,

@@ -20,6 +20,10 @@ internal interface IConnection
     /// side does not take input, it is the current time.</summary>
     long HeardNanos { get; }
 
+    /// <summary>Same as <see cref="HeardNanos"/>, without the peer's own pings. Those arrive even if nothing from this
+    /// side reaches the peer.</summary>
+    long AnsweredNanos => HeardNanos;
+
     /// <summary>Object for the owner's own use.</summary>
     object? Tag { get; set; }
 

@@ -44,10 +44,13 @@ internal sealed class OsdHeartbeat
     private readonly bool[] _isComplete;
 
     private readonly SortedDictionary<ulong, PgStat> _pending = [];
+    private readonly List<OwnerSign> _ownerSigns = [];
     private readonly Log _log;
     private ulong _boots;
     private bool _isBooted;
     private bool _stopping;
+    private bool _isHung;
+    private bool _hasToldHung;
     private readonly ReactorSignal<bool> _due = new();
     private readonly BeatTimer _timer;
     private bool _isWaiting;
@@ -87,6 +90,7 @@ internal sealed class OsdHeartbeat
     {
         _latest[report.Shard] = report;
         _isComplete[report.Shard] |= report.IsFull;
+        if (_ownerSigns.Count < ClusterLimits.MaxOwnerSigns) { _ownerSigns.AddRange(report.Condition.Owners); }
         foreach (PgStat stat in report.Pgs)
         {
             _pending[stat.Pg] = stat;
@@ -108,7 +112,9 @@ internal sealed class OsdHeartbeat
                 await _reactor.Delay(FirstReportNanos);
                 continue;
             }
-            if (!_isBooted) { await BootAsync(); } else { await BeatAsync(); }
+            if (NoteHung()) { await TellHungAsync(); }
+            else if (!_isBooted) { await BootAsync(); }
+            else { await BeatAsync(); }
             if (OwnKey is not null) { await OwnKey.TendAsync(_mons, _isBooted); }
             await WaitAsync();
         }
@@ -128,7 +134,30 @@ internal sealed class OsdHeartbeat
     public async ReactorTask StopAsync(string reason = "")
     {
         _stopping = true;
-        if (!_isBooted || !_mons.IsConnected) { return; }
+        if (_isBooted && _mons.IsConnected) { _ = await TellStopAsync(reason); }
+    }
+
+    /// <summary>Returns true while the device hangs, and logs each change.</summary>
+    private bool NoteHung()
+    {
+        bool isHung = Array.Exists(_latest, static report => report!.IsHung);
+        if (isHung == _isHung) { return isHung; }
+        (_isHung, _hasToldHung) = (isHung, false);
+        if (isHung) { _log.Error("the device has not answered a request for 20 s: this OSD is down until it does"); }
+        else { _log.Info("the device answers again"); }
+        return isHung;
+    }
+
+    /// <summary>Takes this OSD down while its device hangs. Its silence then gets it put out, like a dead
+    /// one.</summary>
+    private async ReactorTask TellHungAsync()
+    {
+        _isBooted = false;
+        if (!_hasToldHung) { _hasToldHung = await TellStopAsync(OsdInfo.HungReason); }
+    }
+
+    private async ReactorTask<bool> TellStopAsync(string reason)
+    {
         ControlRequest request = new()
         {
             OsdStop = new OsdStopRequest
@@ -139,7 +168,7 @@ internal sealed class OsdHeartbeat
                 Reason = reason,
             },
         };
-        _ = await _mons.RequestAsync(request, Units.NanosPerSecond);
+        return (await _mons.RequestAsync(request, Units.NanosPerSecond)).Status is ControlStatus.StatusOk;
     }
 
     private async ReactorTask BootAsync()
@@ -209,6 +238,7 @@ internal sealed class OsdHeartbeat
             OpenMetrics = _options.HasOpenMetrics,
             Metrics = _options.Metrics?.Invoke(),
             Load = RecentLoad(),
+            Condition = TakeCondition(),
         };
         foreach (ShardReport? report in _latest)
         {
@@ -270,6 +300,22 @@ internal sealed class OsdHeartbeat
         }
         (_load, _counted, _countedNanos) = (sum.Since(_counted, span), sum, _reactor.NowNanos);
         return _load;
+    }
+
+    /// <summary>Joins the conditions of the shards; null if there is nothing to tell.</summary>
+    private OsdCondition? TakeCondition()
+    {
+        OsdCondition all = new() { Owners = { _ownerSigns } };
+        _ownerSigns.Clear(); // owners repeat them
+        SortedSet<uint> losing = [];
+        foreach (ShardReport? report in _latest)
+        {
+            OsdCondition one = report!.Condition;
+            if (one.Trouble > all.Trouble) { (all.Trouble, all.Finding) = (one.Trouble, one.Finding); }
+            losing.UnionWith(one.LargePacketsLost);
+        }
+        all.LargePacketsLost.AddRange(losing);
+        return all.CalculateSize() == 0 ? null : all;
     }
 
     /// <summary>Adds the state of peers. A peer counts as reached if it answers any of the shards.</summary>

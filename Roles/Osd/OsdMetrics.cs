@@ -68,6 +68,15 @@ internal static class OsdMetrics
                 "Damaged blocks that were written again from another replica.", () => counters.RepairedBlocks, labels);
             registry.AddCounter("fastblock_osd_reads_by_follower", "Reads served for PGs that this OSD follows in.",
                 () => counters.ReadsByFollower, labels);
+            registry.AddCounter("fastblock_osd_forwarded_requests",
+                "Requests passed on to a leader that their client does not reach.", () => counters.Forwarded, labels);
+            registry.AddGauge("fastblock_osd_shunned", "1 while the shard leads only where no other OSD can.",
+                () => shard.Host.IsShunned ? 1 : 0, labels);
+            registry.AddGauge("fastblock_osd_device_read_seconds", "Recent time of the device for a read.",
+                () => (double)shard.Outliers.ReadNanos / Units.NanosPerSecond, labels);
+            registry.AddGauge("fastblock_osd_device_write_seconds",
+                "Recent time of the device for a write; 0 = there was none of late.",
+                () => (double)shard.Outliers.WriteNanos / Units.NanosPerSecond, labels);
             registry.AddCounter("fastblock_osd_reads_from_peers",
                 "Reads of damaged blocks answered from another replica.", () => counters.ReadsFromPeers, labels);
             registry.AddGauge("fastblock_osd_damaged_blocks", "Blocks known to be damaged and not repaired yet.",

@@ -16,6 +16,7 @@ using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Device;
 using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd;
@@ -62,6 +63,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
 
     public TransferSlots PlacesOut { get; }
     public TransferSlots PlacesIn { get; }
+    public DeviceTrials Trials { get; } = new();
 
     /// <summary>Address that the OSD listens at; null until started.</summary>
     public NetAddress? PublicAddress { get; private set; }
@@ -289,6 +291,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
 
     private static async ReactorTask<string?> RetireShardAsync(OsdShard shard, long timeoutNanos)
     {
+        shard.Outliers.AnnounceEnd();
         await shard.Host.RetireAsync(timeoutNanos);
         return null;
     }

@@ -40,6 +40,12 @@ internal abstract unsafe class IoRequest : IDisposable
     /// <summary>Value for the device that serves the request (queue links, slots).</summary>
     internal long DeviceState { get; set; }
 
+    /// <summary>The meter that timed this request last, and its note.</summary>
+    internal DeviceMeter? Meter { get; set; }
+
+    /// <inheritdoc cref="Meter"/>
+    internal MeterStamp Stamp { get; set; }
+
     /// <summary>Distance by which partitions have moved <see cref="OffsetBytes"/> on its way to the device.</summary>
     private long _shiftBytes;
 
@@ -87,6 +93,7 @@ internal abstract unsafe class IoRequest : IDisposable
     /// <summary>Gives the request back to its owner with the outcome. Called by devices.</summary>
     internal void Complete(Errno status)
     {
+        if (Stamp.Number != 0) { Meter!.OnEnded(this); }
         OffsetBytes -= _shiftBytes;
         _shiftBytes = 0;
         OnCompleted(status);

@@ -201,6 +201,19 @@ public sealed class TcpTransportTests
     }
 
     [Fact]
+    public void A_ping_of_the_peer_is_no_answer()
+    {
+        using TransportRig rig = new(new TcpTransportOptions { PingIntervalNanos = 3600 * Units.NanosPerSecond });
+        (TransportRig.Peer client, TransportRig.Peer server) = rig.Pair();
+        long greeted = client.Connection.AnsweredNanos;
+        server.Connection.Probe();
+        rig.Rig.Until(() => client.Connection.HeardNanos > greeted);
+        Assert.Equal(greeted, client.Connection.AnsweredNanos);
+        client.Connection.Probe();
+        rig.Rig.Until(() => client.Connection.AnsweredNanos > greeted);
+    }
+
+    [Fact]
     public void Keep_alive_keeps_an_idle_connection_and_ends_a_dead_one()
     {
         TcpTransportOptions options = new()

@@ -31,6 +31,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     private Admission? _admission; // keys of this connection; null = a plain one
     private string _detail = "";
     private long _seenReceivedNanos;
+    private long _pingedNanos;     // arrival of the last Ping
+    private long _answeredNanos;   // arrival of the last other frame
     private int _silentTicks;
     private int _starvedTicks;
 
@@ -50,6 +52,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     public int QueuedBytes => Out.QueuedBytes;
 
     public long HeardNanos => In.IsPaused ? _transport.Reactor.NowNanos : In.LastReceivedNanos;
+
+    public long AnsweredNanos => HeardNanos == _pingedNanos ? _answeredNanos : HeardNanos;
 
     public object? Tag { get; set; }
 
@@ -160,6 +164,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     void IFrameSink.OnFrame(in Frame frame)
     {
         _transport.Counters.FramesReceived++;
+        if (frame.Type is FrameType.Ping) { _pingedNanos = In.LastReceivedNanos; }
+        else { _answeredNanos = In.LastReceivedNanos; }
         if (_stage is Stage.Greeting)
         {
             OnGreeting(in frame);

@@ -220,6 +220,8 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         report.Epoch = request.Epoch;
         report.Version = ServersSeen.Clean(request.Version);
         report.OnPeers(request.HeardPeers, request.SilentPeers);
+        report.OnCondition(request.Condition, nowNanos);
+        NoteOwners(request.Condition, nowNanos);
         bool wantFull = !request.Full && !report.HasStats;
         if (!wantFull)
         {
@@ -233,10 +235,26 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         return Answer(new ControlReply { OsdHeartbeatResult = result });
     }
 
+    /// <summary>Takes the signs of life that owners without monitors have left with an OSD.</summary>
+    private void NoteOwners(OsdCondition? condition, long nowNanos)
+    {
+        if (condition is null || Sabotage.Is(SabotageKind.OwnerAtOsdsIgnored)) { return; }
+        foreach (OwnerSign sign in condition.Owners)
+        {
+            if (Map.TryGetImage(new ImageId(sign.Image), out ImageInfo? image) && image.Owned
+                && image.OwnerGeneration == sign.Generation)
+            {
+                facts.ImageUsers.HeardByOsd(image.Id, nowNanos);
+            }
+        }
+    }
+
     public MonVerdict Stop(OsdStopRequest request)
     {
         if (!TryFindOsd(request.Id, request.DeviceUuid, out OsdInfo? osd, out MonVerdict refusal)) { return refusal; }
-        if (!osd!.Up || osd.Boots != request.Boots) { return Answer(new ControlReply()); }
+        // An OSD whose device hangs may be down already, for a reason that says less.
+        bool isNews = osd!.Up || (request.Reason == OsdInfo.HungReason && osd.DownReason != request.Reason);
+        if (!isNews || osd.Boots != request.Boots) { return Answer(new ControlReply()); }
         MonChanges changes = new(facts.Store);
         changes.Put(osd with { Up = false, DownReason = request.Reason[..Math.Min(request.Reason.Length, MaxReason)] });
         return Do(changes);

@@ -38,6 +38,45 @@ internal sealed class HealthCode
         "look into the network between them, and whether each OSD is started with a --cluster-address that the "
             + "others reach");
 
+    public static readonly HealthCode OsdHung = new("OSD_HUNG", HealthLevel.HealthWarn,
+        "{0} OSDs are down because their device has not answered for 20 s",
+        "look into the device and its path (dmesg, smartctl); the OSD comes back by itself when the device answers, "
+            + "and is put out like a dead one otherwise");
+
+    public static readonly HealthCode OsdSlow = new("OSD_SLOW", HealthLevel.HealthWarn,
+        "{0} OSDs have a device that is much slower than those of their peers",
+        "other OSDs lead their PGs; check the device (dmesg, smartctl) and replace it, beginning with 'fastblock osd "
+            + "out'; for a device that is slow by design, raise osd.outlier_ms");
+
+    public static readonly HealthCode OsdLagging = new("OSD_LAGGING", HealthLevel.HealthWarn,
+        "{0} OSDs answer other OSDs much later than their peers do",
+        "other OSDs lead their PGs; see whether the OSD gets its cores ('fastblock doctor', limits of its cgroup, "
+            + "swapping), and whether the network of its host loses packets");
+
+    public static readonly HealthCode OsdFlapping = new("OSD_FLAPPING", HealthLevel.HealthWarn,
+        "{0} OSDs keep going away and coming back",
+        "other OSDs lead their PGs; look into their logs for crashes, and into their host for pauses and a loose "
+            + "link; this ends a minute after the last outage");
+
+    // For information: the cause is over, and this may last for an hour.
+    public static readonly HealthCode OsdShunned = new("OSD_SHUNNED", HealthLevel.HealthOk,
+        "{0} OSDs are well again, and get no leadership yet",
+        "nothing to do: the wait doubles with each relapse, up to an hour");
+
+    public static readonly HealthCode LargePacketsLost = new("LARGE_PACKETS_LOST", HealthLevel.HealthWarn,
+        "{0} links between OSDs carry small packets, but no large ones",
+        "give the interfaces of these hosts and the switches between them the same MTU; 'fastblock doctor' tries it");
+
+    public static readonly HealthCode ClientCutOff = new("CLIENT_CUT_OFF", HealthLevel.HealthWarn,
+        "{0} clients do not reach all OSDs",
+        "other replicas pass their requests on, which is slower; look into firewall, routes and MTU between the client "
+            + "and these OSDs: run 'fastblock doctor' on the client's host");
+
+    public static readonly HealthCode OwnerCutOff = new("OWNER_CUT_OFF", HealthLevel.HealthWarn,
+        "{0} images have an owner that reaches OSDs, but no monitor",
+        "it keeps its image, but learns of no change in the cluster: look into the network between it and the "
+            + "monitors");
+
     public static readonly HealthCode HostInTwoRacks = new("HOST_IN_TWO_RACKS", HealthLevel.HealthWarn,
         "{0} hosts have OSDs in different racks",
         "a machine stands in one rack: 'fastblock osd move ID... --rack NAME'");
@@ -87,6 +126,11 @@ internal sealed class HealthCode
         "bring their OSDs back; 'fastblock pg map' shows which; if they are lost for good, see 'fastblock pg "
             + "recover --help'");
 
+    public static readonly HealthCode PgCannotWrite = new("PG_CANNOT_WRITE", HealthLevel.HealthErr,
+        "{0} PGs take no writes, although most of their OSDs are up",
+        "two of their replicas have a fault at once: see the other codes, and 'fastblock pg map' for their OSDs; "
+            + "mending one of them is enough");
+
     public static readonly HealthCode PgDiverged = new("PG_DIVERGED", HealthLevel.HealthErr,
         "{0} PGs went on without writes that one of their replicas has",
         "that replica is kept and takes no part: 'fastblock pg recover PG' shows both sides; continue from it with "
@@ -122,12 +166,13 @@ internal sealed class HealthCode
             + "out' gives those moves up");
 
     public static readonly HealthCode RecoveryNoRoom = new("RECOVERY_NO_ROOM", HealthLevel.HealthWarn,
-        "{0} PGs are not copied, since no OSD that may hold them has the room",
-        "add OSDs, bring lost ones back, remove images or trim file systems; the rest of the room is kept for clients");
+        "{0} PGs are not copied, since the OSDs that should hold them lack the room",
+        "add OSDs, bring lost ones back, lower the weight of the OSD, remove images or trim file systems; the rest of "
+            + "the room is kept for clients");
 
     public static readonly HealthCode PgMisplaced = new("PG_MISPLACED", HealthLevel.HealthOk,
         "{0} PGs wait to be moved to where they should be",
-        "nothing to do, a few move at a time; if none do, see whether an OSD is nearly full, or norebalance is set");
+        "nothing to do, a few move at a time; if none do, look for RECOVERY_NO_ROOM, or for norebalance");
 
     public static readonly HealthCode PoolTooFewDomains = new("POOL_TOO_FEW_DOMAINS", HealthLevel.HealthWarn,
         "{0} pools have fewer failure domains with OSDs that are in than replicas",
@@ -135,7 +180,7 @@ internal sealed class HealthCode
             + "it is");
 
     public static readonly HealthCode OsdFull = new("OSD_FULL", HealthLevel.HealthErr,
-        "{0} OSDs are full: writes to their PGs fail, reads and trims go on",
+        "{0} OSDs are full: writes of new blocks to their PGs fail; overwrites, reads and trims go on",
         "remove images, trim file systems, or add OSDs");
 
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,

@@ -30,6 +30,11 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         HealthResult result = new();
         CheckMons(result);
         CheckOsds(result);
+        foreach ((HealthCode code, List<string> details) in
+            await new OutlierHealth(facts, upkeep, _conditions).FindAsync(view, nowNanos))
+        {
+            AddItem(result, code, details);
+        }
         await CheckUnreachedAsync(result, nowNanos);
         CheckPlaces(result);
         await CheckPgsAsync(result, nowNanos);

@@ -12,6 +12,10 @@ namespace Fastblock.Roles.Mon.State;
 internal sealed class ImageUsers(long ttlNanos)
 {
     private readonly SortedDictionary<ulong, long> _renewed = [];
+
+    /// <summary>Owners that only OSDs have heard since their last renewal, and when that began.</summary>
+    private readonly SortedDictionary<ulong, long> _withoutMonitors = [];
+
     private readonly SortedDictionary<(ulong Image, Guid Instance), ImageReader> _readers = [];
     private long _sinceNanos;
 
@@ -19,6 +23,7 @@ internal sealed class ImageUsers(long ttlNanos)
     public void Reset(long nowNanos)
     {
         _renewed.Clear();
+        _withoutMonitors.Clear();
         _readers.Clear();
         _sinceNanos = nowNanos;
     }
@@ -29,9 +34,34 @@ internal sealed class ImageUsers(long ttlNanos)
     // ---- owners ----
 
     /// <summary>Notes that the owner of an image was heard.</summary>
-    public void Renewed(ImageId image, long nowNanos) => _renewed[image.Value] = nowNanos;
+    public void Renewed(ImageId image, long nowNanos)
+    {
+        _renewed[image.Value] = nowNanos;
+        _ = _withoutMonitors.Remove(image.Value);
+    }
 
-    public void Forget(ImageId image) => _renewed.Remove(image.Value);
+    /// <summary>Notes that an OSD has heard the owner of an image, whose renewals do not get through.</summary>
+    public void HeardByOsd(ImageId image, long nowNanos)
+    {
+        _renewed[image.Value] = nowNanos;
+        _ = _withoutMonitors.TryAdd(image.Value, nowNanos);
+    }
+
+    /// <summary>Returns the images whose living owners have long reached only OSDs: longer than an election of the
+    /// monitors takes.</summary>
+    public IEnumerable<ImageId> HeardOnlyByOsds(long nowNanos)
+    {
+        foreach ((ulong id, long since) in _withoutMonitors)
+        {
+            if (_renewed[id] - since >= ttlNanos / 2 && nowNanos - _renewed[id] < ttlNanos) { yield return new(id); }
+        }
+    }
+
+    public void Forget(ImageId image)
+    {
+        _ = _renewed.Remove(image.Value);
+        _ = _withoutMonitors.Remove(image.Value);
+    }
 
     /// <summary>Returns the time since an image's owner was heard; at most since this leadership began.</summary>
     public long RenewedAgoNanos(ImageId image, long nowNanos)

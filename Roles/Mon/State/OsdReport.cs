@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.State;
@@ -11,6 +13,7 @@ namespace Fastblock.Roles.Mon.State;
 internal sealed class OsdReport
 {
     private const long ImpostorNanos = 60 * Units.NanosPerSecond;
+    private const long LearningNanos = 3 * Units.NanosPerSecond;
 
     public OsdId Id { get; init; }
 
@@ -72,6 +75,9 @@ internal sealed class OsdReport
     /// <summary>Recent I/O of clients; null = the OSD is of an older version.</summary>
     public IoLoad? Load { get; set; }
 
+    /// <summary>Faults that the OSD works around. Its list of owners is not kept.</summary>
+    public OsdCondition Condition { get; private set; } = new();
+
     /// <summary>Peer and cause where RDMA is required and does not work.</summary>
     public List<string> WithoutRdma { get; } = [];
 
@@ -128,6 +134,21 @@ internal sealed class OsdReport
     {
         if (heard.Count + silent.Count > ClusterLimits.MaxOsds) { return; }
         (HeardPeers, SilentPeers) = ([.. heard], [.. silent]);
+    }
+
+    /// <summary>Stores the OSD's condition, within limits. A restarted OSD first has to hear from its peers that it
+    /// flaps.</summary>
+    public void OnCondition(OsdCondition? told, long nowNanos)
+    {
+        bool isLearning = Condition.Trouble is OsdTrouble.Flapping && nowNanos - BootedNanos < LearningNanos;
+        if (told is null && isLearning) { return; }
+        told ??= new OsdCondition();
+        Condition = new OsdCondition
+        {
+            Trouble = told.Trouble,
+            Finding = PeerText.Printable(Encoding.UTF8.GetBytes(told.Finding[..Math.Min(told.Finding.Length, 200)])),
+            LargePacketsLost = { System.Linq.Enumerable.Take(told.LargePacketsLost, ClusterLimits.MaxOsds) },
+        };
     }
 
     /// <summary>Notes a heartbeat with everything, or with what has changed since.</summary>

@@ -25,8 +25,8 @@ internal sealed class LeaderlessPgs(MonFacts facts)
     private WorkSteps Steps => facts.Steps;
 
     /// <summary>True if the PG has had enough time to elect a leader, but has none.</summary>
-    public bool Contains(PgInfo pg, long nowNanos) =>
-        _since.TryGetValue(pg.Id.Value, out long since) && nowNanos - since >= LeaderlessNanos;
+    public bool Contains(PgInfo pg, long nowNanos, long forNanos = LeaderlessNanos) =>
+        _since.TryGetValue(pg.Id.Value, out long since) && nowNanos - since >= forNanos;
 
     public async ReactorTask NoteAsync(long nowNanos)
     {

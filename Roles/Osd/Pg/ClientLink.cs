@@ -64,7 +64,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
     /// <returns>False if too many reads wait already.</returns>
     public bool TryBegin(ReadOp op)
     {
-        if (op.AnswerBytes == 0 || (_waiting.IsEmpty && HasRoomFor(op)))
+        if (op.AnswerBytes == 0 || (_waiting.IsEmpty && HasRoomFor(op.AnswerBytes)))
         {
             Begin(op);
             return true;
@@ -82,7 +82,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
     /// <summary>Begins the waiting reads, as far as there is room for them now.</summary>
     public void BeginWaiting()
     {
-        while (!_waiting.IsEmpty && HasRoomFor(_waiting[0])) { Begin(_waiting.PopFront()); }
+        while (!_waiting.IsEmpty && HasRoomFor(_waiting[0].AnswerBytes)) { Begin(_waiting.PopFront()); }
     }
 
     /// <summary>Called when the answer is in the connection's queue, or when there is none.</summary>
@@ -122,10 +122,11 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
         });
     }
 
-    private bool HasRoomFor(ReadOp op)
+    /// <summary>True if the connection has room for one more answer with this much data.</summary>
+    public bool HasRoomFor(int answerBytes)
     {
         int taken = connection.QueuedBytes + _readingBytes;
-        return taken == 0 || taken + op.AnswerBytes <= shard.MaxAnswerBytes;
+        return taken == 0 || taken + answerBytes <= shard.MaxAnswerBytes;
     }
 
     private void Begin(ReadOp op)

@@ -8,17 +8,20 @@ internal sealed class OpPool<T> where T : class
 {
     private readonly Stack<T> _free;
 
-    private readonly int _count;
+    private readonly T[] _all;
 
     public OpPool(int count, Func<T> make)
     {
-        _count = count;
+        _all = new T[count];
         _free = new Stack<T>(count);
-        for (int i = 0; i < count; i++) { _free.Push(make()); }
+        for (int i = 0; i < count; i++) { _free.Push(_all[i] = make()); }
     }
 
+    /// <summary>All operations, also the free ones.</summary>
+    public ReadOnlySpan<T> All => _all;
+
     /// <summary>Number of operations in use.</summary>
-    public int InUse => _count - _free.Count;
+    public int InUse => _all.Length - _free.Count;
 
     public bool IsEmpty => _free.Count == 0;
 

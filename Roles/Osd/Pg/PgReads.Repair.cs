@@ -62,7 +62,7 @@ internal sealed partial class PgReads
                 status = Errno.Stale;
             }
         }
-        if (status != Errno.None || MayBeReplaced(op))
+        if (status != Errno.None || MayBeReplaced(op) || op.IsGivenUp)
         {
             FinishRead(op, status == Errno.None ? DataStatus.NotLeader : RefusalOf(status));
             return;

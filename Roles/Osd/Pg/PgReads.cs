@@ -29,7 +29,8 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
 
     private bool IsReadable(bool byAnyReplica) =>
         _pg.Group is { IsLeader: true }
-            || (byAnyReplica && _pg.Group is not null && _pg.Group.CanAll(OsdAbilities.ReplicaReads));
+            || (byAnyReplica && !_shard.Host.IsShunned && _pg.Group is not null
+                && _pg.Group.CanAll(OsdAbilities.ReplicaReads));
 
     /// <summary>Begins a read when there is room for its answer. All conditions that held when the request arrived are
     /// checked again.</summary>
@@ -118,8 +119,23 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         _shard.Objects.Read(op);
     }
 
+    /// <summary>Sends the client of a read that waits for the device to the leader, if that is another
+    /// replica.</summary>
+    public void GiveUp(ReadOp op)
+    {
+        if (op.IsGivenUp || _pg.Group is { IsLeader: true } || Sabotage.Is(SabotageKind.StuckReadsKept)) { return; }
+        Reached.Mark("osd: read given up on a slow device");
+        _pg.Answer(op.Link!, op.Tag, DataStatus.NotLeader, op.Target.Image);
+        op.GiveUp();
+    }
+
     public void OnReadDone(ReadOp op, Errno status)
     {
+        if (op.IsGivenUp)
+        {
+            op.End();
+            return;
+        }
         if (MayBeReplaced(op))
         {
             FinishRead(op, DataStatus.NotLeader);

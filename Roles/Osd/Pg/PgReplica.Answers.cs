@@ -27,6 +27,7 @@ internal sealed partial class PgReplica
                 reply.Flags = DataReplyFlags.HasHint;
             }
         }
+        if (status == DataStatus.NotLeader && _shard.Host.IsShunned) { reply.Flags |= DataReplyFlags.Shunned; }
         link.Answer(in reply);
     }
 

@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Osd.Pg;
 internal sealed partial class PgReplica
 {
     private (PgRole Role, ulong Term, bool Durable, ulong Members, int Freed, ulong Config, long Used, bool Repeats,
-        long Lacking) _reported;
+        long Lacking, bool Stalled) _reported;
 
     /// <summary>End of the last scrub, objects of the present one, damaged blocks, and
     /// those that cannot be repaired.</summary>
@@ -33,6 +33,12 @@ internal sealed partial class PgReplica
     private long _committedBeforeAt;
 
     private const long MarkNanos = 300 * Units.NanosPerMilli;
+
+    /// <summary>Time for which writes may wait without any progress before the PG counts as stalled.</summary>
+    private const long StalledNanos = 5 * Units.NanosPerSecond;
+
+    /// <summary>Last applied index, and the time since which writes have waited behind it.</summary>
+    private (LogIndex Applied, long Since) _progress;
 
     /// <summary>Index of the newest configuration that was reported urgently.</summary>
     private ulong _hastened;
@@ -64,9 +70,10 @@ internal sealed partial class PgReplica
         // While members change, progress figures for people are reported, too.
         long used = IsMoving ? _shard.Objects.UsedBytesOf(Id) : 0;
         bool repeats = Group.IsLeader && (Known is null || (IsFromOneReplica && (Images.IsRepeating || !IsServing)));
-        (PgRole, ulong, bool, ulong, int, ulong, long, bool, long) now =
+        bool isStalled = IsStalled();
+        (PgRole, ulong, bool, ulong, int, ulong, long, bool, long, bool) now =
             (Role, Group.Term.Value, IsDurable, members, Images.Freed, Group.CommittedMembersIndex.Value, used,
-                repeats, Followers.TendLacking());
+                repeats, Followers.TendLacking(), isStalled);
         (ulong damaged, ulong hopeless) = _shard.Repairs.CountOf(Id);
         (long Scrubbed, ulong Objects, ulong Damaged, ulong Unrepairable) health = (Scrub.FinishedMillis,
             Scrub.Objects, damaged, hopeless + _shard.Scrubs.DifferentIn(Id));
@@ -98,6 +105,7 @@ internal sealed partial class PgReplica
             RepeatsFreeing = repeats,
             Aside = Aside.Reason,
             AsideId = Aside.Id,
+            Stalled = isStalled,
         };
         // Like the replica of an emptied device, so that the PG replaces it.
         if (Aside.Reason is PgAside.Restored) { (stat.Durable, stat.Remains, stat.Commit) = (false, true, lostAt); }
@@ -106,6 +114,16 @@ internal sealed partial class PgReplica
         Followers.AddLacking(stat);
         if (IsServing) { Images.AddFreed(stat); }
         return stat;
+    }
+
+    /// <summary>Notes the progress since the last report.</summary>
+    /// <returns>True if this replica leads, and has long applied nothing although writes wait.</returns>
+    private bool IsStalled()
+    {
+        long now = _shard.Reactor.NowNanos;
+        bool waits = Group!.IsLeader && (Writes.HasPending || !Group.IsReady);
+        if (!waits || Group.Applied != _progress.Applied || _progress.Since == 0) { _progress = (Group.Applied, now); }
+        return now - _progress.Since >= StalledNanos;
     }
 
     private bool IsMoving => Group!.IsRecovering || Info is { IsSettled: false };

@@ -88,6 +88,9 @@ internal abstract class PgShard
     /// the log has room for entries that free space.</summary>
     public abstract bool IsFull { get; }
 
+    /// <summary>True if writes may wait for room in the file system below the device.</summary>
+    public abstract bool WaitsForRoom { get; }
+
     /// <summary>True while a PG may record another image. Every PG keeps a record of each image that was ever opened
     /// for writing. The limit protects the images in use.</summary>
     public bool HasRoomForImages => Kv.LogBytes <= SharedLog.TotalBytes / 4;
@@ -103,6 +106,7 @@ internal abstract class PgShard
     /// <summary>Passes a client's operation to its PG.</summary>
     public void OnDataRequest(ClientLink link, in DataRequest request, PooledBuffer? payload)
     {
+        if ((request.Flags & DataFlags.WithoutMonitors) != 0) { OnOwnerSign(request.Image, request.OwnerGeneration); }
         if (!Replicas.TryGetValue(request.Pg, out PgReplica? pg))
         {
             link.Answer(
@@ -120,6 +124,7 @@ internal abstract class PgShard
             });
             return;
         }
+        if ((request.Flags & DataFlags.Forward) != 0 && TryForward(link, pg, in request, payload)) { return; }
         switch (request.Op)
         {
             case DataOp.Read:
@@ -131,6 +136,23 @@ internal abstract class PgShard
                 break;
         }
     }
+
+    /// <summary>Sends the clients of reads that wait for the device to other replicas, where those lead.</summary>
+    public void GiveUpStuckReads()
+    {
+        if (ReadOps.InUse == 0) { return; }
+        foreach (ReadOp op in ReadOps.All)
+        {
+            if (op.Data is not null) { op.Queue!.GiveUp(op); }
+        }
+    }
+
+    /// <summary>Passes a request on to the PG's leader.</summary>
+    /// <returns>False if this replica has to answer it.</returns>
+    protected abstract bool TryForward(ClientLink link, PgReplica pg, in DataRequest request, PooledBuffer? payload);
+
+    /// <summary>Tells the monitors of an owner that lives and does not reach them.</summary>
+    protected abstract void OnOwnerSign(ImageId image, ulong generation);
 
     /// <summary>Serves a command that a client sends to this OSD.</summary>
     public abstract void OnClientControl(IConnection connection, in Frame frame);

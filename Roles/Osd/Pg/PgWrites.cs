@@ -26,6 +26,9 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     /// whole-block write goes straight on.</summary>
     private int _unproposed;
 
+    /// <summary>True if any operation has not ended.</summary>
+    public bool HasPending => _first is not null;
+
     /// <summary>Takes a session, write, discard or write-zeroes request. Retains the
     /// payload if it is needed later.</summary>
     public void OnWriteRequest(ClientLink link, in DataRequest request, PooledBuffer? payload)

@@ -46,6 +46,9 @@ internal sealed class ReadOp(PgShard shard) : ObjectRead, IReadWaiter
     /// <summary>Buffer for the data; one reference.</summary>
     public PooledBuffer? Data { get; set; }
 
+    /// <summary>True if the client was sent to another replica while the device still has the read.</summary>
+    public bool IsGivenUp { get; private set; }
+
     private int _reservedBytes;
 
     public void Begin(PgReads queue, ClientLink link, in DataRequest request)
@@ -55,6 +58,7 @@ internal sealed class ReadOp(PgShard shard) : ObjectRead, IReadWaiter
         Tag = request.Tag;
         Op = request.Op;
         IsByFollower = false;
+        IsGivenUp = false;
         IsForAnyReplica = (request.Flags & DataFlags.AnyReplica) != 0;
         OwnerGeneration = request.OwnerGeneration;
         Target = request.Object;
@@ -70,6 +74,13 @@ internal sealed class ReadOp(PgShard shard) : ObjectRead, IReadWaiter
     {
         ArrivedNanos = shard.Reactor.NowNanos;
         return _reservedBytes = AnswerBytes;
+    }
+
+    /// <summary>Frees the room of the answer: there will be none.</summary>
+    public void GiveUp()
+    {
+        Link!.OnReadEnded(_reservedBytes);
+        (_reservedBytes, IsGivenUp) = (0, true);
     }
 
     public void End()

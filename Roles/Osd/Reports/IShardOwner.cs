@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
+using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Osd.Reports;
 
@@ -23,6 +24,9 @@ internal interface IShardOwner
 
     /// <summary>Places for the state transfers that replicas here receive.</summary>
     TransferSlots PlacesIn { get; }
+
+    /// <summary>Trials of the device, which all shards share.</summary>
+    DeviceTrials Trials { get; }
 
     /// <summary>Answers a client's request that concerns the whole process: log level, waiting.</summary>
     ControlReply OnProcessRequest(ControlRequest request);

@@ -33,7 +33,7 @@ internal sealed class PeerWatch(RaftHost host, long silentNanos)
             uint id = osd.Id.Value;
             PeerLink? link = host.FindLink(new NodeId(id));
             bool isNeeded = link is { Users: > 0 } || witnessed.Contains(id);
-            if (link is null || !isNeeded || link.IsUp)
+            if (link is null || !isNeeded || (link.IsUp && !link.Condition.IsSilent))
             {
                 _ = _missedSince.Remove(id);
                 if (isNeeded) { heard.Add(id); }

@@ -22,6 +22,11 @@ internal sealed record ShardReport(
     /// <summary>Room in the storage below the whole device, such as a file system.</summary>
     public DeviceRoom Room { get; init; }
 
+    /// <summary>True if the device has long left a request unanswered.</summary>
+    public bool IsHung { get; init; }
+
+    public OsdCondition Condition { get; init; } = new();
+
     public PeerReport Peers { get; init; } = PeerReport.Empty;
 
     /// <summary>Position of the shard's log.</summary>

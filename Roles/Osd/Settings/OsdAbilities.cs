@@ -35,7 +35,10 @@ internal static class OsdAbilities
     /// <summary>Connections that begin with the positions of both logs.</summary>
     public const ulong Positions = 1UL << 29;
 
+    /// <inheritdoc cref="DataAbilities.HalfFailures"/>
+    public const ulong HalfFailures = DataAbilities.HalfFailures;
+
     /// <summary>All abilities that this version announces.</summary>
     public const ulong All = ScrubMarks | MemberChanges | Rewrites | LostBlocks | ObjectChanges | ReplicaReads
-        | CompareAndWrite | ObjectLists | Positions;
+        | CompareAndWrite | ObjectLists | Positions | HalfFailures;
 }

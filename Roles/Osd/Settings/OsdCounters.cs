@@ -42,6 +42,9 @@ internal sealed class OsdCounters
     /// <summary>Reads that this OSD served as a follower; included in all reads.</summary>
     public long ReadsByFollower;
 
+    /// <summary>Requests passed on to a leader that their client does not reach.</summary>
+    public long Forwarded;
+
     /// <summary>Data read and checked here for scrubs.</summary>
     public long ScrubbedBytes;
 

@@ -76,6 +76,10 @@ internal sealed record OsdOptions
     /// <summary>Duration from which a client's operation gets a line in the log; 0 = none does.</summary>
     public long SlowOpNanos { get; init; } = Units.NanosPerSecond;
 
+    /// <summary>Time of a device, or round trip to an OSD, below which it is never an outlier; 0 = no OSD is
+    /// shunned.</summary>
+    public long OutlierNanos { get; init; } = 20 * Units.NanosPerMilli;
+
     public long ElectionTimeoutNanos { get; init; } = 500 * Units.NanosPerMilli;
     public long RaftHeartbeatNanos { get; init; } = 100 * Units.NanosPerMilli;
 
@@ -118,6 +122,7 @@ internal sealed record OsdOptions
         ScrubIntervalNanos = osd.ScrubIntervalHours * 3600L * Units.NanosPerSecond,
         ScrubBytesPerSecond = osd.ScrubMibPerSecond * Units.MiB,
         SlowOpNanos = osd.SlowOpMillis * Units.NanosPerMilli,
+        OutlierNanos = osd.OutlierMillis * Units.NanosPerMilli,
         MaxRecoveries = osd.MaxRecoveries,
         RecoveryFloorBytesPerSecond = osd.RecoveryMinMibPerSecond * Units.MiB,
         RecoverySlowdownPercent = osd.RecoverySlowdownPercent,

@@ -14,6 +14,7 @@ namespace Fastblock.Roles.Osd.Shard;
 internal sealed partial class OsdShard
 {
     private readonly List<PgId> _removedPgs = [];
+    private readonly SortedSet<(ulong Image, ulong Generation)> _ownerSigns = [];
     private long _nextFullReport;
     private bool _reportAll = true;
     private long _heldByLog;
@@ -31,9 +32,31 @@ internal sealed partial class OsdShard
 
     private const long ReportSoonNanos = 5 * Units.NanosPerMilli;
 
+    protected override void OnOwnerSign(ImageId image, ulong generation)
+    {
+        if (_ownerSigns.Count < ClusterLimits.MaxOwnerSigns) { _ = _ownerSigns.Add((image.Value, generation)); }
+    }
+
+    /// <summary>Returns what the monitors should know of faults that stop no process.</summary>
+    private OsdCondition TakeCondition()
+    {
+        OsdCondition condition = new()
+        {
+            Trouble = Outliers.Trouble,
+            Finding = Outliers.Finding,
+            LargePacketsLost = { Outliers.PeersLosingLargePackets() },
+        };
+        foreach ((ulong image, ulong generation) in _ownerSigns)
+        {
+            condition.Owners.Add(new OwnerSign { Image = image, Generation = generation });
+        }
+        _ownerSigns.Clear();
+        return condition;
+    }
+
     private void Report()
     {
-        _deviceWatch.Look(Reactor.NowNanos);
+        MeasureRoom();
         ProposePurges();
         RegainRoom();
         Copies.Tend();
@@ -61,6 +84,8 @@ internal sealed partial class OsdShard
             Position = Copies.Own.Now,
             Runs = Copies.Own.Runs,
             HasDispute = Copies.HasDispute,
+            IsHung = Outliers.IsHung,
+            Condition = TakeCondition(),
             Peers = (_peerWatch ??= new PeerWatch(Host, _options.PeerSilentNanos)).Look(Map, Reactor.NowNanos),
         };
         _owner.OnShardReport(report);

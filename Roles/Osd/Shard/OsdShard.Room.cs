@@ -31,8 +31,10 @@ internal sealed partial class OsdShard
     private bool CanCleanLog => !Objects.IsOverbooked
         && _room.FreeBytes >= Math.Min(_room.WantedBytes, Objects.ReservedBytes * Identity.Shards);
 
+    public override bool WaitsForRoom => IsHostFull;
+
     /// <summary>Measures the room of the device; called with every report.</summary>
-    internal void MeasureRoom()
+    private void MeasureRoom()
     {
         bool wasMissing = _room.MissingBytes > 0;
         _room = Sabotage.Is(SabotageKind.NoStoreReserve) ? default : Part.MeasureRoom();

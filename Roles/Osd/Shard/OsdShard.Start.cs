@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Outliers;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Pg;
@@ -28,7 +29,8 @@ internal sealed partial class OsdShard
     public async ReactorTask<string?> StartAsync(DeviceLabel label)
     {
         Reactor.Buffers.GuaranteeShares();
-        Part = new DevicePartition(Reactor, Device, label.PartOffset(Index), label.PartBytes);
+        DeviceMeter meter = new(Reactor, Device, _owner.Trials);
+        Part = new DevicePartition(Reactor, meter, label.PartOffset(Index), label.PartBytes);
         ShardLayoutResult layout = await ShardLayout.OpenAsync(Reactor, Part, label, Index);
         if (layout.Status != LabelStatus.Ok) { return layout.Text; }
         Layout = layout.Layout!;
@@ -80,6 +82,17 @@ internal sealed partial class OsdShard
                 Objects.Durability.OnLogFailed(status); // ends every wait for the log
                 _owner.OnShardFailed(Index, status);
             },
+            OnRoleFrame = OnPeerFrame,
+        };
+        Outliers = new OutlierWatch(this, meter, _log)
+        {
+            FloorNanos = _options.OutlierNanos,
+            TellsPeers = (_options.Abilities & OsdAbilities.HalfFailures) != 0,
+            OnLooked = now =>
+            {
+                _forwarder.Look(now);
+                _forwarded.Look();
+            },
         };
         // Until the damage is settled, the next start decides like this one which of two records is older.
         Errno settled = loaded.Damaged > 0 ? await SettleRefusedAsync() : Errno.None;
@@ -103,6 +116,7 @@ internal sealed partial class OsdShard
         Host.Start();
         Copies.Start();
         Scrubs.Start();
+        Outliers.Start();
         Reactor.Arm(_reportTimer, Reactor.NowNanos);
     }
 
@@ -178,6 +192,7 @@ internal sealed partial class OsdShard
         MapCopy?.Stop();
         Repairs.Stop();
         Scrubs.Stop();
+        Outliers.Stop();
         Host.Stop();
         for (int i = _clients.Count - 1; i >= 0; i--) { _clients[i].Close(); }
         _ = await SharedLog.CloseAsync();

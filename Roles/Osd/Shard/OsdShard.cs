@@ -5,6 +5,8 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Forwarding;
+using Fastblock.Roles.Osd.Outliers;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Repair;
 using Fastblock.Roles.Osd.Reports;
@@ -12,6 +14,7 @@ using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Metrics;
+using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects.Move;
@@ -37,7 +40,8 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     private readonly Log _log;
     private readonly LogLineLimit _slowOps = new();
     private readonly LogLineLimit _cutOffs = new();
-    private readonly DeviceWatch _deviceWatch;
+    private readonly Forwarder _forwarder;
+    private readonly ForwardedRequests _forwarded;
 
     public OsdShard(int index, ShardContext seat, OsdOptions options, OsdIdentity identity, IShardOwner owner, Log log)
         : base(seat, options, identity, owner, log)
@@ -50,7 +54,8 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         _retryMap = new CallbackTimer(_ => SettleAgain());
         _settleOn = new CallbackTimer(_ => SettlePgs());
         _reportTimer = new ReportTimer(this);
-        _deviceWatch = new DeviceWatch(this);
+        _forwarder = new Forwarder(this);
+        _forwarded = new ForwardedRequests(this);
     }
 
     public int Index { get; }
@@ -58,6 +63,9 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
 
     /// <summary>The shard's own part of the device; everything that it reads and writes goes through it.</summary>
     public DevicePartition Part { get; private set; } = null!;
+
+    /// <summary>Compares this shard with its peers.</summary>
+    public OutlierWatch Outliers { get; private set; } = null!;
 
     /// <summary>Number of damaged records that were durable once.</summary>
     public int Corruptions { get; private set; }
@@ -91,6 +99,18 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
                 return link;
         }
     }
+
+    /// <returns>False if the frame is malformed.</returns>
+    private bool OnPeerFrame(PeerLink link, IConnection connection, in Frame frame) => frame.Type switch
+    {
+        FrameType.Vitals => Outliers.OnVitals(link, in frame),
+        FrameType.DataRequest => _forwarded.OnRequest(link, connection, in frame),
+        FrameType.DataReply => _forwarder.OnReply(link, in frame),
+        _ => false,
+    };
+
+    protected override bool TryForward(ClientLink link, PgReplica pg, in DataRequest request, PooledBuffer? payload) =>
+        _forwarder.TryForward(link, pg, in request, payload);
 
     private IConnectionHandler Proved(IConnectionHandler peer) => Keys is null ? peer : new ProvedPeer(Keys, peer);
 
@@ -180,6 +200,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         _options = options;
         Scrubs.Tune(options);
         Recovery.Tune(options);
+        Outliers.FloorNanos = options.OutlierNanos;
     }
 
     /// <summary>Called when an operation of a client has ended.</summary>
@@ -208,6 +229,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     {
         Repairs.Stop();
         Scrubs.Stop();
+        Outliers.Stop();
         Host.Stop();
         for (int i = _clients.Count - 1; i >= 0; i--) { _clients[i].Close(); }
     }

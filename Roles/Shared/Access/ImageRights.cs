@@ -17,12 +17,13 @@ internal sealed class ImageRights(NodeKeys? keys, PeerIdentity? peer)
     private ImageId _image;
     private AuthLevel _level;
 
-    /// <summary>True if the client may do this. Everything that is logged needs the right to write.</summary>
+    /// <summary>True if the client may do this. Everything that is logged needs the right to write, and
+    /// so does an owner's sign of life.</summary>
     public bool Allow(in DataRequest request)
     {
         if (keys is null) { return true; }
         AuthLevel level = request.Op is DataOp.Read or DataOp.BlockMap or DataOp.ListObjects
-            ? AuthLevel.Read : AuthLevel.Write;
+            && (request.Flags & DataFlags.WithoutMonitors) == 0 ? AuthLevel.Read : AuthLevel.Write;
         return Allow(level, request.Pg.Pool, request.Image);
     }
 

@@ -97,4 +97,7 @@ internal static class ClusterLimits
 
     /// <summary>Most peers that one OSD names because RDMA is required and does not work.</summary>
     public const int MaxPeersWithoutRdma = 8;
+
+    /// <summary>Owners without monitors that one shard names in one report.</summary>
+    public const int MaxOwnerSigns = 4096;
 }

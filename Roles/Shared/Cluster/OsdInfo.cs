@@ -10,6 +10,9 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>One OSD as the map knows it.</summary>
 internal sealed record OsdInfo
 {
+    /// <summary>The <see cref="DownReason"/> of an OSD that runs, but whose device hangs. It is on the wire.</summary>
+    public const string HungReason = "its device does not answer";
+
     public OsdId Id { get; init; }
 
     /// <summary>Uuid of the OSD's device. Never changes: another uuid under this id is refused.</summary>

@@ -15,6 +15,7 @@ internal sealed class IoMeter
     private readonly Lock _lock = new();
     private readonly List<IoCounts> _cores;
     private readonly IoCounts _ofFormerCores = new();
+    private readonly SortedSet<uint> _cutOff = [];
     private readonly ulong _source;
     private IoCounts _before = new();
     private long _beforeNanos;
@@ -42,18 +43,31 @@ internal sealed class IoMeter
         }
     }
 
+    /// <summary>Names an OSD that one of the cores does not reach, in the next figures only.</summary>
+    public void OnCutOff(OsdId osd)
+    {
+        lock (_lock)
+        {
+            if (_cutOff.Count < Loads.CutOffMax) { _ = _cutOff.Add(osd.Value); }
+        }
+    }
+
     /// <summary>Returns the rates since the last call. Only the first core calls it.</summary>
     public IoLoad Take(long nowNanos)
     {
         if (nowNanos - _beforeNanos < SpanMinNanos) { return _load; }
         IoCounts sum = new();
+        uint[] cutOff;
         lock (_lock)
         {
+            cutOff = [.. _cutOff];
+            _cutOff.Clear();
             sum.Add(_ofFormerCores);
             foreach (IoCounts core in _cores) { sum.Add(core); }
         }
         _load = sum.Since(_before, nowNanos - _beforeNanos);
         _load.Source = _source;
+        _load.CutOff.AddRange(cutOff);
         (_before, _beforeNanos) = (sum, nowNanos);
         return _load;
     }

@@ -8,6 +8,9 @@ namespace Fastblock.Roles.Shared.Metrics;
 /// <summary>Arithmetic and words for live figures.</summary>
 internal static class Loads
 {
+    /// <summary>Most OSDs that one client names as not reached.</summary>
+    public const int CutOffMax = 16;
+
     /// <summary>Largest rate that is believed. Sums of all senders stay finite.</summary>
     private const float RateMax = 1e13f;
 
@@ -26,6 +29,7 @@ internal static class Loads
             WriteWait = Rate(told.WriteWait),
             InFlight = told.InFlight,
             Stalled = told.Stalled,
+            CutOff = { System.Linq.Enumerable.Take(told.CutOff, CutOffMax) },
         };
     }
 

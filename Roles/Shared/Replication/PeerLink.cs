@@ -3,6 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Shared.Replication.Peers;
 using Fastblock.Roles.Shared.Replication.Wire;
 
 // The one connection between this shard and the same shard of a peer. The node with the lower id dials; the other one
@@ -74,6 +75,9 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>True if the peer is about to end and takes no leadership, by its last
     /// message on this connection.</summary>
     public bool IsEnding { get; set; }
+
+    /// <summary>Set by <see cref="RaftHost.SetCondition"/>; it outlasts connections.</summary>
+    public PeerCondition Condition { get; set; }
 
     /// <summary>Delays new entries while the peer's log is short of room.</summary>
     public PeerBackPressure Pace { get; } = new();
@@ -188,6 +192,11 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         }
         _host.OnLinkPending(this);
     }
+
+    /// <summary>Sends a frame of the role. It may overtake the messages of this iteration.</summary>
+    /// <returns>As <see cref="IConnection.TrySend"/>.</returns>
+    public Errno TrySend(FrameType type, ReadOnlySpan<byte> body, ReadOnlySpan<PayloadPart> payload = default) =>
+        IsUp ? _connection!.TrySend(type, body, payload) : Errno.NotConnected;
 
     /// <summary>Sends the frame under construction.</summary>
     public void Flush()

@@ -34,7 +34,8 @@ internal sealed partial class RaftGroup
         long now = _host.Reactor.NowNanos;
         for (int i = 0; i < _peers.Length; i++)
         {
-            if (_peers[i].Link.Pace.HoldsBack(now) && _node.Peers[i].IsVoter && _peers[i].IsReachable)
+            if (_peers[i].Link.Pace.HoldsBack(now) && _node.Peers[i].IsVoter && _peers[i].IsReachable
+                && !_peers[i].Link.Condition.IsSlow)
             {
                 Reached.Mark("replication: clients' entries wait for a peer's log");
                 return true;

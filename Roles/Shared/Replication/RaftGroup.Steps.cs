@@ -44,7 +44,7 @@ internal sealed partial class RaftGroup
     {
         if (_isClosed) { return; }
         _takesPart = true;
-        Arm();
+        FollowPreference();
         foreach (GroupPeer peer in _peers) { peer.Link.MaybeDial(); }
         TendSeeking(_host.Reactor.NowNanos);
         if (_isCorrupted) { _corruptionUntold = true; }

@@ -188,14 +188,21 @@ internal sealed partial class RaftGroup : IHeartbeatView
     internal void Retire() => _node.Retire();
 
     /// <summary>Hands the leadership to the fittest member, unless a transfer is in progress.</summary>
+    /// <param name="toAny">True if a member that is shunned or far behind will do. Writes wait while a member catches
+    /// up to become the leader.</param>
     /// <returns>False if this node does not lead, or no other member could.</returns>
-    internal bool TransferLeadershipAway()
+    internal bool TransferLeadershipAway(bool toAny)
     {
-        if (_isClosed) { return false; }
+        if (_isClosed || !_node.IsLeader) { return false; }
         Span<bool> isEnding = stackalloc bool[_peers.Length];
         for (int i = 0; i < _peers.Length; i++) { isEnding[i] = _peers[i].Link.IsEnding || !_peers[i].IsReachable; }
         int under = _node.PeerIndex(_node.Transferee);
         if (under >= 0 && isEnding[under]) { _node.CancelTransfer(); } // it will never take the leadership
+        for (int i = 0; i < _peers.Length && !toAny; i++)
+        {
+            isEnding[i] |= _peers[i].Link.Condition.IsShunned
+                || _node.Peers[i].Match + RaftLimits.CaughtUpEntries < _node.Commit;
+        }
         NodeId to = _node.Successor(isEnding, _host.Reactor.NowNanos);
         if (to.IsNone) { return false; }
         _ = TransferLeadership(to); // Busy: wait for the previous transfer
@@ -205,9 +212,23 @@ internal sealed partial class RaftGroup : IHeartbeatView
     public void SetPreferredLeader(NodeId preferred)
     {
         Config = Config with { Preferred = preferred };
-        _node.SetPreferred(preferred);
+        FollowPreference();
+    }
+
+    /// <summary>Tells the node which member should lead. A preferred leader that is shunned counts as none.</summary>
+    internal void FollowPreference()
+    {
+        NodeId preferred = Config.Preferred;
+        bool isPassedOver = preferred == _node.Self ? _host.IsShunned
+            : _host.FindLink(preferred) is { Condition.MayBePreferred: false };
+        _node.SetPreferred(isPassedOver ? NodeId.None : preferred);
+        _node.IsShunned = _host.IsShunned;
         Arm();
     }
+
+    /// <summary>True if the link leads to a voter of this group.</summary>
+    public bool HasVoter(PeerLink link) =>
+        IndexOf(link.Id) is >= 0 and int at && _peers[at].IsReachable && _node.Peers[at].IsVoter;
 
     /// <summary>Copies the members heard within the election timeout, this one included. Returns none on a
     /// replica that does not lead.</summary>

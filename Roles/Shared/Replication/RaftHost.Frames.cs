@@ -14,6 +14,12 @@ internal sealed partial class RaftHost
     private readonly uint[] _left = new uint[HeartbeatReceiver.MaxLeft];
     private readonly byte[] _ackBytes = new byte[HeartbeatFrames.AckBytes + (4 * HeartbeatReceiver.MaxLeft)];
 
+    /// <returns>False if the frame is malformed.</returns>
+    internal delegate bool RoleFrameHandler(PeerLink link, IConnection connection, in Frame frame);
+
+    /// <summary>Takes the frames of peers that do not belong to Raft; null = there are none.</summary>
+    public RoleFrameHandler? OnRoleFrame { get; set; }
+
     /// <returns>False if the frame is malformed: the connection must be closed.</returns>
     internal bool OnFrame(PeerLink link, IConnection connection, in Frame frame)
     {
@@ -26,7 +32,7 @@ internal sealed partial class RaftHost
             FrameType.Raft => OnRaft(link, in frame, now),
             FrameType.Heartbeat => OnBeat(link, connection, frame.Body, now),
             FrameType.HeartbeatAck => OnBeatAck(link, frame.Body),
-            _ => false,
+            _ => OnRoleFrame?.Invoke(link, connection, in frame) ?? false,
         };
     }
 

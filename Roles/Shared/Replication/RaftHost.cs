@@ -63,6 +63,9 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     /// <summary>Open groups in order of id.</summary>
     public IReadOnlyCollection<RaftGroup> Groups => _groups.Values;
 
+    /// <summary>Links to all known peers, in order of id.</summary>
+    internal List<PeerLink> Links => _links.Values;
+
     /// <summary>Set once, when the log has failed. Nothing more is acknowledged,
     /// and the node should stop.</summary>
     public Errno Failure { get; private set; }

@@ -99,6 +99,10 @@ internal static class ConfigSchema
             "Clients' reads and writes that take so many milliseconds here get a line in the log, one a second at "
                 + "most; 0 = none does.", 0, 3_600_000,
             c => c.Osd.SlowOpMillis, (c, v) => c with { Osd = c.Osd with { SlowOpMillis = (int)v } }),
+        ConfigKey.Integer("osd", "outlier_ms",
+            "An OSD gives up its leaderships if its device, or its answers to other OSDs, take longer than this many "
+                + "milliseconds and eight times as long as those of its peers; 0 = never, nor if it flaps.", 0, 60_000,
+            c => c.Osd.OutlierMillis, (c, v) => c with { Osd = c.Osd with { OutlierMillis = (int)v } }),
         ConfigKey.Text("osd", "metrics_address", "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
             c => c.Osd.MetricsAddress, (c, v) => c with { Osd = c.Osd with { MetricsAddress = v } }, PlaceOrNone),
         MetricsToken("osd", c => c.Osd.MetricsKeys,

@@ -114,6 +114,7 @@ public sealed class MonitoringTests
         _ = prometheus.UntilResult(
             $"({Take("HealthWarning")}) and on (code) fastblock_mon_health{{code=\"OSD_DOWN\"}}");
         Assert.Contains("PG_NO_QUORUM", prometheus.UntilResult(Take("HealthError")), StringComparison.Ordinal);
+        _ = prometheus.UntilResult(Take("HalfFailure").Replace("HUNG|", "DOWN|", StringComparison.Ordinal));
         _ = prometheus.UntilResult(Take("ServerSilent"));
         _ = prometheus.UntilResult(problems);
         UntilPage(page, "(?s)<title>Error.*2 of 3 OSDs down");

@@ -23,6 +23,24 @@ tests:
               summary: "OSD_FULL: I/O fails or data is in danger"
               description: "'fastblock health' and the status page say what is wrong, and what to do."
 
+  - name: a half failure fires although it lasts for a minute only
+    interval: 30s
+    input_series:
+      - series: 'fastblock_mon_health{job="fastblock", instance="a", code="OSD_SLOW", level="warn"}'
+        values: '0x3 1x1 0x40'
+      - series: 'fastblock_mon_health{job="fastblock", instance="a", code="OSD_DOWN", level="warn"}'
+        values: '1x40'
+    alert_rule_test:
+      - { eval_time: 2m30s, alertname: FastblockHalfFailure, exp_alerts: [] }
+      - { eval_time: 14m, alertname: FastblockHalfFailure, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: FastblockHalfFailure
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "fastblock", code: "OSD_SLOW" }
+            exp_annotations:
+              summary: "OSD_SLOW: a disk, a host or a link has failed by half"
+              description: "The cluster works around it. 'fastblock health' and 'fastblock events' name it."
+
   - name: a warning outlasts a change of the leader, a note is none
     interval: 30s
     input_series:

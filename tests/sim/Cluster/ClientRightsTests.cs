@@ -56,6 +56,15 @@ public sealed class ClientRightsTests : IDisposable
     }
 
     [Fact]
+    public void A_reader_can_neither_keep_an_owner_alive_nor_have_its_writes_forwarded()
+    {
+        Allow(new AccessGrant(AuthLevel.Read, Pool, new ImageId(3)));
+        Assert.Equal(Passed, Ask(DataOp.Read, 3, flags: DataFlags.Forward));
+        Assert.Equal(DataStatus.NotPermitted, Ask(DataOp.BlockMap, 3, flags: DataFlags.WithoutMonitors));
+        Assert.Equal(DataStatus.NotPermitted, Ask(DataOp.Discard, 3, flags: DataFlags.Forward));
+    }
+
+    [Fact]
     public void A_right_that_is_remembered_for_too_long_would_be_noticed() => _ = Defect.MustBeNoticed(
         SabotageKind.RightsKept, "NotPermitted",
         Reads_need_the_right_to_read_and_everything_logged_that_to_write);
@@ -130,7 +139,7 @@ public sealed class ClientRightsTests : IDisposable
         shard.OnMapChanged(delta);
     });
 
-    private DataStatus Ask(DataOp op, ulong image, ulong mapIsNewerBy = 0)
+    private DataStatus Ask(DataOp op, ulong image, ulong mapIsNewerBy = 0, DataFlags flags = DataFlags.None)
     {
         ulong tag = ++_tag;
         _world.Do(shard =>
@@ -139,6 +148,7 @@ public sealed class ClientRightsTests : IDisposable
             {
                 Tag = tag,
                 Op = op,
+                Flags = flags,
                 Pg = OneShard.Pg,
                 Epoch = new Epoch(shard.Map.Epoch.Value + mapIsNewerBy),
                 Image = new ImageId(image),

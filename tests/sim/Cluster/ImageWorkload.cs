@@ -91,6 +91,7 @@ internal sealed partial class ImageWorkload : IImageIoListener
         SimWorld world = _scenario.World;
         world.Trace.Add(world.Now, _seat.Process.Host.Name, TraceKind.Return, ((long)io.Op << 32) | (uint)_client,
             pending.FirstSector, (long)io.Status);
+        _scenario.OnIoEnded(world.Now - pending.SinceNanos);
         if (pending.Blocks is { } blocks) { JudgeMap(io, blocks); } else { Judge(io, pending); }
         io.Reset();
         if (pending.Buffer != null) { Drop(pending.Buffer); }

@@ -12,6 +12,7 @@ using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Storage.Device;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.Sim.Disk;
@@ -234,6 +235,8 @@ internal sealed class OneShard : IShardOwner, IDisposable
 
     public TransferSlots PlacesOut { get; private set; } = null!;
     public TransferSlots PlacesIn { get; private set; } = null!;
+
+    public DeviceTrials Trials { get; } = new();
 
     public void OnShardReport(ShardReport report) => Reports.Add(report);
 

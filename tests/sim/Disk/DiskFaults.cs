@@ -15,6 +15,18 @@ internal sealed record DiskFaults
     /// <summary>Multiplies every latency: a disk that is going bad.</summary>
     public int SlowFactor { get; set; } = 1;
 
+    /// <summary>Added to each read, however many are under way.</summary>
+    public long ReadDelayNanos { get; set; }
+
+    /// <summary>Added to each other request.</summary>
+    public long WriteDelayNanos { get; set; }
+
+    /// <summary>Time of each request at a disk that serves one at a time; 0 = it serves all at once.</summary>
+    public long ServiceNanos { get; set; }
+
+    /// <summary>True while the disk finishes nothing.</summary>
+    public bool IsHung { get; set; }
+
     /// <summary>Chance that a request fails with an I/O error and changes nothing.</summary>
     public int ErrorPerMillion { get; set; }
 }

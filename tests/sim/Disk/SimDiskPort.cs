@@ -38,6 +38,7 @@ internal sealed class SimDiskPort : IBlockDevice
     private readonly SimSeat _seat;
     private readonly long _offsetBytes;
     private readonly List<Operation> _underWay = [];
+    private long _busyUntil;
 
     internal SimDiskPort(SimDisk disk, SimSeat seat, long offsetBytes, long sizeBytes)
     {
@@ -69,7 +70,10 @@ internal sealed class SimDiskPort : IBlockDevice
         byte[]? early = request.Kind == IoKind.Write && _disk.Prng.Chance(500_000) ? Gather(request) : null;
         var operation = new Operation(this, request, world.TimeNow, _disk.Sequence, early);
         _underWay.Add(operation);
-        world.ScheduleAt(world.TimeNow + (latency * faults.SlowFactor), operation);
+        latency = (latency * faults.SlowFactor)
+            + (request.Kind is IoKind.Read ? faults.ReadDelayNanos : faults.WriteDelayNanos);
+        _busyUntil = long.Max(_busyUntil, world.TimeNow) + faults.ServiceNanos;
+        world.ScheduleAt((faults.ServiceNanos > 0 ? _busyUntil : world.TimeNow) + latency, operation);
     }
 
     internal void OnProcessEnded(bool powerCut)
@@ -96,8 +100,8 @@ internal sealed class SimDiskPort : IBlockDevice
     private void OnServed(Operation operation)
     {
         IoRequest request = operation.Request;
-        if (request.Kind == IoKind.Write
-            && !_disk.TryTakePlaces(_offsetBytes + request.OffsetBytes, request.LengthBytes))
+        if (_disk.Faults.IsHung || (request.Kind == IoKind.Write
+            && !_disk.TryTakePlaces(_offsetBytes + request.OffsetBytes, request.LengthBytes)))
         {
             _disk.World.ScheduleAt(_disk.World.TimeNow + (200 * Units.NanosPerMilli), operation);
             return;

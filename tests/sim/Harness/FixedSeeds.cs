@@ -36,6 +36,7 @@ internal static class FixedSeeds
         ["damage"] = new Entry(30, world => new DamageScenario(world)),
         ["differ"] = new Entry(12, world => new DifferenceScenario(world)),
         ["disk"] = new Entry(12, world => new BadDiskScenario(world)),
+        ["halves"] = new Entry(28, world => new HalvesScenario(world)),
         ["busy"] = new Entry(4, world => new BusyPgScenario(world)),
         ["starved"] = new Entry(4, world => new StarvedStateTransferScenario(world)),
         ["small"] = new Entry(6, world => new SmallOsdScenario(world)),

@@ -10,6 +10,7 @@ using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Storage.Device;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 
@@ -104,6 +105,8 @@ public sealed class OsdHeartbeatTests : IShardOwner
     TransferSlots IShardOwner.PlacesOut { get; } = new(1);
 
     TransferSlots IShardOwner.PlacesIn { get; } = new(1);
+
+    DeviceTrials IShardOwner.Trials { get; } = new();
 
     void IShardOwner.OnShardReport(ShardReport report) { }
 

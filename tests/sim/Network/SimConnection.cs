@@ -78,6 +78,9 @@ internal sealed class SimConnection : IConnection
     private SimHost Host => _transport.Seat.Process.Host;
     private NetFaults Faults => _network.Faults;
 
+    /// <summary>True if the next frame for this end does not get through, and so nothing behind it.</summary>
+    private bool IsJammed => _wire.Count > 0 && _network.Loses(_peer!.Host, Host, _wire.Peek().Bytes);
+
     public Errno TrySend(FrameType type, ReadOnlySpan<byte> body, ReadOnlySpan<PayloadPart> payload = default)
     {
         int payloadBytes = 0;
@@ -288,7 +291,7 @@ internal sealed class SimConnection : IConnection
     /// <summary>Something without contents has come over the network: it is looked at in this end's loop.</summary>
     private void InLoop(Action look)
     {
-        if (_isDead || !IsUp || IsClosed || _network.IsCut(_peer!.Host, Host)) { return; }
+        if (_isDead || !IsUp || IsClosed || _network.IsCut(_peer!.Host, Host) || IsJammed) { return; }
         _transport.Seat.Source.Add(new CallNews(() =>
         {
             if (IsUp && !IsClosed) { look(); }
@@ -358,7 +361,7 @@ internal sealed class SimConnection : IConnection
         if (_arrival != arrival) { return; }
         _arrival = null;
         if (_isDead || IsClosed || _wire.Count == 0) { return; }
-        if (_network.IsCut(_peer!.Host, Host))
+        if (_network.IsCut(_peer!.Host, Host) || IsJammed)
         {
             // Repeated until it gets through.
             ScheduleArrival(_world.Now + _network.Prng.Between(10, 200) * Units.NanosPerMilli);
@@ -372,7 +375,7 @@ internal sealed class SimConnection : IConnection
     private void TakeArrived()
     {
         _newsPending = false;
-        while (!IsClosed && _wire.Count > 0 && _wire.Peek().DueAt <= _world.Now)
+        while (!IsClosed && _wire.Count > 0 && _wire.Peek().DueAt <= _world.Now && !IsJammed)
         {
             SimFrame frame = _wire.Peek();
             if (!TryTransferState(frame))
@@ -492,7 +495,7 @@ internal sealed class SimConnection : IConnection
             CloseWith(Errno.ConnectionReset, "the peer does not know this connection", tellPeer: false);
             return;
         }
-        if (open && !peer._transport.Seat.Process.IsPaused) { _lastHeardAt = _world.Now; }
+        if (open && !IsJammed && !peer._transport.Seat.Process.IsPaused) { _lastHeardAt = _world.Now; }
         if (_world.Now - _lastHeardAt > Faults.DeadPeerNanos && !_transport.Seat.Process.IsPaused)
         {
             CloseWith(Errno.TimedOut, "silence", tellPeer: true);

@@ -13,6 +13,7 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
 {
     private readonly Dictionary<NetAddress, SimListener> _listeners = [];
     private readonly HashSet<(int From, int To)> _cuts = [];
+    private readonly HashSet<(int From, int To)> _losingLarge = [];
     private readonly Dictionary<(int From, int To), long> _extraDelay = [];
     private ushort _nextPort = 20_000;
     private long _nextConnection;
@@ -33,6 +34,13 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
         world.Trace.Add(world.Now, from.Name, TraceKind.Link, from.Number, to.Number, 1);
         _ = _cuts.Add((from.Number, to.Number));
     }
+
+    /// <summary>Lets one direction lose the packets that are larger than a usual MTU. A frame with such a packet
+    /// holds up everything behind it.</summary>
+    public void LoseLarge(SimHost from, SimHost to) => _losingLarge.Add((from.Number, to.Number));
+
+    public bool Loses(SimHost from, SimHost to, int frameBytes) =>
+        frameBytes > 1400 && _losingLarge.Count > 0 && _losingLarge.Contains((from.Number, to.Number));
 
     /// <summary>Cuts both directions.</summary>
     public void CutBoth(SimHost a, SimHost b)
@@ -59,6 +67,7 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
     {
         world.Trace.Add(world.Now, "network", TraceKind.Link);
         _cuts.Clear();
+        _losingLarge.Clear();
         _extraDelay.Clear();
     }
 

@@ -88,6 +88,9 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     public int Probes { get; set; }
 
+    /// <summary>Connections whose large probe is not answered yet.</summary>
+    public List<FakeConnection> LargeProbes { get; } = [];
+
     /// <summary>What the OSDs announce to understand.</summary>
     public ulong Features { get; set; }
 
@@ -219,6 +222,15 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
             _closing[i].Connection.Handler.OnClosed(_closing[i].Connection, _closing[i].Reason, "");
         }
         _closing.Clear();
+        for (int i = LargeProbes.Count - 1; i >= 0; i--)
+        {
+            FakeConnection probed = LargeProbes[i];
+            if (Mute.Contains(probed.Osd)) { continue; }
+            did = true;
+            LargeProbes.RemoveAt(i);
+            probed.HeardNanos = NowNanos();
+            if (!probed.IsClosed) { probed.Handler.OnFrame(probed, new Frame { Type = FrameType.Control }); }
+        }
         for (int n = Requests.Count; n > 0; n--)
         {
             did = true;

@@ -33,6 +33,11 @@ internal sealed class FakeConnection(FakeCluster cluster, uint osd, int shard, I
     {
         if (!IsUp) { return Errno.NotConnected; }
         if (IsFull) { return Errno.Again; }
+        if (type == FrameType.Control)
+        {
+            cluster.LargeProbes.Add(this);
+            return Errno.None;
+        }
         FakeFrame frame = cluster.RentFrame(this, body);
         int total = 0;
         foreach (PayloadPart part in payload) { total += part.Length; }

@@ -19,6 +19,15 @@ groups:
           summary: "{{ $labels.code }}: the cluster needs attention"
           description: "'fastblock health' and the status page say what is wrong, and what to do."
 
+      # These faults come and go, often too quickly for the alert above.
+      - alert: FastblockHalfFailure
+        expr: max by (job, code) (max_over_time(fastblock_mon_health{code=~"OSD_(HUNG|SLOW|LAGGING|FLAPPING)|LARGE_PACKETS_LOST|(CLIENT|OWNER)_CUT_OFF|KEY_PROGRAM_HUNG"}[10m])) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.code }}: a disk, a host or a link has failed by half"
+          description: "The cluster works around it. 'fastblock health' and 'fastblock events' name it."
+
       - alert: FastblockNoLeader
         expr: count by (job) (fastblock_mon_leader) unless count by (job) (fastblock_mon_health_status)
         for: 1m

@@ -18,6 +18,9 @@ internal sealed partial class ImageClient
     private readonly CallbackTimer _renewTimer;
     private readonly CallbackTimer _deadlineTimer;
     private readonly CallbackTimer _keyTimer;
+    private readonly CallbackTimer _signTimer;
+    private int _signsUnderWay;
+    private uint _signs;
     private int _sessionsPending;
     private DataOp _sessionOp;
     private string _description = "";
@@ -256,11 +259,32 @@ internal sealed partial class ImageClient
             return;
         }
         ulong claim = Claim;
+        if (!_signTimer.IsArmed) { Reactor.Arm(_signTimer, Reactor.NowNanos + (_ttlNanos / 10)); }
         Errno status = await _authority.RenewAsync(ImageId, claim, load, Reactor.NowNanos + _ttlNanos);
         _isRenewing = false;
+        if (status == Errno.None) { Reactor.Disarm(_signTimer); }
         if (_fault != Errno.None || _isClosing) { return; }
         if (status == Errno.Stale && claim == Claim) { OnStale($"another client owns the image now{OrNoRight()}"); }
         if (_fault == Errno.None) { ArmRenewal(); }
+    }
+
+    /// <summary>Asks an OSD to tell the monitors that this owner lives, while they do not answer its renewals. Each
+    /// sign goes to another object, since some PGs may not answer.</summary>
+    private void SendSignOfLife()
+    {
+        const int MostUnderWay = 4;
+        if (Claim == 0 || _fault != Errno.None || _isClosing) { return; }
+        Reactor.Arm(_signTimer, Reactor.NowNanos + Math.Max(_ttlNanos / 5, Units.NanosPerMilli));
+        if (Generation == 0 || _pool is null || _signsUnderWay == MostUnderWay || !Requests.TryTake(out ObjectOp? op))
+        {
+            return;
+        }
+        _signsUnderWay++;
+        (op.Op, op.Flags) = (DataOp.BlockMap, DataFlags.WithoutMonitors);
+        op.ObjectIndex = (uint)(unchecked(_signs++) % Math.Max(1, SizeBytes / _pool.ObjectBytes));
+        (op.OffsetBytes, op.LengthBytes) = (0, Units.SectorBytes);
+        op.Pg = _pgs[Placement.PgNumber(new ObjectId(ImageId, op.ObjectIndex), _pool.PgCount)];
+        op.Pg.Submit(op);
     }
 
     private void TearDown()
@@ -268,8 +292,13 @@ internal sealed partial class ImageClient
         _authority.RemoveListener(this);
         _meter!.Leave(_counts);
         Reactor.Disarm(_keyTimer);
+        Reactor.Disarm(_signTimer);
         foreach (PgRequests pg in _pgs) { Reactor.Disarm(pg); }
-        foreach (OsdLink link in _links) { link.Close(Errno.ShutDown); }
+        foreach (OsdLink link in _links)
+        {
+            Reactor.Disarm(link.Watch);
+            link.Close(Errno.ShutDown);
+        }
         _scratch!.ZeroBlock.Release();
         Cipher?.Dispose();
     }

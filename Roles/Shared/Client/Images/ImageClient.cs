@@ -48,6 +48,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         _renewTimer = new CallbackTimer(_ => RenewAsync().Forget());
         _deadlineTimer = new CallbackTimer(_ => OnDeadline());
         _keyTimer = new CallbackTimer(_ => OnKeyTimer());
+        _signTimer = new CallbackTimer(_ => SendSignOfLife());
     }
 
     public string Name { get; private set; } = "";
@@ -118,6 +119,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         return link;
     }
 
+    /// <summary>Names an OSD in the next renewal as one that this client does not reach.</summary>
+    internal void ReportCutOff(OsdId osd) => _meter!.OnCutOff(osd);
+
     internal void OnLinkUp(OsdLink link)
     {
         foreach (PgRequests pg in _pgs) { pg.OnLinkUp(link); }
@@ -139,6 +143,12 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         if (io is { IsZeroFill: true }) { OnZerosWritten(); }
         Requests.Free(op);
         if (!_unsentSessions.IsEmpty) { SendSessions(); }
+        if (kind == DataOp.BlockMap && io is null)
+        {
+            _signsUnderWay--;
+            ServeStalled();
+            return;
+        }
         if (kind == DataOp.ListObjects)
         {
             OnListed(pg, next, status);

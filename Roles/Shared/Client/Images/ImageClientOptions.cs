@@ -23,6 +23,9 @@ internal sealed record ImageClientOptions
     /// <summary>Finds the keys of encrypted images. Null = this client opens none.</summary>
     public IImageKeys? Keys { get; init; }
 
+    /// <summary>Gets a line when the client is cut off from an OSD; null = no lines.</summary>
+    public Log? Log { get; init; }
+
     /// <summary>Maximum number of requests to OSDs at a time; further I/O waits in the client. Enough for 16 MiB of 4
     /// KiB I/O.</summary>
     public int MaxRequests { get; init; } = 4096;

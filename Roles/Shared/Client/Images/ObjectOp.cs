@@ -69,6 +69,9 @@ internal sealed class ObjectOp(int slot)
 
     public bool IsSessionOp => Op is DataOp.OpenSession or DataOp.CloseSession;
 
+    /// <summary>True if the request only shows that the owner lives.</summary>
+    public bool IsSignOfLife => (Flags & DataFlags.WithoutMonitors) != 0;
+
     /// <summary>Slot (24 bits), attempt (8), generation (32).</summary>
     public ulong Tag => (uint)Slot | ((ulong)Attempt << 24) | ((ulong)Generation << 32);
 

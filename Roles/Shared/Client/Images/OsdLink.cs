@@ -1,14 +1,22 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Client.Images.Links;
 using Fastblock.Roles.Shared.Cluster;
+using Google.Protobuf;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 
 /// <summary>The connection to one shard of one OSD, shared by all PGs on that shard. Connects when a PG wants to send,
 /// and retries after a growing pause. The PGs repeat what was sent over a lost connection.</summary>
-internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConnectionHandler
+internal sealed class OsdLink : IConnectionHandler
 {
+    /// <summary>Several packets at every MTU in use. The OSD sends them back.</summary>
+    private static readonly ByteString Padding = ByteString.CopyFrom(new byte[16 * Units.KiB]);
+
+    private readonly ImageClient _client;
     private IConnection? _connection;
     private NetAddress? _address;
     private OwnKey? _key;
@@ -17,21 +25,34 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
     private int _failures;
     private long? _suspectSinceNanos;
 
-    public OsdId Osd { get; } = osd;
-    public int Shard { get; } = shard;
+    public OsdLink(ImageClient client, OsdId osd, int shard)
+    {
+        (_client, Osd, Shard) = (client, osd, shard);
+        Watch = new LinkWatch(client, this);
+    }
+
+    public OsdId Osd { get; }
+    public int Shard { get; }
+    public LinkWatch Watch { get; }
     public bool IsUp => _connection is { IsUp: true };
 
     /// <summary>Features that the OSD has announced; 0 without a connection.</summary>
     public ulong Features => IsUp ? _connection!.PeerHello.Features : 0;
 
     /// <summary>True if the OSD was silent for too long and has not been heard since.</summary>
-    public bool IsSuspect => _suspectSinceNanos is { } since && HeardNanos <= since;
+    public bool IsSuspect => _suspectSinceNanos is { } since && AnsweredNanos <= since;
 
     /// <summary>Time until which PGs wait for a connection that is being made.</summary>
-    public long ConnectDeadlineNanos => _connectingSinceNanos + client.Options.ConnectWaitNanos;
+    public long ConnectDeadlineNanos => _connectingSinceNanos + _client.Options.ConnectWaitNanos;
 
     /// <summary>Time at which the OSD was last heard, signs of life included; 0 without a connection.</summary>
     public long HeardNanos => _connection?.HeardNanos ?? 0;
+
+    /// <summary>Time of the last reply or answer to a probe; 0 without a connection.</summary>
+    public long AnsweredNanos => _connection?.AnsweredNanos ?? 0;
+
+    /// <summary>Time until which the OSD is not asked to read as a follower.</summary>
+    public long ShunnedUntilNanos { get; set; }
 
     /// <summary>Time of the last probe.</summary>
     public long ProbedNanos { get; private set; }
@@ -43,11 +64,11 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
         {
             // A silent OSD (host down, process stopped) costs one wait, not one wait for each PG.
             return _connection.IsUp ? LinkState.Up
-                : nowNanos - _connectingSinceNanos < client.Options.ConnectWaitNanos ? LinkState.Connecting
+                : nowNanos - _connectingSinceNanos < _client.Options.ConnectWaitNanos ? LinkState.Connecting
                     : LinkState.Unreachable;
         }
         if (nowNanos < _retryAtNanos) { return LinkState.Unreachable; }
-        if (!client.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress is null)
+        if (!_client.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress is null)
         {
             return LinkState.Unreachable;
         }
@@ -56,12 +77,12 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
         {
             Role = PeerRole.Client,
             Shard = (ushort)Shard,
-            Cluster = client.Map.Cluster?.Uuid ?? Guid.Empty,
-            Instance = client.Options.Instance,
+            Cluster = _client.Map.Cluster?.Uuid ?? Guid.Empty,
+            Instance = _client.Options.Instance,
         };
         _connectingSinceNanos = nowNanos;
-        _key = KeyRules.KeyFor(client.Transport.Keys, _address);
-        _connection = client.Transport.Connect(_address, in hello, this);
+        _key = KeyRules.KeyFor(_client.Transport.Keys, _address);
+        _connection = _client.Transport.Connect(_address, in hello, this);
         return LinkState.Connecting;
     }
 
@@ -71,7 +92,18 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
         _connection is null ? Errno.NotConnected : _connection.TrySend(FrameType.DataRequest, body, payload);
 
     /// <summary>Marks the OSD as silent for too long.</summary>
-    public void Suspect(long nowNanos) => _suspectSinceNanos = nowNanos;
+    public void Suspect(long quietSinceNanos, long nowNanos)
+    {
+        if (!IsSuspect) { Watch.Trust.OnSilence(nowNanos); }
+        _suspectSinceNanos = nowNanos;
+        Watch.Trust.OnFailed(quietSinceNanos, nowNanos);
+    }
+
+    /// <summary>Sends a probe whose request and answer take several packets.</summary>
+    public bool TrySendLargeProbe() => ControlCodec.TrySendRequest(_connection!, 1, new ControlRequest
+    {
+        Probe = new ProbeRequest { Padding = Sabotage.Is(SabotageKind.SmallPingsTrusted) ? ByteString.Empty : Padding },
+    }) == Errno.None;
 
     /// <summary>Asks the OSD for a sign of life.</summary>
     public void Probe(long nowNanos)
@@ -84,7 +116,7 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
     /// of an OSD that has moved.</summary>
     public void OnMapChanged()
     {
-        if (!client.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress == _address) { return; }
+        if (!_client.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress == _address) { return; }
         _retryAtNanos = 0;
         _failures = 0;
         Close(Errno.HostUnreachable);
@@ -93,7 +125,7 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
     /// <summary>True if this process would now connect with another key, since it has got its first one or a new one,
     /// or would encrypt the connection.</summary>
     public bool IsOutdated =>
-        IsUp && KeyRules.IsOutdated(client.Transport.Keys, _address!, _key, in _connection!.PeerHello);
+        IsUp && KeyRules.IsOutdated(_client.Transport.Keys, _address!, _key, in _connection!.PeerHello);
 
     public void Close(Errno reason) => _connection?.Close(reason);
 
@@ -108,14 +140,17 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
         }
         _failures = 0;
         _suspectSinceNanos = null;
-        client.OnLinkUp(this);
+        Watch.OnConnectionChanged();
+        _client.OnLinkUp(this);
     }
 
     void IConnectionHandler.OnFrame(IConnection connection, in Frame frame)
     {
         if (connection != _connection) { return; }
         _suspectSinceNanos = null;
-        if (frame.Type != FrameType.DataReply || !client.Requests.TryHandleReply(this, in frame))
+        if (frame.Type == FrameType.Control && Watch.OnProbeAnswered()) { return; }
+        Watch.Trust.OnReply();
+        if (frame.Type != FrameType.DataReply || !_client.Requests.TryHandleReply(this, in frame))
         {
             connection.Close(Errno.Protocol);
         }
@@ -126,9 +161,10 @@ internal sealed class OsdLink(ImageClient client, OsdId osd, int shard) : IConne
         if (connection != _connection) { return; }
         _connection = null;
         _suspectSinceNanos = null;
-        _retryAtNanos = client.Reactor.NowNanos
-            + BackOff.After(_failures, client.Options.ReconnectMinNanos, client.Options.ReconnectMaxNanos);
+        _retryAtNanos = _client.Reactor.NowNanos
+            + BackOff.After(_failures, _client.Options.ReconnectMinNanos, _client.Options.ReconnectMaxNanos);
         _failures++;
-        client.OnLinkDown(this);
+        Watch.OnConnectionChanged();
+        _client.OnLinkDown(this);
     }
 }

@@ -41,7 +41,7 @@ internal sealed partial class PgRequests
         {
             Tag = op.Tag,
             Op = op.Op,
-            Flags = link == _link ? op.Flags : op.Flags | DataFlags.AnyReplica,
+            Flags = op.Flags | RouteFlags(link, now),
             Pg = Id,
             Epoch = _client.Map.Epoch,
             Image = _client.ImageId,
@@ -167,7 +167,11 @@ internal sealed partial class PgRequests
     {
         switch (reply.Status)
         {
+            case var _ when op.IsSignOfLife:
+                Finish(op, Errno.None); // any OSD passes it on, whatever it answers
+                break;
             case DataStatus.Ok:
+                if (_avoided is not null && isNewest && op.Link == _link) { OnDetourAnswered(in reply); }
                 OnSuccess(op, in reply, in frame);
                 break;
             case DataStatus.StaleOwner or DataStatus.UnknownSession or DataStatus.NotPermitted
@@ -228,6 +232,10 @@ internal sealed partial class PgRequests
     private void OnNotNow(ObjectOp op, in DataReply reply)
     {
         bool fromTarget = op.Link == _link;
+        if ((reply.Flags & (DataReplyFlags.Shunned | DataReplyFlags.Forwarded)) == DataReplyFlags.Shunned)
+        {
+            op.Link!.ShunnedUntilNanos = _client.Reactor.NowNanos + ShunnedPauseNanos;
+        }
         Requeue(op);
         switch (reply.Status)
         {

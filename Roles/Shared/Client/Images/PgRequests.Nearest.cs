@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Client.Images.Links;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images;
@@ -12,6 +13,9 @@ internal sealed partial class PgRequests
     /// <summary>Pause for a replica that could not serve a read.</summary>
     private const long NearPauseNanos = Units.NanosPerSecond;
 
+    /// <summary>Pause of all PGs for an OSD that is shunned. Even its refusal may take long.</summary>
+    private const long ShunnedPauseNanos = 60 * Units.NanosPerSecond;
+
     private OsdLink? _near;
     private int _nearDistance;
     private int _targetDistance;
@@ -21,11 +25,12 @@ internal sealed partial class PgRequests
     private OsdLink LinkFor(ObjectOp op, long now)
     {
         bool isNearer = _near is not null && _nearDistance < _targetDistance;
-        if (!isNearer || op.Op != DataOp.Read || (op.Flags & DataFlags.Resent) != 0 || now < _nearPausedUntilNanos)
+        if (!isNearer || op.Op != DataOp.Read || (op.Flags & DataFlags.Resent) != 0 || now < _nearPausedUntilNanos
+            || now < _near!.ShunnedUntilNanos)
         {
             return _link!;
         }
-        return _near!.Ensure(now) == LinkState.Up && !_near.IsSuspect
+        return _near.Ensure(now) == LinkState.Up && !_near.IsSuspect && !_near.Watch.IsCutOff(now)
             && (_near.Features & DataAbilities.ReplicaReads) != 0 ? _near : _link!;
     }
 

@@ -24,12 +24,12 @@ internal sealed partial class PgRequests
         {
             ObjectOp? previous = op.Previous;
             OsdLink link = op.Link!;
-            long quietSince = Math.Max(op.SentNanos, link.HeardNanos);
+            long quietSince = Math.Max(op.SentNanos, link.AnsweredNanos);
             bool isOver = link == _link ? quietSince + _timeoutNanos <= now : op.SentNanos + _timeoutNanos <= now;
             bool wasLost = op.SentNanos + _lostNanos <= now;
             if (isOver || wasLost)
             {
-                if (quietSince + _timeoutNanos <= now) { link.Suspect(now); }
+                if (quietSince + _timeoutNanos <= now) { link.Suspect(quietSince, now); }
                 isSilent |= isOver && link == _link;
                 isLost |= wasLost && !isOver;
                 _client.Stats.TimedOut++;
@@ -59,7 +59,7 @@ internal sealed partial class PgRequests
     {
         OsdLink link = oldest.Link!;
         if (link != _link) { return oldest.SentNanos + _timeoutNanos; }
-        long quietSince = Math.Max(oldest.SentNanos, link.HeardNanos);
+        long quietSince = Math.Max(oldest.SentNanos, link.AnsweredNanos);
         long look = quietSince + (link.ProbedNanos <= quietSince ? _timeoutNanos / 2 : _timeoutNanos);
         return Math.Min(look, oldest.SentNanos + _lostNanos);
     }

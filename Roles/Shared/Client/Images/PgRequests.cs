@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Client.Images.Links;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images;
@@ -24,6 +25,10 @@ internal sealed partial class PgRequests : TimerEntry
     private PgInfo? _info;
     private OsdId _target;
     private OsdLink? _link;
+
+    /// <summary>Link to the presumed leader while it is cut off. A follower then passes requests on.</summary>
+    private OsdLink? _avoided;
+
     private long _pausedUntilNanos;
     private bool _waitsForLink;
     private long _timeoutNanos;
@@ -66,7 +71,8 @@ internal sealed partial class PgRequests : TimerEntry
         long now = _client.Reactor.NowNanos;
         while (_queue.First is { } op && MaySend(op) && EnsureLink(now))
         {
-            if (op.Op == DataOp.ListObjects && (_link!.Features & DataAbilities.ObjectLists) == 0)
+            if ((op.Op == DataOp.ListObjects && (_link!.Features & DataAbilities.ObjectLists) == 0)
+                || (op.IsSignOfLife && (_link!.Features & DataAbilities.HalfFailures) == 0))
             {
                 Finish(op, Errno.NotSupported);
                 continue;
@@ -185,7 +191,9 @@ internal sealed partial class PgRequests : TimerEntry
         while (now >= _pausedUntilNanos)
         {
             _link ??= _client.LinkOf(_target, _info.Shard);
-            switch (_link.Ensure(now))
+            LinkState state = _link.Ensure(now);
+            if (state == LinkState.Unreachable || _link.IsSuspect) { _link.Watch.Trust.OnFailed(now, now); }
+            switch (IsAvoided(_link, now) ? LinkState.Unreachable : state)
             {
                 // The other replicas may name a suspect as leader until they miss it themselves. Asking it again
                 // would cost another silence.
@@ -204,13 +212,41 @@ internal sealed partial class PgRequests : TimerEntry
         return false;
     }
 
+    /// <summary>Returns true if the link is cut off, and notes that requests must be forwarded then. A link that works
+    /// again is used early if no detour does.</summary>
+    private bool IsAvoided(OsdLink link, long now)
+    {
+        if (!link.Watch.IsCutOff(now) || _info!.Holders.Count == 1) { return false; }
+        if (link.Watch.Trust.IsPassing && _failures >= 2 * _info.Holders.Count) { return false; }
+        _avoided = link;
+        return true;
+    }
+
+    /// <summary>Returns the flags that say how the OSD at <paramref name="link"/> is to serve a request.</summary>
+    private DataFlags RouteFlags(OsdLink link, long now)
+    {
+        if (link != _link) { return DataFlags.AnyReplica; }
+        if (_avoided is null) { return DataFlags.None; }
+        if (!_avoided.Watch.IsCutOff(now)) { _avoided = null; }
+        return _avoided is not null && (link.Features & DataAbilities.HalfFailures) != 0 ? DataFlags.Forward
+            : DataFlags.None;
+    }
+
+    /// <summary>Learns from the target's answer whether the avoided OSD still leads.</summary>
+    private void OnDetourAnswered(in DataReply reply)
+    {
+        bool isLeader = (reply.Flags & DataReplyFlags.Forwarded) != 0 && reply.LeaderHint == _avoided!.Osd;
+        if (isLeader) { _avoided!.Watch.Trust.OnForwarded(); } else { _avoided = null; }
+    }
+
     /// <summary>Moves on from a target that does not serve the PG, to the OSD that it named or to the next member.
     /// Pauses after all have been tried.</summary>
     private void FailOver(OsdId hint, bool hasHint)
     {
         if (_info is null) { return; }
         _failures++;
-        if (hasHint && hint != _target && _info.Has(hint))
+        if (hasHint && hint != _target && _info.Has(hint)
+            && !IsAvoided(_client.LinkOf(hint, _info.Shard), _client.Reactor.NowNanos))
         {
             Aim(hint);
         }

@@ -80,6 +80,7 @@ internal sealed class ClusterSession
             ? new ClientLocation(Config.Client.Host.Length > 0 ? Config.Client.Host : HostName.Full, Config.Client.Rack)
             : null,
         Keys = ImageKeys,
+        Log = _log,
     };
 
     /// <summary>Time left of --timeout, at least 0.</summary>

@@ -123,6 +123,9 @@ internal partial class ClusterScenario : Scenario
         $"{Draw} {_plan}; {Operations} I/Os, {_nextWrite - 1} writes, {Faults} "
         + $"troubles{string.Concat(_keepers.ConvertAll(keeper => $"; {keeper}"))}";
 
+    /// <summary>Called with the latency of each I/O of a client.</summary>
+    public virtual void OnIoEnded(long nanos) { }
+
     public long NextWrite() => _nextWrite++;
 
     public void Note(SimHost host, string text) => World.Trace.Add(World.Now, host.Name, TraceKind.Note, text: text);

@@ -1,6 +1,6 @@
 using Fastblock.Native.Base;
 
-namespace Fastblock.Roles.Shared.Replication;
+namespace Fastblock.Roles.Shared.Replication.Peers;
 
 /// <summary>Holds new entries back while a peer's log is short of room. At full speed the peer would refuse them, fall
 /// behind, and have them read back and sent again and again. Eventually it would need the whole state. The leader does

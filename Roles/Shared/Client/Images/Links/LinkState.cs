@@ -1,6 +1,6 @@
-namespace Fastblock.Roles.Shared.Client.Images;
+namespace Fastblock.Roles.Shared.Client.Images.Links;
 
-/// <summary>State of an <see cref="OsdLink"/>.</summary>
+/// <summary>State of the connection to an OSD.</summary>
 internal enum LinkState : byte
 {
     Up,

@@ -1,0 +1,183 @@
+using System;
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Storage.Device;
+
+namespace Fastblock.Roles.Osd.Outliers;
+
+/// <summary>Judges a shard's device. Reads and writes are judged apart, each beside the peers' times.
+/// <code>
+/// times stand out for some seconds --> trial: requests run alone --they stand out, too--> slow
+/// a request is unanswered for 20 s --> hung, until the device has answered for 10 s
+/// </code>
+/// So load condemns no device, and neither does a slowness that all share.</summary>
+[SuppressMessage("Design",
+    "CA1001", Justification = "The block has a finalizer; a shard lives as long as its process.")]
+internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
+{
+    private const long LookNanos = OutlierWatch.LookNanos;
+    private const int LooksPerSecond = (int)(Units.NanosPerSecond / LookNanos);
+    private const int HungLooks = 20 * LooksPerSecond;
+    private const int BackLooks = 10 * LooksPerSecond;
+    private const int TrialLooks = 2 * LooksPerSecond;
+
+    /// <summary>Looks between two trials, unless the device gets much worse. A trial costs throughput.</summary>
+    private const int RestLooks = 10 * LooksPerSecond;
+
+    /// <summary>Looks without a request after which the last time no longer counts.</summary>
+    private const int StaleLooks = 10 * LooksPerSecond;
+
+    /// <summary>Suspicion from which a trial begins. A look adds 1 to 5, by how slow the device is.</summary>
+    private const int TrialSuspicion = 25;
+
+    /// <summary>Time from which a device is slow although no peer has told its own. No working one takes that
+    /// long.</summary>
+    private const long LoneLimitNanos = 2 * Units.NanosPerSecond;
+
+    private readonly AlignedMemory _block = new(Units.BlockBytes);
+    private readonly Kind _reads = new(meter.Reads, "read");
+    private readonly Kind _writes = new(meter.Writes, "write");
+    private Kind? _tried;
+    private int _trialLooks;
+    private int _restLooks;
+    private long _triedAtNanos; // the time of the tried kind when its trial began
+    private int _answeringLooks;
+    private bool _isProbing;
+
+    /// <summary>Recent time of a request, unfinished ones included; 0 = there has been none of late.</summary>
+    public long ReadNanos => _reads.Nanos;
+
+    /// <inheritdoc cref="ReadNanos"/>
+    public long WriteNanos => _writes.Nanos;
+
+    public bool IsHung { get; private set; }
+
+    /// <summary>Takes the times of the last interval.</summary>
+    /// <param name="isTimed">False if this process has stood still, so that they say nothing.</param>
+    /// <param name="waitsForRoom">True if writes may wait for room in a file system, and not for the device.</param>
+    public void Measure(bool isTimed, bool waitsForRoom)
+    {
+        meter.StartHeld();
+        _reads.Look(isTimed, mayWait: false);
+        _writes.Look(isTimed, waitsForRoom);
+        int stuck = Math.Max(_reads.StuckLooks, _writes.StuckLooks);
+        _answeringLooks = stuck >= HungLooks ? 0 : Math.Min(_answeringLooks + 1, BackLooks);
+        IsHung = (stuck >= HungLooks && !Sabotage.Is(SabotageKind.HungDeviceStaysUp))
+            || (IsHung && (_answeringLooks < BackLooks || stuck >= TrialLooks));
+        if (!isTimed) { EndTrial(); }
+        if (_reads.IdleLooks >= LooksPerSecond) { Probe(); }
+    }
+
+    /// <summary>Compares the device with those of the peers.</summary>
+    /// <param name="floorNanos">Time below which no device is slow.</param>
+    /// <param name="peersRead">Median of the peers; null = none has told one.</param>
+    /// <returns>The finding in words if a trial has just found the device slow; else null.</returns>
+    public string? Judge(long floorNanos, long? peersRead, long? peersWrite)
+    {
+        _reads.Compare(floorNanos, peersRead);
+        _writes.Compare(floorNanos, peersWrite);
+        if (_tried is { } tried) { return GoOn(tried); }
+        _restLooks = Math.Max(0, _restLooks - 1);
+        Kind suspect = (_writes.Suspicion, _writes.Nanos).CompareTo((_reads.Suspicion, _reads.Nanos)) > 0 ? _writes
+            : _reads;
+        if (suspect.Suspicion < TrialSuspicion || (_restLooks > 0 && suspect.Nanos / 4 < _triedAtNanos))
+        {
+            return null;
+        }
+        if (Sabotage.Is(SabotageKind.ShunWithoutTrial)) { return suspect.Describe(suspect.Nanos); }
+        (_tried, _trialLooks, _triedAtNanos) = (suspect, 0, suspect.Nanos);
+        meter.BeginTrial(suspect.Times);
+        if (suspect == _reads) { Probe(); }
+        return null;
+    }
+
+    /// <summary>Ends a running trial without a finding.</summary>
+    public void EndTrial()
+    {
+        _tried = null;
+        meter.EndTrial();
+    }
+
+    private string? GoOn(Kind tried)
+    {
+        bool isCertain = tried.Times.LoneNanos / DeviceMeter.TrialRequests > tried.LimitNanos;
+        if (meter.IsInTrial && !isCertain && ++_trialLooks < TrialLooks) { return null; }
+        // The request in flight counts, too. If the queue has not even drained, it is the only one.
+        long sum = tried.Times.LoneNanos + (meter.IsInTrial ? tried.StuckLooks * LookNanos : 0);
+        int count = tried.Times.LoneCount + (meter.IsInTrial && tried.StuckLooks > 0 ? 1 : 0);
+        long nanos = count >= 3 || sum >= 2 * LookNanos ? sum / count : 0; // one slowish request proves nothing
+        EndTrial();
+        // A trial without requests of its kind is repeated when there are some.
+        if (count > 0) { _restLooks = RestLooks; } else { tried.Suspicion = 0; }
+        if (nanos > tried.LimitNanos) { return tried.Describe(nanos); }
+        if (count >= DeviceMeter.TrialRequests) { Reached.Mark("osd: a busy device passes its trial"); }
+        return null;
+    }
+
+    private void Probe()
+    {
+        if (!_isProbing) { ProbeAsync().Start(); }
+    }
+
+    /// <summary>Reads a block that was written: a hole of a sparse file would not reach the device. Repeats that
+    /// during a trial of reads.</summary>
+    private async ReactorTask ProbeAsync()
+    {
+        _isProbing = true;
+        do
+        {
+            // an error does not matter here: clients' reads will hit it, too
+            _ = await _block.Request(IoKind.Read, 0, 0, Units.BlockBytes).RunAsync(part);
+        }
+        while (_tried == _reads && meter.IsInTrial && meter.Reads.InFlight == 0);
+        _isProbing = false;
+    }
+
+    /// <summary>Reads or writes.</summary>
+    private sealed class Kind(DeviceTimes times, string name)
+    {
+        private long? _peersNanos;
+
+        public DeviceTimes Times => times;
+
+        /// <summary>Rises at once, and falls within a second or two.</summary>
+        public long Nanos { get; private set; }
+
+        /// <summary>Time above which the device stands out.</summary>
+        public long LimitNanos { get; private set; }
+
+        public int StuckLooks { get; private set; }
+
+        /// <summary>Looks since a request has ended or was seen waiting.</summary>
+        public int IdleLooks { get; private set; }
+
+        public int Suspicion { get; set; }
+
+        public void Look(bool isTimed, bool mayWait)
+        {
+            long? mean = times.Look();
+            StuckLooks = mayWait ? 0 : Math.Min(times.StuckLooks, StuckLooks + 1);
+            bool isIdle = (mean is null && StuckLooks == 0) || !isTimed || mayWait;
+            IdleLooks = isIdle ? Math.Min(IdleLooks + 1, StaleLooks) : 0;
+            long now = Math.Max(Math.Max(mean ?? 0, StuckLooks * LookNanos), 1);
+            Nanos = IdleLooks == StaleLooks ? 0 : isIdle ? Nanos : Math.Max(now, (Nanos + now) / 2);
+        }
+
+        public void Compare(long floorNanos, long? peersNanos)
+        {
+            _peersNanos = peersNanos;
+            LimitNanos = Sabotage.Is(SabotageKind.ShunWithoutPeers) ? floorNanos
+                : Math.Max(floorNanos, peersNanos * HostFigures.OutlierFactor ?? LoneLimitNanos);
+            int step = Nanos > LimitNanos ? (int)Math.Min(Nanos / floorNanos, 5) : -1;
+            Suspicion = Math.Clamp(Suspicion + step, 0, TrialSuspicion);
+        }
+
+        public string Describe(long nanos) => $"its device takes {Millis(nanos)} ms for a {name}"
+            + (_peersNanos is { } peers ? $", those of its peers {Millis(peers)} ms" : "");
+
+        private static string Millis(long nanos) => ((double)nanos / Units.NanosPerMilli)
+            .ToString(nanos < 10 * Units.NanosPerMilli ? "0.0" : "0", CultureInfo.InvariantCulture);
+    }
+}

@@ -1,0 +1,280 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Replication;
+using Fastblock.Roles.Shared.Replication.Peers;
+using Fastblock.Storage.Device;
+
+namespace Fastblock.Roles.Osd.Outliers;
+
+/// <summary>Finds out whether this shard is much worse than its peers, and then keeps leaderships away from it: the
+/// shard is <em>shunned</em>. It judges its device itself. Its peers judge how promptly and how steadily it answers.
+/// All exchange <see cref="Vitals"/>, so no monitor is needed. docs/decisions/outliers.md.</summary>
+internal sealed class OutlierWatch
+{
+    /// <summary>Interval of looks and questions. A multiple of the Raft heartbeat's, to share its wake-ups.</summary>
+    public const long LookNanos = 200 * Units.NanosPerMilli;
+
+    /// <summary>Bytes per second from which a shard that has twice its peers' load may answer late.</summary>
+    private const long BusyLoad = 32 * Units.MiB;
+
+    private readonly PgShard _shard;
+    private readonly Log _log;
+    private readonly DeviceWatch _device;
+    private readonly CallbackTimer _timer;
+    private readonly OrderedTable<NodeId, PeerVitals> _peers = new();
+    private readonly HostFigures _figures = new();
+    private readonly Probation _probation = new();
+    private readonly ulong _run;
+    private long _lookedAt;
+    private long _lateNanos; // mean delay of the looks
+    private long _countedBytes;
+    private long _load;
+    private OsdTrouble _cause;
+    private string _finding = "";
+    private bool _isEnding;
+
+    public OutlierWatch(PgShard shard, DeviceMeter meter, Log log)
+    {
+        (_shard, _log) = (shard, log);
+        _device = new DeviceWatch(meter, shard.Layout.Part);
+        _timer = new CallbackTimer(Look);
+        _run = shard.Reactor.Prng.Next() | 1;
+    }
+
+    /// <inheritdoc cref="OsdOptions.OutlierNanos"/>
+    public long FloorNanos { get; set; }
+
+    /// <summary>False for an OSD that acts like an older version.</summary>
+    public bool TellsPeers { get; init; } = true;
+
+    /// <summary>Called after each look.</summary>
+    public Action<long>? OnLooked { get; init; }
+
+    /// <summary>The shard's condition, for the monitors.</summary>
+    public OsdTrouble Trouble { get; private set; }
+
+    /// <summary>Figures of <see cref="Trouble"/> in words.</summary>
+    public string Finding => Trouble is OsdTrouble.None ? "" : _finding;
+
+    /// <inheritdoc cref="DeviceWatch.IsHung"/>
+    public bool IsHung => _device.IsHung;
+
+    /// <inheritdoc cref="DeviceWatch.ReadNanos"/>
+    public long ReadNanos => _device.ReadNanos;
+
+    /// <inheritdoc cref="DeviceWatch.ReadNanos"/>
+    public long WriteNanos => _device.WriteNanos;
+
+    private RaftHost Host => _shard.Host;
+
+    public void Start()
+    {
+        _lookedAt = _shard.Reactor.NowNanos;
+        Arm(_lookedAt);
+    }
+
+    public void Stop()
+    {
+        _shard.Reactor.Disarm(_timer);
+        _device.EndTrial();
+    }
+
+    /// <summary>Tells the peers that this OSD was asked to stop.</summary>
+    public void AnnounceEnd()
+    {
+        _isEnding = true;
+        foreach (PeerVitals peer in _peers.Values) { Ask(peer, _shard.Reactor.NowNanos); }
+    }
+
+    /// <summary>Returns the peers whose connections come up, and then do not carry a large frame.</summary>
+    public List<uint> PeersLosingLargePackets()
+    {
+        List<uint> ids = [];
+        foreach (PeerVitals peer in _peers.Values)
+        {
+            if (peer.LosesLargePackets) { ids.Add(peer.Link.Id.Value); }
+        }
+        return ids;
+    }
+
+    /// <returns>False if the frame is malformed.</returns>
+    public bool OnVitals(PeerLink link, in Frame frame)
+    {
+        if (frame.PayloadBytes > 0 || !Vitals.TryRead(frame.Body, out Vitals vitals)) { return false; }
+        long now = _shard.Reactor.NowNanos;
+        PeerVitals peer = PeerOf(link);
+        peer.OnVitals(in vitals, now, isTimed: now - _lookedAt < 2 * LookNanos);
+        Follow(peer, now);
+        if (vitals.Has(VitalFlags.IsAnswer)) { return true; }
+        Span<byte> body = stackalloc byte[Vitals.SizeBytes];
+        Own(peer, vitals.Stamp, VitalFlags.IsAnswer).Write(body);
+        _ = link.TrySend(FrameType.Vitals, body); // a full queue is a reason to count as silent
+        return true;
+    }
+
+    private void Arm(long now) => _shard.Reactor.Arm(_timer, now - (now % LookNanos) + LookNanos);
+
+    private void Look(long now)
+    {
+        long late = now - (_lookedAt - (_lookedAt % LookNanos) + LookNanos);
+        _lateNanos += (Math.Min(late, LookNanos) - _lateNanos) / 8;
+        long bytes = _shard.Counters.ReadBytes + _shard.Counters.WriteBytes - _shard.Counters.ZeroedBytes;
+        _load += (((bytes - _countedBytes) * (Units.NanosPerSecond / LookNanos)) - _load) / 8;
+        (_countedBytes, _lookedAt) = (bytes, now);
+        _device.Measure(isTimed: late < LookNanos, _shard.WaitsForRoom);
+        LookAtPeers(now);
+        Decide(now);
+        foreach (PeerVitals peer in _peers.Values) { Ask(peer, now); }
+        if (Host.IsShunned)
+        {
+            Host.LetOthersLead();
+            _shard.GiveUpStuckReads();
+        }
+        OnLooked?.Invoke(now);
+        Arm(now);
+    }
+
+    private void LookAtPeers(long now)
+    {
+        foreach (PeerLink link in Host.Links)
+        {
+            if (link.IsUp && TakesVitals(link)) { _ = PeerOf(link); }
+        }
+        string own = _shard.Map.TryGetOsd(_shard.Identity.Id, out OsdInfo? self) ? self.Host : "";
+        foreach (PeerVitals peer in _peers.Values)
+        {
+            bool isKnown = _shard.Map.TryGetOsd(new OsdId(peer.Link.Id.Value), out OsdInfo? osd);
+            peer.Host = isKnown && osd!.Host != own ? osd.Host : "";
+            if (peer.IsFresh) { _figures.Add(peer.Host, peer.TripNanos); }
+        }
+        long lagNanos = _figures.TakeMajority() is { } usual && FloorNanos > 0
+            ? Math.Max(FloorNanos, usual * HostFigures.OutlierFactor) : long.MaxValue;
+        int outageLooks = (int)((Host.ElectionTimeoutNanos + LookNanos - 1) / LookNanos);
+        for (int i = _peers.Count - 1; i >= 0; i--)
+        {
+            PeerVitals peer = _peers.Values[i];
+            if (TakesVitals(peer.Link))
+            {
+                peer.Look(now, outageLooks, lagNanos);
+                Follow(peer, now);
+                continue;
+            }
+            _ = _peers.Remove(peer.Link.Id, out _); // it came back as an older version
+            Host.SetCondition(peer.Link, default);
+        }
+    }
+
+    /// <summary>Tells the groups how to treat a peer.</summary>
+    private void Follow(PeerVitals peer, long now) => Host.SetCondition(peer.Link, new PeerCondition(
+        IsShunned: peer.Told.Has(VitalFlags.SenderIsShunned),
+        IsSlow: peer.Told.Has(VitalFlags.SenderIsSlow),
+        IsOnProbation: FloorNanos > 0 && peer.IsOnProbation(now) && !Sabotage.Is(SabotageKind.FlappingOsdLeads),
+        IsAway: peer.IsAway,
+        IsSilent: peer.IsSilent));
+
+    private void Decide(long now)
+    {
+        OsdTrouble trouble = FloorNanos > 0 ? FindTrouble(now) : OsdTrouble.None;
+        if (FloorNanos == 0) { _device.EndTrial(); }
+        if (trouble == Trouble) { return; }
+        Trouble = trouble;
+        Host.SetShunned(trouble is not OsdTrouble.None && !Sabotage.Is(SabotageKind.OutlierLeads));
+        _shard.ReportSoon();
+        int shard = Host.Options.Shard;
+        if (trouble is OsdTrouble.None) { _log.Info($"shard {shard} has been well for a while, and may lead again"); }
+        else if (trouble is not OsdTrouble.Probation)
+        {
+            Reached.Mark("osd: an outlier is shunned");
+            _log.Warn($"shard {shard} leads only where no other OSD can: {_finding}");
+        }
+    }
+
+    private OsdTrouble FindTrouble(long now)
+    {
+        // A reactor that gets little processor time sees its device's answers late.
+        long floor = Math.Max(FloorNanos, 4 * _lateNanos);
+        string? slow = _device.Judge(floor, MedianOf(static told => told.ReadNanos),
+            MedianOf(static told => told.WriteNanos));
+        if (slow is not null) { OnTrouble(OsdTrouble.Slow, slow, now); }
+        else if (MostSay(VitalFlags.ReceiverLags) && !IsBusy())
+        {
+            bool isDevice = _cause is OsdTrouble.Slow && _probation.IsRecent(now);
+            if (!isDevice) { OnTrouble(OsdTrouble.Lagging, "it answers other OSDs much later than its peers do", now); }
+        }
+        if (_probation.IsRecent(now)) { return _cause; }
+        if (MostSay(VitalFlags.ReceiverFlaps))
+        {
+            _finding = "other OSDs have lost it twice or more within two minutes";
+            return OsdTrouble.Flapping;
+        }
+        return _probation.IsOn(now) || MostSay(VitalFlags.ReceiverOnProbation) ? OsdTrouble.Probation : OsdTrouble.None;
+    }
+
+    private void OnTrouble(OsdTrouble cause, string finding, long now)
+    {
+        (_cause, _finding) = (cause, finding);
+        _probation.OnTrouble(now);
+    }
+
+    /// <summary>True if the shard has so much more to do than its peers that late answers are no fault.</summary>
+    private bool IsBusy() => _load >= BusyLoad && _load > 2 * (MedianOf(static told => told.Load) ?? 0);
+
+    /// <summary>Returns the median of the peers that have the figure.</summary>
+    private long? MedianOf(Func<Vitals, long> figure)
+    {
+        foreach (PeerVitals peer in _peers.Values)
+        {
+            if (peer.IsFresh && figure(peer.Told) > 0) { _figures.Add(peer.Host, figure(peer.Told)); }
+        }
+        return _figures.TakeMedian();
+    }
+
+    /// <summary>True if most other hosts hold this opinion, and at least two. One host may itself be at
+    /// fault.</summary>
+    private bool MostSay(VitalFlags opinion)
+    {
+        foreach (PeerVitals peer in _peers.Values)
+        {
+            if (peer.IsFresh) { _figures.Add(peer.Host, peer.Told.Has(opinion) ? 1 : 0); }
+        }
+        return _figures.TakeMajority() == 1;
+    }
+
+    private void Ask(PeerVitals peer, long now)
+    {
+        if (!peer.Link.IsUp) { return; }
+        bool isPadded = peer.NeedsPadding;
+        Span<byte> body = isPadded ? new byte[Vitals.PaddedBytes] : stackalloc byte[Vitals.SizeBytes];
+        Own(peer, now, VitalFlags.None).Write(body);
+        if (peer.Link.TrySend(FrameType.Vitals, body) == Errno.None && isPadded) { peer.OnPaddedQuestion(); }
+    }
+
+    private Vitals Own(PeerVitals to, long stamp, VitalFlags flags) => new()
+    {
+        Flags = flags | to.Opinion(_shard.Reactor.NowNanos)
+            | (Host.IsShunned ? VitalFlags.SenderIsShunned : VitalFlags.None)
+            | (Trouble is OsdTrouble.Slow or OsdTrouble.Lagging ? VitalFlags.SenderIsSlow : VitalFlags.None)
+            | (_isEnding ? VitalFlags.SenderIsEnding : VitalFlags.None),
+        Stamp = stamp,
+        Run = _run,
+        ReadNanos = _device.ReadNanos,
+        WriteNanos = _device.WriteNanos,
+        Load = _load,
+    };
+
+    private bool TakesVitals(PeerLink link) => TellsPeers && (link.Features & OsdAbilities.HalfFailures) > 0;
+
+    private PeerVitals PeerOf(PeerLink link)
+    {
+        if (!_peers.TryGetValue(link.Id, out PeerVitals? peer)) { _peers.Add(link.Id, peer = new PeerVitals(link)); }
+        return peer;
+    }
+}
