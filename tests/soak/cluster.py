@@ -99,15 +99,15 @@ class Cluster:
         self.commands[name] = [*self.enter(name), BINARY, *arguments, "--config", self.config]
         self.restart(name)
 
-    def restart(self, name):
+    def restart(self, name: str) -> None:
         with open(self.path(name + ".log"), "a") as log:
             self.processes[name] = subprocess.Popen(self.commands[name], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                                     start_new_session=True)
 
-    def signal(self, name, number):
+    def signal(self, name: str, number: int) -> None:
         self.processes[name].send_signal(number)
 
-    def kill(self, name):
+    def kill(self, name: str) -> None:
         self.signal(name, signal.SIGKILL)
         self.processes[name].wait()
 
@@ -135,7 +135,7 @@ class Cluster:
                 raise RuntimeError(f"waited {seconds} s for {what}; logs are in {self.folder}")
             time.sleep(0.1)
 
-    def cut(self, node, others, hears=True, speaks=True):
+    def cut(self, node: str, others: list[str], hears: bool = True, speaks: bool = True) -> None:
         """Packets between a node and the others vanish: those to it, those from it, or both."""
         for other in others:
             if hears:

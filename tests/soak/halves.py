@@ -35,7 +35,7 @@ class Lab(Cluster):
         self.slowfs: subprocess.Popen[bytes] | None = None
         self.is_over = threading.Event()
         self.harms: list[threading.Thread] = []
-        super().__init__(mons=1, osds=3, size="2G", extra=["nbd"], network=network)
+        super().__init__(mons=1, osds=3, size="2G", extra=["nbd", "nvmf"], network=network)
         self.cli("pool", "create", "vol", "--pgs", "32", "--object-size", "1M")
         self.cli("image", "create", "vol/load", "--size", f"{IMAGE_MIB}M")
         self.until(self.is_whole, "all PGs to be clean")
@@ -120,6 +120,22 @@ def cut_owner_off(lab: Lab) -> None:
     lab.harms[-1].start()
 
 
+def serve_without_key(lab: Lab, program_hangs: bool) -> None:
+    """Gives a gateway a volume whose key it lacks, or whose key program hangs."""
+    os.makedirs(lab.path("keys/vol"))
+    program = lab.path("keys/vol/secret")
+    if program_hangs:
+        with open(program, "w") as file:
+            file.write('#!/bin/sh\n[ ! -e "$0.hangs" ] || sleep 45\ncat\n')
+        os.chmod(program, 0o700)
+    key = lab.path("keys" if program_hangs else "elsewhere.key")
+    lab.cli("image", "create", "vol/secret", "--size", "16M", "--encrypt", "--image-key", key)
+    open(program + ".hangs", "w").close()
+    lab.cli("subsystem", "create", "s", "--allow", "any")
+    lab.cli("subsystem", "add", "s", "vol/secret")
+    lab.start("nvmf", "nvmf", "--listen", f"{lab.address('nvmf')}:4420", "--image-key", lab.path("keys"))
+
+
 LARGE = "meta length > 1200"
 ROWS = [
     Row("disk hangs", "OSD_HUNG", lambda lab: lab.delay(-1), slow_disks=True),
@@ -137,6 +153,8 @@ ROWS = [
     Row("host drops large packets", "LARGE_PACKETS_LOST", lambda lab: lab.drop(others(lab), LARGE)),
     Row("host loses 10 %", "OSD_LAGGING", lambda lab: lab.drop(others(lab), "numgen random mod 100 < 10")),
     Row("owner reaches no monitor", "OWNER_CUT_OFF", cut_owner_off),
+    Row("gateway lacks a key", "VOLUME_UNAVAILABLE", lambda lab: serve_without_key(lab, program_hangs=False)),
+    Row("key program hangs", "KEY_PROGRAM_HUNG", lambda lab: serve_without_key(lab, program_hangs=True)),
 ]
 
 

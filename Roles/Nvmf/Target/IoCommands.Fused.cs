@@ -47,7 +47,7 @@ internal sealed partial class IoCommands
         return false;
     }
 
-    private ushort CheckPair(NvmeRequest first, NvmeRequest second)
+    private static ushort CheckPair(NvmeRequest first, NvmeRequest second)
     {
         long bytes = (long)first.Command.Blocks * Units.SectorBytes;
         if (first.Command.Opcode != NvmeOpcode.Compare || second.Command.Opcode != NvmeOpcode.Write)

@@ -7,15 +7,15 @@ using Xunit;
 
 namespace Fastblock.Tests.E2e.Lint;
 
-/// <summary>Scripts pass the usual linter of their language, and Python its type checker. Scripts of release 0.2.0 are
-/// exempt.</summary>
+/// <summary>Scripts pass the usual linter of their language, and Python its type checker. The listed scripts of release
+/// 0.2.0 are exempt.</summary>
 public sealed class LintTests
 {
     private static readonly string[] Exempt =
     [
         "arm64-steps.sh", "arm64.sh", "boot.sh", "budgets.py", "cluster.py", "common.sh", "debian.sh", "disk.sh",
         "doctor.sh", "failover.py", "guest.sh", "hosts.py", "manyclients.py", "manypgs.py", "memory.py",
-        "neighbour.py", "netlab.sh", "nvmf.py", "nvmf.sh", "pack.sh", "recovery.py", "released.sh", "soak.py",
+        "neighbour.py", "netlab.sh", "nvmf.py", "nvmf.sh", "pack.sh", "recovery.py", "soak.py",
         "spdk-steps.sh", "spdk.sh", "spread.sh", "start.py", "systemd.sh", "tab.py", "upgrade.py", "vhost.py",
         "vstart.py",
     ];
@@ -36,7 +36,7 @@ public sealed class LintTests
             .SelectMany(folder => Directory.GetFiles(RepositoryFiles.PathOf(folder), $"*.{extension}",
                 SearchOption.AllDirectories))
             .Where(path => !Exempt.Contains(Path.GetFileName(path), StringComparer.Ordinal))];
-        if (files.Length == 0) { throw new CannotRunHereException($"there is no new .{extension} file"); }
+        Assert.NotEmpty(files);
         CommandResult result = Shell.Run(program, [.. options, .. files]);
         Assert.True(result.Code == 0, result.Output + result.Error);
     }
