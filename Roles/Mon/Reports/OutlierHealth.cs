@@ -118,7 +118,8 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
                 continue;
             }
             SortedSet<uint> osds = [.. client.Load.CutOff];
-            _ = osds.RemoveWhere(id => !Map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.Up);
+            _ = osds.RemoveWhere(id => !Map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.Up
+                || WaitsForDevice(osd));
             string who = client.Generation == 0 ? client.Description : ImageUsers.OwnerOf(image);
             if (osds.Count > 0) { found.Add($"{Describe(view, image, who)} does not reach {PeerVotes.ListOf(osds)}"); }
         }

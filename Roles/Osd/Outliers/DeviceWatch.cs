@@ -32,8 +32,11 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
     /// <summary>Suspicion from which a trial begins. A look adds 1 to 5, by how slow the device is.</summary>
     private const int TrialSuspicion = 25;
 
-    /// <summary>Time from which a device is slow although no peer has told its own. No working one takes that
-    /// long.</summary>
+    /// <summary>Time for each point of suspicion in a look.</summary>
+    private const long SuspicionNanos = 20 * Units.NanosPerMilli;
+
+    /// <summary>Time that no working device takes. It is the limit if no peer has told a time, and the highest
+    /// floor.</summary>
     private const long LoneLimitNanos = 2 * Units.NanosPerSecond;
 
     private readonly AlignedMemory _block = new(Units.BlockBytes);
@@ -76,13 +79,15 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
     /// <returns>The finding in words if a trial has just found the device slow; else null.</returns>
     public string? Judge(long floorNanos, long? peersRead, long? peersWrite)
     {
+        floorNanos = Math.Min(floorNanos, LoneLimitNanos);
         _reads.Compare(floorNanos, peersRead);
         _writes.Compare(floorNanos, peersWrite);
         if (_tried is { } tried) { return GoOn(tried); }
         _restLooks = Math.Max(0, _restLooks - 1);
         Kind suspect = (_writes.Suspicion, _writes.Nanos).CompareTo((_reads.Suspicion, _reads.Nanos)) > 0 ? _writes
             : _reads;
-        if (suspect.Suspicion < TrialSuspicion || (_restLooks > 0 && suspect.Nanos / 4 < _triedAtNanos))
+        if (suspect.Suspicion < TrialSuspicion || suspect.IdleLooks > 0
+            || (_restLooks > 0 && suspect.Nanos / 4 < _triedAtNanos))
         {
             return null;
         }
@@ -103,14 +108,16 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
     private string? GoOn(Kind tried)
     {
         bool isCertain = tried.Times.LoneNanos / DeviceMeter.TrialRequests > tried.LimitNanos;
-        if (meter.IsInTrial && !isCertain && ++_trialLooks < TrialLooks) { return null; }
+        if (meter.IsInTrial && !isCertain && tried.IdleLooks < LooksPerSecond && ++_trialLooks < TrialLooks)
+        {
+            return null;
+        }
         // The request in flight counts, too. If the queue has not even drained, it is the only one.
         long sum = tried.Times.LoneNanos + (meter.IsInTrial ? tried.StuckLooks * LookNanos : 0);
         int count = tried.Times.LoneCount + (meter.IsInTrial && tried.StuckLooks > 0 ? 1 : 0);
         long nanos = count >= 3 || sum >= 2 * LookNanos ? sum / count : 0; // one slowish request proves nothing
         EndTrial();
-        // A trial without requests of its kind is repeated when there are some.
-        if (count > 0) { _restLooks = RestLooks; } else { tried.Suspicion = 0; }
+        _restLooks = RestLooks;
         if (nanos > tried.LimitNanos) { return tried.Describe(nanos); }
         if (count >= DeviceMeter.TrialRequests) { Reached.Mark("osd: a busy device passes its trial"); }
         return null;
@@ -153,7 +160,7 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
         /// <summary>Looks since a request has ended or was seen waiting.</summary>
         public int IdleLooks { get; private set; }
 
-        public int Suspicion { get; set; }
+        public int Suspicion { get; private set; }
 
         public void Look(bool isTimed, bool mayWait)
         {
@@ -170,7 +177,8 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
             _peersNanos = peersNanos;
             LimitNanos = Sabotage.Is(SabotageKind.ShunWithoutPeers) ? floorNanos
                 : Math.Max(floorNanos, peersNanos * HostFigures.OutlierFactor ?? LoneLimitNanos);
-            int step = Nanos > LimitNanos ? (int)Math.Min(Nanos / floorNanos, 5) : -1;
+            // One slow request and then none is no pattern.
+            int step = Nanos <= LimitNanos ? -1 : IdleLooks > 0 ? 0 : (int)Math.Clamp(Nanos / SuspicionNanos, 1, 5);
             Suspicion = Math.Clamp(Suspicion + step, 0, TrialSuspicion);
         }
 

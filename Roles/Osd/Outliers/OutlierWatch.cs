@@ -113,6 +113,7 @@ internal sealed class OutlierWatch
         PeerVitals peer = PeerOf(link);
         peer.OnVitals(in vitals, now, isTimed: now - _lookedAt < 2 * LookNanos);
         Follow(peer, now);
+        link.TakesOverwrites = vitals.Has(VitalFlags.SenderTakesOverwrites);
         if (vitals.Has(VitalFlags.IsAnswer)) { return true; }
         Span<byte> body = stackalloc byte[Vitals.SizeBytes];
         Own(peer, vitals.Stamp, VitalFlags.IsAnswer).Write(body);
@@ -182,8 +183,7 @@ internal sealed class OutlierWatch
 
     private void Decide(long now)
     {
-        OsdTrouble trouble = FloorNanos > 0 ? FindTrouble(now) : OsdTrouble.None;
-        if (FloorNanos == 0) { _device.EndTrial(); }
+        OsdTrouble trouble = FindTrouble(now);
         if (trouble == Trouble) { return; }
         Trouble = trouble;
         Host.SetShunned(trouble is not OsdTrouble.None && !Sabotage.Is(SabotageKind.OutlierLeads));
@@ -200,7 +200,7 @@ internal sealed class OutlierWatch
     private OsdTrouble FindTrouble(long now)
     {
         // A reactor that gets little processor time sees its device's answers late.
-        long floor = Math.Max(FloorNanos, 4 * _lateNanos);
+        long floor = Math.Max(FloorNanos > 0 ? FloorNanos : long.MaxValue, 4 * _lateNanos);
         string? slow = _device.Judge(floor, MedianOf(static told => told.ReadNanos),
             MedianOf(static told => told.WriteNanos));
         if (slow is not null) { OnTrouble(OsdTrouble.Slow, slow, now); }
@@ -245,7 +245,7 @@ internal sealed class OutlierWatch
         {
             if (peer.IsFresh) { _figures.Add(peer.Host, peer.Told.Has(opinion) ? 1 : 0); }
         }
-        return _figures.TakeMajority() == 1;
+        return _figures.TakeMajority() == 1 && FloorNanos > 0;
     }
 
     private void Ask(PeerVitals peer, long now)
@@ -262,6 +262,7 @@ internal sealed class OutlierWatch
         Flags = flags | to.Opinion(_shard.Reactor.NowNanos)
             | (Host.IsShunned ? VitalFlags.SenderIsShunned : VitalFlags.None)
             | (Trouble is OsdTrouble.Slow or OsdTrouble.Lagging ? VitalFlags.SenderIsSlow : VitalFlags.None)
+            | (Host.TakesOverwrites ? VitalFlags.SenderTakesOverwrites : VitalFlags.None)
             | (_isEnding ? VitalFlags.SenderIsEnding : VitalFlags.None),
         Stamp = stamp,
         Run = _run,

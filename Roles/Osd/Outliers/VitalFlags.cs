@@ -28,4 +28,7 @@ internal enum VitalFlags : ulong
 
     /// <summary>The sender gives the receiver no leadership yet, because of such outages.</summary>
     ReceiverOnProbation = 64,
+
+    /// <summary>As in a Raft frame. Groups whose writes are refused for lack of room rest, and send none.</summary>
+    SenderTakesOverwrites = 128,
 }

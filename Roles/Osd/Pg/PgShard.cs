@@ -106,7 +106,12 @@ internal abstract class PgShard
     /// <summary>Passes a client's operation to its PG.</summary>
     public void OnDataRequest(ClientLink link, in DataRequest request, PooledBuffer? payload)
     {
-        if ((request.Flags & DataFlags.WithoutMonitors) != 0) { OnOwnerSign(request.Image, request.OwnerGeneration); }
+        // The client's rights were checked for the PG's pool.
+        if ((request.Flags & DataFlags.WithoutMonitors) != 0 && Map.TryGetImage(request.Image, out ImageInfo? image)
+            && image.Pool == request.Pg.Pool)
+        {
+            OnOwnerSign(request.Image, request.OwnerGeneration);
+        }
         if (!Replicas.TryGetValue(request.Pg, out PgReplica? pg))
         {
             link.Answer(

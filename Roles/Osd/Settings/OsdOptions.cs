@@ -76,8 +76,8 @@ internal sealed record OsdOptions
     /// <summary>Duration from which a client's operation gets a line in the log; 0 = none does.</summary>
     public long SlowOpNanos { get; init; } = Units.NanosPerSecond;
 
-    /// <summary>Time of a device, or round trip to an OSD, below which it is never an outlier; 0 = no OSD is
-    /// shunned.</summary>
+    /// <summary>Time of a device, or round trip to an OSD, below which it is never an outlier; 0 = only a device
+    /// that takes seconds is one.</summary>
     public long OutlierNanos { get; init; } = 20 * Units.NanosPerMilli;
 
     public long ElectionTimeoutNanos { get; init; } = 500 * Units.NanosPerMilli;

@@ -101,7 +101,8 @@ internal static class ConfigSchema
             c => c.Osd.SlowOpMillis, (c, v) => c with { Osd = c.Osd with { SlowOpMillis = (int)v } }),
         ConfigKey.Integer("osd", "outlier_ms",
             "An OSD gives up its leaderships if its device, or its answers to other OSDs, take longer than this many "
-                + "milliseconds and eight times as long as those of its peers; 0 = never, nor if it flaps.", 0, 60_000,
+                + "milliseconds and eight times as long as those of its peers, or if it flaps; 0 = only if its device "
+                + "takes seconds.", 0, 60_000,
             c => c.Osd.OutlierMillis, (c, v) => c with { Osd = c.Osd with { OutlierMillis = (int)v } }),
         ConfigKey.Text("osd", "metrics_address", "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
             c => c.Osd.MetricsAddress, (c, v) => c with { Osd = c.Osd with { MetricsAddress = v } }, PlaceOrNone),

@@ -47,7 +47,7 @@ internal sealed record OsdConfig
     /// <summary>Duration from which a client's operation gets a line in the log; 0 = never.</summary>
     public int SlowOpMillis { get; init; } = 1000;
 
-    /// <summary>Time below which no device and no OSD is an outlier; 0 = no OSD is shunned.</summary>
+    /// <summary>Time below which no device and no OSD is an outlier; 0 = only a device that takes seconds.</summary>
     public int OutlierMillis { get; init; } = 20;
 
     /// <summary>HTTP endpoint for /metrics and /health; empty = none.</summary>

@@ -33,6 +33,15 @@ public sealed class LinkTrustTests
     }
 
     [Fact]
+    public void The_time_for_which_an_OSD_was_down_is_not_held_against_the_link()
+    {
+        _trust.OnFailed(0, Second);
+        _trust.OnOsdDown(8 * Second);
+        Assert.False(_trust.IsWorthReporting(9 * Second));
+        Assert.True(_trust.IsWorthReporting(13 * Second));
+    }
+
+    [Fact]
     public void A_link_that_was_at_fault_has_to_carry_prompt_probes_for_ten_seconds()
     {
         _trust.OnFailed(0, Second);

@@ -49,6 +49,7 @@ internal sealed class LinkWatch(ImageClient client, OsdLink link) : TimerEntry
     public override void OnTimer(long nowNanos)
     {
         bool isUp = client.Map.TryGetOsd(link.Osd, out OsdInfo? osd) && osd.Up;
+        if (!isUp) { Trust.OnOsdDown(nowNanos); }
         if (!isUp && nowNanos - _wantedNanos >= UnwantedNanos) { Trust.Reset(); }
         if (!Trust.IsCutOff)
         {

@@ -254,6 +254,9 @@ internal sealed partial class PgRequests
                 _client.Stats.WriteChecksumErrors++;
                 op.WantsBounce = true;
                 break;
+            case DataStatus.Again when _avoided is not null:
+                PauseAbout(_client.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
+                break;
             default:
                 _failures++;
                 PauseAbout(BackOff.After(_failures, _client.Options.BackOffMinNanos,

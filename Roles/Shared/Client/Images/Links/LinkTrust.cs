@@ -67,6 +67,9 @@ internal sealed class LinkTrust
         _silences = (nowNanos, _silences.Last);
     }
 
+    /// <summary>Notes that the map has the OSD down: the time so far is not the link's fault.</summary>
+    public void OnOsdDown(long nowNanos) => _cutAt = nowNanos;
+
     public void OnReply() => _failedAt = Never;
 
     /// <summary>Notes that the OSD has answered a request by way of another one.</summary>
