@@ -22,7 +22,8 @@ public sealed class VstartTests
         using VstartCluster cluster = VstartCluster.Start("--size", "1G", "--pgs", "16");
         JsonElement status = cluster.Status();
         Assert.Equal(3, status.GetProperty("osds_up").GetInt32());
-        Assert.Equal(16, status.GetProperty("pgs_active").GetInt32());
+        // A leadership may be on its way to the preferred OSD.
+        Shell.Until("all PGs to be active", () => cluster.Status().GetProperty("pgs_active").GetInt32() == 16);
 
         cluster.Cli("image", "create", "vol/keep", "--size", "64M").Ok();
         JsonElement first = cluster.Cli("bench", "rw", "vol/keep", "--rw", "write", "--bs", "64k", "--qd",

@@ -56,6 +56,11 @@ internal static class CoverageMarks
         "osd: an outlier is shunned",
         "osd: read given up on a slow device",
         "osd: request forwarded to the leader",
+        "osd: a peer's word is overruled",
+        "osd: device is an old copy",
+        "osd: diverged replica given up",
+        "osd: diverged replica kept",
+        "osd: the monitors name a foreign position",
         "osd: block repaired",
         "osd: block taken from another replica",
         "osd: differing block overwritten before its repair",
@@ -134,6 +139,14 @@ internal static class CoverageMarks
     /// <summary>Scenarios of their own get there, and `mixed` seldom or never.</summary>
     private static readonly HashSet<string> NotInMixed =
     [
+        "osd: a peer's word is overruled",
+        "osd: device is an old copy",
+        "osd: diverged replica given up",
+        "osd: diverged replica kept",
+        "osd: the monitors name a foreign position",
+        "client: cut off from an OSD",
+        "osd: a busy device passes its trial",
+        "osd: read given up on a slow device",
         "raft: heartbeat set agreed again",
         "raft: answer of a predecessor ignored",
         "raft: configuration taken back",
