@@ -6,7 +6,8 @@ using Xunit.Abstractions;
 namespace Fastblock.Tests.Sim;
 
 /// <summary>Goal: the simulator notices when a protection is missing. Method: switch one off, and look for a seed that
-/// objects; the same seed must pass with the protection in place.</summary>
+/// objects; the same seed must pass with the protection in place. Defects that few seeds notice are in
+/// tests/soak/defects.sh.</summary>
 public sealed class BrokenVariantTests(ITestOutputHelper output)
 {
     [Theory]
@@ -99,7 +100,6 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("atomic", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.RepairFromAnotherVersion), 288, 400)]
     [InlineData(nameof(SabotageKind.ScrubAtDifferentIndexes), 1, 100)]
     public void The_damage_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("damage", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
@@ -108,11 +108,6 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.RewriteWithoutWaiting), 1, 100)]
     public void The_differ_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("differ", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
-
-    [Theory]
-    [InlineData(nameof(SabotageKind.CutsForgotten), 27, 700)]
-    public void The_images_scenario_notices(string kind, ulong first, ulong last) =>
-        Expect(FixedSeeds.FindBug("images", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     /// <summary>Few seeds: the scenario is made for it.</summary>
     [Theory]
@@ -129,16 +124,9 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("tight", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.FollowersAheadOfLeader), 32, 130)]
     [InlineData(nameof(SabotageKind.EarlyWriteRead), 1, 40)]
-    [InlineData(nameof(SabotageKind.EarlyWriteMoved), 95, 160)]
     public void The_slow_disk_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("slowdisks", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
-
-    [Theory]
-    [InlineData(nameof(SabotageKind.StaleMapTaken), 95, 300)]
-    public void The_late_map_scenario_notices(string kind, ulong first, ulong last) =>
-        Expect(FixedSeeds.FindBug("latemaps", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
     [InlineData(nameof(SabotageKind.OldStoreServes), 1, 20)]
@@ -159,7 +147,6 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("crashes", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.RemovedTakesPart), 162, 400)]
     [InlineData(nameof(SabotageKind.RefoundedWithoutLog), 1, 100)]
     public void The_lost_majority_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("lostmajority", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
@@ -190,9 +177,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
 
     /// <summary>Without generations, the late writes of the old gateway are accepted.</summary>
     [Theory]
-    [InlineData(nameof(SabotageKind.SessionsHalfOpen), 40, 150)]
     [InlineData(nameof(SabotageKind.NoOwnerGenerations), 1, 100)]
-    [InlineData(nameof(SabotageKind.HostsUnproven), 48, 150)]
     public void The_gateway_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("gateways", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 

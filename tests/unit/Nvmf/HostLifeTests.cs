@@ -1,9 +1,7 @@
 using System;
 using System.Collections.Generic;
-using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Target;

@@ -3,7 +3,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Setup.Steps;
-using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon.Room;
