@@ -186,7 +186,9 @@ internal sealed class OutlierWatch
         OsdTrouble trouble = FindTrouble(now);
         if (trouble == Trouble) { return; }
         Trouble = trouble;
-        Host.SetShunned(trouble is not OsdTrouble.None && !Sabotage.Is(SabotageKind.OutlierLeads));
+        SabotageKind defect = trouble is OsdTrouble.Flapping or OsdTrouble.Probation
+            ? SabotageKind.FlappingOsdLeads : SabotageKind.OutlierLeads;
+        Host.SetShunned(trouble is not OsdTrouble.None && !Sabotage.Is(defect));
         _shard.ReportSoon();
         int shard = Host.Options.Shard;
         if (trouble is OsdTrouble.None) { _log.Info($"shard {shard} has been well for a while, and may lead again"); }

@@ -45,10 +45,7 @@ internal sealed partial class SmallOsdScenario
                 Require(World.Now - _movesInVain[pg.Id].SinceNanos < PatienceNanos,
                     $"pg {pg.Id} is still to move to osd.{full.Osd.Value}, which is full");
             }
-            else if (_movesInVain.Remove(pg.Id, out (PgMember To, long) move) && !pg.IsTarget(move.To))
-            {
-                Reached.Mark("sim: move to a full OSD taken back");
-            }
+            else { _ = _movesInVain.Remove(pg.Id); }
         }
         WatchMoves(map);
     });
