@@ -198,6 +198,12 @@ internal enum SabotageKind
     /// <summary>A replica that its group has gone on without is deleted unasked.</summary>
     DivergedReplicaDeleted,
 
+    /// <summary>A replica that the map has let go is deleted before its other voters have heard the word.</summary>
+    DeletedBeforeAsking,
+
+    /// <summary>An OSD that has served on an old copy forgets that when it restarts.</summary>
+    ServiceForgotten,
+
     /// <summary>An OSD takes every position that a witness names for its own.</summary>
     PositionsIgnored,
 

@@ -36,7 +36,14 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         {
             LogPosition position = LogPosition.Read(value);
             _ = row.With("record", "position").With("osd", BinaryPrimitives.ReadUInt32BigEndian(key[1..]))
-                .With("line", position.Line).With("run", position.Run).With("batch", position.Batch);
+                .With("line", position.Line).With("run", position.Run).With("batch", position.Batch)
+                .With("left_behind", value[LogPosition.SizeBytes..] is [1, ..] ? "yes" : "no");
+            return true;
+        }
+        if (key is [(byte)'n'] && value.Length >= 8)
+        {
+            _ = row.With("record", "line").With("line", BinaryPrimitives.ReadUInt32LittleEndian(value))
+                .With("restored", BinaryPrimitives.ReadUInt32LittleEndian(value[4..]));
             return true;
         }
         if (OnodeRecord.TryReadKey(key, out ObjectKey obj))

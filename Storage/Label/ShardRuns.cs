@@ -43,11 +43,11 @@ internal sealed record ShardRuns
     public bool IsForeign(LogPosition position, ulong toldBatch)
     {
         if (position.IsNone || position.Line < Line || position.Line == uint.MaxValue) { return false; }
+        if (position.Line > Line) { return true; }
         int at = Runs.Length - 1;
         while (at >= 0 && Runs[at].Id != position.Run) { at--; }
         // The list forgets runs, and an older version erases it.
         if (at < 0) { return position.Batch >= Runs[0].FirstBatch; }
-        if (position.Line > Line) { return true; }
         if (at == Runs.Length - 1) { return position.Batch > toldBatch; }
         return position.Batch >= Runs[at + 1].FirstBatch && !Runs[at + 1].FollowsDamage;
     }

@@ -37,4 +37,7 @@ internal sealed record ShardReport(
 
     /// <summary>True if the shard waits for the monitors to confirm its position.</summary>
     public bool HasDispute { get; init; }
+
+    /// <summary>True if a PG with other voters has a leader.</summary>
+    public bool HasWorkingPg { get; init; }
 }

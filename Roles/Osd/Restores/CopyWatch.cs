@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Wire;
 using Fastblock.Storage.Label;
@@ -15,10 +16,10 @@ namespace Fastblock.Roles.Osd.Restores;
 /// Keeps a shard on an old copy of its device from voting (docs/decisions/restored-devices.md). Each connection to a
 /// peer begins with both sides' words: the position of the other that each remembers.
 /// <code>
-///   the peer's word         this shard                                 result
-///   passes                  any                                        the link opens if the own word passes, too
-///   is foreign              has no PG that works                       this device is a copy
-///   is foreign              has one, and the monitors confirm it       the peer's replicas have diverged
+///   the peer's word    this OSD                                  result
+///   passes             any                                       the link opens if the own word passes, too
+///   is foreign         has not served without that peer          this device is a copy
+///   is foreign         has, and the monitors confirm it          the peer's replicas have diverged
 /// </code>
 /// Replicas that were opened from the device wait for their witnesses: see <see cref="MayTakePart"/>.
 /// </summary>
@@ -44,6 +45,7 @@ internal sealed class CopyWatch : ILinkGate
     private long _confirmedAt = long.MinValue;
     private long _startedAt;
     private bool _hasComplained;
+    private bool _hasServed;
 
     public CopyWatch(PgShard shard, Log log, Action<Errno> onFailed)
     {
@@ -62,6 +64,10 @@ internal sealed class CopyWatch : ILinkGate
 
     /// <summary>True while a peer's foreign word waits for the monitors.</summary>
     public bool HasDispute => _peers.Values.Exists(static peer => peer.Verdict is WordVerdict.Disputed);
+
+    /// <summary>True if a PG with other voters has a leader.</summary>
+    public bool HasWorkingPg => _shard.Pgs.Exists(static pg =>
+        pg.Group is { Members.Voters.Length: > 1 } group && (group.IsLeader || !group.LeaderHint.IsNone));
 
     private RaftHost Host => _shard.Host;
 
@@ -84,6 +90,36 @@ internal sealed class CopyWatch : ILinkGate
         Release();
     }
 
+    /// <summary>Called when a PG of any shard has had a leader in this run. Notes the peers that have not confirmed the
+    /// run: their word comes late, also after a restart.</summary>
+    public void OnServed()
+    {
+        if (_hasServed || Sabotage.Is(SabotageKind.ServiceForgotten)) { return; }
+        _hasServed = true;
+        foreach (PeerLink link in Host.Links)
+        {
+            if (_peers.GetValueOrDefault(link.Id) is not { HasConfirmed: true } && !_remembered.Of(link.Id).IsNone)
+            {
+                _remembered.SetLeftBehind(link.Id, true);
+            }
+        }
+    }
+
+    /// <summary>True if each other voter of a group has passed this shard's word, or is down and out. Until then the
+    /// group may have gone on from old copies, and this replica may be the newest.</summary>
+    public bool IsVouchedFor(RaftGroup group)
+    {
+        foreach (NodeId id in group.Members.All)
+        {
+            if (group.Members.IsVoter(id) && Host.FindLink(id) is { IsUp: false } && !_remembered.Of(id).IsNone
+                && _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && (osd.Up || osd.In))
+            {
+                return Sabotage.Is(SabotageKind.DeletedBeforeAsking);
+            }
+        }
+        return true;
+    }
+
     /// <summary>Called when any shard has found that the device is a copy.</summary>
     /// <param name="line">The line to begin.</param>
     public void OnCopy(uint line)
@@ -101,6 +137,11 @@ internal sealed class CopyWatch : ILinkGate
         _ = Aside.TrySave();
         _remembered.Save();
         foreach (Peer peer in _peers.Values) { Answer(peer); }
+        foreach (PeerLink link in Host.Links)
+        {
+            // The peer's groups may have removed this OSD. It must hear the word all the same.
+            if (link is { Users: > 0, IsConnected: false } && !_remembered.Of(link.Id).IsNone) { link.Knock(); }
+        }
         Release();
         if (_held.Count == 0 || _hasComplained || _shard.Reactor.NowNanos < _startedAt + ComplainNanos) { return; }
         _hasComplained = true;
@@ -161,7 +202,7 @@ internal sealed class CopyWatch : ILinkGate
         if (!OwnPosition.IsForeign(Own.Runs, word, peer.Told.Batch)) { return WordVerdict.Passed; }
         if (peer.Verdict is WordVerdict.Overruled) { return WordVerdict.Overruled; }
         if (Own.IsLeaving) { return WordVerdict.Disputed; }
-        if (!HasWorkingPg())
+        if (!HasWorkingPg && !_remembered.IsLeftBehind(peer.Link.Id))
         {
             OnCopyFound?.Invoke(word.Line + 1);
             return WordVerdict.Disputed;
@@ -174,9 +215,6 @@ internal sealed class CopyWatch : ILinkGate
                 + $"the PGs have gone on: that OSD keeps its replicas of them aside");
         return WordVerdict.Overruled;
     }
-
-    private bool HasWorkingPg() => _shard.Pgs.Exists(static pg =>
-        pg.Group is { Members.Voters.Length: > 1 } group && (group.IsLeader || !group.LeaderHint.IsNone));
 
     /// <summary>Sets the replicas aside that this shard shares with a peer that has overruled its word. Then forgets
     /// the word: after a crash before that, the dispute begins again.</summary>
@@ -223,6 +261,7 @@ internal sealed class CopyWatch : ILinkGate
     private void Open(Peer peer)
     {
         peer.HasConfirmed = true;
+        _remembered.SetLeftBehind(peer.Link.Id, false);
         peer.Link.Open();
         Release();
     }

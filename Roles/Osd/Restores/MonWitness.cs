@@ -21,6 +21,7 @@ internal sealed class MonWitness
     private readonly List<ulong> _toldBatches = [];
     private OsdPositions? _shown;
     private OsdPositions? _offered;
+    private bool _hasServed;
 
     /// <summary>Adds the next shard, before it serves.</summary>
     public void Add(PgShard shard, CopyWatch watch)
@@ -72,24 +73,26 @@ internal sealed class MonWitness
             return;
         }
         _shown = shown;
+        bool beginsToServe = !_hasServed && Array.Exists(reports, static report => report!.HasWorkingPg);
+        _hasServed |= beginsToServe;
         for (int i = 0; i < reports.Length; i++)
         {
-            if (reports[i]!.HasDispute) { _shards[i].Reactor.Post(new Delivery(_shards[i].Watch, line: null)); }
+            if (beginsToServe) { Tell(i, static watch => watch.OnServed()); }
+            if (reports[i]!.HasDispute) { Tell(i, static watch => watch.OnConfirmed()); }
         }
     }
 
     /// <summary>Tells all shards: they are parts of one device. From any thread.</summary>
     private void OnCopyFound(uint line)
     {
-        foreach ((Reactor reactor, CopyWatch watch) in _shards) { reactor.Post(new Delivery(watch, line)); }
+        for (int i = 0; i < _shards.Count; i++) { Tell(i, watch => watch.OnCopy(line)); }
     }
 
-    /// <param name="line">The line to begin; null = the monitors confirm the shard.</param>
-    private sealed class Delivery(CopyWatch watch, uint? line) : IRunnable
+    private void Tell(int shard, Action<CopyWatch> news) =>
+        _shards[shard].Reactor.Post(new Delivery(_shards[shard].Watch, news));
+
+    private sealed class Delivery(CopyWatch watch, Action<CopyWatch> news) : IRunnable
     {
-        public void Run()
-        {
-            if (line is { } wanted) { watch.OnCopy(wanted); } else { watch.OnConfirmed(); }
-        }
+        public void Run() => news(watch);
     }
 }

@@ -1,7 +1,10 @@
 using System;
+using System.Buffers.Binary;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Settings;
+using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd.Restores;
@@ -12,6 +15,7 @@ namespace Fastblock.Roles.Osd.Restores;
 internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Errno> onFailed)
 {
     private const long RetryNanos = 100 * Units.NanosPerMilli;
+    private const int LineBytes = 8;
 
     private uint _wantedLine;
     private bool _isCopy;
@@ -35,8 +39,8 @@ internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Err
         ShardSuperblock stored = shard.Layout.Superblock;
         ulong id = Sabotage.Is(SabotageKind.RunsCounted) ? stored.Generation : shard.Reactor.Prng.Next() | 1;
         Batch = stored.GenerationFirstBatch - 1;
-        return StoreAsync(
-            (stored.Runs ?? new ShardRuns()).Begin(id, stored.GenerationFirstBatch, shard.SharedLog.IsDamaged));
+        ShardRuns runs = stored.Runs ?? RecallLine();
+        return StoreAsync(runs.Begin(id, stored.GenerationFirstBatch, shard.SharedLog.IsDamaged));
     }
 
     /// <inheritdoc cref="ShardRuns.IsForeign"/>
@@ -62,15 +66,15 @@ internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Err
     {
         while (IsLeaving)
         {
-            uint line = _wantedLine;
-            while (!aside.TrySave())
+            ShardRuns next = Runs with { Line = _wantedLine, Restored = _isCopy ? _wantedLine : Runs.Restored };
+            while (!aside.TrySave() || !TryLogLine(next))
             {
                 if (shard.SharedLog.Failure != Errno.None) { return; }
                 await shard.Reactor.Delay(RetryNanos);
             }
             // A failed log reports itself.
             if (await shard.SharedLog.WaitDurableAsync(shard.SharedLog.LastSequence) != Errno.None) { return; }
-            Errno status = await StoreAsync(Runs with { Line = line, Restored = _isCopy ? line : Runs.Restored });
+            Errno status = await StoreAsync(next);
             if (status != Errno.None)
             {
                 onFailed(status);
@@ -79,6 +83,26 @@ internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Err
         }
         shard.ReportSoon();
     }
+
+    /// <summary>Logs a copy of the line: older versions erase it from the superblocks.</summary>
+    private bool TryLogLine(ShardRuns runs)
+    {
+        Span<byte> value = stackalloc byte[LineBytes];
+        BinaryPrimitives.WriteUInt32LittleEndian(value, runs.Line);
+        BinaryPrimitives.WriteUInt32LittleEndian(value[4..], runs.Restored);
+        KvBatch batch = new();
+        _ = batch.TryPut(OsdKeys.Line, value);
+        return shard.Kv.Commit(batch, null, out _) == Errno.None;
+    }
+
+    private ShardRuns RecallLine() =>
+        shard.Kv.TryGet(OsdKeys.Line, out ReadOnlySpan<byte> value) && value.Length >= LineBytes
+            ? new ShardRuns
+            {
+                Line = BinaryPrimitives.ReadUInt32LittleEndian(value),
+                Restored = BinaryPrimitives.ReadUInt32LittleEndian(value[4..]),
+            }
+            : new ShardRuns();
 
     /// <summary>Writes both pairs: if the newer one is lost, the older one must not disown what was told.</summary>
     private async ReactorTask<Errno> StoreAsync(ShardRuns runs)

@@ -13,34 +13,27 @@ namespace Fastblock.Roles.Osd.Restores;
 /// each.</summary>
 internal sealed class PeerPositions(PgShard shard)
 {
-    /// <summary>Positions for which the log had no room yet.</summary>
-    private readonly SortedDictionary<uint, LogPosition> _unsaved = [];
+    /// <summary>Records for which the log had no room yet.</summary>
+    private readonly SortedDictionary<uint, Record> _unsaved = [];
     private readonly KvBatch _batch = new();
 
-    public LogPosition Of(NodeId peer)
-    {
-        if (_unsaved.TryGetValue(peer.Value, out LogPosition position)) { return position; }
-        Span<byte> key = stackalloc byte[OsdKeys.PeerBytes];
-        OsdKeys.Position(new OsdId(peer.Value), key);
-        return shard.Kv.TryGet(key, out ReadOnlySpan<byte> value) && value.Length >= LogPosition.SizeBytes
-            ? LogPosition.Read(value) : default;
-    }
+    public LogPosition Of(NodeId peer) => Read(peer).Position;
 
-    public void Remember(NodeId peer, LogPosition position)
-    {
-        if (position != Of(peer) && (_unsaved.Count > 0 || !TrySave(peer.Value, position)))
-        {
-            _unsaved[peer.Value] = position;
-        }
-    }
+    public void Remember(NodeId peer, LogPosition position) => Write(peer, Read(peer) with { Position = position });
+
+    /// <summary>True if this OSD has served in a run that the peer has not confirmed, and has had no link to it
+    /// since.</summary>
+    public bool IsLeftBehind(NodeId peer) => Read(peer).IsLeftBehind;
+
+    public void SetLeftBehind(NodeId peer, bool value) => Write(peer, Read(peer) with { IsLeftBehind = value });
 
     /// <summary>Logs the positions that wait for room.</summary>
     public void Save()
     {
         if (_unsaved.Count == 0) { return; }
-        foreach ((uint peer, LogPosition position) in new List<KeyValuePair<uint, LogPosition>>(_unsaved))
+        foreach ((uint peer, Record record) in new List<KeyValuePair<uint, Record>>(_unsaved))
         {
-            if (!TrySave(peer, position)) { return; }
+            if (!TrySave(peer, record)) { return; }
             _ = _unsaved.Remove(peer);
         }
     }
@@ -61,16 +54,36 @@ internal sealed class PeerPositions(PgShard shard)
         if (_batch.Count > 0) { _ = shard.Kv.Commit(_batch, null, out _); }
     }
 
-    private bool TrySave(uint peer, LogPosition position)
+    private Record Read(NodeId peer)
+    {
+        if (_unsaved.TryGetValue(peer.Value, out Record record)) { return record; }
+        Span<byte> key = stackalloc byte[OsdKeys.PeerBytes];
+        OsdKeys.Position(new OsdId(peer.Value), key);
+        return shard.Kv.TryGet(key, out ReadOnlySpan<byte> value) && value.Length >= LogPosition.SizeBytes
+            ? new Record(LogPosition.Read(value), value[LogPosition.SizeBytes..] is [1, ..]) : default;
+    }
+
+    private void Write(NodeId peer, Record record)
+    {
+        if (record != Read(peer) && (_unsaved.Count > 0 || !TrySave(peer.Value, record)))
+        {
+            _unsaved[peer.Value] = record;
+        }
+    }
+
+    private bool TrySave(uint peer, Record record)
     {
         // The rest of the log is for terms, votes and the cleaner.
         if (!shard.SharedLog.HasRoomForEntries) { return false; }
         Span<byte> key = stackalloc byte[OsdKeys.PeerBytes];
         OsdKeys.Position(new OsdId(peer), key);
-        Span<byte> value = stackalloc byte[LogPosition.SizeBytes];
-        position.Write(value);
+        Span<byte> value = stackalloc byte[LogPosition.SizeBytes + 1];
+        record.Position.Write(value);
+        value[^1] = record.IsLeftBehind ? (byte)1 : (byte)0;
         _batch.Clear();
         _ = _batch.TryPut(key, value);
         return shard.Kv.Commit(_batch, null, out _) == Errno.None;
     }
+
+    private readonly record struct Record(LogPosition Position, bool IsLeftBehind);
 }

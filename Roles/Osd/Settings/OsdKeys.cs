@@ -5,12 +5,15 @@ using Fastblock.Native.Base;
 namespace Fastblock.Roles.Osd.Settings;
 
 /// <summary>Keys of the cluster's records that a shard keeps: "a" and an OSD's id (4 bytes, big-endian) for its map
-/// record, "w" and the id for the position of its log, "c" for the cluster's own record.</summary>
+/// record, "w" and the id for the position of its log, "c" for the cluster's own record, "n" for the shard's
+/// line.</summary>
 internal static class OsdKeys
 {
     public const int PeerBytes = 5;
 
     public static ReadOnlySpan<byte> Cluster => "c"u8;
+
+    public static ReadOnlySpan<byte> Line => "n"u8;
 
     public static ReadOnlySpan<byte> PeerPrefix => "a"u8;
 

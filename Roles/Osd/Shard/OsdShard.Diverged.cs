@@ -12,6 +12,9 @@ namespace Fastblock.Roles.Osd.Shard;
 /// (docs/decisions/restored-devices.md). They are set aside.</summary>
 internal sealed partial class OsdShard
 {
+    /// <summary>True if a replica waits for <see cref="CopyWatch.IsVouchedFor"/> before it is deleted.</summary>
+    private bool _awaitsVoters;
+
     /// <summary>Tells whether the device is an old copy.</summary>
     public CopyWatch Copies => field ??= new CopyWatch(this, _log, OnDeviceFailed);
 
@@ -24,6 +27,20 @@ internal sealed partial class OsdShard
     {
         await Reactor.Delay(Units.NanosPerMilli); // the replica's group is still processing an event
         if (!IsGone(pg)) { Copies.Aside.SetDiverged(pg); }
+    }
+
+    /// <summary>Deletes a replica that the map has no place for, unless the map and the PG may come from old
+    /// copies.</summary>
+    private void DropOnceVouchedFor(PgReplica pg, string why)
+    {
+        if (pg.Aside.Reason is not PgAside.None || Copies.IsVouchedFor(pg.Group!))
+        {
+            Drop(pg, why);
+            return;
+        }
+        Reached.Mark("osd: replica kept until its voters have heard the word");
+        _awaitsVoters = true;
+        _ = _unsettled.Add(pg.Id);
     }
 
     /// <summary>True if a restored replica is in the way of a new one: its group has removed it, and the map wants

@@ -192,7 +192,8 @@ internal sealed partial class OsdShard
             return;
         }
         Reached.Mark("osd: replica deleted that its group has let go");
-        Drop(pg, "it is held by other OSDs now");
+        const string Why = "it is held by other OSDs now";
+        if (isOther) { Drop(pg, Why); } else { DropOnceVouchedFor(pg, Why); }
     }
 
     private static RaftMembers MembersOf(IReadOnlyList<PgMember> voters, IReadOnlyList<PgMember> learners)

@@ -60,6 +60,11 @@ internal sealed partial class OsdShard
         ProposePurges();
         RegainRoom();
         Copies.Tend();
+        if (_awaitsVoters)
+        {
+            _awaitsVoters = false;
+            SettleAgain();
+        }
         bool all = _reportAll || Reactor.NowNanos >= _nextFullReport;
         List<PgStat> stats = [];
         foreach (PgReplica pg in Replicas.Values)
@@ -84,6 +89,7 @@ internal sealed partial class OsdShard
             Position = Copies.Own.Now,
             Runs = Copies.Own.Runs,
             HasDispute = Copies.HasDispute,
+            HasWorkingPg = Copies.HasWorkingPg,
             IsHung = Outliers.IsHung,
             Condition = TakeCondition(),
             Peers = (_peerWatch ??= new PeerWatch(Host, _options.PeerSilentNanos)).Look(Map, Reactor.NowNanos),

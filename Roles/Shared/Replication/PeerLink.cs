@@ -21,11 +21,16 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>Pause before a full queue is checked again.</summary>
     private const long RetryNanos = 2 * Units.NanosPerMilli;
 
+    /// <summary>Time without a connection before a knock, and between knocks.</summary>
+    private const long KnockNanos = 300 * Units.NanosPerMilli;
+
     private readonly RaftHost _host;
     private readonly RaftFrameWriter _writer = new();
     private readonly CallbackTimer _dialTimer;
     private readonly CallbackTimer _retryTimer;
     private IConnection? _connection;
+    private IConnection? _knock;
+    private long _knockedAt = long.MinValue;
     private NetAddress? _address;
     private Guid _instance;
     private int _failures;
@@ -140,10 +145,25 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         if (!_dialTimer.IsArmed) { _host.Reactor.Arm(_dialTimer, _host.Reactor.NowNanos); }
     }
 
+    /// <summary>Asks a peer with a lower id to dial, although none of its groups may have this node as a member. The
+    /// request is a connection that the peer refuses.</summary>
+    public void Knock()
+    {
+        long now = _host.Reactor.NowNanos;
+        if (IsDialer || !_host.IsStarted || _address is null || (_connection ?? _knock) is not null
+            || now < Math.Max(DownSince, _knockedAt) + KnockNanos)
+        {
+            return;
+        }
+        _knockedAt = now;
+        _knock = _host.Transport.Connect(_address, _host.OwnHello(), this);
+    }
+
     /// <summary>Accepts a connection from the peer. The newer connection replaces the older one: the peer dials again
     /// only after it has given that up.</summary>
     public bool Accept(IConnection connection)
     {
+        if (IsDialer) { DialFor(_host.ElectionTimeoutNanos); } // a knock
         if (IsDialer || !_host.IsStarted) { return false; }
         if (_instance != Guid.Empty && connection.PeerHello.Instance != _instance) { return false; }
         IConnection? old = _connection;
@@ -165,6 +185,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         LoseConnection();
         connection?.Close(Errno.ShutDown);
         next?.Close(Errno.ShutDown);
+        _knock?.Close(Errno.ShutDown);
     }
 
     // ---- sending ----
@@ -246,6 +267,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
 
     public void OnUp(IConnection connection)
     {
+        if (connection == _knock) { connection.Close(Errno.ShutDown); }
         if (connection == _next) { ChangeOver(); }
         if (connection != _connection) { return; }
         Guid instance = connection.PeerHello.Instance;
@@ -293,6 +315,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
 
     public void OnClosed(IConnection connection, Errno reason, string detail)
     {
+        if (connection == _knock) { _knock = null; }
         if (connection == _next) { _next = null; } // the old one goes on
         if (connection != _connection) { return; }
         if (IsUp || detail.Length > 0)

@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Restores;
+using Fastblock.Storage.Label;
 using Fastblock.Tests.Sim.Cluster;
 using Xunit;
 
@@ -36,6 +37,23 @@ public sealed class MonWitnessTests
 
         Assert.Equal(isCopy ? PgAside.Restored : PgAside.None, world.Shard!.Pgs[0].Aside.Reason);
         Assert.Equal(isCopy ? 1U : 0U, Beat(witness, ReportAt(world, 60)).Restored);
+    }
+
+    [Fact]
+    public void The_line_outlasts_an_older_version()
+    {
+        using OneShard world = new(seed: 1);
+        world.Start();
+        world.PutPool();
+        world.Do(shard => shard.Copies.OnCopy(line: 3));
+        world.Sim.RunFor(Units.NanosPerSecond);
+
+        world.Do(shard => _ = shard.Layout.UpdateAsync(static old => old with { Runs = null }));
+        world.Sim.RunFor(Units.NanosPerSecond);
+        world.Restart();
+
+        ShardRuns runs = world.Shard!.Copies.Own.Runs;
+        Assert.Equal((1, 3U, 3U), (runs.Count, runs.Line, runs.Restored));
     }
 
     private static OsdHeartbeatRequest Beat(MonWitness witness, ShardReport?[] reports)

@@ -28,7 +28,13 @@ internal sealed class RestoreOperator
         osd.IsStarted ? osd.Server!.Shards.SelectMany(shard => shard.Pgs) : [];
 
     /// <summary>Waits until health has exactly these of the codes for old copies and PGs.</summary>
-    public void AwaitHealth(params string[] wanted)
+    public void AwaitHealth(params string[] wanted) =>
+        Await(wanted, codes => codes.Order().SequenceEqual(wanted.Order()));
+
+    /// <summary>Waits until health has this code, among any others.</summary>
+    public void AwaitCode(string wanted) => Await([wanted], codes => codes.Contains(wanted));
+
+    private void Await(string[] wanted, Func<string[], bool> isReached)
     {
         string[] watched = ["OSD_RESTORED", "OSD_LOST_DATA", "MON_STORE_OLD"];
         string[] codes = [];
@@ -37,7 +43,7 @@ internal sealed class RestoreOperator
             HealthResult? health = _admin.Try(new ControlRequest { Health = new HealthRequest() })?.HealthResult;
             codes = [.. (health?.Items ?? []).Select(item => item.Code)
                 .Where(code => watched.Contains(code) || code.StartsWith("PG_", StringComparison.Ordinal))];
-            if (health is not null && codes.Order().SequenceEqual(wanted.Order())) { return; }
+            if (health is not null && isReached(codes)) { return; }
             if (codes.Contains("MON_STORE_OLD")) { RecoverMonitors(); }
             _cluster.World.RunFor(250 * Units.NanosPerMilli);
         }
@@ -60,12 +66,27 @@ internal sealed class RestoreOperator
     /// <summary>Gives all diverged replicas up.</summary>
     public void Discard()
     {
-        foreach (PgInfo pg in Pgs())
+        foreach (PgInfo pg in Pgs().Where(pg => pg.Diverged.Count > 0))
         {
             PgRecoverRequest request = new() { Pg = pg.Id.Value, From = uint.MaxValue, Discard = true };
             _ = _admin.Command("pg recover --discard", new ControlRequest { PgRecover = request });
         }
     }
+
+    /// <summary>Puts an OSD out, and waits until no PG has it as a member.</summary>
+    public void PutOut(OsdNode osd)
+    {
+        OsdId id = new(osd.Id!.Value);
+        _ = _admin.Command("osd out", new ControlRequest { OsdMark = new OsdMarkRequest { Ids = { id.Value } } });
+        bool HasLeft() => _admin.Map.Pgs.All(pg => pg.Holders.All(member => member.Osd != id));
+        if (!_cluster.World.RunUntil(HasLeft, 120 * Units.NanosPerSecond))
+        {
+            throw new SimFailure($"osd.{id.Value} is out, and stays a member");
+        }
+    }
+
+    public void PutIn(OsdNode osd) => _ = _admin.Command("osd in",
+        new ControlRequest { OsdMark = new OsdMarkRequest { Ids = { osd.Id!.Value }, In = true } });
 
     /// <summary>Clears the marks of exactly these OSDs, which must have them.</summary>
     public void ClearMarks(IEnumerable<OsdNode> osds)

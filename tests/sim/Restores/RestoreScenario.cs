@@ -18,8 +18,10 @@ namespace Fastblock.Tests.Sim.Restores;
 /// <summary>Devices are copied under load, running or stopped, and put back later: one, two or all, with and without
 /// the monitors' own. The seeds take the stories in turn. A write is lost only with its last replica, or on the
 /// operator's word, and no write after the restore is. Ordinary trouble follows.</summary>
-internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, Shape)
+internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, draw => Shape(draw, world.Seed))
 {
+    private const int Stories = 8;
+
     private readonly LossChecker _losses = new();
     private readonly List<(ISimNode Node, byte[]?[] Medium)> _copies = [];
     private string _story = "";
@@ -30,9 +32,9 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, S
 
     public override string Describe() => $"{base.Describe()}; {_story}";
 
-    private static ClusterDraw Shape(ClusterDraw draw) => draw.WithSmallEntries() with
+    private static ClusterDraw Shape(ClusterDraw draw, ulong seed) => draw.WithSmallEntries() with
     {
-        Osds = 3,
+        Osds = seed % Stories == 7 ? 4 : 3,
         Replicas = 3,
         EmptyOneOsd = false,
         KillClients = false,
@@ -49,7 +51,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, S
         int first = Prng.Below(3), second = (first + 1 + Prng.Below(2)) % 3;
         (OsdNode a, OsdNode b, OsdNode c) = (Osds[first], Osds[second], Osds[3 - first - second]);
         Wait(500, 1500);
-        switch (World.Seed % 7)
+        switch (World.Seed % Stories)
         {
             case 0: OneWhileAnotherLags(a, b, c, hasMonitors: true); break;
             case 1: OneWhileAnotherLags(a, b, c, hasMonitors: false); break;
@@ -57,7 +59,8 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, S
             case 3: EveryOsd(); break;
             case 4: WholeCluster(); break;
             case 5: TwoWithTheMonitors(a, b, c); break;
-            default: OneWithItsMemory(a); break;
+            case 6: OneWithItsMemory(a); break;
+            default: AllButOneThatIsPutOut(); break;
         }
         base.MakeTrouble();
     }
@@ -163,11 +166,12 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, S
         Start([.. Mons, a, b]);
         LearnWhatIsLeft();
         for (int i = 0; i < 3; i++) { Work(); }
-        if (Prng.Below(2) == 0)
+        if (Prng.Below(3) > 0)
         {
-            Restart(a);
-            Restart(b);
-            Work();
+            Crash([a, b]);
+            Wait(1, 500);
+            Start([a, b]);
+            if (Prng.Below(2) == 0) { Work(); } // else the third is back before any PG has a leader
         }
         keeper.Start();
         RestoreOperator admin = new(this);
@@ -180,6 +184,40 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, S
         Require(unkept.Length > 0 && unkept.Sum() == 0 && RestoreOperator.ReplicasOf(keeper).Count() == Draw.PgCount,
             "not all diverged replicas are kept");
         admin.Discard();
+        admin.AwaitHealth();
+        admin.Leave();
+    }
+
+    /// <summary>The OSD that knows better comes when its PGs have replaced it.</summary>
+    private void AllButOneThatIsPutOut()
+    {
+        OsdNode keeper = Osds[Prng.Below(Osds.Count)];
+        if (!RestoreOperator.ReplicasOf(keeper).Any()) { keeper = Osds.First(osd => osd != keeper); }
+        OsdNode[] others = [.. Osds.Where(osd => osd != keeper)];
+        _story = $"all but {keeper.Host.Name}, which is put out, and the monitors";
+        Copy([.. others, .. Mons]);
+        Work();
+        Dictionary<PgId, ulong> copied = RestoreOperator.ReplicasOf(keeper)
+            .ToDictionary(pg => pg.Id, pg => pg.Group!.LastIndex.Value);
+        Work();
+        PgId[] newer = [.. RestoreOperator.ReplicasOf(keeper)
+            .Where(pg => pg.Group!.Commit.Value > copied[pg.Id]).Select(pg => pg.Id)];
+        Work(); // the witnesses hear of it
+        EndClients();
+        Crash([.. Osds, .. Mons]);
+        PutBack();
+        Start([.. Mons, .. others]);
+        LearnWhatIsLeft();
+        RestoreOperator admin = new(this);
+        admin.PutOut(keeper);
+        keeper.Start();
+        if (newer.Length > 0) { admin.AwaitCode("PG_DIVERGED"); }
+        Work();
+        Require(!newer.Except(RestoreOperator.ReplicasOf(keeper)
+            .Where(pg => pg is { IsWhole: true, Aside.Reason: PgAside.Diverged }).Select(pg => pg.Id)).Any(),
+            "not all diverged replicas are kept");
+        admin.Discard();
+        admin.PutIn(keeper);
         admin.AwaitHealth();
         admin.Leave();
     }

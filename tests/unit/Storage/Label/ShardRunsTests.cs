@@ -19,7 +19,7 @@ public sealed class ShardRunsTests
     [InlineData(2, 13, 321, true)] // never told
     [InlineData(2, 99, 100, true)]
     [InlineData(2, 99, 99, false)] // before the oldest run
-    [InlineData(3, 99, 99, false)] // an older version has erased the line, too
+    [InlineData(3, 99, 99, true)] // told after the device was emptied, and this is a copy from before
     [InlineData(3, 11, 150, true)]
     [InlineData(1, 99, 500, false)] // void
     [InlineData(2, 0, 500, false)] // none
