@@ -109,6 +109,8 @@ internal sealed class CopyWatch : ILinkGate
     /// group may have gone on from old copies, and this replica may be the newest.</summary>
     public bool IsVouchedFor(RaftGroup group)
     {
+        // The operator has given this OSD up, and its peers refuse it.
+        if (!_shard.Map.TryGetOsd(new OsdId(_shard.Self.Value), out _)) { return true; }
         foreach (NodeId id in group.Members.All)
         {
             if (group.Members.IsVoter(id) && Host.FindLink(id) is { IsUp: false } && !_remembered.Of(id).IsNone
