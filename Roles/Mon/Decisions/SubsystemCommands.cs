@@ -16,7 +16,10 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
 {
     private const int MaxPathChars = 1024;
 
-    private NsidHistory History => new(facts.Store);
+    // A key that only reads can add offers and views without end, so each kind has its own table.
+    private NsidHistory Retired => new(facts.Store, StoreKeys.NsidHistory);
+    private NsidHistory Offers => new(facts.Store, StoreKeys.NsidOffers);
+    private NsidHistory Views => new(facts.Store, StoreKeys.NsidViews);
     private ClusterMap Map => facts.Map;
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
@@ -113,7 +116,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         }
         List<NamespaceInfo> volumes = [.. subsystem.Namespaces];
         int at = volumes.FindIndex(volume => volume.Nsid > nsid);
-        bool isReused = History.HadOther(subsystem.Nqn, nsid, image.Id);
+        bool isReused = HadOther(subsystem.Nqn, nsid, image.Id);
         volumes.Insert(at < 0 ? volumes.Count : at, new NamespaceInfo(nsid, image.Id, IsReused: isReused));
         MonVerdict verdict = Put(subsystem with { Namespaces = volumes, LastNsid = nsid }, nsid);
         verdict.Reply.SubsystemResult?.Reused = isReused;
@@ -129,11 +132,11 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             return Refuse(ControlStatus.StatusNotFound, $"there is no image with id {request.Image} any more");
         }
-        bool isReused = History.HadOther(request.Nqn, 1, image.Id)
+        bool isReused = HadOther(request.Nqn, 1, image.Id)
             || (Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded)
                 && recorded.TryGetNamespace(1, out NamespaceInfo other) && other.Image != image.Id);
         MonChanges changes = new(facts.Store);
-        History.Note(changes, request.Nqn, new NamespaceInfo(1, image.Id, IsReused: isReused));
+        Offers.Note(changes, request.Nqn, new NamespaceInfo(1, image.Id, IsReused: isReused));
         ControlReply reply = new() { SubsystemResult = new() { Nqn = request.Nqn, Nsid = 1, Reused = isReused } };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
@@ -149,8 +152,8 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         string name = $"{request.Nqn}\n{keyName}\n{request.Path}";
         NamespaceInfo volume = new(request.Nsid, new ImageId(request.Image));
         MonChanges changes = new(facts.Store);
-        if (request.Identified) { History.Set(changes, name, volume); }
-        bool isKnown = request.Identified || History.IsLast(name, volume);
+        if (request.Identified) { Views.Set(changes, name, volume); }
+        bool isKnown = request.Identified || Views.IsLast(name, volume);
         ControlReply reply = new() { SubsystemResult = new() { Nsid = request.Nsid, Reused = !isKnown } };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
@@ -256,16 +259,19 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             nsid = nsid >= ClusterLimits.MaxNamespaces ? 1 : nsid + 1;
             if (subsystem.TryGetNamespace(nsid, out _)) { continue; }
-            if (!History.HadOther(subsystem.Nqn, nsid, image)) { return nsid; }
+            if (!HadOther(subsystem.Nqn, nsid, image)) { return nsid; }
             if (reused == 0) { reused = nsid; }
         }
         return reused;
     }
 
+    private bool HadOther(string nqn, uint nsid, ImageId image) =>
+        Retired.HadOther(nqn, nsid, image) || Offers.HadOther(nqn, nsid, image);
+
     /// <summary>Remembers the number of a volume that is removed, and forgets its reservation.</summary>
     private void Retire(MonChanges changes, SubsystemInfo subsystem, NamespaceInfo volume)
     {
-        History.Note(changes, subsystem.Nqn, volume);
+        Retired.Note(changes, subsystem.Nqn, volume);
         string reservation = MapKeys.Reservation(volume.Image);
         if (facts.Store.TryGet(reservation, out _)) { changes.Delete(reservation); }
     }

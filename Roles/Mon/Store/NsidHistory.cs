@@ -10,7 +10,8 @@ namespace Fastblock.Roles.Mon.Store;
 /// has identified last (docs/decisions/numbers-of-nvme-volumes.md). A name is the NQN, or the NQN with a host.
 /// <para>A hash of name and number selects one of <see cref="Lists"/> keys. Its value has the newest entries first,
 /// each of 16 bytes: the hash and the image, little-endian. So the history is bounded without upkeep.</para></summary>
-internal sealed class NsidHistory(MonStore store)
+/// <param name="table">Begins the keys. The entries of one table displace none of another.</param>
+internal sealed class NsidHistory(MonStore store, string table)
 {
     public const int Lists = 4096;
     public const int EntriesOfList = 16;
@@ -54,8 +55,7 @@ internal sealed class NsidHistory(MonStore store)
 
     private byte[] Stored(string key) => store.TryGet(key, out StoreValue value) ? value.Bytes : [];
 
-    private static string KeyOf(ulong hash) =>
-        StoreKeys.NsidHistory + ((hash >> 32) % Lists).ToString("x3", CultureInfo.InvariantCulture);
+    private string KeyOf(ulong hash) => table + ((hash >> 32) % Lists).ToString("x3", CultureInfo.InvariantCulture);
 
     private static int Find(byte[] list, ulong hash)
     {

@@ -40,6 +40,12 @@ internal static class StoreKeys
     /// <summary>Lists of the images that numbers of NVMe volumes have stood for: see NsidHistory.</summary>
     public const string NsidHistory = "nsid/";
 
+    /// <summary>The same for gateways of one image.</summary>
+    public const string NsidOffers = "nsid/offer/";
+
+    /// <summary>The same for the images that hosts have identified.</summary>
+    public const string NsidViews = "nsid/view/";
+
     /// <summary>Outcomes of commands, by number.</summary>
     public const string Requests = "req/";
 

@@ -67,8 +67,9 @@ public sealed class MonSubsystemTests
         (_, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), Create());
         Assert.Equal([false, false, true, true, true], ((string[])["x", "x", "y", "y", "x"]).Select(image =>
         {
-            Assert.Equal(7u, Add(image, nsid: 7).SubsystemResult.Nsid);
+            SubsystemResult added = Add(image, nsid: 7).SubsystemResult;
             bool isReused = Db.Namespaces.Single().IsReused;
+            Assert.Equal((7u, isReused), (added.Nsid, added.Reused));
             _ = Take(image);
             return isReused;
         }).ToArray());
@@ -103,10 +104,24 @@ public sealed class MonSubsystemTests
     }
 
     [Fact]
+    public void Offers_and_views_take_no_room_from_retired_numbers()
+    {
+        ulong x = _mon.CreateImage("x").ImageCreateResult.Id;
+        _ = _mon.Do(new ControlRequest { ImageOffer = new() { Nqn = Host, Image = x } });
+        _ = _mon.Do(new ControlRequest { HostView = new() { Nqn = Host, Nsid = 1, Image = x, Identified = true } });
+        Assert.Equal(0, ListsOfRetired());
+        (_, _, _) = (Create(), Add("x"), Take("x"));
+        Assert.Equal(1, ListsOfRetired());
+
+        int ListsOfRetired() => Enumerable.Range(0, NsidHistory.Lists)
+            .Count(list => _mon.Store.TryGet($"{StoreKeys.NsidHistory}{list:x3}", out _));
+    }
+
+    [Fact]
     public void The_history_of_numbers_is_bounded_and_keeps_the_newest()
     {
         const int Most = NsidHistory.Lists * NsidHistory.EntriesOfList;
-        NsidHistory history = new(_mon.Store);
+        NsidHistory history = new(_mon.Store, StoreKeys.NsidHistory);
         MonChanges changes = new(_mon.Store);
         for (int i = 0; i < 2 * Most; i++)
         {
