@@ -115,6 +115,8 @@ public sealed class MonitoringTests
             $"({Take("HealthWarning")}) and on (code) fastblock_mon_health{{code=\"OSD_DOWN\"}}");
         Assert.Contains("PG_NO_QUORUM", prometheus.UntilResult(Take("HealthError")), StringComparison.Ordinal);
         _ = prometheus.UntilResult(Take("HalfFailure").Replace("HUNG|", "DOWN|", StringComparison.Ordinal));
+        _ = prometheus.UntilResult(
+            Take("KeyProgramHung").Replace("KEY_PROGRAM_HUNG", "OSD_DOWN", StringComparison.Ordinal));
         _ = prometheus.UntilResult(Take("ServerSilent"));
         _ = prometheus.UntilResult(problems);
         UntilPage(page, "(?s)<title>Error.*2 of 3 OSDs down");

@@ -41,6 +41,22 @@ tests:
               summary: "OSD_SLOW: a disk, a host or a link has failed by half"
               description: "The cluster works around it. 'fastblock health' and 'fastblock events' name it."
 
+  - name: a key program that hangs is no fault that the cluster works around
+    interval: 30s
+    input_series:
+      - series: 'fastblock_mon_health{job="fastblock", instance="a", code="KEY_PROGRAM_HUNG", level="warn"}'
+        values: '0x3 1x1 0x40'
+    alert_rule_test:
+      - { eval_time: 5m, alertname: FastblockHalfFailure, exp_alerts: [] }
+      - { eval_time: 14m, alertname: FastblockKeyProgramHung, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: FastblockKeyProgramHung
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "fastblock" }
+            exp_annotations:
+              summary: "The key program of an encrypted image has given no answer"
+              description: "The image does not open meanwhile, and its I/O waits or fails. Look into the key server."
+
   - name: a warning outlasts a change of the leader, a note is none
     interval: 30s
     input_series:

@@ -21,12 +21,20 @@ groups:
 
       # These faults come and go, often too quickly for the alert above.
       - alert: FastblockHalfFailure
-        expr: max by (job, code) (max_over_time(fastblock_mon_health{code=~"OSD_(HUNG|SLOW|LAGGING|FLAPPING)|LARGE_PACKETS_LOST|(CLIENT|OWNER)_CUT_OFF|KEY_PROGRAM_HUNG"}[10m])) == 1
+        expr: max by (job, code) (max_over_time(fastblock_mon_health{code=~"OSD_(HUNG|SLOW|LAGGING|FLAPPING)|LARGE_PACKETS_LOST|(CLIENT|OWNER)_CUT_OFF"}[10m])) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.code }}: a disk, a host or a link has failed by half"
           description: "The cluster works around it. 'fastblock health' and 'fastblock events' name it."
+
+      - alert: FastblockKeyProgramHung
+        expr: max by (job) (max_over_time(fastblock_mon_health{code="KEY_PROGRAM_HUNG"}[10m])) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The key program of an encrypted image has given no answer"
+          description: "The image does not open meanwhile, and its I/O waits or fails. Look into the key server."
 
       - alert: FastblockNoLeader
         expr: count by (job) (fastblock_mon_leader) unless count by (job) (fastblock_mon_health_status)
