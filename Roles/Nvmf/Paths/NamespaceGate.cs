@@ -21,17 +21,28 @@ internal sealed class NamespaceGate(bool isReplaced)
     /// <summary>Time after the Identify at which a host is believed that ignores events.</summary>
     public const long BelievedNanos = 10 * Units.NanosPerSecond;
 
+    /// <summary>Number of reminders. They outlast the 10 minutes for which Linux keeps a dead path.</summary>
+    public const int MaxReminders = 16;
+
+    /// <summary>First and longest pause between reminders.</summary>
+    public const long ReminderNanos = 2 * Units.NanosPerSecond, LongestReminderNanos = 60 * Units.NanosPerSecond;
+
     private volatile GateVerdict _writes = isReplaced ? GateVerdict.Refuse : GateVerdict.Hold;
     private volatile bool _readsPass;
     private bool _hasEarlyIo;
     private long _identifiedNanos = -1;
     private int _pagesAfterIds = -1;
+    private int _reminders;
 
     /// <summary>True once later commands need no gate. The verdicts stay for those that came before.</summary>
     public bool IsOpen { get; private set; }
 
     /// <summary>Time at which <see cref="Tick"/> is due.</summary>
     public long DueNanos { get; private set; } = long.MaxValue;
+
+    /// <summary>True once the host is known to have a disk for the volume on this path. Linux makes none while another
+    /// path still shows the old volume, and does not try again by itself.</summary>
+    public bool IsTaken { get; private set; }
 
     private bool IsIdentified => _identifiedNanos >= 0;
 
@@ -61,12 +72,12 @@ internal sealed class NamespaceGate(bool isReplaced)
     {
         if (!scansAlongside)
         {
-            Open(passesHeld: false);
+            Take(passesHeld: false);
             return false;
         }
         _pagesAfterIds = isIds ? 0 : _pagesAfterIds < 0 ? -1 : _pagesAfterIds + 1;
         // Linux reads the page once to compare the identifiers, and again only for a disk that it keeps or makes.
-        if (_pagesAfterIds == 2) { Open(passesHeld: true); }
+        if (_pagesAfterIds == 2) { Take(passesHeld: true); }
         if (IsOpen || IsIdentified) { return false; }
         (_identifiedNanos, DueNanos) = (now, now + IdentifiedNanos);
         // The scan of an older Linux reads the partitions of a new disk, and ends only after that.
@@ -82,7 +93,7 @@ internal sealed class NamespaceGate(bool isReplaced)
     }
 
     /// <summary>Called when an earlier controller of the host turns out to have identified this volume.</summary>
-    public void OnRemembered() => Open(passesHeld: true);
+    public void OnRemembered() => Take(passesHeld: true);
 
     /// <summary>Called at <see cref="DueNanos"/>.</summary>
     public void Tick(long now)
@@ -91,6 +102,16 @@ internal sealed class NamespaceGate(bool isReplaced)
         if (_writes == GateVerdict.Hold) { _writes = GateVerdict.SendBack; }
         DueNanos = IsIdentified ? _identifiedNanos + BelievedNanos : long.MaxValue;
         if (now >= DueNanos) { Open(passesHeld: false); }
+    }
+
+    /// <summary>Returns the time at which the host of an open gate is next asked for a scan.</summary>
+    public long NextReminder(long now) => IsTaken || _reminders == MaxReminders ? long.MaxValue
+        : now + BackOff.After(_reminders++, ReminderNanos, LongestReminderNanos);
+
+    private void Take(bool passesHeld)
+    {
+        IsTaken = true;
+        Open(passesHeld);
     }
 
     private void Open(bool passesHeld)

@@ -10,6 +10,7 @@ namespace Fastblock.Roles.Nvmf.Target;
 internal sealed class NamespaceView(NvmfController controller, uint nsid, GatewayVolume volume, NamespaceGate? gate)
     : TimerEntry
 {
+    private readonly NamespaceGate? _keptGate = gate; // also once it is open
     private NamespaceGate? _gate = gate;
     private bool _isOpen;
     private bool _mayRead = volume.Reservation.MayRead(controller.Host.HostId);
@@ -63,6 +64,10 @@ internal sealed class NamespaceView(NvmfController controller, uint nsid, Gatewa
         controller.AskMemory(this, isIdentified: false);
     }
 
+    /// <summary>First core: called when the host has been told which volume this is.</summary>
+    public void OnIdentified(bool isIds, bool scansAlongside, long now) =>
+        FollowGate(_keptGate?.OnIdentified(isIds, scansAlongside, now) ?? false);
+
     /// <summary>First core: does what follows from a change of the gate.</summary>
     public void FollowGate(bool asksForScan = false)
     {
@@ -73,12 +78,20 @@ internal sealed class NamespaceView(NvmfController controller, uint nsid, Gatewa
             controller.AskMemory(this, isIdentified: true);
         }
         if (asksForScan) { controller.AskForScan(nsid); }
-        controller.Resume(this, shut.DueNanos);
+        controller.Resume(this, shut.IsOpen ? shut.NextReminder(controller.NowNanos) : shut.DueNanos);
     }
 
     public override void OnTimer(long nowNanos)
     {
-        Gate?.Tick(nowNanos);
-        FollowGate();
+        if (Gate is { } shut)
+        {
+            shut.Tick(nowNanos);
+            FollowGate();
+        }
+        else if (_keptGate is { IsTaken: false } open && !controller.IsDead && controller.ViewOf(nsid) == this)
+        {
+            controller.AskForScan(nsid);
+            controller.Resume(this, open.NextReminder(nowNanos));
+        }
     }
 }

@@ -29,6 +29,9 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
 
     public bool IsDiscovery => isDiscovery;
 
+    /// <summary>Time of the first core.</summary>
+    public long NowNanos => gateway.First.Reactor.NowNanos;
+
     /// <summary>The subsystem as the records have it now.</summary>
     public required SubsystemInfo Subsystem { get; set; }
 
@@ -110,12 +113,11 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
     /// <summary>Called when the host reads the page of a volume, or its identifiers.</summary>
     public void OnIdentified(NamespaceView view, bool isIds)
     {
-        long now = gateway.First.Reactor.NowNanos;
+        long now = NowNanos;
         _ = Withdrawn.Remove(view.Nsid);
         foreach (NamespaceView? other in Views) { other?.Gate?.OnScanGoesOn(now); }
-        if (view.Gate is not { } gate) { return; }
         bool scansAlongside = HasListed && QueuesInUse != 0 && (Events.Wanted & IdentifyPages.NamespaceEvents) != 0;
-        view.FollowGate(gate.OnIdentified(isIds, scansAlongside, now));
+        view.OnIdentified(isIds, scansAlongside, now);
     }
 
     /// <summary>Called when the host has read the list of changed volumes.</summary>
@@ -160,7 +162,7 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
 
     /// <summary>Any core: notes that the gate of a volume has held an I/O.</summary>
     public void NoteHeld(NamespaceView view) =>
-        gateway.First.Reactor.Post(new Posted(() => view.OnHeld(gateway.First.Reactor.NowNanos)));
+        gateway.First.Reactor.Post(new Posted(() => view.OnHeld(NowNanos)));
 
     /// <summary>Any core: asks the gateway to decide about writes that wait.</summary>
     public void AskToWrite(NamespaceView view) =>

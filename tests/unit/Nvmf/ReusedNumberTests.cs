@@ -146,6 +146,29 @@ public sealed class ReusedNumberTests
         Assert.Equal(0, _bench.Other.Changes);
     }
 
+    /// <summary>Linux reads the page only once while another path still has the old volume.</summary>
+    [Theory]
+    [InlineData(3, 3)]
+    [InlineData(int.MaxValue, NamespaceGate.MaxReminders)]
+    public void A_host_is_asked_for_scans_until_it_has_taken_the_volume(int takingScan, int expected)
+    {
+        HostController host = Reconnect();
+        Scan(host, List, Ids, Page);
+        ReadChanges(host);
+        Scan(host, List, Ids, Page);
+        int scans = 0;
+        for (int i = 0; i < 2 * NamespaceGate.MaxReminders; i++)
+        {
+            host.Events.Clear();
+            _bench.Wait(NamespaceGate.LongestReminderNanos);
+            host.TakeEvents();
+            if (!host.Events.Exists(one => one >> 16 == ChangedLog)) { continue; }
+            ReadChanges(host);
+            Scan(host, ++scans == takingScan ? [List, Ids, Page, Page] : [List, Ids, Page]);
+        }
+        Assert.Equal(expected, scans);
+    }
+
     /// <summary>Connects a host to a gateway that has never shown it the earlier volume.</summary>
     private HostController Reconnect(int host = 1)
     {
