@@ -101,9 +101,12 @@ internal static class ImageKeyCommands
     {
         Argument<string> spec = ImageCommand.SpecArgument();
         Argument<uint> number = new("KEY") { Description = "Its number, as 'image key ls' shows it." };
-        ManualCommand remove = new("rm", "Remove a key. The last one stays.", "fastblock image key rm vol/secret 2");
+        ManualCommand remove = new("rm",
+            "Remove a key. The last one stays. With --image-key, only if that key still opens the image afterwards.",
+            "fastblock image key rm vol/secret 2", "fastblock image key rm vol/secret 2 --image-key secret.key");
         remove.Arguments.Add(spec);
         remove.Arguments.Add(number);
+        remove.Options.Add(CommonOptions.ImageKey);
         return remove.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
@@ -181,7 +184,12 @@ internal static class ImageKeyCommands
 
     private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, ImageSpec spec, uint number)
     {
-        (ImageInfo image, _) = await SlotsAsync(session, spec, "--manage");
+        (ImageInfo image, ImageKeyRecord record) = await SlotsAsync(session, spec, "--manage");
+        bool isProved = session.Config.Client.IsImageKeyGiven;
+        if (RestOf(record, number, spec, isProved) is { } rest && isProved)
+        {
+            _ = await OpenAsync(session, spec, image, rest, $" without key {number}");
+        }
         ImageKeyChangeRequest request = new() { Image = image.Id.Value };
         request.Remove.Add(number);
         _ = await session.AskAsync(new ControlRequest { ImageKeyChange = request },
@@ -195,6 +203,28 @@ internal static class ImageKeyCommands
         }, output => output.WriteLine($"key {number} of image '{spec}' removed: it opens the image no more, but a "
             + "server that has the image open goes on"));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Returns the slots that stay when one is removed. Throws if they are known to hold no key.</summary>
+    /// <param name="isProved">True if the caller opens the image with them.</param>
+    /// <returns>Null if the monitors refuse anyway: there is no such slot, or no other.</returns>
+    internal static ImageKeyRecord? RestOf(ImageKeyRecord record, uint number, ImageSpec spec, bool isProved)
+    {
+        ImageKeyRecord rest = new();
+        bool losesKey = false, keepsKey = false;
+        foreach (ImageKeySlot slot in record.Slots)
+        {
+            if (slot.Number == number) { losesKey = !KeySlots.IsVoid(slot); }
+            else
+            {
+                rest.Slots.Add(slot);
+                keepsKey |= !KeySlots.IsVoid(slot);
+            }
+        }
+        if (rest.Slots.Count == 0 || rest.Slots.Count == record.Slots.Count) { return null; }
+        return isProved || keepsKey || !losesKey ? rest : throw new OperatorException(ExitCode.WrongState,
+            $"key {number} is the last one that opens image '{spec}', since the program of the others printed 'null': "
+                + "add another key first");
     }
 
     private static async ReactorTask<ExitCode> ExportAsync(ClusterSession session, ImageSpec spec, string file)
@@ -226,12 +256,12 @@ internal static class ImageKeyCommands
     }
 
     private static async ReactorTask<OpenedSlot> OpenAsync(ClusterSession session, ImageSpec spec, ImageInfo image,
-        ImageKeyRecord record)
+        ImageKeyRecord record, string when = "")
     {
         OpenedSlot opened = await BlockingWork.RunAsync(session.Reactor,
             () => session.ImageKeys.Unlock(spec.ToString(), image.Encryption!.Check, record));
         return opened.Key is not null ? opened
-            : throw new OperatorException(ExitCode.Permission, $"image '{spec}': {opened.WhyNot}");
+            : throw new OperatorException(ExitCode.Permission, $"image '{spec}'{when}: {opened.WhyNot}");
     }
 
     private static async ReactorTask<(ImageKeySlot Slot, string? MadeFile)> WrapAsync(ClusterSession session,

@@ -13,7 +13,11 @@ internal interface IImageKeys
     /// <summary>Judges an image that is not encrypted.</summary>
     /// <param name="name">pool/image.</param>
     /// <returns>Null if it may be opened. Otherwise a key was named for it, and its user expects encryption.</returns>
-    string? WhyNotPlain(string name) => null;
+    async ReactorTask<string?> WhyNotPlainAsync(Reactor reactor, string name)
+    {
+        await ReactorTask.Completed;
+        return null;
+    }
 
     /// <summary>Unwraps the data key of an image. Never throws.</summary>
     /// <param name="name">pool/image, for messages and for programs.</param>

@@ -47,6 +47,10 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
     public DataKey? Find(ImageInfo image) =>
         image.Encryption is { } how && _found.TryGetValue(how.Check, out DataKey? key) ? key : null;
 
+    public async ReactorTask<string?> WhyNotPlainAsync(Reactor reactor, string name) =>
+        place.IsNowhere ? null : await BlockingWork.RunAsync(reactor, () => WhyNotPlain(name));
+
+    /// <summary>Judges an image that is not encrypted. Blocks: the keys may lie on a mount that hangs.</summary>
     public string? WhyNotPlain(string name)
     {
         if (place.FindOwnFile(name) is { } file)
@@ -135,8 +139,9 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
             if (_attempts.TryGetValue(check, out KeyAttempt? last) && !IsOver(last, now, FailureNanos))
             {
                 bool givesUp = last.IsHung(now) && now - last.BeganNanos >= PatienceNanos;
-                return givesUp ? new UnlockResult(null, last.HungText)
-                    : last.Outcome is { } outcome ? new UnlockResult(outcome.Key, outcome.WhyNot) : null;
+                bool isOfProgram = last.Program.Length > 0;
+                return givesUp ? new UnlockResult(null, last.HungText, isOfProgram)
+                    : last.Outcome is { } outcome ? new UnlockResult(outcome.Key, outcome.WhyNot, isOfProgram) : null;
             }
             bool isBusy = _running.Count >= MaxYoung && now - _running[^MaxYoung].BeganNanos < YoungNanos;
             if (isBusy || _running.Count >= MaxRunning) { return null; }

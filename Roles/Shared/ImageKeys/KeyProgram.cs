@@ -2,6 +2,7 @@ using System;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.IO;
+using System.Text;
 using System.Threading.Tasks;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -15,6 +16,9 @@ namespace Fastblock.Roles.Shared.ImageKeys;
 internal static class KeyProgram
 {
     public const int TimeLimitMillis = 30_000;
+
+    /// <summary>Silence after which the answer of a program that has ended is whole.</summary>
+    private const int QuietMillis = 250;
 
     public static (string? Wrapped, string WhyNot) Wrap(string program, string image, DataKey key)
     {
@@ -45,30 +49,48 @@ internal static class KeyProgram
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
             })!;
-            char[] answer = new char[ClusterLimits.MaxWrappedKeyBytes + 1];
-            Task<int> reading = process.StandardOutput.ReadBlockAsync(answer, 0, answer.Length);
+            using StreamReader output = process.StandardOutput;
+            long deadline = Environment.TickCount64 + TimeLimitMillis;
             try
             {
-                process.StandardInput.WriteLine(input);
-                process.StandardInput.Close();
+                using StreamWriter writer = process.StandardInput;
+                writer.WriteLine(input);
             }
             catch (IOException)
             {
                 // It ended without reading: its exit code tells more.
             }
-            long began = Environment.TickCount64;
-            if (!reading.Wait(TimeLimitMillis)
-                || !process.WaitForExit((int)Math.Max(0, began + TimeLimitMillis - Environment.TickCount64)))
+            if (Read(process, output.BaseStream, deadline) is not { } answer
+                || !process.WaitForExit((int)Math.Max(0, deadline - Environment.TickCount64)))
             {
                 process.Kill(entireProcessTree: true);
                 return (null, $"it did not end within {TimeLimitMillis / 1000} s");
             }
-            return process.ExitCode == 0 ? (new string(answer, 0, reading.Result).Trim(), "")
-                : (null, $"it ended with exit code {process.ExitCode}");
+            return process.ExitCode == 0 ? (answer, "") : (null, $"it ended with exit code {process.ExitCode}");
         }
         catch (Exception error) when (error is Win32Exception or IOException or AggregateException)
         {
             return (null, $"it cannot be run: {error.Message}");
         }
+    }
+
+    /// <summary>Reads the answer, up to the end of the output or of the program. A child that stays, such as an agent,
+    /// keeps the output open.</summary>
+    /// <returns>Null if the time is over.</returns>
+    private static string? Read(Process process, Stream output, long deadline)
+    {
+        byte[] answer = new byte[ClusterLimits.MaxWrappedKeyBytes + 1];
+        int length = 0;
+        Task<int>? reading = null;
+        while (length < answer.Length)
+        {
+            if (Environment.TickCount64 >= deadline) { return null; }
+            bool isOver = process.HasExited && (length > 0 || process.ExitCode != 0);
+            reading ??= output.ReadAsync(answer.AsMemory(length)).AsTask();
+            bool hasRead = reading.Wait(QuietMillis);
+            if (hasRead ? reading.Result == 0 : isOver) { break; }
+            if (hasRead) { (length, reading) = (length + reading.Result, null); }
+        }
+        return Encoding.UTF8.GetString(answer, 0, length).TrimStart('\uFEFF').Trim();
     }
 }

@@ -118,6 +118,11 @@ internal static class KeySlots
             : $"it is encrypted, and {secret.Source} does not open it{said}");
     }
 
+    /// <summary>True for a slot that holds no key. Version 0.2.0 made one of the <c>null</c> that jq prints when a key
+    /// server refuses.</summary>
+    public static bool IsVoid(ImageKeySlot slot) =>
+        slot.Kind == ImageKeyKind.ImageKeyProgram && slot.Wrapped.Span.SequenceEqual("null"u8);
+
     private static (DataKey? Key, string WhyNot) Open(ImageKeySlot slot, ImageSecret secret, string image) =>
         secret.Kind == ImageSecretKind.Program ? KeyProgram.Unwrap(secret.Source, image, slot.Wrapped.ToStringUtf8())
             : (TryOpen(slot, secret), "");

@@ -1,10 +1,18 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Runtime.Versioning;
+using System.Threading;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.ImageKeys;
+using Fastblock.Roles.Shared.Settings;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.ImageKeys;
@@ -126,6 +134,77 @@ public sealed class KeySlotTests : IDisposable
         File.SetUnixFileMode(PathOf("made.key"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
         Assert.Equal(1u, Open(PathOf("made.key")).Number);
         Assert.Equal(2u, Add(FileOf("generated", "#!x9$Tk\n")));
+    }
+
+    [Theory]
+    [InlineData("cat", "")]
+    [InlineData("exit 7", "exit code 7")]
+    public void A_program_is_done_although_its_child_keeps_the_output_open(string then, string why)
+    {
+        Assert.Equal(1u, Add(Script("cat")));
+        // The child ends with the folder of this test.
+        OpenedSlot opened = Open(Script($"while test -e $0; do sleep 1; done 2>/dev/null &\n{then}"));
+        Assert.Contains(why, opened.WhyNot, StringComparison.Ordinal);
+        Assert.Equal(why.Length == 0, opened.Key is not null);
+    }
+
+    [Fact]
+    public void The_last_slot_beside_those_of_null_is_not_removed()
+    {
+        ImageSpec spec = ImageSpec.Parse(Image);
+        Assert.Equal(1u, Add(PathOf("made.key")));
+        Assert.Null(ImageKeyCommands.RestOf(_record, 1, spec, isProved: false));
+        _record.Slots.Add(new ImageKeySlot
+        {
+            Number = 2,
+            Kind = ImageKeyKind.ImageKeyProgram,
+            Wrapped = Google.Protobuf.ByteString.CopyFromUtf8("null"),
+        });
+        Assert.Equal(ExitCode.WrongState,
+            Assert.Throws<OperatorException>(() => ImageKeyCommands.RestOf(_record, 1, spec, isProved: false)).Code);
+        Assert.Equal(2u, Assert.Single(ImageKeyCommands.RestOf(_record, 1, spec, isProved: true)!.Slots).Number);
+        Assert.NotNull(ImageKeyCommands.RestOf(_record, 2, spec, isProved: false));
+        Assert.Equal(3u, Add(Script("cat")));
+        Assert.NotNull(ImageKeyCommands.RestOf(_record, 1, spec, isProved: false));
+    }
+
+    [Fact]
+    public void Only_the_failure_of_a_program_may_pass()
+    {
+        _ = Add(Script("cat"));
+        ImageInfo image = new() { Encryption = new ImageCipherInfo(ImageCipherInfo.AesXts, _key.Check) };
+        bool MayPass(string place) =>
+            Await(reactor => KeyringOf(place).UnlockAsync(reactor, Image, image, _record), out _).IsOfProgram;
+        Assert.Equal((true, false), (MayPass(Script("exit 7")), MayPass(PathOf("missing"))));
+    }
+
+    [Fact]
+    public void The_folder_of_keys_is_not_looked_at_on_the_reactor()
+    {
+        _ = Add(_folder);
+        Assert.Contains("not encrypted",
+            Await(reactor => KeyringOf(_folder).WhyNotPlainAsync(reactor, Image), out bool isAtOnce),
+            StringComparison.Ordinal);
+        Assert.False(isAtOnce);
+    }
+
+    private static ImageKeyring KeyringOf(string place) => new(new SecretPlace(place), isGiven: true,
+        BootClock.Instance, new Log("keys", BootClock.Instance, new StderrLogOutput()));
+
+    private static T Await<T>(Func<Reactor, ReactorTask<T>> work, out bool isAtOnce)
+    {
+        using BufferPool buffers = new([(4096, 1)]);
+        Reactor reactor = new(0, BootClock.Instance, new Prng(1), new NullEventSource(), buffers);
+        List<T> results = [];
+        async ReactorTask RunAsync() => results.Add(await work(reactor));
+        RunAsync().Start();
+        isAtOnce = results.Count > 0;
+        Assert.True(SpinWait.SpinUntil(() =>
+        {
+            _ = reactor.RunOnce();
+            return results.Count > 0;
+        }, KeyProgram.TimeLimitMillis));
+        return results[0];
     }
 
     private string WhyNoSlot(string place)

@@ -22,8 +22,8 @@ internal sealed partial class ImageClient
     {
         if (image.Encryption is not { } how)
         {
-            return Options.Keys?.WhyNotPlain(Name) is { } wrong ? new ImageOpenResult(Errno.NotPermitted, wrong)
-                : new ImageOpenResult(Errno.None, "");
+            string? wrong = Options.Keys is null ? null : await Options.Keys.WhyNotPlainAsync(Reactor, Name);
+            return new ImageOpenResult(wrong is null ? Errno.None : Errno.NotPermitted, wrong ?? "");
         }
         if (how.Cipher != ImageCipherInfo.AesXts)
         {
@@ -37,7 +37,10 @@ internal sealed partial class ImageClient
             (Errno status, ImageKeyRecord? slots, string text) = await _authority.KeysAsync(image.Id, deadline);
             if (slots is null) { return new ImageOpenResult(status, text); }
             UnlockResult unlocked = await keys.UnlockAsync(Reactor, Name, image, slots);
-            if (unlocked.Key is null) { return new ImageOpenResult(Errno.NotPermitted, unlocked.Text); }
+            if (unlocked.Key is null)
+            {
+                return new ImageOpenResult(Errno.NotPermitted, unlocked.Text) { MayPass = unlocked.IsOfProgram };
+            }
             _key = unlocked.Key;
         }
         return new ImageOpenResult(Errno.None, "");

@@ -56,6 +56,7 @@ internal sealed partial class ImageClient
             ImageOpenResult unlocked = await FindKeyAsync(info, deadline);
             if (!unlocked.IsOk) { return unlocked; }
             deadline += Reactor.NowNanos - began; // a slow key must not use up the time of the monitors
+            if (Map.TryGetImage(info.Id, out ImageInfo? now)) { info = now; } // it may have been resized meanwhile
         }
         PooledBuffer? zeros = Reactor.Buffers.TryRent(Units.BlockBytes);
         if (zeros is null) { return new ImageOpenResult(Errno.NoBuffers, "no buffer is free"); }

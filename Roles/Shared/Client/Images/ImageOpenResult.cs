@@ -10,4 +10,7 @@ namespace Fastblock.Roles.Shared.Client.Images;
 internal readonly record struct ImageOpenResult(Errno Status, string Text)
 {
     public bool IsOk => Status == Errno.None;
+
+    /// <summary>True if a key program has failed or is late. Its next run may succeed.</summary>
+    public bool MayPass { get; init; }
 }
