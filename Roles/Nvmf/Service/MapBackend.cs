@@ -20,6 +20,9 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
 {
     private const long OpenNanos = 10 * Units.NanosPerSecond;
 
+    /// <summary>False for a gateway of one image. No registered gateway serves its subsystem.</summary>
+    public required bool FollowsRecords { get; init; }
+
     public IVolumeBackend.VolumeDescription? Describe(in NamespaceInfo volume)
     {
         if (volume.Snapshot != 0 || mon.Map.Cluster is not { } cluster
@@ -35,9 +38,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
         };
     }
 
-    public bool IsServedElsewhere(ImageId image) => mon.Map.TryGetImage(image, out ImageInfo? info) && info.Owned
-        && info.OwnerInstance != instance && mon.Map.Fabrics.TryGetGatewayOf(info.OwnerInstance, out GatewayInfo? owner)
-        && owner.IsAlive && owner.Instance == info.OwnerInstance;
+    public bool HasOtherGateway => FollowsRecords && mon.Map.Fabrics.HasGatewayBeside(instance);
 
     public async ReactorTask<bool?> HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path, bool isIdentified)
     {

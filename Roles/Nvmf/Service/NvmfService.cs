@@ -64,7 +64,7 @@ internal sealed class NvmfService : IRunnable
         using EndSignals signals = new(OnSignal);
         ClusterMap map = await _session.MapAsync();
         _session.ImageKeys.ServesManyImages = _options.Image is null;
-        _session.ImageKeys.PatienceNanos = KeyAttempt.HungNanos; // commands of hosts wait meanwhile
+        _session.ImageKeys.PatienceNanos = KeyAttempt.HungNanos; // then the health names the volume
         SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(SubsystemFor(map, spec)) : null;
         List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll,
             hasRdma: _options.RdmaListen.Count > 0);
@@ -75,7 +75,10 @@ internal sealed class NvmfService : IRunnable
         try
         {
             MapBackend backend = new(_session.Mon, _session.Instance, cores.ConvertAll(core => core.Volumes),
-                _options.ReadOnly);
+                _options.ReadOnly)
+            {
+                FollowsRecords = only is null,
+            };
             Gateway gateway = new(cores.ConvertAll(core => core.Target),
                 new GatewayOptions { Version = ThisAssembly.Version }, backend, log)
             {
@@ -116,6 +119,10 @@ internal sealed class NvmfService : IRunnable
             {
                 log.Info($"image {_options.Image}: {ConnectLine(offered[0], only.Nqn)}");
                 WarnIfInUse(map, only, log);
+                if (only.Namespaces[0].IsReused)
+                {
+                    log.Warn($"this NQN has stood for another image: {NamespaceInfo.ReuseDanger}");
+                }
             }
             if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
             if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }

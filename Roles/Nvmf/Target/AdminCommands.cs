@@ -242,7 +242,7 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
             PathVolume? path = view.Volume.Path;
             bool isBest = path is not null && HostPaths.IsOptimized(Controller.Path!, path);
             AnaState state = isBest ? AnaState.Optimized
-                : view.Volume.Refusal == NvmeStatus.Inaccessible ? AnaState.Inaccessible : AnaState.NonOptimized;
+                : view.Volume.IsInaccessible ? AnaState.Inaccessible : AnaState.NonOptimized;
             groups.Add(new AnaGroup(view.Nsid, state, gateway.Keeper.Paths.Changes));
         }
         return groups;

@@ -11,8 +11,11 @@ internal sealed class CoreVolume
     /// <summary>The image; null = not open yet.</summary>
     public IImage? Image { get; set; }
 
-    /// <inheritdoc cref="GatewayVolume.Refusal"/>
-    public ushort Refusal { get; set; }
+    /// <inheritdoc cref="GatewayVolume.IsInaccessible"/>
+    public bool IsInaccessible { get; set; }
+
+    /// <inheritdoc cref="GatewayVolume.IsRefused"/>
+    public bool IsRefused { get; set; }
 
     public VolumeStats Stats { get; } = new();
 

@@ -19,6 +19,10 @@ internal sealed partial class Gateway
     /// <summary>Pause before a volume that could not be opened is tried again.</summary>
     private const long ReopenNanos = 2 * Units.NanosPerSecond;
 
+    /// <summary>Time for which I/O waits for a key program that is slow or fails. Linux resets a controller whose
+    /// command has waited for 30 s.</summary>
+    private const long KeyProgramNanos = 20 * Units.NanosPerSecond;
+
     private readonly Dictionary<(ImageId Image, ulong Snapshot), GatewayVolume> _volumes = [];
     private readonly SortedDictionary<string, SubsystemInfo> _subsystems = new(StringComparer.Ordinal);
     private IReadOnlyList<PortRecord> _ports = [];
@@ -212,7 +216,8 @@ internal sealed partial class Gateway
     }
 
     /// <summary>Answers the I/O of volumes that will not open by waiting, such as those without a key. A host whose
-    /// command gets no answer resets the controller of all its volumes.</summary>
+    /// command gets no answer resets the controller of all its volumes. Linux tries no other path after an error, so
+    /// the path is inaccessible while there may be another.</summary>
     private void FollowFailures()
     {
         int failed = 0;
@@ -220,14 +225,16 @@ internal sealed partial class Gateway
         foreach (GatewayVolume volume in _volumes.Values)
         {
             if (volume.Failure is { } failure && failed++ == 0) { first = $"{volume.Name}: {failure.Text}"; }
-            ushort refusal = !IsLasting(volume.Failure) ? NvmeStatus.Success
-                : _backend.IsServedElsewhere(volume.Image) ? NvmeStatus.Inaccessible : NvmeStatus.NamespaceNotReady;
-            if (refusal == volume.Refusal) { continue; }
-            bool isNews = refusal == NvmeStatus.Inaccessible || volume.Refusal == NvmeStatus.Inaccessible;
-            volume.Refusal = refusal;
+            bool isInaccessible = IsOwnFault(volume.Failure) && _backend.HasOtherGateway;
+            bool isRefused = First.Reactor.NowNanos >= volume.RefuseNanos;
+            if (isInaccessible == volume.IsInaccessible && isRefused == volume.IsRefused) { continue; }
+            bool isNews = isInaccessible != volume.IsInaccessible;
+            (volume.IsInaccessible, volume.IsRefused) = (isInaccessible, isRefused);
             foreach (TargetCore core in _cores)
             {
-                core.Reactor.Post(new Posted(() => volume.On(core).Refusal = refusal));
+                CoreVolume there = volume.On(core);
+                core.Reactor.Post(new Posted(
+                    () => (there.IsInaccessible, there.IsRefused) = (isInaccessible, isRefused)));
             }
             Resume(volume);
             if (isNews) { Keeper.Paths.AnnounceChange(First.Reactor.NowNanos); }
@@ -235,13 +242,25 @@ internal sealed partial class Gateway
         _trouble = failed == 0 ? "" : $"{failed} of {_volumes.Count} volumes cannot be opened; {first}";
     }
 
-    private static bool IsLasting(ImageOpenResult? failure) =>
+    /// <summary>True for a failure that is this gateway's own, such as a missing key. Another gateway may open the
+    /// volume.</summary>
+    private static bool IsOwnFault(ImageOpenResult? failure) =>
         failure?.Status is Errno.NotPermitted or Errno.NotSupported;
+
+    /// <summary>Fails the I/O of a volume from a time on, unless the volume has opened by then.</summary>
+    private async ReactorTask RefuseAsync(GatewayVolume volume, long fromNanos)
+    {
+        if (fromNanos >= volume.RefuseNanos) { return; }
+        volume.RefuseNanos = fromNanos;
+        await First.Reactor.Delay(Math.Max(0, fromNanos - First.Reactor.NowNanos));
+        if (!_isStopping) { FollowFailures(); }
+    }
 
     private async ReactorTask OpenAsync(GatewayVolume volume, NamespaceInfo info)
     {
         while (!_isStopping && _volumes.ContainsValue(volume))
         {
+            long began = First.Reactor.NowNanos;
             (IVolume? opened, ImageOpenResult result) = await _backend.OpenAsync(info);
             if (opened is not null)
             {
@@ -249,10 +268,11 @@ internal sealed partial class Gateway
                 return;
             }
             // Silent monitors do not bring a missing key.
-            if (result != volume.Failure && (IsLasting(result) || !IsLasting(volume.Failure)))
+            if (result != volume.Failure && (IsOwnFault(result) || !IsOwnFault(volume.Failure)))
             {
                 _log.Warn($"volume {volume.Name} cannot be opened, and is tried again: {result.Text}");
                 volume.Failure = result;
+                if (IsOwnFault(result)) { RefuseAsync(volume, result.MayPass ? began + KeyProgramNanos : 0).Start(); }
                 FollowFailures();
             }
             await First.Reactor.Delay(ReopenNanos);
@@ -277,7 +297,7 @@ internal sealed partial class Gateway
         }
         if (volume.Failure is null) { return; }
         _log.Info($"volume {volume.Name} is open");
-        volume.Failure = null;
+        (volume.Failure, volume.RefuseNanos) = (null, long.MaxValue);
         FollowFailures();
     }
 

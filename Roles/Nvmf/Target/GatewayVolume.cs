@@ -59,8 +59,14 @@ internal sealed class GatewayVolume
     /// on.</summary>
     public ImageOpenResult? Failure { get; set; }
 
-    /// <summary>Status of all I/O while the image is known not to open; Success = I/O waits for the image.</summary>
-    public ushort Refusal { get; set; }
+    /// <summary>First core: time from which I/O does not wait for the image to open.</summary>
+    public long RefuseNanos { get; set; } = long.MaxValue;
+
+    /// <summary>True while the image does not open here, and hosts with multipath are sent to other gateways.</summary>
+    public bool IsInaccessible { get; set; }
+
+    /// <summary>True while I/O fails instead of waiting for the image to open.</summary>
+    public bool IsRefused { get; set; }
 
     /// <summary>First core: hosts that have identified the volume under a reused number, by their paths.</summary>
     public HashSet<(string Subsystem, uint Nsid, string Path)> KnownTo { get; } = [];

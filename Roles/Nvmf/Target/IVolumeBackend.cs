@@ -18,8 +18,9 @@ internal interface IVolumeBackend
     /// <returns>The volume, or the reason for the failure.</returns>
     ReactorTask<(IVolume? Volume, ImageOpenResult Result)> OpenAsync(NamespaceInfo volume);
 
-    /// <summary>True if another gateway that is alive owns the image.</summary>
-    bool IsServedElsewhere(ImageId image) => false;
+    /// <summary>True if another gateway is registered for the same subsystems. One that is down may be
+    /// restarting.</summary>
+    bool HasOtherGateway => false;
 
     /// <summary>Asks whether a host has identified the volume that has a reused number now.</summary>
     /// <param name="path">Names the host and its way to this gateway.</param>

@@ -142,7 +142,11 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         {
             Stop(io, request.View, verdict);
         }
-        else if (volume.Refusal != NvmeStatus.Success) { End(io, RefusalOf(volume, request.View)); }
+        else if (volume.IsInaccessible && request.View.Controller.Path is { KnowsPaths: true })
+        {
+            End(io, NvmeStatus.Inaccessible);
+        }
+        else if (volume.IsRefused) { End(io, NvmeStatus.NamespaceNotReady); }
         else if (!request.View.Allows(io.Op)) { End(io, NvmeStatus.ReservationConflict); }
         else if (io.Op != ImageOp.Read && (mustAsk || !request.View.IsOpen)) { HoldWrite(io, request.View); }
         else if (volume.Image is null) { volume.Hold(io); }
@@ -207,10 +211,6 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         Errno.NotSupported => NvmeStatus.InvalidOpcode,
         _ => NvmeStatus.InternalError,
     };
-
-    /// <summary>Only a host that manages its paths can be sent to another gateway.</summary>
-    private static ushort RefusalOf(CoreVolume volume, NamespaceView view) =>
-        view.Controller.Path is { KnowsPaths: true } ? volume.Refusal : NvmeStatus.NamespaceNotReady;
 
     /// <summary>Keeps an I/O from a volume that its host may not mean.</summary>
     private void Stop(ImageIo io, NamespaceView view, GateVerdict verdict)

@@ -67,6 +67,9 @@ internal sealed class FabricsMap
         return false;
     }
 
+    /// <summary>True if a gateway other than this process is registered, alive or not.</summary>
+    public bool HasGatewayBeside(Guid instance) => _gateways.Count > (TryGetGatewayOf(instance, out _) ? 1 : 0);
+
     /// <summary>Returns the reservation of a volume; without a record there are no registrants.</summary>
     public ReservationInfo ReservationOf(ImageId image) =>
         _reservations.TryGetValue(image.Value, out ReservationInfo? reservation) ? reservation

@@ -59,8 +59,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     /// <summary>Why <see cref="Other"/> does not open; null = it does.</summary>
     public ImageOpenResult? OtherFailure { get; set; }
 
-    /// <summary>True if another gateway owns the images.</summary>
-    public bool HasOtherOwner { get; set; }
+    public bool HasOtherGateway { get; set; }
 
     /// <summary>Hosts of which the cluster knows that they have identified a volume.</summary>
     public HashSet<(string Path, NamespaceInfo Volume)> Identified { get; init; } = [];
@@ -166,8 +165,6 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         if (isIdentified) { _ = Identified.Add((path, volume)); }
         return Identified.Contains((path, volume));
     }
-
-    bool IVolumeBackend.IsServedElsewhere(ImageId image) => HasOtherOwner;
 
     async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
