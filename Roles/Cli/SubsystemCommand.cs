@@ -172,6 +172,11 @@ internal static class SubsystemCommand
         NamespaceAddRequest request = new() { Subsystem = name, Pool = spec.Pool, Image = spec.Image, Nsid = nsid };
         ControlReply reply = await session.AskAsync(new ControlRequest { NamespaceAdd = request },
             $"'{spec}' was not added");
+        if (reply.SubsystemResult.Reused)
+        {
+            Console.Error.WriteLine($"fastblock: volume number {reply.SubsystemResult.Nsid} has stood for another "
+                + $"image: {NamespaceInfo.ReuseDanger}");
+        }
         string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id));
         List<string> lines =
         [

@@ -133,6 +133,7 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         string last = _cluster.Cli("image", "key", "rotate", Name, "--image-key", At("first"), "--new-key", At("last"),
             "--json").Json().GetProperty("added").GetRawText();
         _cluster.Cli("image", "key", "export", Name, At("safe"), "--image-key", At("added")).Ok();
+        _cluster.Cli("image", "key", "rm", Name, added, "--image-key", At("added")).Refused(8, $"without key {added}");
         _cluster.Cli("image", "key", "rm", Name, added).Ok();
         _cluster.Cli("image", "key", "rm", Name, last).Refused(5, "last");
         Assert.Equal((8, 8), (Read("first").Code, Read("added").Code));
@@ -226,7 +227,7 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
                 return wires[^1];
             }, HostName.Number(1), nqn, keepAliveMillis: 0).Queues[0];
             Shell.Until("the other volume to open", () => queue.Run(NvmeCommand.Read(2, 0, 8)).Status == 0);
-            Assert.Equal(0x82, queue.Run(NvmeCommand.Read(1, 0, 8)).Status);
+            Assert.Equal(0x82, queue.Run(NvmeCommand.Read(1, 0, 8)).Status); // after 20 s
             File.Delete($"{program}.hangs");
             Shell.Until("the volume to open", () => queue.Run(NvmeCommand.Read(1, 0, 8)).Status == 0);
             Shell.Until("the health to name none", () => !Health().Contains("vol/hung", StringComparison.Ordinal));
@@ -237,6 +238,22 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
             wires.ForEach(wire => wire.Dispose());
         }
         _cluster.Cli("subsystem", "rm", "hung", "--force").Ok();
+    }
+
+    /// <summary>Goal: an operator who reuses a volume number is warned, and scripts go on.</summary>
+    [Fact]
+    public void A_reused_volume_number_is_warned_of()
+    {
+        _cluster.Cli("subsystem", "create", "reuse").Ok();
+        foreach ((string image, bool isReused) in ((string, bool)[])[("vol/before", false), ("vol/after", true)])
+        {
+            _cluster.Cli("image", "create", image, "--size", "1M").Ok();
+            CommandResult added = _cluster.Cli("subsystem", "add", "reuse", image, "--nsid", "1", "--json");
+            Assert.Equal(1, added.Json().GetProperty("nsid").GetInt32());
+            Assert.Equal(isReused, added.Error.Contains("detach", StringComparison.Ordinal));
+            _cluster.Cli("subsystem", "remove", "reuse", "1").Ok();
+        }
+        _cluster.Cli("subsystem", "rm", "reuse").Ok();
     }
 
     /// <summary>True if a process of another group than root's is dumpable. Otherwise its files in /proc belong to
