@@ -18,7 +18,8 @@ internal static class HostAccess
             ControlRequest.CommandOneofCase.HostJoin => request.HostJoin.Host == host,
             ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host
                 && !IsOthers(map, host, request.OsdNew),
-            ControlRequest.CommandOneofCase.OsdMark => AreOwn(map, host, [.. request.OsdMark.Ids]),
+            ControlRequest.CommandOneofCase.OsdMark =>
+                AreOwn(map, host, [.. request.OsdMark.Ids, .. request.OsdMark.ClearRestored]),
             ControlRequest.CommandOneofCase.OsdRemove => request.OsdRemove is { Force: false, AllowDataLoss: false }
                 && AreOwn(map, host, [request.OsdRemove.Id]),
             ControlRequest.CommandOneofCase.MonAdd => HostClients.LacksMonitors(map.Cluster!)

@@ -1,7 +1,9 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Kit;
@@ -143,6 +145,8 @@ public sealed class MonHostTests
         Assert.Equal(3u, Ask(2, new() { OsdNew = MonFixture.NewOsd(3, "a") }).OsdNewResult.Id);
         Assert.Equal(StatusPermission, Ask(2, Out(3, 0)).Status);
         Assert.Equal(StatusOk, Ask(2, Out(3)).Status);
+        Assert.Equal(StatusPermission, Ask(2, new() { OsdMark = new() { ClearRestored = { 3u, 0u } } }).Status);
+        Assert.Equal(StatusOk, Ask(2, new() { OsdMark = new() { ClearRestored = { 3u } } }).Status);
         Assert.Equal(StatusPermission, Ask(2, new() { OsdRemove = new() { Id = 0 } }).Status);
         Assert.Equal(StatusPermission, Ask(2, new() { OsdRemove = new() { Id = 3, Force = true } }).Status);
         Assert.Equal(StatusOk, Ask(2, new() { OsdRemove = new() { Id = 3 } }).Status);
@@ -154,6 +158,20 @@ public sealed class MonHostTests
         Assert.Equal(StatusOk, Ask(2, new() { AuthRemove = new() { Name = "host.a" } }).Status);
         Assert.Equal(StatusPermission, Ask(2, new() { Status = new() }).Status);
     }
+
+    /// <summary>A new field of these requests is open to every host, unless <see cref="HostAccess"/> checks
+    /// it.</summary>
+    [Theory]
+    [InlineData("osd_mark", "ids in clear_restored")]
+    [InlineData("osd_new", "device_uuid host rack weight size_bytes shards cluster_uuid check_only machine public_key")]
+    [InlineData("osd_remove", "id force allow_data_loss")]
+    [InlineData("mon_add", "store_uuid address cluster_uuid check_only public_key")]
+    [InlineData("mon_remove", "id force")]
+    [InlineData("gateway_forget", "name")]
+    [InlineData("auth_remove", "name")]
+    public void The_requests_of_a_host_have_only_fields_that_its_rights_know(string request, string fields) =>
+        Assert.Equal(fields.Split(' '), ControlRequest.Descriptor.FindFieldByName(request).MessageType.Fields
+            .InFieldNumberOrder().Select(field => field.Name));
 
     [Fact]
     public void Hosts_add_monitors_up_to_three_and_only_at_their_own_address()
