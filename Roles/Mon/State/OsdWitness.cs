@@ -50,13 +50,20 @@ internal sealed class OsdWitness(MonStore store)
     }
 
     /// <summary>Stores positions that have changed: at once those of a new run or of an OSD that is down, the others
-    /// together at intervals.</summary>
+    /// together at intervals. Forgets removed OSDs.</summary>
     public void Store(MonChanges changes, long nowNanos)
     {
         int left = StoredAtOnce;
-        foreach (Heard heard in _heard.Values)
+        for (int i = 0; i < _heard.Count; i++)
         {
-            if (heard.IsStored || !store.Map.TryGetOsd(heard.Osd, out OsdInfo? osd)) { continue; }
+            Heard heard = _heard.Values[i];
+            if (!store.Map.TryGetOsd(heard.Osd, out OsdInfo? osd))
+            {
+                _ = _heard.Remove(heard.Osd.Value, out _);
+                i--;
+                continue;
+            }
+            if (heard.IsStored) { continue; }
             if (!heard.IsUrgent && osd.Up && heard.Interval == nowNanos / StoreNanos) { continue; }
             changes.Put(KeyOf(heard.Osd), heard.Positions.ToByteArray());
             (heard.IsStored, heard.IsUrgent, heard.Interval) = (true, false, nowNanos / StoreNanos);

@@ -42,6 +42,20 @@ public sealed class RestoredOsdTests
     }
 
     [Fact]
+    public void The_positions_of_a_removed_OSD_are_forgotten()
+    {
+        _ = _mon.WithOsds(1);
+        OsdHeartbeatRequest beat = _mon.HeartbeatOf(3);
+        (beat.Positions, beat.ReplacesPositions) = (At(run: 7, 10), new OsdPositions());
+        Assert.NotEmpty(_mon.Do(new ControlRequest { OsdHeartbeat = beat }).OsdHeartbeatResult.Positions.Shards);
+        _ = _mon.Do(new ControlRequest { OsdStop = new() { Id = 3, DeviceUuid = beat.DeviceUuid, Boots = 1 } });
+        _ = _mon.Do(new ControlRequest { OsdMark = new() { Ids = { 3u } } });
+        Assert.Equal(ControlStatus.StatusOk, _mon.Do(new ControlRequest { OsdRemove = new() { Id = 3 } }).Status);
+        Settle();
+        Assert.Empty(_mon.Facts.Witness.Of(new OsdId(3)).Shards);
+    }
+
+    [Fact]
     public void The_warning_lasts_until_it_is_cleared_and_comes_again_with_the_next_copy()
     {
         TellRestored(line: 1);
