@@ -214,7 +214,17 @@ internal sealed partial class MonServer
         }
     }
 
+    /// <summary>Runs before every command, and so allocates nothing.</summary>
     private void UpdateMonStatus()
+    {
+        _facts.ForgetMons();
+        _facts.MonsKnowFabrics = _group!.CanAll(FabricsRecords);
+        _facts.MonsKnowEncryption = _group.CanAll(DataAbilities.EncryptedImages);
+        _facts.MonsKnowKeys = _group.CanAll(KeyRecords);
+        _facts.KnowsMons = _reactor.NowNanos - _leadsSince > 2 * _options.ElectionTimeoutNanos;
+    }
+
+    private List<MonStatus> ListMons()
     {
         Span<NodeId> seen = stackalloc NodeId[ReplicationLimits.MaxMembers];
         int count = _group!.CopyMembersSeen(seen);
@@ -235,11 +245,7 @@ internal sealed partial class MonServer
                 OpenMetrics = (features & OpenMetrics) != 0,
             });
         }
-        _facts.Mons = mons;
-        _facts.MonsKnowFabrics = _group.CanAll(FabricsRecords);
-        _facts.MonsKnowEncryption = _group.CanAll(DataAbilities.EncryptedImages);
-        _facts.MonsKnowKeys = _group.CanAll(KeyRecords);
-        _facts.KnowsMons = _reactor.NowNanos - _leadsSince > 2 * _options.ElectionTimeoutNanos;
+        return mons;
     }
 
     /// <summary>Queues the very first change: the cluster's own record.</summary>

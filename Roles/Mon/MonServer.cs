@@ -100,7 +100,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _disk = new MonDisk(_kv);
         _events = new EventLog(_store);
         _steps = new WorkSteps(reactor, options.ItemsPerStep, options.StepRestNanos, MayGoOn);
-        _facts = new MonFacts(_store, options) { Steps = _steps };
+        _facts = new MonFacts(_store, options) { Steps = _steps, ListMons = ListMons };
         _upkeep = new MonUpkeep(_facts);
         _reports = new MonReports(_facts, _upkeep);
         _commands = new MonCommands(_facts, _upkeep, _reports, reactor.Prng.Fork());

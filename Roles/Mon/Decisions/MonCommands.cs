@@ -137,6 +137,9 @@ internal sealed class MonCommands
                 new ControlReply { StatusResult = await _reports.StatusAsync(View(rights), nowNanos) }),
             ControlRequest.CommandOneofCase.Health => Answer(
                 new ControlReply { HealthResult = await _reports.HealthAsync(View(rights), nowNanos) }),
+            ControlRequest.CommandOneofCase.Df when request.Df.LeavingHost.Length > 0
+                && !new RoomForecast(_facts).IsPossible =>
+                Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their room yet"),
             ControlRequest.CommandOneofCase.Df => Answer(
                 new ControlReply { DfResult = await _reports.DfAsync(View(rights), request.Df.LeavingHost) }),
             ControlRequest.CommandOneofCase.PgStats => Answer(

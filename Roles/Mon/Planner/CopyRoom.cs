@@ -64,7 +64,8 @@ internal sealed class CopyRoom
             if (pg.IsSettled) { continue; }
             foreach (PgMember member in pg.Members)
             {
-                if (!PgMembership.Contains(pg.Voters, member)) { room.Book(pg, member.Osd, room.BytesTo(pg, member)); }
+                if (PgMembership.Contains(pg.Voters, member)) { continue; }
+                room.Book(pg, member.Osd, facts.BytesTo(pg, member));
             }
         }
         return room;
@@ -76,19 +77,6 @@ internal sealed class CopyRoom
         (int work, _work) = (_work + 1, 0);
         return work;
     }
-
-    /// <summary>Returns the bytes of the PG's data, as its leader or else its largest replica reports them.</summary>
-    public long BytesOf(PgInfo pg)
-    {
-        if (_facts.LeaderStat(pg) is { } leader) { return leader.UsedBytes; }
-        long most = 0;
-        foreach (PgMember member in pg.Holders) { most = Math.Max(most, _facts.StatOf(pg, member)?.UsedBytes ?? 0); }
-        return most;
-    }
-
-    /// <summary>Returns the bytes of the PG's data that the member lacks.</summary>
-    public long BytesTo(PgInfo pg, PgMember member) =>
-        Math.Max(0, BytesOf(pg) - (_facts.StatOf(pg, member)?.UsedBytes ?? 0));
 
     /// <summary>True if the OSD has reported its replicas. Any other one seems to have room for everything.</summary>
     public bool Knows(OsdId osd) => _facts.TryGetReport(osd, out OsdReport? report) && report!.HasStats;
@@ -107,8 +95,8 @@ internal sealed class CopyRoom
     public bool Lacks(PgInfo pg, PgMember member, List<PgMember> beside)
     {
         if (PgMembership.Contains(pg.Voters, member) || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return false; }
-        if (!pg.IsTarget(member)) { return LeftOn(osd, pg, beside) < BytesTo(pg, member); }
-        return osd.Full || (SpacesOf(osd.Id) is { } spaces && BytesTo(pg, member) > 0
+        if (!pg.IsTarget(member)) { return LeftOn(osd, pg, beside) < _facts.BytesTo(pg, member); }
+        return osd.Full || (SpacesOf(osd.Id) is { } spaces && _facts.BytesTo(pg, member) > 0
             && (ShardOf(spaces, pg).IsOverbooked || spaces.Source is { IsOverbooked: true }));
     }
 
@@ -128,7 +116,7 @@ internal sealed class CopyRoom
             _takenDomains.Add(PlannerInput.DomainOf(osd, pool.FailureDomain));
         }
         OsdInfo? best = null;
-        (long mostLeft, int seen) = (BytesOf(pg) - 1, 0);
+        (long mostLeft, int seen) = (_facts.BytesOf(pg) - 1, 0);
         for (int i = 0; i < places.Count && (best is null || seen < Compared); i++, _work++)
         {
             (OsdInfo osd, string domain) = places[(int)((((long)pg.Id.Number * Compared) + i) % places.Count)];
@@ -153,7 +141,7 @@ internal sealed class CopyRoom
         foreach (PgMember other in beside)
         {
             // Newcomers that begin together are not booked yet.
-            if (!pg.Has(other.Osd) && SpacesOf(other.Osd)?.Source == source) { shared -= BytesOf(pg); }
+            if (!pg.Has(other.Osd) && SpacesOf(other.Osd)?.Source == source) { shared -= _facts.BytesOf(pg); }
         }
         return Math.Min(left, shared);
     }
@@ -197,7 +185,7 @@ internal sealed class CopyRoom
             else
             {
                 // A voter that was away gets what it lacks, without the planner's consent.
-                long lacking = PgMembership.Contains(pg.Voters, self) ? BytesTo(pg, self) : 0;
+                long lacking = PgMembership.Contains(pg.Voters, self) ? _facts.BytesTo(pg, self) : 0;
                 shard.Kept = Add(shard.Kept, stat.UsedBytes + lacking);
             }
         }

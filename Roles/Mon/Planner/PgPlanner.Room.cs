@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -33,7 +32,7 @@ internal sealed partial class PgPlanner
             if (Map.Cluster!.Has(ClusterFlag.Norebalance) && !MissesReplica(pg)) { continue; }
             if (PgMembership.IsSameSet(NextTarget(pg, room, out OsdId? cramped), pg.Members) && cramped is { } osd)
             {
-                waiting.Add((pg, osd, room.BytesOf(pg)));
+                waiting.Add((pg, osd, facts.BytesOf(pg)));
             }
         }
         return waiting;
@@ -48,14 +47,10 @@ internal sealed partial class PgPlanner
         foreach (PgMember member in Goals.GoalOf(pg))
         {
             bool votes = PgMembership.Contains(pg.Voters, member) && !HasLost(pg, member);
-            left = Units.SaturatingAdd(left, votes ? Progress.LackOf(leader, member) ?? 0 : BytesTo(pg, member));
+            left = Units.SaturatingAdd(left, votes ? Progress.LackOf(leader, member) ?? 0 : facts.BytesTo(pg, member));
         }
         return left;
     }
-
-    /// <summary>Returns the bytes of the PG's data that the member lacks.</summary>
-    private long BytesTo(PgInfo pg, PgMember member) =>
-        Math.Max(0, (facts.LeaderStat(pg)?.UsedBytes ?? 0) - (facts.StatOf(pg, member)?.UsedBytes ?? 0));
 
     private bool MayStart(RecoveryLoad load, CopyRoom room, PgInfo pg, List<PgMember> next)
     {
@@ -74,16 +69,16 @@ internal sealed partial class PgPlanner
     }
 
     /// <summary>Books the copies that a new target begins, and releases the room of those that it gives up.</summary>
-    private static void Rebook(CopyRoom room, PgInfo pg, List<PgMember> next)
+    private void Rebook(CopyRoom room, PgInfo pg, List<PgMember> next)
     {
         foreach (PgMember member in next)
         {
-            if (!pg.IsTarget(member)) { room.Book(pg, member.Osd, room.BytesTo(pg, member)); }
+            if (!pg.IsTarget(member)) { room.Book(pg, member.Osd, facts.BytesTo(pg, member)); }
         }
         foreach (PgMember member in pg.Members)
         {
             if (PgMembership.Contains(next, member) || PgMembership.Contains(pg.Voters, member)) { continue; }
-            room.Book(pg, member.Osd, -room.BytesOf(pg));
+            room.Book(pg, member.Osd, -facts.BytesOf(pg));
         }
     }
 

@@ -8,8 +8,8 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Mon.Planner;
 
 /// <summary>Finds out whether the replicas of a host would fit on the others. Gives each of them a place by the rules
-/// of the planner: its own shard, a free failure domain, and the limits of <see cref="CopyRoom"/>. A replica without
-/// any free failure domain does not count, since room would not help it.</summary>
+/// of the planner: an OSD that is up, its own shard, a free failure domain, and the limits of <see cref="CopyRoom"/>. A
+/// replica without any free failure domain does not count, since room would not help it.</summary>
 internal sealed class RoomForecast(MonFacts facts)
 {
     /// <summary>A replica that has to move.</summary>
@@ -17,6 +17,11 @@ internal sealed class RoomForecast(MonFacts facts)
 
     private ClusterMap Map => facts.Map;
     private WorkSteps Steps => facts.Steps;
+
+    /// <summary>False while an OSD is up and has not reported: after its start, or to a new leader. A forecast needs
+    /// its room and the sizes of its PGs.</summary>
+    public bool IsPossible =>
+        !Map.Osds.Exists(osd => osd.Up && !(facts.TryGetReport(osd.Id, out OsdReport? report) && report!.HasStats));
 
     /// <summary>Returns the hosts after whose loss a pool would stay degraded.</summary>
     public async ReactorTask<List<string>> FindLossesAsync()
@@ -44,7 +49,7 @@ internal sealed class RoomForecast(MonFacts facts)
         await PlaceLeavingAsync(room, leaving);
         foreach ((string host, List<Replica> replicas) in hosts)
         {
-            if (await FindCrampedAsync(room, host, replicas) is not null) { found.Add(host); }
+            if (await FindCrampedAsync(room, host, replicas, mayWait: true) is not null) { found.Add(host); }
         }
         return found;
     }
@@ -63,7 +68,7 @@ internal sealed class RoomForecast(MonFacts facts)
         }
         CopyRoom room = await CopyRoom.CountAsync(facts);
         await PlaceLeavingAsync(room, leaving);
-        return await FindCrampedAsync(room, host, own);
+        return await FindCrampedAsync(room, host, own, mayWait: false);
     }
 
     private async ReactorTask<List<Replica>> ReplicasAsync(PoolInfo pool)
@@ -91,25 +96,31 @@ internal sealed class RoomForecast(MonFacts facts)
             if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
             List<PgMember> beside = [.. pg.Members];
             _ = beside.RemoveAll(member => member.Osd == from.Id);
-            if (room.Choose(pg, beside, static _ => true, out _) is { } to) { room.Book(pg, to.Osd, room.BytesOf(pg)); }
+            if (room.Choose(pg, beside, static osd => osd.Up, out _) is not { } to) { continue; }
+            room.Book(pg, to.Osd, facts.BytesOf(pg));
         }
     }
 
     /// <summary>Places the replicas of a host until one does not fit, and leaves the room as it was.</summary>
     /// <param name="replicas">Those of one PG follow each other.</param>
-    private async ReactorTask<PoolInfo?> FindCrampedAsync(CopyRoom room, string host, List<Replica> replicas)
+    /// <param name="mayWait">True = a replica whose possible OSDs are all down is judged by their last reports.
+    /// Otherwise every restart of a host would look like a lack of room in a small cluster.</param>
+    private async ReactorTask<PoolInfo?> FindCrampedAsync(CopyRoom room, string host, List<Replica> replicas,
+        bool mayWait)
     {
         List<(PgInfo Pg, OsdId Osd, long Bytes)> booked = [];
         List<PgMember> beside = [];
-        Predicate<OsdInfo> stays = osd => osd.Host != host;
+        Predicate<OsdInfo> stays = osd => osd.Host != host, takes = osd => osd.Up && osd.Host != host;
         PoolInfo? cramped = null;
         for (int i = 0; i < replicas.Count && cramped is null; i++)
         {
             if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
             PgInfo pg = replicas[i].Pg;
             if (i == 0 || replicas[i - 1].Pg.Id != pg.Id) { beside = MembersBeside(pg.Members, host); }
-            long bytes = room.BytesOf(pg);
-            if (room.Choose(pg, beside, stays, out bool hasPlaces) is { } to)
+            long bytes = facts.BytesOf(pg);
+            PgMember? chosen = room.Choose(pg, beside, takes, out bool hasPlaces);
+            if (!hasPlaces && room.Choose(pg, beside, stays, out hasPlaces) is { } down && mayWait) { chosen = down; }
+            if (chosen is { } to)
             {
                 room.Book(pg, to.Osd, bytes);
                 booked.Add((pg, to.Osd, bytes));

@@ -47,7 +47,7 @@ internal sealed partial class HealthReport
         AddItem(result, HealthCode.OsdCorruption, corrupt);
     }
 
-    private async ReactorTask CheckSpaceAsync(HealthResult result)
+    private async ReactorTask CheckSpaceAsync(HealthResult result, long nowNanos)
     {
         List<string> near = [];
         List<string> full = [];
@@ -61,9 +61,8 @@ internal sealed partial class HealthReport
         }
         AddItem(result, HealthCode.OsdFull, full);
         AddItem(result, HealthCode.OsdNearFull, near);
-        RoomChecks room = new(facts, _planner);
-        AddItem(result, HealthCode.RecoveryNoRoom, await room.WaitingAsync());
-        AddItem(result, HealthCode.NoRoomForLoss, await room.LossesAsync());
+        AddItem(result, HealthCode.RecoveryNoRoom, await _room.WaitingAsync());
+        AddItem(result, HealthCode.NoRoomForLoss, await _room.LossesAsync(nowNanos));
     }
 
     /// <summary>Reports OSDs that are up but cannot reach each other. Names the fewest that explain all failures: an

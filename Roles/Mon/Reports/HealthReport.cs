@@ -19,6 +19,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
 {
     private readonly PgPlanner _planner = upkeep.Planner;
     private readonly PgConditions _conditions = new(facts, upkeep.Planner);
+    private readonly RoomChecks _room = new(facts, upkeep.Planner);
     private readonly UnopenedImages _unopened = new(facts);
 
     private ClusterMap Map => facts.Map;
@@ -41,7 +42,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         CheckRecovery(result);
         await CheckDamageAsync(result);
         CheckRecovered(result);
-        await CheckSpaceAsync(result);
+        await CheckSpaceAsync(result, nowNanos);
         await CheckImagesAsync(result, view, nowNanos);
         await CheckGatewaysAsync(result, view, nowNanos);
         AddItem(result, HealthCode.VolumeUnavailable, await _unopened.ListAsync(view, nowNanos, of => of.Unavailable));

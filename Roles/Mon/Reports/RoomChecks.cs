@@ -12,6 +12,14 @@ namespace Fastblock.Roles.Mon.Reports;
 /// need.</summary>
 internal sealed class RoomChecks(MonFacts facts, PgPlanner planner)
 {
+    /// <summary>Time for which a forecast holds while the map stays as it is. Every heartbeat changes the
+    /// reports.</summary>
+    internal const long ForecastNanos = 2 * Units.NanosPerSecond;
+
+    private readonly RoomForecast _forecast = new(facts);
+    private List<string> _losses = [];
+    private (ulong Epoch, long Nanos) _made = (0, long.MinValue);
+
     /// <summary>Returns the details of <see cref="HealthCode.RecoveryNoRoom"/>.</summary>
     public async ReactorTask<List<string>> WaitingAsync()
     {
@@ -24,6 +32,14 @@ internal sealed class RoomChecks(MonFacts facts, PgPlanner planner)
     }
 
     /// <summary>Returns the details of <see cref="HealthCode.NoRoomForLoss"/>.</summary>
-    public async ReactorTask<List<string>> LossesAsync() =>
-        (await new RoomForecast(facts).FindLossesAsync()).ConvertAll(host => $"host {host}");
+    /// <remarks>While no forecast is possible, the last one of this leadership stands.</remarks>
+    public async ReactorTask<List<string>> LossesAsync(long nowNanos)
+    {
+        if (_made.Nanos < facts.SinceNanos) { _losses = []; }
+        else if (_made.Epoch == facts.Map.Epoch.Value && nowNanos - _made.Nanos < ForecastNanos) { return _losses; }
+        if (!_forecast.IsPossible) { return _losses; }
+        _losses = (await _forecast.FindLossesAsync()).ConvertAll(host => $"host {host}");
+        _made = (facts.Map.Epoch.Value, nowNanos);
+        return _losses;
+    }
 }

@@ -17,7 +17,11 @@ internal readonly record struct DeviceSpace(long SizeBytes, long UsedBytes, long
     public long UsableBytes(int shards)
     {
         long shard = PromisedBytes / shards;
-        long reserve = Math.Max(4 * Units.MiB, shard / 50) + Math.Clamp(shard / 200, Units.MiB, 256 * Units.MiB);
+        long reserve = Math.Max(4 * Units.MiB, shard / 50) + StoreReserveOf(shard);
         return Math.Max(0, SizeBytes - (reserve * shards));
     }
+
+    /// <summary>Returns the bytes that a shard's object store keeps for itself. Tests tie both reserves to those of an
+    /// OSD.</summary>
+    internal static long StoreReserveOf(long shardBytes) => Math.Clamp(shardBytes / 200, Units.MiB, 256 * Units.MiB);
 }

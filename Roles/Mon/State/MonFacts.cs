@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
@@ -14,6 +15,8 @@ namespace Fastblock.Roles.Mon.State;
 /// </summary>
 internal sealed class MonFacts(MonStore store, MonOptions options)
 {
+    private IReadOnlyList<MonStatus>? _mons = [];
+
     public MonStore Store { get; } = store;
     public ClusterMap Map => Store.Map;
 
@@ -32,8 +35,15 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// is.</summary>
     public WorkSteps Steps { get; init; } = WorkSteps.None;
 
-    /// <summary>The monitors that take part at present, set by the server. Empty if nothing is known.</summary>
-    public IReadOnlyList<MonStatus> Mons { get; set; } = [];
+    /// <summary>The monitors that take part at present. Empty if nothing is known.</summary>
+    public IReadOnlyList<MonStatus> Mons
+    {
+        get => _mons ??= ListMons();
+        set => _mons = value;
+    }
+
+    /// <summary>Makes <see cref="Mons"/> when a decision reads it, which few do; set by the server.</summary>
+    public Func<IReadOnlyList<MonStatus>> ListMons { get; set; } = () => [];
 
     /// <summary>True if this monitor has led long enough to have heard from all running monitors; set by the
     /// server.</summary>
@@ -62,6 +72,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
 
     /// <inheritdoc cref="OsdReports.SinceNanos"/>
     public long SinceNanos => OsdReports.SinceNanos;
+
+    /// <summary>Marks <see cref="Mons"/> as out of date.</summary>
+    public void ForgetMons() => _mons = null;
 
     /// <summary>Begins a leadership: nothing is known, and all OSDs and clients get the
     /// full time to be heard.</summary>
@@ -114,6 +127,18 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// incarnation.</summary>
     public PgStat? OldStatOf(PgInfo pg, PgMember member) => pg.Recovery is { IsPending: true } recovery
         ? StatOf(pg with { Incarnation = recovery.FromIncarnation }, member) : StatOf(pg, member);
+
+    /// <summary>Returns the bytes of the PG's data, as its leader or else its largest replica reports them.</summary>
+    public long BytesOf(PgInfo pg)
+    {
+        if (LeaderStat(pg) is { } leader) { return leader.UsedBytes; }
+        long most = 0;
+        foreach (PgMember member in pg.Holders) { most = Math.Max(most, StatOf(pg, member)?.UsedBytes ?? 0); }
+        return most;
+    }
+
+    /// <summary>Returns the bytes of the PG's data that the member lacks.</summary>
+    public long BytesTo(PgInfo pg, PgMember member) => Math.Max(0, BytesOf(pg) - (StatOf(pg, member)?.UsedBytes ?? 0));
 
     /// <summary>Returns the report of the PG's leader. If several OSDs claim to lead, the newest term counts.
     /// Only OSDs that are up count.</summary>

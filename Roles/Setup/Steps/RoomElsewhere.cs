@@ -55,15 +55,15 @@ internal static class RoomElsewhere
         if (usage.CrampedPool.Length > 0)
         {
             return $"the OSDs that may hold its replicas of pool {usage.CrampedPool} would be nearly full before "
-                + "they have them all. Add OSDs first, or remove images";
+                + "they have them all, or are down. Start or add OSDs first, or remove images";
         }
-        // Older monitors try no placement, and a new leader may not know all OSDs yet. The sums must fit in any case.
+        // Older monitors try no placement. The sums must fit in any case.
         long needed = 0, room = 0;
         foreach (OsdUsage used in usage.Osds)
         {
             if (!map.TryGetOsd(new OsdId(used.Id), out OsdInfo? osd)) { continue; }
             if (osd.Host == host) { needed += used.Pgs > 0 ? used.UsedBytes : 0; }
-            else if (Stays(osd, host))
+            else if (osd.Up && Stays(osd, host))
             {
                 room += Math.Max(0, (used.SizeBytes / 100 * NearFullPercent) - used.UsedBytes);
             }

@@ -31,11 +31,11 @@ internal sealed class OneShard : IShardOwner, IDisposable
     private bool _isFormatted;
     private ulong _boots;
 
-    public OneShard(ulong seed)
+    public OneShard(ulong seed, long diskBytes = 96 * Units.MiB)
     {
         Sim = new SimWorld(seed);
         _host = Sim.AddHost("osd");
-        _disk = _host.AddDisk(96 * Units.MiB);
+        _disk = _host.AddDisk(diskBytes);
     }
 
     /// <summary>The only PG of the pool that <see cref="PutPool"/> makes.</summary>

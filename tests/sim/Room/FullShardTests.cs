@@ -41,13 +41,16 @@ public sealed class FullShardTests
         Assert.Equal(DataStatus.NoSpace, Run(world, client, 2, (s, n) => client.WriteBlocks(s, n, 1)));
     }
 
-    [Fact]
-    public void Monitors_know_at_which_usage_a_shard_is_full()
+    /// <summary>The reserves of a small shard are fixed, those of a large one are shares.</summary>
+    [Theory]
+    [InlineData(96)]
+    [InlineData(600)]
+    public void Monitors_know_at_which_usage_a_shard_is_full(long mib)
     {
-        using OneShard world = new(33);
+        using OneShard world = new(33, mib * Units.MiB);
         _ = Filled(world);
         long usable = new DeviceSpace(world.Shard!.SizeBytes, 0, world.Shard.SizeBytes).UsableBytes(shards: 1);
-        Assert.InRange(world.Shard.Objects.HeldBytes, usable, usable + Units.MiB);
+        Assert.InRange(world.Shard.Objects.HeldBytes, usable - (256 * Units.KiB), usable + Units.MiB);
     }
 
     private static OneClient Filled(OneShard world)

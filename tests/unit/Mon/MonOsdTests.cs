@@ -11,6 +11,18 @@ namespace Fastblock.Tests.Unit.Mon;
 public sealed class MonOsdTests
 {
     [Fact]
+    public void The_monitors_are_listed_once_and_only_for_a_command_that_needs_them()
+    {
+        MonFixture mon = new MonFixture().WithOsds(3).WithPool();
+        int lists = 0;
+        mon.Facts.ListMons = () => [new MonStatus { Id = (uint)++lists }];
+        mon.Facts.ForgetMons();
+        _ = mon.CreateImage();
+        Assert.Equal(0, lists);
+        Assert.Equal(1u, Assert.Single(mon.Do(new ControlRequest { Status = new() }).StatusResult.Mons).Id);
+    }
+
+    [Fact]
     public void Ids_are_given_out_once_and_the_same_device_gets_the_same()
     {
         MonFixture mon = new();

@@ -2,7 +2,10 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Reports;
+using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Setup.Steps;
+using Fastblock.Storage.Objects;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon.Room;
@@ -10,7 +13,7 @@ namespace Fastblock.Tests.Unit.Mon.Room;
 /// <summary>Copies leave room for clients. Every OSD has two shards, and the pool 32 PGs of three replicas.</summary>
 public sealed class CopyRoomTests
 {
-    private const string NoRoom = "RECOVERY_NO_ROOM";
+    private const string NoRoom = "RECOVERY_NO_ROOM", Loss = "NO_ROOM_FOR_LOSS";
 
     /// <summary>Four OSDs are 72 % full. Three would be 96 % full.</summary>
     [Theory]
@@ -155,7 +158,7 @@ public sealed class CopyRoomTests
     {
         RoomWorld world = new([1000, 1000, 1000, 1000]) { PgSize = _ => pgSize };
         world.Report();
-        Assert.Equal(Enumerable.Range(0, hosts).Select(host => $"host h{host}"), world.Details("NO_ROOM_FOR_LOSS"));
+        Assert.Equal(Enumerable.Range(0, hosts).Select(host => $"host h{host}"), world.Details(Loss));
         world.Lose(0);
         world.Settle();
         Assert.Equal(hosts > 0, world.Degraded > 0);
@@ -168,7 +171,7 @@ public sealed class CopyRoomTests
     {
         RoomWorld world = new([1000, 1000, 1000, 1000, 1000, 1000], perHost: 2, isByHost) { PgSize = _ => 50 };
         world.Report();
-        Assert.Empty(world.Details("NO_ROOM_FOR_LOSS"));
+        Assert.Empty(world.Details(Loss));
     }
 
     /// <summary>The sum of the free room is large enough for either host.</summary>
@@ -181,8 +184,79 @@ public sealed class CopyRoomTests
     {
         RoomWorld world = new([9000, 1000, 9000, 9000]) { PgSize = _ => 30 };
         world.Report();
-        DfResult usage = world.Mon.Do(new ControlRequest { Df = new DfRequest { LeavingHost = host } }).DfResult;
+        DfResult usage = Leave(world, host).DfResult;
         Assert.Equal(cramped, usage.CrampedPool);
         Assert.Equal(cramped.Length > 0, RoomElsewhere.WhyNoRoom(world.Mon.Map, usage, host) is not null);
     }
+
+    /// <summary>Only osd.4 could take the replicas of another host.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_osd_that_is_down_has_no_room_for_the_forecast(bool isLeaderNew)
+    {
+        RoomWorld world = new([1000, 1000, 1000, 1000, 9000]) { PgSize = _ => 35 };
+        world.Report();
+        Assert.DoesNotContain("host h0", world.Details(Loss));
+        Assert.Equal("", Leave(world, "h0").DfResult.CrampedPool);
+        world.Stop(4);
+        if (isLeaderNew) { world.Mon.Facts.Reset(++world.Mon.Now); }
+        world.Report();
+        Assert.Contains("host h0", world.Details(Loss));
+        Assert.Equal("vol", Leave(world, "h0").DfResult.CrampedPool);
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(27, 4)]
+    public void A_restart_in_a_small_cluster_changes_no_warning_but_no_host_can_leave(long pgSize, int hosts)
+    {
+        RoomWorld world = new([1000, 1000, 1000, 1000]) { PgSize = _ => pgSize };
+        world.Report();
+        world.Stop(3);
+        Assert.Equal(hosts, world.Details(Loss).Count);
+        Assert.Equal("vol", Leave(world, "h0").DfResult.CrampedPool);
+        _ = world.Mon.Do(new ControlRequest { OsdBoot = MonFixture.BootOf(3) });
+        Assert.Equal(hosts, world.Details(Loss).Count);
+    }
+
+    [Fact]
+    public void A_new_leader_makes_no_forecast_until_all_osds_have_reported()
+    {
+        RoomWorld world = new([1000, 1000, 1000, 1000]) { PgSize = _ => 27 };
+        world.Mon.Facts.Reset(++world.Mon.Now);
+        _ = world.Mon.Do(new ControlRequest { OsdHeartbeat = world.Mon.HeartbeatOf(0) });
+        Assert.Empty(world.Details(Loss));
+        Assert.Equal(ControlStatus.StatusAgain, Leave(world, "h0").Status);
+        world.Report();
+        Assert.Equal(4, world.Details(Loss).Count);
+        Assert.Equal("vol", Leave(world, "h0").DfResult.CrampedPool);
+    }
+
+    [Fact]
+    public void A_forecast_serves_all_questions_for_a_while()
+    {
+        RoomWorld world = new([1000, 1000, 1000, 1000]) { PgSize = _ => 26 };
+        world.Report();
+        Assert.Empty(world.Details(Loss));
+        world.PgSize = _ => 27;
+        world.Report();
+        Assert.Empty(world.Details(Loss));
+        world.Mon.Now += RoomChecks.ForecastNanos;
+        Assert.Equal(4, world.Details(Loss).Count);
+    }
+
+    /// <summary><c>FullShardTests</c> compare the whole reserve with that of a running shard.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(50)]
+    [InlineData(4000)]
+    public void Monitors_know_the_reserve_of_an_object_store(long gib)
+    {
+        ObjectStoreOptions store = new() { DataOffset = 0, DataBytes = gib << 30, LogBytes = 0, SegmentBytes = 0 };
+        Assert.Equal(store.EffectiveReserveAus, DeviceSpace.StoreReserveOf(store.DataBytes) / store.AuBytes);
+    }
+
+    private static ControlReply Leave(RoomWorld world, string host) =>
+        world.Mon.Do(new ControlRequest { Df = new DfRequest { LeavingHost = host } });
 }

@@ -46,6 +46,11 @@ internal sealed class RoomWorld
     {
         Report();
         PutOut(osd);
+        Stop(osd);
+    }
+
+    public void Stop(uint osd)
+    {
         OsdStopRequest stop = new() { Id = osd, DeviceUuid = UuidBytes.ToBytes(MonFixture.Device(osd)), Boots = 1 };
         _ = Mon.Do(new ControlRequest { OsdStop = stop });
     }
