@@ -12,6 +12,10 @@ internal sealed record MemoryLimit(long Bytes, string Source)
 {
     private const string OfCgroup = "the memory limit of its cgroup";
 
+    /// <summary>The memory that the process can use at full speed. Beyond memory.high of a cgroup, the kernel slows it
+    /// down, but lets it live.</summary>
+    public long PlannedBytes { get; private init; } = Bytes;
+
     /// <summary>The limit of this process when it is first asked for.</summary>
     public static MemoryLimit Own => field ??= Read("");
 
@@ -21,7 +25,9 @@ internal sealed record MemoryLimit(long Bytes, string Source)
     {
         MemoryLimit lowest = new(long.MaxValue, "");
         string[] machine = LinesOf($"{root}/proc/meminfo"), own = LinesOf($"{root}/proc/self/limits");
-        Take(NumberAfter(machine, "MemTotal:") * Units.KiB, "the memory of this machine");
+        long high = long.MaxValue, hugePages = NumberAfter(machine, "Hugetlb:") ?? 0;
+        Take((NumberAfter(machine, "MemTotal:") - hugePages) * Units.KiB,
+            hugePages > 0 ? "the memory of this machine without its huge pages" : "the memory of this machine");
         if (LinesOf($"{root}/proc/sys/vm/overcommit_memory") is ["2"])
         {
             Take(NumberAfter(machine, "CommitLimit:") * Units.KiB, "the commit limit of this machine");
@@ -33,29 +39,33 @@ internal sealed record MemoryLimit(long Bytes, string Source)
             if (line.Split(':', 3) is not [_, string controllers, string group]) { continue; }
             if (controllers.Length == 0)
             {
-                TakeUpwards($"{root}/sys/fs/cgroup", group, "memory.max");
-                TakeUpwards($"{root}/sys/fs/cgroup", group, "memory.high");
+                Take(LowestOf($"{root}/sys/fs/cgroup", group, "memory.max"), OfCgroup);
+                high = LowestOf($"{root}/sys/fs/cgroup", group, "memory.high");
             }
             else if (Array.IndexOf(controllers.Split(','), "memory") >= 0)
             {
-                TakeUpwards($"{root}/sys/fs/cgroup/memory", group, "memory.limit_in_bytes");
+                Take(LowestOf($"{root}/sys/fs/cgroup/memory", group, "memory.limit_in_bytes"), OfCgroup);
             }
         }
-        return lowest;
+        return lowest with { PlannedBytes = Math.Min(lowest.Bytes, high) };
 
         void Take(long? bytes, string source)
         {
             if (bytes > 0 && bytes < lowest.Bytes) { lowest = new MemoryLimit(bytes.Value, source); }
         }
+    }
 
-        // The limits of all parents apply. A container may see its own group as the top, under another name.
-        void TakeUpwards(string top, string group, string file)
+    /// <summary>Returns the lowest limit of a cgroup and its parents. A container may see its own group as the top,
+    /// under another name.</summary>
+    private static long LowestOf(string top, string group, string file)
+    {
+        long lowest = long.MaxValue;
+        for (string? at = group; at is not null; at = Path.GetDirectoryName(at))
         {
-            for (string? at = group; at is not null; at = Path.GetDirectoryName(at))
-            {
-                Take(NumberAfter(LinesOf($"{top}{at}/{file}"), ""), OfCgroup);
-            }
+            long? bytes = NumberAfter(LinesOf($"{top}{at}/{file}"), "");
+            if (bytes > 0) { lowest = Math.Min(lowest, bytes.Value); }
         }
+        return lowest;
     }
 
     /// <returns>Null if no line begins with the name and a number.</returns>

@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Sessions;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -40,6 +41,10 @@ internal static class NbdLimits
 
     /// <summary>Maximum number of connections of one server; further ones are closed at once.</summary>
     public const int MaxConnections = 256;
+
+    /// <summary>Returns the maximum number of connections with a budget. Their guaranteed bytes must fit into the spare
+    /// buffers, or clients that do not read could leave none for the replies of OSDs.</summary>
+    public static int ConnectionsOf(long budgetBytes) => (int)FrontEndBuffers.Scale(MaxConnections, budgetBytes);
 
     /// <summary>Silence after which the kernel checks whether a client still exists.</summary>
     public const int KeepAliveSeconds = 60;

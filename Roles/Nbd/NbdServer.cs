@@ -133,11 +133,12 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     /// <summary>Takes over a connection that <see cref="Expect"/> has counted.</summary>
     public void Serve(int fd)
     {
-        bool isFull = _connections.Count + _early.Count >= NbdLimits.MaxConnections;
+        int most = NbdLimits.ConnectionsOf(FrontEndBuffers.BudgetBytes);
+        bool isFull = _connections.Count + _early.Count >= most;
         if (isFull && !_isStopping && !_hasRefused)
         {
             _hasRefused = true;
-            _log.Warn($"a client was refused: there are {NbdLimits.MaxConnections} connections, which is the most");
+            _log.Warn($"a client was refused: there are {most} connections, which is the most");
         }
         if (!_isStopping && !isFull && _export is not null)
         {

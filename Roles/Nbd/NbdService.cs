@@ -121,6 +121,7 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
         if (_tls is not null) { new TlsExpiryCheck(reactor, _tls.Keys, log).Start(); }
         new RefusalReport(reactor, _session.Mon, log).Start();
         if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
+        FrontEndBuffers.LogReduced(log);
         Errno outcome;
         using (ServiceManager.Ready([reactor, .. others.Reactors], Health)) { outcome = await _ended; }
         if (outcome == Errno.None) { log.Info("stopping"); }

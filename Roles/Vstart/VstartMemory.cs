@@ -29,7 +29,7 @@ internal static class VstartMemory
     /// <summary>Returns the size of devices in memory: as wished, unless all of them would not fit.</summary>
     public static long DeviceBytes(long wishedBytes, int osds, MemoryLimit memory)
     {
-        long each = (memory.Bytes - ((osds + 2) * ProcessBytes)) / osds / Units.MiB * Units.MiB;
+        long each = (memory.PlannedBytes - ((osds + 2) * ProcessBytes)) / osds / Units.MiB * Units.MiB;
         return Math.Min(wishedBytes, Math.Max(SmallestDeviceBytes, each));
     }
 }

@@ -37,10 +37,20 @@ public sealed class MemoryTests
             "--size", "256M", "--pgs", "4"];
         Run([.. Within(150), .. vstart]).Refused(5, "MiB of memory, but 'ulimit -d' is 150 MiB");
         _ = Run([.. Within(500), .. vstart]).Ok();
+        foreach (string server in (string[])["mon.0", "osd.0", "osd.1", "osd.2"])
+        {
+            cluster.Run(server, [.. Within(180), .. cluster.StopCleanly(server).Command[1..]]);
+            Shell.Until($"{server} to start with fewer buffers", () => Says(server, "24 MiB of buffers instead of"));
+            cluster.UntilClean();
+        }
+        Assert.True(Says("nbd", "MiB of I/O in flight instead of 48 MiB"));
         string data = Path.Combine(cluster.Root, "data");
         File.WriteAllBytes(data, RandomNumberGenerator.GetBytes(64 << 20));
         _ = Shell.Run("sh", "-c", "nbdcopy --request-size=33554432 \"$1\" \"$2\" && nbdcopy --request-size=33554432 "
             + "\"$2\" \"$1.read\" && cmp --bytes=64M \"$1\" \"$1.read\"", "-", data, cluster.NbdUri).Ok();
+
+        bool Says(string server, string text) => File.ReadAllText(Path.Combine(cluster.Root, "logs", $"{server}.log"))
+            .Contains(text, StringComparison.Ordinal);
     }
 
     private static long Resident(VstartCluster cluster, string server)

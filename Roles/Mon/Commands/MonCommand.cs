@@ -102,6 +102,7 @@ internal static class MonCommand
             () =>
             {
                 log.Info($"mon.{server.Id.Value} listens on {server.Address}");
+                process.LogReduced(log);
                 if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
                 if (endpoint is not null) { log.Info($"status page at {endpoint.RootUrl}"); }
             },

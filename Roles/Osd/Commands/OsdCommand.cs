@@ -184,6 +184,7 @@ internal static class OsdCommand
                 log.Info(
                     $"osd.{server.Identity!.Id.Value} serves {server.Shards.Count} shards at {server.PublicAddress}");
                 log.Info($"device by {device.Kind}; io_uring with {process.RingFeatures}");
+                process.LogReduced(log);
                 if (options.ClockMayStop)
                 {
                     log.Info(

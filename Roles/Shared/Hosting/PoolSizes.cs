@@ -19,7 +19,7 @@ internal static class PoolSizes
 
     /// <summary>True if a pool for each reactor leaves enough memory for everything else.</summary>
     public static bool Fits((int Bytes, int Count)[] classes, int reactors, MemoryLimit memory) =>
-        BytesOf(classes) * reactors <= memory.Bytes / MemoryPart;
+        BytesOf(classes) * reactors <= memory.PlannedBytes / MemoryPart;
 
     /// <summary>Returns the classes with all, half or a quarter of their buffers.</summary>
     public static (int Bytes, int Count)[] Fit((int Bytes, int Count)[] classes, int reactors, MemoryLimit memory)
@@ -36,6 +36,15 @@ internal static class PoolSizes
         long sum = 0;
         foreach ((int bytes, int count) in classes) { sum += (long)bytes * count; }
         return sum;
+    }
+
+    /// <summary>Logs that a size was reduced to fit the memory, if it was.</summary>
+    /// <param name="what">Name of the size.</param>
+    public static void LogReduced(Log log, string what, long bytes, long usualBytes)
+    {
+        if (bytes == usualBytes) { return; }
+        log.Info($"each core has {bytes / Units.MiB} MiB of {what} instead of {usualBytes / Units.MiB} MiB: this "
+            + $"process may use {MemoryLimit.Own.PlannedBytes / Units.MiB} MiB of memory");
     }
 
     /// <summary>Refuses a start that the kernel would end without a word.</summary>

@@ -24,6 +24,7 @@ internal sealed class ServerProcess : IDisposable
     private readonly List<ReactorThread> _threads = [];
     private readonly List<ReactorContext> _seats = [];
     private readonly ManualResetEventSlim _end = new();
+    private readonly long _poolBytes, _usualPoolBytes;
     private string? _failure;
     private string? _refusal;
     private ExitCode _refusalCode = ExitCode.Permission;
@@ -31,9 +32,10 @@ internal sealed class ServerProcess : IDisposable
     public ServerProcess(ServerProcessOptions options)
     {
         int index = 0, reactors = Math.Max(1, BitOperations.PopCount(options.CoreMask));
+        _usualPoolBytes = PoolSizes.BytesOf(options.Buffers);
         options = options with { Buffers = PoolSizes.Fit(options.Buffers, reactors, MemoryLimit.Own) };
-        PoolSizes.Require(options.Name, PoolSizes.BaseBytes + (reactors * PoolSizes.BytesOf(options.Buffers)),
-            MemoryLimit.Own);
+        _poolBytes = PoolSizes.BytesOf(options.Buffers);
+        PoolSizes.Require(options.Name, PoolSizes.BaseBytes + (reactors * _poolBytes), MemoryLimit.Own);
         for (ulong mask = options.CoreMask == 0 ? 1 : options.CoreMask; mask != 0; mask &= mask - 1)
         {
             int? core = options.CoreMask == 0 ? null : BitOperations.TrailingZeroCount(mask);
@@ -53,6 +55,9 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>Frees the resources of the process. Call it after <see cref="Run"/>,
     /// when the threads have ended.</summary>
     public void Dispose() => _end.Dispose();
+
+    /// <inheritdoc cref="PoolSizes.LogReduced"/>
+    public void LogReduced(Log log) => PoolSizes.LogReduced(log, "buffers", _poolBytes, _usualPoolBytes);
 
     /// <summary>Changes how all reactors wait; from any thread.</summary>
     public void SetPoll(WaitStrategy strategy)

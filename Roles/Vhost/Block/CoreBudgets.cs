@@ -8,14 +8,18 @@ internal sealed class CoreBudgets
 {
     /// <summary>Budget of reads, whose data needs buffers. Without free buffers, the acknowledgements queued after that
     /// data could not arrive either.</summary>
-    public ByteBudget Reads { get; } = OfPieces(FrontEndBuffers.BudgetBytes);
+    public ByteBudget Reads { get; } =
+        OfPieces(FrontEndBuffers.BudgetBytes, GuaranteedReadBytesOf(FrontEndBuffers.BudgetBytes));
 
     /// <summary>Budget of writes. They are sent from the guest's memory, but a ring
     /// that stops must copy them.</summary>
-    public ByteBudget Writes { get; } = OfPieces(128 * Units.MiB);
+    public ByteBudget Writes { get; } = OfPieces(128 * Units.MiB, BlkRequest.MaxPieceCost);
 
-    /// <summary>Returns a budget that guarantees each disk one piece of the largest size,
-    /// or as much in smaller ones.</summary>
-    private static ByteBudget OfPieces(long bytes) =>
-        new(bytes / 4 * BlkRequest.MaxPieceCost / BlkRequest.MaxPieceBytes, BlkRequest.MaxPieceCost);
+    /// <summary>Returns the share of each disk: one piece of the largest size, or as much in smaller ones. It shrinks
+    /// with the budget, as the spare buffers do.</summary>
+    internal static long GuaranteedReadBytesOf(long budgetBytes) =>
+        FrontEndBuffers.Scale(BlkRequest.MaxPieceCost, budgetBytes);
+
+    private static ByteBudget OfPieces(long bytes, long guaranteedBytes) =>
+        new(bytes / 4 * BlkRequest.MaxPieceCost / BlkRequest.MaxPieceBytes, guaranteedBytes);
 }

@@ -2,9 +2,11 @@ using System;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Vhost.Block;
 using Fastblock.Roles.Vstart;
 using Xunit;
 
@@ -23,12 +25,13 @@ public sealed class PoolSizeTests
     [InlineData(Machine + "proc/self/limits=Max data size  unlimited\nMax address space  1048576  unlimited", 1, "-v")]
     [InlineData(Unified, 8192, "memory of this machine")]
     [InlineData(Unified + "sys/fs/cgroup/a/memory.max=536870912\n", 512, "cgroup")]
-    [InlineData(Unified + "sys/fs/cgroup/memory.high=268435456\n", 256, "cgroup")]
+    [InlineData(Unified + "sys/fs/cgroup/memory.high=268435456\n", 8192, "memory of this machine", 256)]
+    [InlineData("proc/meminfo=MemTotal:  8388608 kB\nHugetlb:  7340032 kB\n", 1024, "without its huge pages")]
     [InlineData(Machine + "proc/self/cgroup=3:cpu:/\n4:memory:/x\n;"
         + "sys/fs/cgroup/memory/x/memory.limit_in_bytes=9223372036854771712\n;"
         + "sys/fs/cgroup/memory/memory.limit_in_bytes=134217728\n", 128, "cgroup")]
     [InlineData("proc/meminfo=MemTotal: none;proc/self/cgroup=x", long.MaxValue >> 20, "")]
-    public void The_lowest_limit_counts(string files, long mib, string source)
+    public void The_lowest_limit_counts(string files, long mib, string source, long plannedMib = 0)
     {
         string root = Directory.CreateTempSubdirectory("fb").FullName;
         foreach (string file in files.Split(';', StringSplitOptions.RemoveEmptyEntries))
@@ -40,6 +43,8 @@ public sealed class PoolSizeTests
         MemoryLimit limit = MemoryLimit.Read(root);
         Directory.Delete(root, recursive: true);
         Assert.Equal(mib, limit.Bytes / Units.MiB);
+        Assert.Equal(plannedMib > 0 ? plannedMib : mib, limit.PlannedBytes / Units.MiB);
+        if (plannedMib > 0) { Assert.False(PoolSizes.Fits([(1 << 20, (int)plannedMib)], reactors: 1, limit)); }
         Assert.Contains(source, limit.Source, StringComparison.Ordinal);
     }
 
@@ -59,6 +64,9 @@ public sealed class PoolSizeTests
             Assert.True((long)classes[i].Count * classes[i - 1].Bytes >= budget);
         }
         Assert.True((long)classes[^1].Count * classes[^1].Bytes >= budget + (32 * Units.MiB));
+        long spare = (classes[^1].Count - (budget / classes[^2].Bytes)) * classes[^1].Bytes;
+        Assert.InRange(NbdLimits.ConnectionsOf(budget) * NbdLimits.GuaranteedBytes, spare / 2, spare);
+        Assert.InRange(127 * CoreBudgets.GuaranteedReadBytesOf(budget), spare / 2, spare);
     }
 
     [Theory]

@@ -29,6 +29,12 @@ internal static class FrontEndBuffers
     public static void Fit(string role, ulong coreMask) =>
         BudgetBytes = BudgetOf(role, Math.Max(1, BitOperations.PopCount(coreMask)), MemoryLimit.Own);
 
+    /// <inheritdoc cref="PoolSizes.LogReduced"/>
+    public static void LogReduced(Log log) => PoolSizes.LogReduced(log, "I/O in flight", BudgetBytes, MaxBudgetBytes);
+
+    /// <summary>Returns the part of a figure for the largest budget that goes with another budget.</summary>
+    public static long Scale(long usual, long budgetBytes) => usual * budgetBytes / MaxBudgetBytes;
+
     /// <summary>Returns the largest budget whose pools fit into the memory, or else the smallest.</summary>
     internal static long BudgetOf(string role, int cores, MemoryLimit memory)
     {
@@ -41,16 +47,16 @@ internal static class FrontEndBuffers
 
     /// <summary>Returns the size classes of the buffers. Each size covers the budget when all requests are just too
     /// large for the next smaller one, and adds some buffers for arriving replies. Without those, the acknowledgements
-    /// behind a reply, which free other buffers, could not arrive. When the budget is used up, each virtual disk
-    /// may exceed it by 4 MiB and each NBD connection by 2 MiB. With the largest budget, the largest size has enough
-    /// for 256 of these.</summary>
+    /// behind a reply, which free other buffers, could not arrive. When the budget is used up, each client may exceed
+    /// it by its guaranteed share. The largest size has enough for 256 NBD connections or 128 virtual disks. With a
+    /// smaller budget, NBD takes fewer connections, and disks have smaller shares.</summary>
     internal static (int Bytes, int Count)[] ClassesOf(long budgetBytes) =>
     [
-        ((int)(4 * Units.KiB), (int)Math.Max(2048, 8192 * budgetBytes / MaxBudgetBytes)),
+        ((int)(4 * Units.KiB), (int)Math.Max(2048, Scale(8192, budgetBytes))),
         ((int)(16 * Units.KiB), (int)(budgetBytes / (4 * Units.KiB))),
         ((int)(64 * Units.KiB), (int)Math.Max(MinMediumBuffers, budgetBytes / (16 * Units.KiB))),
         ((int)(128 * Units.KiB), (int)(budgetBytes / (64 * Units.KiB))),
         ((int)(512 * Units.KiB),
-            (int)((budgetBytes / (128 * Units.KiB)) + Math.Max(MinSpareBuffers, 1024 * budgetBytes / MaxBudgetBytes))),
+            (int)((budgetBytes / (128 * Units.KiB)) + Math.Max(MinSpareBuffers, Scale(1024, budgetBytes)))),
     ];
 }
