@@ -20,9 +20,10 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// <summary>Maximum number of pending parts: no leader sends more at once.</summary>
     private const int MaxParts = 64;
 
-    /// <summary>Checksums of all blocks that end in their own CRC-32C, with and without its final inversion. They do
-    /// not tell an old version of such a block from a new one.</summary>
-    private const uint SelfCheckedCrc = 0x48674BC7, SelfCheckedRawCrc = uint.MaxValue;
+    /// <summary>Checksums of all blocks whose pieces of 4,096, 2,048, 1,024 or 512 bytes each end in their own CRC-32C,
+    /// with and without its final inversion. They do not tell an old version of such a block from a new one.</summary>
+    private static ReadOnlySpan<uint> SelfCheckedCrcs =>
+        [0x48674BC7, 0xFFFFFFFF, 0x91C6333B, 0xA489834F, 0x4CD53132, 0x6A8A1C90, 0xA36D06C2, 0x15799716];
 
     /// <summary>One message.</summary>
     private sealed class Part
@@ -185,7 +186,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
                 continue;
             }
             Errno status = await read.RunAsync(pg.Id, target, block, 1, part.Payload, offset);
-            bool isSame = read.Crcs[0] == part.Crcs[i] && part.Crcs[i] is not (SelfCheckedCrc or SelfCheckedRawCrc);
+            bool isSame = read.Crcs[0] == part.Crcs[i] && !SelfCheckedCrcs.Contains(part.Crcs[i]);
             if (status == Errno.None && isSame) { continue; }
             Reached.Mark("osd: block without a good copy taken over");
             part.Payload.Span(offset, Units.BlockBytes).Clear();

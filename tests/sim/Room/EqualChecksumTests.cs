@@ -21,13 +21,20 @@ public sealed class EqualChecksumTests
 
     /// <summary>The follower's old block may be of any age.</summary>
     [Theory]
-    [InlineData(0U)]
-    [InlineData(uint.MaxValue)]
-    public void An_old_block_does_not_stand_in_for_a_newer_one_that_the_leader_has_lost(uint inversion)
+    [InlineData(4096, 0U)]
+    [InlineData(4096, uint.MaxValue)]
+    [InlineData(2048, 0U)]
+    [InlineData(2048, uint.MaxValue)]
+    [InlineData(1024, 0U)]
+    [InlineData(1024, uint.MaxValue)]
+    [InlineData(512, 0U)]
+    [InlineData(512, uint.MaxValue)]
+    public void An_old_block_does_not_stand_in_for_a_newer_one_that_the_leader_has_lost(int pieceBytes, uint inversion)
     {
         using OneShard world = new(34);
         _ = new OneClient(world);
-        byte[] old = Block(1, inversion), lost = Block(2, inversion);
+        byte[] old = Block(1, inversion, pieceBytes), lost = Block(2, inversion, pieceBytes);
+        Assert.Equal(Crc32C.Compute(old), Crc32C.Compute(lost));
         Transfer(world, version: 1, old, Crc32C.Compute(old), flags: 0);
         Transfer(world, version: 2, new byte[Units.BlockBytes], Crc32C.Compute(lost), StateTransferMessage.Lost);
         Assert.NotEqual(Errno.None, world.ReadBlock(Target, 0).Status);
@@ -52,12 +59,16 @@ public sealed class EqualChecksumTests
             status = await shard.Pgs[0].Writes.RewriteAsync(Target, 0, new BlockRewrite(zeros, [shard.Identity.Id]));
     }
 
-    /// <param name="inversion">Bits in which the end differs from the CRC-32C of the bytes before it.</param>
-    private static byte[] Block(byte contents, uint inversion)
+    /// <param name="inversion">Bits in which the end of a piece differs from the CRC-32C of its other bytes.</param>
+    private static byte[] Block(byte contents, uint inversion, int pieceBytes = Units.BlockBytes)
     {
         byte[] block = new byte[Units.BlockBytes];
         Array.Fill(block, contents);
-        BinaryPrimitives.WriteUInt32LittleEndian(block.AsSpan(^4), Crc32C.Compute(block.AsSpan(..^4)) ^ inversion);
+        for (int at = 0; at < block.Length; at += pieceBytes)
+        {
+            Span<byte> piece = block.AsSpan(at, pieceBytes);
+            BinaryPrimitives.WriteUInt32LittleEndian(piece[^4..], Crc32C.Compute(piece[..^4]) ^ inversion);
+        }
         return block;
     }
 
