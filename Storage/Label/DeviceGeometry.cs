@@ -38,7 +38,8 @@ internal readonly record struct DeviceGeometry(
     public static LabelStatus TryPlan(long deviceBytes, FormatOptions options, out DeviceGeometry geometry,
         out string text) =>
         options.HasMargins && deviceBytes >= Margins.MinDeviceBytes
-        && TryPlan(deviceBytes, options, Margins.HeadBytes, Margins.TailBytes, out geometry, out text) is LabelStatus.Ok
+        && TryPlan(deviceBytes, options, Margins.HeadBytes, Margins.TailBytesOf(deviceBytes), out geometry, out text)
+            is LabelStatus.Ok
             ? LabelStatus.Ok
             : TryPlan(deviceBytes, options, HeaderBlock.AreaBytes, HeaderBlock.AreaBytes, out geometry, out text);
 

@@ -69,6 +69,16 @@ public sealed class OtherUseTests
         Assert.Equal(hasRoom, plan.FirstPartBytes + (shards * plan.PartBytes) <= bytes - (2 << 20));
     }
 
+    [Theory]
+    [InlineData(8191, 2)]
+    [InlineData(8192, 32)]
+    [InlineData(4 << 20, 32)]
+    public void The_margin_of_a_large_device_covers_the_search_of_mdadm(long mib, long marginMib)
+    {
+        Assert.Equal(LabelStatus.Ok, DeviceGeometry.TryPlan(mib << 20, Options(), out DeviceGeometry plan, out _));
+        Assert.Equal((mib - marginMib) << 20, plan.FirstPartBytes + plan.PartBytes);
+    }
+
     [Fact]
     public void Clearing_the_margins_leaves_only_the_labels_and_the_mark()
     {
