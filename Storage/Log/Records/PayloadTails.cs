@@ -16,9 +16,16 @@ internal static class PayloadTails
     /// <summary>Adds whole blocks to a digest, which begins as <see cref="None"/>.</summary>
     public static ulong Add(ulong digest, ReadOnlySpan<byte> blocks)
     {
-        for (int end = Units.SectorBytes; end <= blocks.Length; end += Units.SectorBytes)
+        for (; blocks.Length >= Units.BlockBytes; blocks = blocks[Units.BlockBytes..])
         {
-            digest = Mix.Fold(digest, BinaryPrimitives.ReadUInt64LittleEndian(blocks[(end - sizeof(ulong))..]));
+            // The terms do not wait for each other. Each is mixed with its place, so their order matters.
+            ulong sum = 0, place = 0;
+            for (int at = Units.SectorBytes - sizeof(ulong); at < Units.BlockBytes; at += Units.SectorBytes)
+            {
+                sum = unchecked(sum + Mix.Bits(BinaryPrimitives.ReadUInt64LittleEndian(blocks[at..]) + place));
+                place = unchecked(place + Mix.Step);
+            }
+            digest = Mix.Fold(digest, sum);
         }
         return digest;
     }

@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Binary;
+using System.Collections.Generic;
 using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Storage.Log.Records;
@@ -43,7 +44,19 @@ public class LogFormatTests
     {
         byte[] block = new byte[4096];
         for (int i = 0; i < block.Length; i++) { block[i] = (byte)(i % 251); }
-        Assert.Equal(0xF5BCE3537DE56E8DUL, PayloadTails.Add(PayloadTails.None, block));
+        Assert.Equal(0x8DD8C8BF50EF7F71UL, PayloadTails.Add(PayloadTails.None, block));
+    }
+
+    [Fact]
+    public void The_digest_of_tails_tells_each_sector_of_each_block_from_all_others()
+    {
+        HashSet<ulong> digests = [];
+        for (int end = 512; end <= 8192; end += 512)
+        {
+            byte[] blocks = new byte[8192];
+            blocks[end - 1] = 1;
+            Assert.True(digests.Add(PayloadTails.Add(PayloadTails.None, blocks)));
+        }
     }
 
     [Fact]
