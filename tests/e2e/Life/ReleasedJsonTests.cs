@@ -28,19 +28,19 @@ public sealed class ReleasedJsonTests
     }
 
     /// <summary>True if the path leads to a value of the type. Null and an empty list stand for any value.</summary>
-    /// <param name="path">Names of fields; * stands for the elements of a list.</param>
+    /// <param name="path">Names of fields; * stands for the elements of a list, + for at least one.</param>
     private static bool Has(JsonElement at, string[] path, string type)
     {
-        if (at.ValueKind is JsonValueKind.Null) { return true; }
+        if (at.ValueKind is JsonValueKind.Null) { return !path.Contains("+"); }
         if (path.Length == 0) { return type == "any" || type == TypeOf(at); }
-        if (path[0] != "*")
+        if (path[0] is not ("*" or "+"))
         {
             return at.ValueKind is JsonValueKind.Object && at.TryGetProperty(path[0], out JsonElement field)
                 && Has(field, path[1..], type);
         }
         if (at.ValueKind is not JsonValueKind.Array) { return false; }
         List<JsonElement> elements = [.. at.EnumerateArray()];
-        return elements.Count == 0 || elements.Exists(element => Has(element, path[1..], type));
+        return (elements.Count == 0 && path[0] == "*") || elements.Exists(element => Has(element, path[1..], type));
     }
 
     private static string TypeOf(JsonElement value) => value.ValueKind switch

@@ -14,10 +14,10 @@ namespace Fastblock.Tests.E2e.Life;
 [Collection(E2eCollection.Name)]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {
-    [Needs("fio", "git")]
+    [NeedsRelease("0.1.0", "fio", "git")]
     public void A_released_cluster_is_upgraded_under_load_from_the_first_release() => Upgrade("0.1.0");
 
-    [Needs("fio", "git")]
+    [NeedsRelease("0.2.0", "fio", "git")]
     public void A_released_cluster_is_upgraded_under_load_from_the_second_release() => Upgrade("0.2.0");
 
     private void Upgrade(string version)

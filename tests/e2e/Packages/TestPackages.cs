@@ -11,8 +11,6 @@ namespace Fastblock.Tests.E2e.Packages;
 /// cost an emulated processor seconds.</summary>
 internal static class TestPackages
 {
-    private const int NotPossibleHere = 77;
-
     private static readonly Lazy<string> Top = new(() =>
     {
         string folder = Directory.CreateTempSubdirectory("fbp").FullName;
@@ -33,7 +31,6 @@ internal static class TestPackages
     {
         CommandResult result =
             Shell.Run("bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "released.sh"), version);
-        if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
         Assert.True(result.Code == 0, result.Error);
         return result.Output.Trim();
     }

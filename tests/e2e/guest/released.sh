@@ -1,7 +1,7 @@
 #!/bin/bash
-# released.sh [VERSION] - prints the path of the executable of a release: 0.1.0 (the default) or 0.2.0.
+# released.sh [VERSION [--check]] - prints the path of the executable of a release: 0.1.0 (the default) or 0.2.0.
 # It is built from the history of this clone once (2 minutes of processor time), and kept in $XDG_CACHE_HOME/fastblock-guest.
-# Exit code 77: not possible here, the reason is on stderr.
+# Exit code 77: this copy of the sources lacks that history. --check only finds that out.
 set -u -o pipefail
 case ${1:-0.1.0} in
     0.1.0) commit=782b7e7 ;;
@@ -9,12 +9,20 @@ case ${1:-0.1.0} in
     *) echo "released.sh: there is no release $1" >&2; exit 2 ;;
 esac
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fastblock-guest
-skip() { echo "released.sh: $*" >&2; exit 77; }
-mkdir -p "$cache" 2> /dev/null && exec 9> "$cache/released-$commit.lock" || skip "$cache cannot be written"
+top=$(dirname "$0")/../../..
+if [ ! -e "$cache/fastblock-$commit" ]; then
+    # git ends with 1 for a commit that it does not have, and with more where it does not work.
+    [ -e "$top/.git" ] && git -C "$top" rev-parse --quiet --verify "$commit^{commit}" > /dev/null
+    case $? in
+        0) ;;
+        1) echo "released.sh: this copy of the sources lacks commit $commit" >&2; exit 77 ;;
+        *) exit 1 ;;
+    esac
+fi
+[ "${2:-}" = --check ] && exit 0
+mkdir -p "$cache" && exec 9> "$cache/released-$commit.lock" || exit 1
 flock 9 # a test waits for a build that was started before it
 if [ ! -e "$cache/fastblock-$commit" ]; then
-    top=$(dirname "$0")/../../..
-    git -C "$top" cat-file -e "$commit^{commit}" 2> /dev/null || skip "this copy of the sources lacks commit $commit"
     work=$(mktemp -d) || exit 1
     trap 'rm -rf "$work"' EXIT
     git -C "$top" archive $commit | tar -x -C "$work" || exit 1

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
 using System.Linq;
+using System.Text.RegularExpressions;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Tests.Unit.Config;
 using Xunit;
@@ -58,18 +59,20 @@ public sealed class ReleasedInterfaceTests
 
     /// <summary>Lines of the form FOLDER: NAME..., for a folder of Roles. Running servers show in
     /// <c>ReleasedJsonTests</c> that the names are in their places.</summary>
+    /// <param name="use">Pattern of code that writes or reads a field, or serves a method.</param>
     [Theory]
-    [InlineData("field")]
-    [InlineData("method")]
-    public void Every_name_in_JSON_is_in_the_sources_of_its_role(string kind)
+    [InlineData("field", @"(?:\bWrite\w*\((?:\w+, )?|\bgiven\.\w+\()""(\w+)""")]
+    [InlineData("method", @"\[""(\w+)""\] = ")]
+    public void Every_name_in_JSON_is_in_the_sources_of_its_role(string kind, string use)
     {
         foreach (string[] parts in Released(kind).Select(line => line.Split(": ")))
         {
             string sources = string.Concat(((string[])[parts[0], "Shared"]).SelectMany(folder => Directory.GetFiles(
                 RepositoryFiles.PathOf("Roles", folder), "*.cs", SearchOption.AllDirectories))
                 .Select(File.ReadAllText));
-            Assert.All(parts[1].Split(' '), name => Assert.True(
-                sources.Contains($"\"{name}\"", StringComparison.Ordinal), $"Roles/{parts[0]} has no {kind} {name}"));
+            HashSet<string> used = [.. Regex.Matches(sources, use).Select(match => match.Groups[1].Value)];
+            Assert.All(parts[1].Split(' '),
+                name => Assert.True(used.Contains(name), $"Roles/{parts[0]} has no {kind} {name}"));
         }
     }
 
