@@ -126,6 +126,7 @@ internal sealed class NvmfService : IRunnable
             }
             if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
             if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
+            FrontEndBuffers.LogReduced(log);
             using (ServiceManager.Ready(cores.ConvertAll(core => core.Reactor), Health)) { _ = await _ended; }
             log.Info("stopping");
             records.Stop();
