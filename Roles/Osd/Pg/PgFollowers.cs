@@ -60,15 +60,20 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
 
     private async ReactorTask TransferStateAsync(StateTransferSource source, NodeId peer, StateTransferChanges changes)
     {
-        _shard.OnStateTransferBegins(_pg, peer);
+        long askedNanos = _shard.Reactor.NowNanos;
         (Errno status, LogIndex index) = await source.RunAsync();
         _stateTransfer = null;
         if (status == Errno.Busy) { PutOff(peer); }
         // not set for a follower without room: urgency does not help it
         if (source.HasLetLogGo) { changes.IsLosing = !source.HasProgressed; }
-        if (status == Errno.None) { _ = _changes.RemoveAll(one => one.Peer == peer); }
+        if (status == Errno.None)
+        {
+            _ = _changes.RemoveAll(one => one.Peer == peer);
+            _shard.Recovery.OnFollowerDone(peer);
+        }
         _pg.Group?.OnStateTransferEnded(peer, status == Errno.None, index);
-        _shard.OnStateTransferEnded(_pg, peer, status);
+        if (!source.WasRefused) { _shard.OnStateTransferEnded(_pg, peer, status); }
+        else if (_shard.Recovery.OnFollowerBusy(peer, askedNanos)) { _shard.OnStateTransfersWait(peer); }
         _shard.Recovery.EndOut();
         if (!source.HasLetLogGo) { return; }
         // Retries soon, because every change until then must be sent again.

@@ -204,5 +204,8 @@ internal abstract class PgShard
 
     public abstract void OnStateTransferBegins(PgReplica pg, NodeId peer);
 
+    /// <summary>Called when a follower begins to refuse state transfers because it is busy with others.</summary>
+    public abstract void OnStateTransfersWait(NodeId peer);
+
     public abstract void OnStateTransferEnded(PgReplica pg, NodeId peer, Errno status);
 }

@@ -25,6 +25,10 @@ internal sealed class ShardRecovery : IRunnable
     private readonly TransferSlots _placesIn;
     private readonly List<Waiter> _waiting = [];
     private readonly Queue<FollowerLack> _toCount = new();
+
+    /// <summary>Followers that were too busy for their last state transfer, and when each is asked again.</summary>
+    private readonly SortedDictionary<uint, long> _busyUntil = [];
+
     private bool _isCounting;
     private bool _isInLine;
 
@@ -57,11 +61,16 @@ internal sealed class ShardRecovery : IRunnable
         _pace.Tune(options.RecoveryFloorBytesPerSecond, options.RecoverySlowdownPercent);
 
     /// <summary>Leader: returns true if a state transfer may begin now. Otherwise it is remembered, and requested again
-    /// when another one has ended.</summary>
+    /// when another one has ended. For a busy follower, the group asks again.</summary>
     /// <param name="isUrgent">True if clients wait for the state transfer. These may use twice as many places.</param>
     public bool TryBeginOut(PgReplica pg, NodeId peer, bool isUrgent)
     {
         _ = _waiting.RemoveAll(waiter => IsForgotten(waiter) || (waiter.Pg == pg && waiter.Peer == peer));
+        if (!isUrgent && _busyUntil.TryGetValue(peer.Value, out long until) && _shard.Reactor.NowNanos < until)
+        {
+            Waiting = _waiting.Count;
+            return false;
+        }
         if (!_hasPlace && !_placesOut.TryTake(isUrgent))
         {
             Reached.Mark("osd: state transfer waits for others");
@@ -77,6 +86,19 @@ internal sealed class ShardRecovery : IRunnable
         _pace.Begin(_shard.Reactor.NowNanos);
         return true;
     }
+
+    /// <summary>Leader: notes that a follower has no place for a state transfer. The shard then asks it once in an
+    /// election timeout, instead of once for each PG.</summary>
+    /// <returns>False if the follower has refused the last one, too.</returns>
+    public bool OnFollowerBusy(NodeId peer, long askedNanos)
+    {
+        bool isNews = !_busyUntil.ContainsKey(peer.Value);
+        _busyUntil[peer.Value] = askedNanos + _shard.Host.ElectionTimeoutNanos;
+        return isNews;
+    }
+
+    /// <summary>Leader: notes that a state transfer has succeeded, which frees a place at the follower.</summary>
+    public void OnFollowerDone(NodeId peer) => _busyUntil.Remove(peer.Value);
 
     public void EndOut()
     {

@@ -74,6 +74,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     /// <summary>True if the state transfer was cut off because the log could keep no more for it.</summary>
     public bool HasLetLogGo { get; private set; }
 
+    /// <summary>True if the follower was busy with other state transfers, so that this one has not begun.</summary>
+    public bool WasRefused { get; private set; }
+
     /// <summary>Bytes of the log that the entries kept for this state transfer may take.</summary>
     private long PinLimit => _shard.SharedLog.TotalBytes / PinnedParts / Math.Max(1, _shard.Recovery.Out);
 
@@ -125,6 +128,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         Errno status = await AskAsync(StateTransferOp.Begin,
             _isUrgent ? StateTransferMessage.Urgent : (byte)0, 0, _base);
         if (status == Errno.Exists) { return Errno.None; } // the follower's log reaches the index after all
+        WasRefused = status == Errno.Busy;
+        if (status == Errno.None) { _shard.OnStateTransferBegins(_pg, _peer); }
         foreach (byte[] page in sessions)
         {
             if (status == Errno.None) { status = await AskAsync(StateTransferOp.Sessions, 0, 0, page); }

@@ -255,6 +255,9 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     public override void OnStateTransferBegins(PgReplica pg, NodeId peer) =>
         _log.Info($"pg {pg.Id}: hands its state over to osd.{peer.Value}, which the log no longer reaches");
 
+    public override void OnStateTransfersWait(NodeId peer) =>
+        _log.Info($"osd.{peer.Value} is busy with other hand-overs; those of shard {Index} wait for their turn");
+
     public override void OnStateTransferEnded(PgReplica pg, NodeId peer, Errno status)
     {
         _heldByLog = 0; // the space that its log held may now be freed
@@ -265,9 +268,14 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         }
         else
         {
-            _log.Warn(
-                $"pg {pg.Id}: the hand-over to osd.{peer.Value} stopped ({ErrnoText.Of(status)}), it will continue "
-                    + $"where it was");
+            string why = status switch
+            {
+                Errno.Again or Errno.Busy => "one side is not ready",
+                Errno.Stale => "the PG has changed meanwhile",
+                Errno.NoSpace => "no room in the log here, or on the device there",
+                _ => ErrnoText.Of(status),
+            };
+            _log.Warn($"pg {pg.Id}: the hand-over to osd.{peer.Value} stopped ({why}), it will continue where it was");
         }
     }
 

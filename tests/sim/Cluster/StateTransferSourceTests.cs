@@ -28,6 +28,9 @@ public sealed class StateTransferSourceTests
         /// <summary>What it says to the list of objects.</summary>
         public Errno Verdict { get; set; }
 
+        /// <summary>Its answer to the beginning of a state transfer.</summary>
+        public Errno Welcome { get; set; }
+
         /// <summary>Of each state transfer that was begun, whether it does not wait for clients.</summary>
         public List<bool> AreUrgent { get; } = [];
         public List<ulong> Images { get; } = [];
@@ -57,7 +60,8 @@ public sealed class StateTransferSourceTests
             byte[] wanted = new byte[message.Op == StateTransferOp.Objects ? (message.Count + 7) / 8 : 0];
             Array.Fill(wanted, byte.MaxValue);
             byte[] body = new byte[StateTransferAnswer.HeaderBytes + wanted.Length];
-            Errno status = message.Op == StateTransferOp.Objects ? Verdict : Errno.None;
+            Errno status = message.Op == StateTransferOp.Objects ? Verdict
+                : message.Op == StateTransferOp.Begin ? Welcome : Errno.None;
             _ = new StateTransferAnswer
             {
                 Op = message.Op,
@@ -153,6 +157,32 @@ public sealed class StateTransferSourceTests
                 "the state transfer ends");
         }
         Assert.DoesNotContain(true, follower.AreUrgent);
+    }
+
+    /// <summary>The test asks as often as fifty PGs would.</summary>
+    [Fact]
+    public void A_busy_follower_is_asked_once_in_an_election_timeout_and_logged_once()
+    {
+        using OneShard world = new(30);
+        Follower follower = AddFollower(world);
+        follower.Welcome = Errno.Busy;
+        world.LogLines.Clear();
+        AskFor(timeouts: 6);
+        Assert.InRange(follower.AreUrgent.Count, 5, 7);
+        string said = Assert.Single(world.LogLines, line => line.Contains("osd.1", StringComparison.Ordinal));
+        Assert.Contains("osd.1 is busy with other hand-overs", said, StringComparison.Ordinal);
+        follower.Welcome = Errno.None;
+        AskFor(timeouts: 2);
+        Assert.Contains(world.LogLines, line => line.Contains("osd.1 has the state", StringComparison.Ordinal));
+
+        void AskFor(int timeouts)
+        {
+            for (int i = 0; i < 50 * timeouts; i++)
+            {
+                world.Do(shard => shard.Pgs.Single().OnNeedsStateTransfer(new NodeId(1), default));
+                world.Sim.RunFor(world.Shard!.Host.ElectionTimeoutNanos / 50);
+            }
+        }
     }
 
     /// <summary>The test is another shard of the same OSD, which has taken all places.</summary>
