@@ -38,7 +38,8 @@ internal sealed unsafe class DeviceMeter(Reactor reactor, IBlockDevice device, D
     public void BeginTrial(DeviceTimes tried)
     {
         Invariant.Require(_tried is null);
-        tried.ForgetLoneRequests();
+        Reads.ForgetLoneRequests();
+        Writes.ForgetLoneRequests();
         _tried = tried;
         trials.Begin();
     }

@@ -23,6 +23,9 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
     private const int BackLooks = 10 * LooksPerSecond;
     private const int TrialLooks = 2 * LooksPerSecond;
 
+    /// <summary>Limit of a trial that has seen too little after <see cref="TrialLooks"/>.</summary>
+    private const int LongTrialLooks = 3 * LooksPerSecond;
+
     /// <summary>Looks between two trials, unless the device gets much worse. A trial costs throughput.</summary>
     private const int RestLooks = 10 * LooksPerSecond;
 
@@ -107,19 +110,23 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
 
     private string? GoOn(Kind tried)
     {
-        bool isCertain = tried.Times.LoneNanos / DeviceMeter.TrialRequests > tried.LimitNanos;
-        if (meter.IsInTrial && !isCertain && tried.IdleLooks < LooksPerSecond && ++_trialLooks < TrialLooks)
+        _trialLooks++;
+        bool isRunning = meter.IsInTrial;
+        if (isRunning && !tried.IsCertain && tried.IdleLooks < LooksPerSecond && _trialLooks < TrialLooks)
         {
             return null;
         }
-        // The request in flight counts, too. If the queue has not even drained, it is the only one.
-        long sum = tried.Times.LoneNanos + (meter.IsInTrial ? tried.StuckLooks * LookNanos : 0);
-        int count = tried.Times.LoneCount + (meter.IsInTrial && tried.StuckLooks > 0 ? 1 : 0);
-        long nanos = count >= 3 || sum >= 2 * LookNanos ? sum / count : 0; // one slowish request proves nothing
+        // Slow requests of the other kind may have taken the whole time. Then they are the evidence.
+        Kind other = tried == _reads ? _writes : _reads;
+        Kind judged = tried.LoneNanos(isRunning) is null && other.StandsOut ? other : tried;
+        long? nanos = judged.LoneNanos(isRunning);
+        // A request that has just begun shows nothing yet.
+        bool isPending = tried.Times.InFlight + judged.Times.InFlight > 0;
+        if (nanos is null && isRunning && isPending && _trialLooks < LongTrialLooks) { return null; }
         EndTrial();
         _restLooks = RestLooks;
-        if (nanos > tried.LimitNanos) { return tried.Describe(nanos); }
-        if (count >= DeviceMeter.TrialRequests) { Reached.Mark("osd: a busy device passes its trial"); }
+        if (nanos > judged.LimitNanos) { return judged.Describe(nanos.Value); }
+        if (!isRunning) { Reached.Mark("osd: a busy device passes its trial"); }
         return null;
     }
 
@@ -162,6 +169,24 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
 
         public int Suspicion { get; private set; }
 
+        public bool StandsOut => Nanos > LimitNanos;
+
+        /// <summary>True if the rest of a trial cannot acquit the device, or a request has waited for longer than any
+        /// trial lasts.</summary>
+        public bool IsCertain => times.LoneNanos / DeviceMeter.TrialRequests > LimitNanos
+            || (StuckLooks >= LongTrialLooks && StuckLooks * LookNanos > LimitNanos);
+
+        /// <summary>Returns the mean time of the trial's requests; null if there is too little to judge by.</summary>
+        /// <param name="isRunning">True if the request in flight counts, too. If the queue has not even drained, it is
+        /// the only one.</param>
+        public long? LoneNanos(bool isRunning)
+        {
+            int stuck = isRunning ? StuckLooks : 0;
+            long sum = times.LoneNanos + (stuck * LookNanos);
+            int count = times.LoneCount + Math.Min(stuck, 1);
+            return count >= 3 || sum >= 2 * LookNanos ? sum / count : null; // one slowish request proves nothing
+        }
+
         public void Look(bool isTimed, bool mayWait)
         {
             long? mean = times.Look();
@@ -178,7 +203,7 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
             LimitNanos = Sabotage.Is(SabotageKind.ShunWithoutPeers) ? floorNanos
                 : Math.Max(floorNanos, peersNanos * HostFigures.OutlierFactor ?? LoneLimitNanos);
             // One slow request and then none is no pattern.
-            int step = Nanos <= LimitNanos ? -1 : IdleLooks > 0 ? 0 : (int)Math.Clamp(Nanos / SuspicionNanos, 1, 5);
+            int step = !StandsOut ? -1 : IdleLooks > 0 ? 0 : (int)Math.Clamp(Nanos / SuspicionNanos, 1, 5);
             Suspicion = Math.Clamp(Suspicion + step, 0, TrialSuspicion);
         }
 
