@@ -76,7 +76,9 @@ internal sealed partial class HealthReport
             if (Steps.IsDue(1 + (said.SilentPeers.Count / PeerVotes.OpinionsPerItem))) { await Steps.RestAsync(); }
             foreach (uint id in said.SilentPeers)
             {
-                if (id == voter.Id.Value || !IsUpForLong(new OsdId(id), nowNanos) || !IsUpForLong(voter.Id, nowNanos))
+                if (id == voter.Id.Value || !IsUpForLong(new OsdId(id), nowNanos) || !IsUpForLong(voter.Id, nowNanos)
+                    || said.HasSlowDevice
+                    || (facts.TryGetReport(new OsdId(id), out OsdReport? missed) && missed!.HasSlowDevice))
                 {
                     continue;
                 }

@@ -87,7 +87,7 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
 
     /// <summary>True if the OSD's device holds its buffers: it then takes no large frames over a sound link.</summary>
     private bool WaitsForDevice(OsdInfo osd) => osd.DownReason == OsdInfo.HungReason
-        || (facts.TryGetReport(osd.Id, out OsdReport? report) && report!.Condition.Trouble is OsdTrouble.Slow);
+        || (facts.TryGetReport(osd.Id, out OsdReport? report) && report!.HasSlowDevice);
 
     private async ReactorTask<List<string>> StalledPgsAsync(long nowNanos)
     {

@@ -78,6 +78,10 @@ internal sealed class OsdReport
     /// <summary>Faults that the OSD works around. Its list of owners is not kept.</summary>
     public OsdCondition Condition { get; private set; } = new();
 
+    /// <summary>True if the OSD's device is slow. The device then keeps the buffers for the frames of peers, and sound
+    /// links to the OSD stand still.</summary>
+    public bool HasSlowDevice => Condition.Trouble is OsdTrouble.Slow;
+
     /// <summary>Peer and cause where RDMA is required and does not work.</summary>
     public List<string> WithoutRdma { get; } = [];
 

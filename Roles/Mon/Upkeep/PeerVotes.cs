@@ -38,7 +38,8 @@ internal sealed class PeerVotes(MonFacts facts)
         {
             if (!facts.TryGetReport(osd.Id, out OsdReport? report)) { continue; }
             bool isSuspect = osd.Unreachable
-                || (osd.Up && IsUnreached(osd.Id, votes) && report!.TellsOfPeers && !LeadsOthers(report));
+                || (osd.Up && IsUnreached(osd.Id, votes) && report!.TellsOfPeers && !LeadsOthers(report)
+                    && !report.HasSlowDevice);
             if (!isSuspect)
             {
                 report!.UnreachedSinceNanos = long.MaxValue;

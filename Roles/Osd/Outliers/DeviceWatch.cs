@@ -125,7 +125,7 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
         if (nanos is null && isRunning && isPending && _trialLooks < LongTrialLooks) { return null; }
         EndTrial();
         _restLooks = RestLooks;
-        if (nanos > judged.LimitNanos) { return judged.Describe(nanos.Value); }
+        if (nanos > judged.LimitNanos) { return judged.Describe(nanos.Value, isRunning && judged.StuckLooks > 0); }
         if (!isRunning) { Reached.Mark("osd: a busy device passes its trial"); }
         return null;
     }
@@ -207,7 +207,9 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
             Suspicion = Math.Clamp(Suspicion + step, 0, TrialSuspicion);
         }
 
-        public string Describe(long nanos) => $"its device takes {Millis(nanos)} ms for a {name}"
+        /// <param name="isUnfinished">True if the time includes a request that has not ended.</param>
+        public string Describe(long nanos, bool isUnfinished = false) =>
+            $"its device takes {(isUnfinished ? "at least " : "")}{Millis(nanos)} ms for a {name}"
             + (_peersNanos is { } peers ? $", those of its peers {Millis(peers)} ms" : "");
 
         private static string Millis(long nanos) => ((double)nanos / Units.NanosPerMilli)

@@ -54,6 +54,21 @@ public sealed class MonUnreachableTests
     }
 
     [Fact]
+    public void An_osd_whose_slow_device_holds_up_its_links_stays_up_and_no_network_is_blamed()
+    {
+        _mon.WithOsds(5).WithPool(pgs: 32);
+        CutOff(4);
+        _isSlow = osd => osd == 4;
+        Beat(30);
+        Assert.True(Osd(4).Up);
+        Assert.NotEmpty(Details("OSD_SLOW"));
+        Assert.Empty(Details("OSD_UNREACHABLE"));
+        _isSlow = _ => false;
+        Beat(7);
+        Assert.False(Osd(4).Up);
+    }
+
+    [Fact]
     public void The_osds_of_one_host_alone_take_nobody_down()
     {
         _mon.WithOsds(8, perHost: 4).WithOsds(1).WithPool(pgs: 32);
@@ -118,6 +133,7 @@ public sealed class MonUnreachableTests
 
     private Func<uint, bool> _leads = _ => true;
     private Func<uint, bool> _isOlder = _ => false;
+    private Func<uint, bool> _isSlow = _ => false;
     private bool _heals;
 
     private void CutOff(uint cut)
@@ -142,6 +158,7 @@ public sealed class MonUnreachableTests
         if (!osd.Up) { return; }
         uint id = osd.Id.Value;
         OsdHeartbeatRequest beat = _mon.HeartbeatOf(id);
+        if (_isSlow(id)) { beat.Condition = new OsdCondition { Trouble = OsdTrouble.Slow }; }
         foreach (PgStat stat in beat.Pgs)
         {
             if (stat.Role is not PgRole.Leader) { continue; }
