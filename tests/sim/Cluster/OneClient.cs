@@ -88,6 +88,19 @@ internal sealed class OneClient
         LengthBytes = (uint)(blocks * Units.BlockBytes),
     });
 
+    /// <summary>Says that the owner of an image lives, as an owner without monitors does.</summary>
+    public void SendSignOfLife(OsdShard shard, ImageId image) => shard.OnDataRequest(_link, new DataRequest
+    {
+        Tag = 100 + image.Value,
+        Op = DataOp.BlockMap,
+        Flags = DataFlags.WithoutMonitors,
+        Pg = OneShard.Pg,
+        Epoch = shard.Map.Epoch,
+        Image = image,
+        OwnerGeneration = 1,
+        LengthBytes = Units.SectorBytes,
+    }, null);
+
     /// <summary>What the last read brought.</summary>
     public byte[] LastData => _answers.LastData;
 
