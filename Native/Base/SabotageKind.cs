@@ -298,8 +298,11 @@ internal enum SabotageKind
     /// <summary>Reads wait for a slow device although another replica leads by now.</summary>
     StuckReadsKept,
 
-    /// <summary>Leaders give way to a preferred one that they have lost again and again.</summary>
+    /// <summary>An OSD that most of its peers have lost again and again keeps its leaderships.</summary>
     FlappingOsdLeads,
+
+    /// <summary>Leaders give way to a preferred one that they have lost again and again.</summary>
+    LostPeerPreferred,
 
     /// <summary>A relapse does not make an OSD's probation longer.</summary>
     ShunWithoutBackOff,

@@ -55,8 +55,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdFlapping = new("OSD_FLAPPING", HealthLevel.HealthWarn,
         "{0} OSDs keep going away and coming back",
-        "other OSDs lead their PGs; look into their logs for crashes, and into their host for pauses and a loose "
-            + "link; this ends a minute after the last outage");
+        "other OSDs lead their PGs; look into their logs for crashes, and into their host for pauses; this "
+            + "ends a minute after the last outage");
 
     // For information: the cause is over, and this may last for an hour.
     public static readonly HealthCode OsdShunned = new("OSD_SHUNNED", HealthLevel.HealthOk,

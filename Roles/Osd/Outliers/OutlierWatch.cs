@@ -35,6 +35,7 @@ internal sealed class OutlierWatch
     private readonly ulong _run;
     private long _lookedAt;
     private long _lateNanos; // mean delay of the looks
+    private long _stoodAt = long.MinValue / 2; // end of the last pause that peers may take for an outage
     private long _countedBytes;
     private long _load;
     private OsdTrouble _cause;
@@ -74,6 +75,9 @@ internal sealed class OutlierWatch
     public long WriteNanos => _device.WriteNanos;
 
     private RaftHost Host => _shard.Host;
+
+    /// <summary>Looks in an election time.</summary>
+    private int OutageLooks => (int)((Host.ElectionTimeoutNanos + LookNanos - 1) / LookNanos);
 
     public void Start()
     {
@@ -127,6 +131,7 @@ internal sealed class OutlierWatch
     {
         long late = now - (_lookedAt - (_lookedAt % LookNanos) + LookNanos);
         _lateNanos += (Math.Min(late, LookNanos) - _lateNanos) / 8;
+        if (late >= Math.Max(1, OutageLooks - 1) * LookNanos) { _stoodAt = now; }
         long bytes = _shard.Counters.ReadBytes + _shard.Counters.WriteBytes - _shard.Counters.ZeroedBytes;
         _load += (((bytes - _countedBytes) * (Units.NanosPerSecond / LookNanos)) - _load) / 8;
         (_countedBytes, _lookedAt) = (bytes, now);
@@ -158,13 +163,12 @@ internal sealed class OutlierWatch
         }
         long lagNanos = _figures.TakeMajority() is { } usual && FloorNanos > 0
             ? Math.Max(FloorNanos, usual * HostFigures.OutlierFactor) : long.MaxValue;
-        int outageLooks = (int)((Host.ElectionTimeoutNanos + LookNanos - 1) / LookNanos);
         for (int i = _peers.Count - 1; i >= 0; i--)
         {
             PeerVitals peer = _peers.Values[i];
             if (TakesVitals(peer.Link))
             {
-                peer.Look(now, outageLooks, lagNanos);
+                peer.Look(now, OutageLooks, lagNanos);
                 Follow(peer, now);
                 continue;
             }
@@ -177,17 +181,17 @@ internal sealed class OutlierWatch
     private void Follow(PeerVitals peer, long now) => Host.SetCondition(peer.Link, new PeerCondition(
         IsShunned: peer.Told.Has(VitalFlags.SenderIsShunned),
         IsSlow: peer.Told.Has(VitalFlags.SenderIsSlow),
-        IsOnProbation: FloorNanos > 0 && peer.IsOnProbation(now) && !Sabotage.Is(SabotageKind.FlappingOsdLeads),
+        IsOnProbation: FloorNanos > 0 && peer.IsOnProbation(now) && !Sabotage.Is(SabotageKind.LostPeerPreferred),
         IsAway: peer.IsAway,
-        IsSilent: peer.IsSilent));
+        IsSilent: peer.IsSilent,
+        HeedsShunning: true));
 
     private void Decide(long now)
     {
         OsdTrouble trouble = FindTrouble(now);
         if (trouble == Trouble) { return; }
         Trouble = trouble;
-        SabotageKind defect = trouble is OsdTrouble.Flapping or OsdTrouble.Probation
-            ? SabotageKind.FlappingOsdLeads : SabotageKind.OutlierLeads;
+        SabotageKind defect = _probation.IsRecent(now) ? SabotageKind.OutlierLeads : SabotageKind.FlappingOsdLeads;
         Host.SetShunned(trouble is not OsdTrouble.None && !Sabotage.Is(defect));
         _shard.ReportSoon();
         int shard = Host.Options.Shard;
@@ -212,12 +216,18 @@ internal sealed class OutlierWatch
             if (!isDevice) { OnTrouble(OsdTrouble.Lagging, "it answers other OSDs much later than its peers do", now); }
         }
         if (_probation.IsRecent(now)) { return _cause; }
-        if (MostSay(VitalFlags.ReceiverFlaps))
-        {
-            _finding = "other OSDs have lost it twice or more within two minutes";
-            return OsdTrouble.Flapping;
-        }
+        if (MostSay(VitalFlags.ReceiverFlaps)) { return ExplainOutages(now); }
         return _probation.IsOn(now) || MostSay(VitalFlags.ReceiverOnProbation) ? OsdTrouble.Probation : OsdTrouble.None;
+    }
+
+    /// <summary>Tells outages of the process from those of its network. To a peer, a pause and lost packets look
+    /// alike.</summary>
+    private OsdTrouble ExplainOutages(long now)
+    {
+        bool hasGone = now - _stoodAt < Probation.FirstNanos || MostSay(VitalFlags.ReceiverCrashed);
+        _finding = hasGone ? "other OSDs have lost it twice or more within two minutes"
+            : "other OSDs keep losing it while its process runs: its network loses packets";
+        return hasGone ? OsdTrouble.Flapping : OsdTrouble.Lagging;
     }
 
     private void OnTrouble(OsdTrouble cause, string finding, long now)
@@ -234,7 +244,7 @@ internal sealed class OutlierWatch
     {
         foreach (PeerVitals peer in _peers.Values)
         {
-            if (peer.IsFresh && figure(peer.Told) > 0) { _figures.Add(peer.Host, figure(peer.Told)); }
+            if (peer.HasSay && figure(peer.Told) > 0) { _figures.Add(peer.Host, figure(peer.Told)); }
         }
         return _figures.TakeMedian();
     }
@@ -245,7 +255,7 @@ internal sealed class OutlierWatch
     {
         foreach (PeerVitals peer in _peers.Values)
         {
-            if (peer.IsFresh) { _figures.Add(peer.Host, peer.Told.Has(opinion) ? 1 : 0); }
+            if (peer.HasSay) { _figures.Add(peer.Host, peer.Told.Has(opinion) ? 1 : 0); }
         }
         return _figures.TakeMajority() == 1 && FloorNanos > 0;
     }

@@ -11,8 +11,12 @@ internal sealed class PeerVitals(PeerLink link)
     /// <summary>Two outages within this time are flapping.</summary>
     private const long FlapNanos = 120 * Units.NanosPerSecond;
 
-    /// <summary>Looks without an answer after which the peer's vitals no longer count.</summary>
+    /// <summary>Looks without an answer after which the peer is silent.</summary>
     private const int StaleLooks = 10;
+
+    /// <summary>Looks without an answer after which the peer's vitals no longer count. This shard's own trouble can
+    /// hold answers up for seconds: a slow device keeps the buffers, and a bad link loses the packets.</summary>
+    private const int ForgottenLooks = 50;
 
     /// <summary>Looks for which a link counts as one that loses large packets. It connects again sooner.</summary>
     private const int LossLooks = 75;
@@ -25,6 +29,7 @@ internal sealed class PeerVitals(PeerLink link)
 
     private readonly Probation _flapping = new();
     private long _outageAt = long.MinValue / 2;
+    private long _crashedAt = long.MinValue / 2;
     private long _backAt = long.MinValue;
     private long _connection = long.MinValue; // the link's DownSince when the padded question was sent
     private bool _isHeard;
@@ -40,8 +45,11 @@ internal sealed class PeerVitals(PeerLink link)
 
     public Vitals Told { get; private set; }
 
-    /// <summary>True if <see cref="Told"/> is recent.</summary>
+    /// <summary>True if <see cref="TripNanos"/> is recent.</summary>
     public bool IsFresh => _isHeard && _silentLooks < StaleLooks;
+
+    /// <summary>True while <see cref="Told"/> counts.</summary>
+    public bool HasSay => _isHeard && _silentLooks < ForgottenLooks;
 
     /// <summary>True from the beginning of an outage to the next answer.</summary>
     public bool IsAway { get; private set; }
@@ -65,6 +73,7 @@ internal sealed class PeerVitals(PeerLink link)
     /// <summary>Returns this shard's opinion of the peer.</summary>
     public VitalFlags Opinion(long nowNanos) => (Lags ? VitalFlags.ReceiverLags : VitalFlags.None)
         | (_flapping.IsRecent(nowNanos) ? VitalFlags.ReceiverFlaps : VitalFlags.None)
+        | (nowNanos - _crashedAt < Probation.FirstNanos ? VitalFlags.ReceiverCrashed : VitalFlags.None)
         | (_flapping.IsOn(nowNanos) ? VitalFlags.ReceiverOnProbation : VitalFlags.None);
 
     public void OnPaddedQuestion() => (_connection, _unprovedLooks) = (Link.DownSince, 0);
@@ -74,6 +83,7 @@ internal sealed class PeerVitals(PeerLink link)
     {
         bool hasRestarted = Told.Run != 0 && vitals.Run != Told.Run;
         if (hasRestarted) { OnOutage(nowNanos); }
+        if (hasRestarted && !Told.Has(VitalFlags.SenderIsEnding)) { _crashedAt = nowNanos; }
         Told = vitals;
         if (!vitals.Has(VitalFlags.IsAnswer)) { return; } // a question proves only one direction
         if (IsAway) { _backAt = nowNanos; } // the answers to all questions of the outage come late

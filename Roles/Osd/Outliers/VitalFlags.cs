@@ -31,4 +31,7 @@ internal enum VitalFlags : ulong
 
     /// <summary>As in a Raft frame. Groups whose writes are refused for lack of room rest, and send none.</summary>
     SenderTakesOverwrites = 128,
+
+    /// <summary>The receiver has recently restarted without announcing its end.</summary>
+    ReceiverCrashed = 256,
 }

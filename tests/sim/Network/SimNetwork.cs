@@ -15,6 +15,7 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
     private readonly HashSet<(int From, int To)> _cuts = [];
     private readonly HashSet<(int From, int To)> _losingLarge = [];
     private readonly Dictionary<(int From, int To), long> _extraDelay = [];
+    private readonly Dictionary<int, int> _lossPerMillion = [];
     private ushort _nextPort = 20_000;
     private long _nextConnection;
 
@@ -69,11 +70,16 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
         _cuts.Clear();
         _losingLarge.Clear();
         _extraDelay.Clear();
+        _lossPerMillion.Clear();
     }
 
     /// <summary>Makes one direction slower by so much for each frame; 0 = normal.</summary>
     public void SlowDown(SimHost from, SimHost to, long extraNanos) =>
         _extraDelay[(from.Number, to.Number)] = extraNanos;
+
+    /// <summary>Lets a host lose some of its packets, in both directions. A lost frame is repeated after 200 ms, 400 ms
+    /// and 800 ms, and holds up everything behind it.</summary>
+    public void LoseSome(SimHost host, int perMillion) => _lossPerMillion[host.Number] = perMillion;
 
     /// <summary>How long the next frame takes.</summary>
     public long Delay(SimHost from, SimHost to)
@@ -83,6 +89,10 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
         if (Faults.LatePerMillion > 0 && prng.Chance(Faults.LatePerMillion))
         {
             delay += prng.Between(0, Faults.LateMaxNanos);
+        }
+        if (_lossPerMillion.TryGetValue(from.Number, out int loss) || _lossPerMillion.TryGetValue(to.Number, out loss))
+        {
+            for (int i = 0; i < 3 && prng.Chance(loss); i++) { delay += 200 * Units.NanosPerMilli << i; }
         }
         return _extraDelay.TryGetValue((from.Number, to.Number), out long extra) ? delay + extra : delay;
     }

@@ -21,7 +21,6 @@ public sealed class HalvesSeedTests
     [InlineData(nameof(SabotageKind.OutlierLeads), nameof(HalfFault.Starved))]
     [InlineData(nameof(SabotageKind.HungDeviceStaysUp), nameof(HalfFault.HungDevice))]
     [InlineData(nameof(SabotageKind.StuckReadsKept), nameof(HalfFault.HungDevice))]
-    [InlineData(nameof(SabotageKind.FlappingOsdLeads), nameof(HalfFault.Flapping))]
     [InlineData(nameof(SabotageKind.ShunWithoutBackOff), nameof(HalfFault.Relapses))]
     [InlineData(nameof(SabotageKind.ShunWithoutPeers), nameof(HalfFault.AllSlow))]
     [InlineData(nameof(SabotageKind.ShunWithoutTrial), nameof(HalfFault.Flood))]

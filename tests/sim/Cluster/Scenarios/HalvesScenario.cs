@@ -136,8 +136,9 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
                 Each([.. World.Hosts], (from, to) => World.Network.SlowDown(from, to, delay));
                 return "OSD_LAGGING";
             case HalfFault.Flapping:
-                Flap(Prng.Below(3));
-                return "OSD_FLAPPING";
+                int way = Prng.Below(3);
+                Flap(way);
+                return way < 2 ? "OSD_FLAPPING" : "OSD_LAGGING";
             case HalfFault.ClientCut:
                 Each(clients, World.Network.Cut);
                 return "CLIENT_CUT_OFF";

@@ -1,0 +1,213 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Shared.Replication;
+using Fastblock.Tests.Sim.Checks;
+using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Tests.Sim.Disk;
+using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.World;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Outliers;
+
+/// <summary>Three OSDs, of which the first has a fault. These cases are too rare for the scenario `halves`.</summary>
+public sealed class ShunningTests
+{
+    private const long Milli = Units.NanosPerMilli;
+    private const long Second = Units.NanosPerSecond;
+
+    /// <summary>Under load such a device keeps the buffers for the peers' frames, so their vitals stay away.</summary>
+    [Fact]
+    public void A_slow_device_is_judged_by_the_last_times_of_peers_that_have_fallen_silent() => Run(trio =>
+    {
+        trio.StartClients();
+        trio.Victim.Disk.Faults = new DiskFaults { ReadDelayNanos = 1900 * Milli, WriteDelayNanos = 1900 * Milli };
+        foreach (OsdNode other in trio.Osds.Skip(1)) { trio.Sim.Network.CutBoth(trio.Victim.Host, other.Host); }
+        trio.Sim.RunFor(8 * Second);
+        Assert.Equal(OsdTrouble.Slow, ShardOf(trio.Victim).Outliers.Trouble);
+    });
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_host_that_loses_packets_lags_and_never_flaps(ulong seed) => Run(trio =>
+    {
+        trio.StartClients();
+        trio.Sim.Network.LoseSome(trio.Victim.Host, perMillion: 100_000);
+        for (int second = 1; second <= 40; second++)
+        {
+            trio.Sim.RunFor(Second);
+            OsdTrouble trouble = ShardOf(trio.Victim).Outliers.Trouble;
+            Assert.True(trouble is OsdTrouble.Lagging || (trouble is OsdTrouble.None && second < 20), $"{trouble}");
+            Assert.DoesNotContain(trio.Osds.Skip(1), osd => ShardOf(osd).Host.IsShunned);
+        }
+    }, seed: seed);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_OSD_that_crashes_or_pauses_flaps(bool crashes) => Run(trio =>
+    {
+        for (int i = 0; i < 2; i++)
+        {
+            if (crashes) { trio.Victim.Host.Kill(); } else { trio.Victim.Host.Process!.Pause(850 * Milli); }
+            trio.Sim.RunFor(100 * Milli);
+            if (crashes) { trio.Victim.Start(); }
+            trio.Sim.RunFor(5 * Second);
+        }
+        for (int second = 0; second < 65; second++)
+        {
+            OsdTrouble trouble = ShardOf(trio.Victim).Outliers.Trouble;
+            Assert.True(trouble is OsdTrouble.Flapping || (trouble is OsdTrouble.None && second > 50), $"{trouble}");
+            trio.Sim.RunFor(Second);
+        }
+    });
+
+    [Fact]
+    public void A_shunned_OSD_gives_its_leaderships_to_a_version_that_keeps_them() => Run(trio =>
+    {
+        trio.Victim.Disk.Faults = new DiskFaults { ReadDelayNanos = 300 * Milli };
+        trio.StartClients();
+        Assert.True(trio.Sim.RunUntil(() => !LedBy(trio.Victim).Any(), 20 * Second));
+        trio.Sim.RunFor(Second);
+        ulong[] before = Terms();
+        trio.Sim.RunFor(25 * Second);
+        Assert.Equal(before, Terms());
+
+        ulong[] Terms() => [.. ShardOf(trio.Osds[2]).Pgs.Select(pg => pg.Group!.Term.Value)];
+    }, isSecondOld: true);
+
+    /// <summary>Each peer loses the victim in turn. The victim always has a majority, so no election helps.</summary>
+    [Theory]
+    [InlineData(nameof(SabotageKind.None), false)]
+    [InlineData(nameof(SabotageKind.LostPeerPreferred), false)]
+    [InlineData(nameof(SabotageKind.FlappingOsdLeads), true)]
+    public void An_OSD_that_most_peers_keep_losing_stops_leading(string defect, bool leads) => Run(trio =>
+    {
+        for (int i = 0; i < 4; i++)
+        {
+            trio.Sim.Network.CutBoth(trio.Victim.Host, trio.Osds[1 + (i % 2)].Host);
+            trio.Sim.RunFor(Second);
+            trio.Sim.Network.HealAll();
+            trio.Sim.RunFor(3 * Second);
+        }
+        Assert.Equal(leads, LedBy(trio.Victim).Any());
+    }, Enum.Parse<SabotageKind>(defect));
+
+    /// <summary>The older OSD has no opinion, and that of one peer shuns no OSD.</summary>
+    [Theory]
+    [InlineData(nameof(SabotageKind.None), false)]
+    [InlineData(nameof(SabotageKind.FlappingOsdLeads), false)]
+    [InlineData(nameof(SabotageKind.LostPeerPreferred), true)]
+    public void A_leader_does_not_give_way_to_an_OSD_that_it_keeps_losing(string defect, bool givesWay) => Run(trio =>
+    {
+        for (int i = 0; i < 2; i++)
+        {
+            trio.Sim.RunFor(5 * Second);
+            trio.Victim.Host.Process!.Pause(2 * Second);
+        }
+        trio.Sim.RunFor(2 * Second);
+        Assert.True(LeadsForVictim());
+        trio.Sim.RunFor(20 * Second);
+        Assert.False(ShardOf(trio.Victim).Host.IsShunned);
+        Assert.Equal(givesWay, !LeadsForVictim());
+
+        bool LeadsForVictim() => LedBy(trio.Osds[2]).Any(pg => pg.Info!.PreferredLeader.Value == trio.Victim.Id);
+    }, Enum.Parse<SabotageKind>(defect), isSecondOld: true);
+
+    [Fact]
+    public void Without_a_floor_a_slow_device_leads_and_a_hung_one_holds_up_no_request() => Run(trio =>
+    {
+        foreach (OsdNode osd in trio.Osds) { ShardOf(osd).Outliers.FloorNanos = 0; }
+        trio.StartClients();
+        trio.Victim.Disk.Faults = new DiskFaults { ReadDelayNanos = 300 * Milli };
+        trio.Sim.RunFor(10 * Second);
+        Assert.False(ShardOf(trio.Victim).Host.IsShunned);
+        trio.Waits.IsBounded = true;
+        trio.Victim.Disk.Faults = new DiskFaults { IsHung = true };
+        trio.Sim.RunFor(5 * Second);
+        Assert.True(ShardOf(trio.Victim).Host.IsShunned);
+        trio.Sim.RunFor(20 * Second);
+        Assert.True(ShardOf(trio.Victim).Outliers.IsHung);
+        Assert.Empty(LedBy(trio.Victim));
+    });
+
+    /// <summary>A leader that refuses all writes for a full follower sends it nothing, and gets no Raft frame
+    /// back.</summary>
+    [Fact]
+    public void A_resting_leader_learns_that_a_follower_takes_overwrites_again() => Run(trio =>
+    {
+        RaftHost follower = ShardOf(trio.Osds[1]).Host;
+        PeerLink link = ShardOf(trio.Victim).Host.FindLink(new NodeId(trio.Osds[1].Id!.Value))!;
+        long frames = follower.RaftFramesSent;
+        link.TakesOverwrites = false;
+        trio.Sim.RunFor(500 * Milli);
+        Assert.Equal(frames, follower.RaftFramesSent);
+        Assert.True(link.TakesOverwrites);
+    });
+
+    private static OsdShard ShardOf(OsdNode osd) => osd.Server!.Shards[0];
+
+    private static IEnumerable<PgReplica> LedBy(OsdNode osd) => ShardOf(osd).Pgs.Where(pg => pg.Group!.IsLeader);
+
+    /// <param name="isSecondOld">True if the second OSD acts like version 0.2.</param>
+    private static void Run(Action<Trio> test, SabotageKind defect = SabotageKind.None, bool isSecondOld = false,
+        ulong seed = 1)
+    {
+        SimResult result = SimRunner.Run("shunning", seed, world => new Trio(world, test, isSecondOld),
+            new SimOptions { Sabotage = defect });
+        Assert.True(result.Failure is null, result.Report);
+    }
+
+    private sealed class Trio(SimWorld world, Action<Trio> test, bool isSecondOld) : ClusterScenario(world, Shape)
+    {
+        public SimWorld Sim => World;
+        public OsdNode Victim => Osds[0];
+        public WaitChecker Waits { get; } = new() { IsBounded = false };
+
+        public void StartClients() => BeginWork();
+
+        public override void OnIoEnded(long nanos) => Waits.OnEnded(nanos);
+
+        /// <summary>One in each object, so that most PGs have work.</summary>
+        public override long HotSpot(ImageHistory image, int spot) => (image.SectorCount * spot / Draw.HotSpots) + 64;
+
+        public override void Run()
+        {
+            if (isSecondOld) { Osds[1].Abilities &= ~OsdAbilities.HalfFailures; }
+            Build();
+            World.RunFor(5 * Second);
+            Assert.NotEmpty(LedBy(Victim));
+            test(this);
+        }
+
+        private static ClusterDraw Shape(ClusterDraw draw) => draw with
+        {
+            Mons = 1,
+            Osds = 3,
+            Shards = 1,
+            Replicas = 3,
+            PgCount = 16,
+            Images = 1,
+            ObjectBytes = 64u << 10,
+            ImageBytes = Units.MiB,
+            HotSpots = 16,
+            MaxOps = 256,
+            MaxSectors = 24,
+            ReadPercent = 50,
+            Depth = 4,
+            PauseMillis = 100,
+            TakeOverPerMillion = 0,
+            KillClients = false,
+        };
+    }
+}
