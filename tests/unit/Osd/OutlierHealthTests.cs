@@ -1,5 +1,4 @@
 using System;
-using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon;
