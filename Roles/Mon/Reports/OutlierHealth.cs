@@ -13,7 +13,8 @@ namespace Fastblock.Roles.Mon.Reports;
 /// only a part, and PGs that take no writes for such reasons.</summary>
 internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditions conditions)
 {
-    /// <summary>Time for which an OSD that is down keeps its trouble: one that flaps is often down.</summary>
+    /// <summary>Time for which an OSD that is down keeps its trouble: one that flaps, or loses packets, is
+    /// often down.</summary>
     private const long TroubleKeptNanos = 60 * Units.NanosPerSecond;
 
     /// <summary>Time without a leader after which a PG is more than between two elections.</summary>
@@ -55,7 +56,7 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
             {
                 continue;
             }
-            bool counts = osd.Up || (trouble is OsdTrouble.Flapping && osd.DownReason.Length == 0
+            bool counts = osd.Up || (trouble is OsdTrouble.Flapping or OsdTrouble.Lagging && osd.DownReason.Length == 0
                 && facts.SilenceNanos(osd.Id, nowNanos) < TroubleKeptNanos);
             string finding = trouble is OsdTrouble.Probation ? "" : $": {report.Condition.Finding}";
             if (counts) { found.Add(NameOf(osd) + finding); }

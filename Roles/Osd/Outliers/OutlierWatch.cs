@@ -32,6 +32,7 @@ internal sealed class OutlierWatch
     private readonly OrderedTable<NodeId, PeerVitals> _peers = new();
     private readonly HostFigures _figures = new();
     private readonly Probation _probation = new();
+    private readonly byte[] _padded = new byte[Vitals.PaddedBytes];
     private readonly ulong _run;
     private long _lookedAt;
     private long _lateNanos; // mean delay of the looks
@@ -264,7 +265,7 @@ internal sealed class OutlierWatch
     {
         if (!peer.Link.IsUp) { return; }
         bool isPadded = peer.NeedsPadding;
-        Span<byte> body = isPadded ? new byte[Vitals.PaddedBytes] : stackalloc byte[Vitals.SizeBytes];
+        Span<byte> body = isPadded ? _padded : stackalloc byte[Vitals.SizeBytes];
         Own(peer, now, VitalFlags.None).Write(body);
         if (peer.Link.TrySend(FrameType.Vitals, body) == Errno.None && isPadded) { peer.OnPaddedQuestion(); }
     }

@@ -21,6 +21,9 @@ internal sealed class PeerVitals(PeerLink link)
     /// <summary>Looks for which a link counts as one that loses large packets. It connects again sooner.</summary>
     private const int LossLooks = 75;
 
+    /// <summary>Looks between padded questions. A link between two followers has no other large frames.</summary>
+    private const int PaddingLooks = 75;
+
     /// <summary>Looks in which the round trip stood out, less the others, from which the peer lags.</summary>
     private const int LagLooks = 50;
 
@@ -35,6 +38,7 @@ internal sealed class PeerVitals(PeerLink link)
     private bool _isHeard;
     private int _silentLooks;
     private int _unprovedLooks = -1; // since the padded question; -1 = it is answered, or the connection is gone
+    private int _unpaddedLooks;
     private int _lossLooks;
     private int _lagScore;
 
@@ -65,8 +69,9 @@ internal sealed class PeerVitals(PeerLink link)
     /// <summary>True if connections to the peer come up, and then do not carry a large frame.</summary>
     public bool LosesLargePackets => _lossLooks > 0;
 
-    /// <summary>True until the link's present connection has had its padded question.</summary>
-    public bool NeedsPadding => _connection != Link.DownSince && !Sabotage.Is(SabotageKind.SmallPingsTrusted);
+    /// <summary>True unless the link's present connection has had a padded question of late.</summary>
+    public bool NeedsPadding => (_connection != Link.DownSince || (_unpaddedLooks >= PaddingLooks && _silentLooks <= 1))
+        && !Sabotage.Is(SabotageKind.SmallPingsTrusted);
 
     public bool IsOnProbation(long nowNanos) => _flapping.IsOn(nowNanos);
 
@@ -76,7 +81,7 @@ internal sealed class PeerVitals(PeerLink link)
         | (nowNanos - _crashedAt < Probation.FirstNanos ? VitalFlags.ReceiverCrashed : VitalFlags.None)
         | (_flapping.IsOn(nowNanos) ? VitalFlags.ReceiverOnProbation : VitalFlags.None);
 
-    public void OnPaddedQuestion() => (_connection, _unprovedLooks) = (Link.DownSince, 0);
+    public void OnPaddedQuestion() => (_connection, _unprovedLooks, _unpaddedLooks) = (Link.DownSince, 0, 0);
 
     /// <param name="isTimed">False if this process has stood still, so that the round trip says nothing.</param>
     public void OnVitals(in Vitals vitals, long nowNanos, bool isTimed)
@@ -107,6 +112,7 @@ internal sealed class PeerVitals(PeerLink link)
         }
         if (_silentLooks >= outageLooks && _isHeard) { OnOutage(nowNanos); }
         _silentLooks = Math.Min(_silentLooks + 1, int.MaxValue - 1);
+        _unpaddedLooks = Math.Min(_unpaddedLooks + 1, PaddingLooks);
         _unprovedLooks = _unprovedLooks >= 0 && Link.IsUp && _connection == Link.DownSince ? _unprovedLooks + 1 : -1;
         _lossLooks = _unprovedLooks >= StaleLooks ? LossLooks : Math.Max(0, _lossLooks - 1);
         _lagScore = Math.Clamp(_lagScore + (TripNanos > lagNanos ? 1 : -1), 0, LagLooks);

@@ -10,7 +10,7 @@ internal readonly record struct Vitals
 {
     public const int SizeBytes = 48;
 
-    /// <summary>Size of the first question on a connection: several packets at every MTU in use.</summary>
+    /// <summary>Size of a padded question: several packets at every MTU in use.</summary>
     public const int PaddedBytes = 16 * (int)Units.KiB;
 
     /// <summary>Largest figure that is believed. Multiples of it do not overflow.</summary>
