@@ -204,6 +204,9 @@ internal enum SabotageKind
     /// <summary>An OSD that has served on an old copy forgets that when it restarts.</summary>
     ServiceForgotten,
 
+    /// <summary>An old copy's replica is deleted at once if its PG has moved, or has a newer incarnation.</summary>
+    PassedCopyDeleted,
+
     /// <summary>An OSD takes every position that a witness names for its own.</summary>
     PositionsIgnored,
 

@@ -107,8 +107,8 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
                     + (hasDiverged ? "--discard keeps its side" : "nothing is to be recovered");
                 return;
             }
-            if (best is not null
-                && (replica.LastTerm, replica.LastIndex).CompareTo((best.LastTerm, best.LastIndex)) <= 0)
+            if (best is not null && (replica.Incarnation, replica.LastTerm, replica.LastIndex)
+                .CompareTo((best.Incarnation, best.LastTerm, best.LastIndex)) <= 0)
             {
                 continue;
             }

@@ -174,6 +174,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.DivergedReplicaDeleted), 5, 30)]
     [InlineData(nameof(SabotageKind.ServiceForgotten), 5, 100)]
     [InlineData(nameof(SabotageKind.DeletedBeforeAsking), 7, 100)]
+    [InlineData(nameof(SabotageKind.PassedCopyDeleted), 8, 30)]
     public void The_restore_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("restores", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 

@@ -123,8 +123,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode PgNoQuorum = new("PG_NO_QUORUM", HealthLevel.HealthErr,
         "{0} PGs have no majority: no I/O to them",
-        "bring their OSDs back; 'fastblock pg map' shows which; if they are lost for good, see 'fastblock pg "
-            + "recover --help'");
+        "bring their OSDs back; 'fastblock pg map' shows which; if they are lost for good or have old copies, "
+            + "see 'fastblock pg recover --help'");
 
     public static readonly HealthCode PgCannotWrite = new("PG_CANNOT_WRITE", HealthLevel.HealthErr,
         "{0} PGs take no writes, although most of their OSDs are up",

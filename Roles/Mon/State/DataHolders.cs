@@ -8,7 +8,7 @@ namespace Fastblock.Roles.Mon.State;
 internal static class DataHolders
 {
     /// <summary>Returns the members of the incarnation that has the data: while a recovery is pending, the previous
-    /// one. Diverged replicas count even if they are members no more.</summary>
+    /// one. Replicas that are kept aside count even if they are members no more.</summary>
     public static IReadOnlyList<PgMember> Of(PgInfo pg)
     {
         if (pg.Recovery is not { IsPending: true } && pg.Diverged.Count == 0) { return pg.Holders; }
@@ -17,7 +17,7 @@ internal static class DataHolders
         {
             if (!PgMembership.Contains(holders, member)) { holders.Add(member); }
         }
-        foreach ((PgMember member, _, bool isDiscarded) in pg.Diverged)
+        foreach ((PgMember member, _, bool isDiscarded, _) in pg.Diverged)
         {
             if (!isDiscarded && !PgMembership.Contains(holders, member)) { holders.Add(member); }
         }

@@ -29,7 +29,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public GatewayTimes Gateways { get; } = new(options.OwnerTtlNanos);
     public ImageMoves ImageMoves { get; } = new();
     public OsdWitness Witness { get; } = new(store);
-    public RestoreMarks RestoreMarks { get; } = new(store);
+    public RestoreMarks RestoreMarks => field ??= new RestoreMarks(this);
 
     /// <summary>Splits long work into steps. Only heartbeats are handled between them, so the map stays as it
     /// is.</summary>

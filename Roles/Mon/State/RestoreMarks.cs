@@ -10,8 +10,11 @@ namespace Fastblock.Roles.Mon.State;
 
 /// <summary>Brings restored devices and diverged replicas from the heartbeats into the map. There they outlast a
 /// leading monitor, and an OSD that is down. OSDs repeat their news, so none is lost with a transaction.</summary>
-internal sealed class RestoreMarks(MonStore store)
+internal sealed class RestoreMarks(MonFacts facts)
 {
+    /// <summary>Time after an OSD's boot from which a leader's report proves that the PG works without it.</summary>
+    private const long ProofNanos = 2 * Units.NanosPerSecond;
+
     private readonly SortedDictionary<uint, uint> _restored = [];
     private readonly SortedDictionary<(ulong Pg, uint Osd), PgStat> _replicas = [];
 
@@ -28,8 +31,8 @@ internal sealed class RestoreMarks(MonStore store)
         if (request.Restored != osd.RestoredLine) { _restored[osd.Id.Value] = request.Restored; }
         foreach (PgStat stat in request.Pgs)
         {
-            if (store.Map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg)
-                && (stat.Aside is PgAside.Diverged || pg.Diverged.Count > 0))
+            if (facts.Map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg)
+                && (pg.Diverged.Count > 0 || IsListed(pg, new PgMember(osd.Id, osd.Device), stat)))
             {
                 _replicas[(stat.Pg, osd.Id.Value)] = stat;
             }
@@ -44,7 +47,7 @@ internal sealed class RestoreMarks(MonStore store)
         {
             if (changes.Has(MapKeys.Osd(new OsdId(id)))) { continue; }
             _ = _restored.Remove(id);
-            if (!store.Map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || osd.RestoredLine == line) { continue; }
+            if (!facts.Map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || osd.RestoredLine == line) { continue; }
             changes.Put(osd with { RestoredLine = line, IsRestored = osd.IsRestored || line > osd.RestoredLine });
         }
         int left = MonLimits.PgsPerTransaction;
@@ -53,8 +56,8 @@ internal sealed class RestoreMarks(MonStore store)
             if (left == 0) { return; }
             if (changes.Has(MapKeys.Pg(new PgId(id)))) { continue; }
             _ = _replicas.Remove((id, osd));
-            if (!store.Map.TryGetPg(new PgId(id), out PgInfo? pg)
-                || !store.Map.TryGetOsd(new OsdId(osd), out OsdInfo? holder)
+            if (!facts.Map.TryGetPg(new PgId(id), out PgInfo? pg)
+                || !facts.Map.TryGetOsd(new OsdId(osd), out OsdInfo? holder)
                 || Follow(pg, new PgMember(holder.Id, holder.Device), stat) is not { } diverged)
             {
                 continue;
@@ -64,19 +67,32 @@ internal sealed class RestoreMarks(MonStore store)
         }
     }
 
-    /// <returns>The PG's diverged replicas after a member's report; null = they are the same.</returns>
-    private static List<DivergedReplica>? Follow(PgInfo pg, PgMember member, PgStat stat)
+    private static bool IsListed(PgInfo pg, PgMember member, PgStat stat) => stat.Incarnation == pg.Incarnation
+        && (stat.Aside is PgAside.Diverged || (stat.Aside is PgAside.Restored && !pg.IsReported(member)));
+
+    /// <summary>True if the PG has had a leader with a majority since the OSD's boot.</summary>
+    private bool WorksWithout(PgInfo pg, OsdId osd) =>
+        facts.LeaderStat(pg, out OsdId leader)?.MembersSeen.Count >= pg.Majority
+        && facts.OsdReports.Of(leader).StatsNanos >= facts.OsdReports.Of(osd).BootedNanos + ProofNanos;
+
+    /// <returns>The PG's listed replicas after a member's report; null = they are the same.</returns>
+    private List<DivergedReplica>? Follow(PgInfo pg, PgMember member, PgStat stat)
     {
         List<DivergedReplica> replicas = [.. pg.Diverged];
-        bool isDiverged = stat.Aside is PgAside.Diverged && stat.Incarnation == pg.Incarnation;
-        if (isDiverged && replicas.Exists(known => known.Member == member && known.Id == stat.AsideId)) { return null; }
+        bool isListed = IsListed(pg, member, stat), isRestored = stat.Aside is PgAside.Restored;
+        bool isSpare = isRestored && WorksWithout(pg, member.Osd);
+        if (isListed && replicas.Exists(known =>
+            known.Member == member && known.Id == stat.AsideId && (known.IsDiscarded || !isSpare)))
+        {
+            return null;
+        }
         bool wasListed = replicas.RemoveAll(known => known.Member == member) > 0;
-        if (!isDiverged) { return wasListed ? replicas : null; }
+        if (!isListed) { return wasListed ? replicas : null; }
         if (replicas.Count >= RaftLimits.MaxMembers && replicas.RemoveAll(known => known.IsDiscarded) == 0)
         {
             return null;
         }
-        replicas.Add(new DivergedReplica(member, stat.AsideId));
+        replicas.Add(new DivergedReplica(member, stat.AsideId, isSpare, isRestored));
         return replicas;
     }
 }

@@ -36,7 +36,7 @@ internal sealed partial class PgReplica
         if (status != Errno.None) { return status; }
         _isSalvaged = false;
         IsDurable = false;
-        Aside = default;
+        (Aside, MayGo) = (default, false);
         Group = group;
         Info = info; // a leader must know of the recovery, which the record describes
         (_releaseWanted, _storeReleases) = (0, 0); // these belong to the previous log

@@ -77,7 +77,12 @@ internal sealed partial class PgReplica
         (ulong damaged, ulong hopeless) = _shard.Repairs.CountOf(Id);
         (long Scrubbed, ulong Objects, ulong Damaged, ulong Unrepairable) health = (Scrub.FinishedMillis,
             Scrub.Objects, damaged, hopeless + _shard.Scrubs.DifferentIn(Id));
-        ulong lostAt = Known?.Reported?.Index ?? 0;
+        PgInfo? record = Aside.Reason is PgAside.Restored && _shard.Map.TryGetPg(Id, out PgInfo? map) ? map : Known;
+        ulong lostAt = record?.Reported?.Index ?? 0;
+        // A restored replica that the map has passed waits for the monitors' word.
+        PgMember self = new(_shard.Identity.Id, _shard.Identity.Device);
+        always |= Aside.Reason is PgAside.Restored && record is not null
+            && (record.Incarnation > Group.Config.Incarnation || !record.IsReported(self));
         (PgAside, ulong) aside = Aside.Reason is PgAside.None ? default : (Aside.Reason, lostAt);
         if (!always && now == _reported && health == _reportedHealth && aside == _reportedAside) { return null; }
         _reportedAside = aside;
@@ -107,13 +112,22 @@ internal sealed partial class PgReplica
             AsideId = Aside.Id,
             Stalled = isStalled,
         };
-        // Like the replica of an emptied device, so that the PG replaces it.
-        if (Aside.Reason is PgAside.Restored) { (stat.Durable, stat.Remains, stat.Commit) = (false, true, lostAt); }
+        if (Aside.Reason is PgAside.Restored) { DescribeAsLost(stat, record); }
         for (int i = 0; i < count; i++) { stat.MembersSeen.Add(seen[i].Value); }
         if (Group.IsLeader) { Followers.AddPutOff(stat); }
         Followers.AddLacking(stat);
         if (IsServing) { Images.AddFreed(stat); }
         return stat;
+    }
+
+    /// <summary>Makes a restored replica look like that of an emptied device, so that the PG replaces it. The copy may
+    /// be older than the PG's incarnation, and still be all that is left.</summary>
+    private static void DescribeAsLost(PgStat stat, PgInfo? record)
+    {
+        (stat.Durable, stat.Remains, stat.Commit) = (false, true, record?.Reported?.Index ?? 0);
+        ulong present = record?.Recovery is { IsPending: true } pending ? pending.FromIncarnation
+            : record?.Incarnation ?? 0;
+        if (present > stat.Incarnation) { (stat.Incarnation, stat.ConfigIndex) = (present, 0); }
     }
 
     /// <summary>Notes the progress since the last report.</summary>

@@ -53,13 +53,15 @@ internal sealed class AsideReplicas(PgShard shard, Log log)
         Set(pg, Sabotage.Is(SabotageKind.DivergedReplicaDeleted) ? PgAside.Restored : PgAside.Diverged);
     }
 
-    /// <summary>Lets a diverged replica go if the operator has given it up.</summary>
+    /// <summary>Lets a replica go that the map lists as given up.</summary>
     public void TakeDiscard(PgReplica pg, PgInfo info)
     {
-        if (pg.Aside.Reason is not PgAside.Diverged) { return; }
+        if (pg.Aside.Reason is PgAside.None) { return; }
         foreach (DivergedReplica replica in info.Diverged)
         {
             if (!replica.IsDiscarded || replica.Id != pg.Aside.Id) { continue; }
+            pg.MayGo = true;
+            if (pg.Aside.Reason is not PgAside.Diverged) { continue; }
             Reached.Mark("osd: diverged replica given up");
             Set(pg, PgAside.Restored);
         }

@@ -43,9 +43,26 @@ internal sealed partial class OsdShard
         _ = _unsettled.Add(pg.Id);
     }
 
+    /// <summary>True if the replica stays although the map may have no place for it. It is on an old copy, or the
+    /// monitors have not told yet. An old copy is restored because newer data are lost.</summary>
+    private bool MayBeLastCopy(PgReplica pg, PgInfo info)
+    {
+        bool isKept = _boots == 0 && Map.TryGetOsd(Identity.Id, out _) && !Sabotage.Is(SabotageKind.StaleMapTaken);
+        if (pg.Aside.Reason is PgAside.Restored && info.State is not PgState.Creating)
+        {
+            bool isMember = info.IsReported(OwnMember);
+            pg.MayGo |= isMember && HearsOfOwnBoot;
+            isKept = isMember || !pg.MayGo;
+        }
+        if (!isKept || Sabotage.Is(SabotageKind.PassedCopyDeleted)) { return false; }
+        _ = _unsettled.Add(pg.Id);
+        return true;
+    }
+
     /// <summary>True if a restored replica is in the way of a new one: its group has removed it, and the map wants
     /// this OSD to join again.</summary>
     private bool IsReplaced(PgReplica pg, PgInfo info) =>
-        pg.Aside.Reason is PgAside.Restored && info.Reported is { } reported && !reported.Has(OwnMember)
-        && HearsOfOwnBoot && pg.Group!.MayBeDeleted(new Term(reported.Term), new LogIndex(reported.Index));
+        pg.Aside.Reason is PgAside.Restored && !MayBeLastCopy(pg, info) && HearsOfOwnBoot
+        && info.Reported is { } reported && !reported.Has(OwnMember)
+        && pg.Group!.MayBeDeleted(new Term(reported.Term), new LogIndex(reported.Index));
 }

@@ -59,7 +59,8 @@ internal sealed partial class OsdShard
             _log.Warn($"pg {pg.Id}: its majority was given up; this replica takes no part in the old group any more");
             pg.Group.Suspend();
         }
-        if (recovery.From != OwnMember || recovery.FromIncarnation != pg.Group.Config.Incarnation)
+        bool isMeant = recovery.FromIncarnation == pg.Group.Config.Incarnation || pg.Aside.Reason is PgAside.Restored;
+        if (recovery.From != OwnMember || !isMeant)
         {
             pg.Refounds = null; // a later decision chose another replica
             return true;

@@ -179,6 +179,7 @@ internal sealed partial class OsdShard
 
     private void Create(PgInfo info)
     {
+        _ = _lost.Remove(info.Id);
         PgReplica? pg = TryClear(info.Id) ? TryBegin(info) : null;
         if (pg is null)
         {

@@ -60,6 +60,10 @@ internal sealed partial class OsdShard
         if (_boots > 0) { return; } // a repeated boot after a silence: the known map is still new enough
         _boots = boots;
         Copies.OnConfirmed(); // a copy has been told so before
+        foreach (PgReplica pg in Replicas.Values)
+        {
+            if (pg.Aside.Reason is PgAside.Restored) { _ = _unsettled.Add(pg.Id); }
+        }
         SettleAgain();
     }
 
@@ -70,14 +74,14 @@ internal sealed partial class OsdShard
             _ = _lost.Remove(info.Id);
             bool isOld = info.Changed.Value < pg.FollowedEpoch && !Sabotage.Is(SabotageKind.StaleMapTaken);
             if (isOld || info.Incarnation < pg.Group!.Config.Incarnation) { return; }
+            Copies.Aside.TakeDiscard(pg, info);
             if (info.Incarnation > pg.Group.Config.Incarnation)
             {
-                if (IsKeptSuspended(pg, info)) { return; }
+                if (IsKeptSuspended(pg, info) || MayBeLastCopy(pg, info)) { return; }
                 Drop(pg, "its PG was made again");
                 RetrySoon(info.Id);
                 return;
             }
-            Copies.Aside.TakeDiscard(pg, info);
             if (IsReplaced(pg, info))
             {
                 Drop(pg, "it is made again from the others");
@@ -183,7 +187,7 @@ internal sealed partial class OsdShard
         bool isOther = info.Incarnation > pg.Group!.Config.Incarnation;
         if (isOther && IsKeptSuspended(pg, info)) { return; }
         Copies.Aside.TakeDiscard(pg, info);
-        if (!isOther && pg.Aside.Reason is PgAside.Diverged) { return; }
+        if ((!isOther && pg.Aside.Reason is PgAside.Diverged) || MayBeLastCopy(pg, info)) { return; }
         bool isTold = info.Incarnation == pg.Group.Config.Incarnation
             && pg.Group.MayBeDeleted(new Term(info.Reported?.Term ?? 0), new LogIndex(info.Reported?.Index ?? 0));
         if (!isOther && !isTold && !takesAll)

@@ -50,7 +50,7 @@ internal sealed record PgInfo
     /// the mark was cleared.</summary>
     public PgRecovery? Recovery { get; init; }
 
-    /// <summary>Replicas with writes that the PG has gone on without. They need not be members.</summary>
+    /// <summary>Replicas that are kept aside. They need not be members.</summary>
     public IReadOnlyList<DivergedReplica> Diverged { get; init; } = [];
 
     /// <summary>Revision of the last change of this record: the PG's own epoch.</summary>
@@ -97,7 +97,10 @@ internal sealed record PgInfo
         List<PgMember> waiting = [];
         foreach (DivergedReplica replica in Diverged)
         {
-            if (!replica.IsDiscarded && map.TryGetOsd(replica.Member.Osd, out _)) { waiting.Add(replica.Member); }
+            if (replica is { IsDiscarded: false, IsRestored: false } && map.TryGetOsd(replica.Member.Osd, out _))
+            {
+                waiting.Add(replica.Member);
+            }
         }
         return waiting;
     }

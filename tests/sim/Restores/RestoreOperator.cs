@@ -34,6 +34,9 @@ internal sealed class RestoreOperator
     /// <summary>Waits until health has this code, among any others.</summary>
     public void AwaitCode(string wanted) => Await([wanted], codes => codes.Contains(wanted));
 
+    /// <summary>Recovers the monitors if they have found out that their store is old.</summary>
+    public void AwaitMonitors() => Await([], codes => !codes.Contains("MON_STORE_OLD"));
+
     private void Await(string[] wanted, Func<string[], bool> isReached)
     {
         string[] watched = ["OSD_RESTORED", "OSD_LOST_DATA", "MON_STORE_OLD"];
@@ -51,13 +54,19 @@ internal sealed class RestoreOperator
             + string.Concat(_cluster.Osds.Select(osd => $"\n  {osd.Host.Name}: {osd.Describe()}")));
     }
 
-    /// <summary>Lets each PG continue from its longest log, or from the replica of an OSD.</summary>
+    /// <summary>Lets each PG without a leader continue from its longest log. A PG that lists a replica of
+    /// <paramref name="from"/> continues from that one.</summary>
     public void Recover(OsdNode? from = null)
     {
-        foreach (PgInfo pg in Pgs().Where(pg => from is null || pg.Diverged.Count > 0))
+        foreach (PgInfo pg in Pgs())
         {
-            OsdNode best = from ?? _cluster.Osds.MaxBy(osd => ReplicasOf(osd).Where(replica => replica.Id == pg.Id)
-                .Select(replica => (replica.Group!.LastTerm.Value, replica.Group.LastIndex.Value)).FirstOrDefault())!;
+            bool isListed = pg.Diverged.Any(replica => replica.Member.Osd.Value == from?.Id);
+            if (!isListed && _cluster.Osds.SelectMany(ReplicasOf).Any(one => one.Id == pg.Id && one.Group!.IsLeader))
+            {
+                continue;
+            }
+            OsdNode best = isListed ? from! : _cluster.Osds.MaxBy(osd => ReplicasOf(osd).Where(one => one.Id == pg.Id)
+                .Select(one => (one.Group!.LastTerm.Value, one.Group.LastIndex.Value)).FirstOrDefault())!;
             _ = _admin.Command("pg recover",
                 new ControlRequest { PgRecover = new PgRecoverRequest { Pg = pg.Id.Value, From = best.Id!.Value } });
         }

@@ -20,7 +20,7 @@ namespace Fastblock.Tests.Sim.Restores;
 /// operator's word, and no write after the restore is. Ordinary trouble follows.</summary>
 internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, draw => Shape(draw, world.Seed))
 {
-    private const int Stories = 8;
+    private const int Stories = 10;
 
     private readonly LossChecker _losses = new();
     private readonly List<(ISimNode Node, byte[]?[] Medium)> _copies = [];
@@ -34,7 +34,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
 
     private static ClusterDraw Shape(ClusterDraw draw, ulong seed) => draw.WithSmallEntries() with
     {
-        Osds = seed % Stories == 7 ? 4 : 3,
+        Osds = seed % Stories is 7 or 8 ? 4 : 3,
         Replicas = 3,
         EmptyOneOsd = false,
         KillClients = false,
@@ -60,7 +60,9 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
             case 4: WholeCluster(); break;
             case 5: TwoWithTheMonitors(a, b, c); break;
             case 6: OneWithItsMemory(a); break;
-            default: AllButOneThatIsPutOut(); break;
+            case 7: AllButOneThatIsPutOut(); break;
+            case 8: EveryOsdAfterAMove(); break;
+            default: EveryOsdTwice(); break;
         }
         base.MakeTrouble();
     }
@@ -114,13 +116,51 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         Copy(Osds);
         Work();
         EndClients();
+        RestoreEveryOsd();
+        LearnWhatIsLeft();
+    }
+
+    /// <summary>The second time, the copies are older than the incarnations of their PGs.</summary>
+    private void EveryOsdTwice()
+    {
+        _story = "all OSDs, twice";
+        Copy(Osds);
+        Work();
+        EndClients();
+        RestoreEveryOsd();
+        Wait(1000, 8000);
+        RestoreEveryOsd();
+        LearnWhatIsLeft();
+    }
+
+    /// <summary>The PGs continue from an OSD that they had left after the copy.</summary>
+    private void EveryOsdAfterAMove()
+    {
+        OsdNode left = Osds.First(osd => RestoreOperator.ReplicasOf(osd).Any());
+        _story = $"all OSDs, after {left.Host.Name} was put out";
+        Copy(Osds);
+        Work();
+        EndClients();
+        RestoreOperator admin = new(this);
+        admin.PutOut(left);
+        Wait(2000, 3000);
+        RestoreEveryOsd(from: left);
+        admin.PutIn(left);
+        admin.Leave();
+        LearnWhatIsLeft();
+    }
+
+    private void RestoreEveryOsd(OsdNode? from = null)
+    {
         Crash(Osds);
         PutBack();
         Start(Osds);
         RestoreOperator admin = new(this);
-        admin.AwaitHealth("OSD_RESTORED", "PG_NO_QUORUM");
-        Accept(admin, Osds);
-        LearnWhatIsLeft();
+        admin.AwaitCode("PG_NO_QUORUM");
+        Wait(4000, 5000);
+        Require(Osds.Sum(osd => RestoreOperator.ReplicasOf(osd).Count()) == 3 * Draw.PgCount,
+            "a replica of a PG without a leader was deleted");
+        Accept(admin, Osds, from);
     }
 
     /// <summary>Nothing can notice, and nothing may be raised.</summary>
@@ -216,6 +256,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         Require(!newer.Except(RestoreOperator.ReplicasOf(keeper)
             .Where(pg => pg is { IsWhole: true, Aside.Reason: PgAside.Diverged }).Select(pg => pg.Id)).Any(),
             "not all diverged replicas are kept");
+        admin.AwaitMonitors();
         admin.Discard();
         admin.PutIn(keeper);
         admin.AwaitHealth();
@@ -247,13 +288,13 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         admin.Leave();
     }
 
-    private void Accept(RestoreOperator admin, IReadOnlyList<OsdNode> restored)
+    private void Accept(RestoreOperator admin, IReadOnlyList<OsdNode> restored, OsdNode? from = null)
     {
         if (Prng.Below(2) == 0) { Restart(restored[0]); }
         Await("all copies are set aside", () => restored.All(osd => osd.IsStarted
             && RestoreOperator.ReplicasOf(osd).All(pg => pg.Aside.Reason is PgAside.Restored))
             && Osds.All(osd => osd.IsStarted), 30 * Units.NanosPerSecond, State);
-        admin.Recover();
+        admin.Recover(from);
         admin.AwaitHealth("OSD_RESTORED", "PG_DATA_LOSS_ACCEPTED");
         admin.ClearMarks(restored);
         admin.Leave();
@@ -280,7 +321,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         Wait(100, 500); // writes of a killed process end
         foreach ((ISimNode node, byte[]?[] medium) in _copies)
         {
-            node.Host.Disks[0].PutBack(medium);
+            node.Host.Disks[0].PutBack([.. medium.Select(block => block?.ToArray())]); // the disk takes the blocks
             if (node is OsdNode osd) { osd.WasRestored = true; }
         }
     }
