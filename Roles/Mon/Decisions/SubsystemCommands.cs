@@ -123,8 +123,8 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         return verdict;
     }
 
-    /// <summary>Notes an image that a gateway serves without a record, and tells whether its number is
-    /// reused.</summary>
+    /// <summary>Notes an image that a gateway serves without a record, and tells whether its number is reused. A
+    /// recorded volume with that NQN and number is marked, too: hosts may go from this image to that one.</summary>
     public MonVerdict Offer(ImageOfferRequest request)
     {
         if (!Nqns.IsValid(request.Nqn)) { return Invalid($"that is no NQN: {Nqns.Rule}"); }
@@ -132,10 +132,16 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             return Refuse(ControlStatus.StatusNotFound, $"there is no image with id {request.Image} any more");
         }
-        bool isReused = HadOther(request.Nqn, 1, image.Id)
-            || (Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded)
-                && recorded.TryGetNamespace(1, out NamespaceInfo other) && other.Image != image.Id);
+        bool isReused = HadOther(request.Nqn, 1, image.Id);
         MonChanges changes = new(facts.Store);
+        if (Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded)
+            && recorded.TryGetNamespace(1, out NamespaceInfo other) && other.Image != image.Id)
+        {
+            isReused = true;
+            List<NamespaceInfo> volumes = [.. recorded.Namespaces];
+            volumes[0] = other with { IsReused = true };
+            if (!other.IsReused) { changes.Put(recorded with { Namespaces = volumes }); }
+        }
         Offers.Note(changes, request.Nqn, new NamespaceInfo(1, image.Id, IsReused: isReused));
         ControlReply reply = new() { SubsystemResult = new() { Nqn = request.Nqn, Nsid = 1, Reused = isReused } };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
@@ -290,10 +296,12 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             subsystem = found;
             return true;
         }
-        refusal = Refuse(ControlStatus.StatusNotFound,
-            $"there is no subsystem '{name}': 'fastblock subsystem ls' lists them");
+        refusal = NoSuchSubsystem(name);
         return false;
     }
+
+    public static MonVerdict NoSuchSubsystem(string name) =>
+        Refuse(ControlStatus.StatusNotFound, $"there is no subsystem '{name}': 'fastblock subsystem ls' lists them");
 
     private string NameOf(string nqn) => Nqns.Shorten(Map.Cluster!.Uuid, nqn);
 

@@ -87,7 +87,9 @@ public sealed class MonSubsystemTests
         (_, _) = (Create(Nqn), Create());
         Assert.Equal(2u, Add("x", subsystem: Nqn).SubsystemResult.Nsid);
         _ = Add("y");
+        Assert.False(IsReused(Db.Nqn, y) || Db.Namespaces.Single().IsReused);
         Assert.True(IsReused(Db.Nqn, x));
+        Assert.True(Db.Namespaces.Single().IsReused); // hosts may come from that gateway
     }
 
     [Fact]
