@@ -35,6 +35,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int unlink(string path);
 
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int link(string path, string newPath);
+
     [LibraryImport("libc", SetLastError = true)]
     public static partial int close(int fd);
 

@@ -131,11 +131,24 @@ internal static class ImageCommand
                 throw new OperatorException(ExitCode.Usage,
                     $"an image cannot change its pool: '{image}' stays in '{image.Pool}'");
             }
-            return ClusterSession.Run(parsed, session => ChangeAsync(session, image, "renamed", new ControlRequest
-            {
-                ImageRename = new ImageRenameRequest { Pool = image.Pool, Name = image.Image, NewName = renamed.Image },
-            }, json => json.WriteString("image", renamed.ToString()), $"image '{image}' is now '{renamed}'"));
+            return ClusterSession.Run(parsed, session => RenameAsync(session, image, renamed));
         });
+    }
+
+    private static async ReactorTask<ExitCode> RenameAsync(ClusterSession session, ImageSpec image, ImageSpec renamed)
+    {
+        ClusterMap map = await session.MapAsync();
+        bool isEncrypted = map.TryGetImage(image.Pool, image.Image, out ImageInfo? info) && info.Encryption is not null;
+        ExitCode code = await ChangeAsync(session, image, "renamed", new ControlRequest
+        {
+            ImageRename = new ImageRenameRequest { Pool = image.Pool, Name = image.Image, NewName = renamed.Image },
+        }, json => json.WriteString("image", renamed.ToString()), $"image '{image}' is now '{renamed}'");
+        if (isEncrypted)
+        {
+            Console.Error.WriteLine($"fastblock: the image is encrypted: in folders of keys, rename {image} to "
+                + $"{renamed}; a key program is now asked for {renamed}");
+        }
+        return code;
     }
 
     private static ManualCommand CreateRemove() => OnImage(new ManualCommand("rm",
@@ -155,10 +168,12 @@ internal static class ImageCommand
 
     private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, ImageSpec image, long bytes)
     {
-        ControlReply reply = await session.AskAsync(new ControlRequest
+        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest
         {
             ImageCreate = new ImageCreateRequest { Pool = image.Pool, Name = image.Image, SizeBytes = bytes },
-        }, $"image '{image}' was not made");
+        }, session.LeftNanos);
+        ClusterSession.Require(reply, reply.Status is ControlStatus.StatusTimeout
+            ? $"it is unknown whether image '{image}' was made" : $"image '{image}' was not made");
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();

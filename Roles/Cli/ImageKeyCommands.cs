@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
@@ -54,9 +55,12 @@ internal static class ImageKeyCommands
                 + "for a passphrase, or a program");
         }
         RequireOpenSsl();
+        string refused = $"image '{image}' was not made";
+        await RequireMakeableAsync(session, image, refused);
         DataKey key = DataKey.Create(KernelSecrets.Instance);
-        (ImageKeySlot slot, string? made) = await WrapAsync(session, key, place, image, note: null);
-        ControlReply reply = await AskAsync(session, made, new ControlRequest
+        NewImageKey first = KeyAt(session, place, image, note: null);
+        ImageKeySlot slot = await BlockingWork.RunAsync(session.Reactor, () => first.Wrap(key));
+        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest
         {
             ImageCreateEncrypted = new ImageCreateRequest
             {
@@ -67,7 +71,9 @@ internal static class ImageKeyCommands
                 KeyCheck = key.Check,
                 Key = slot,
             },
-        }, $"image '{image}' was not made");
+        }, session.LeftNanos);
+        first.RequireTaken(reply, refused,
+            $"it is unknown whether image '{image}' was made: keep its key, and see 'fastblock image ls'");
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
@@ -75,11 +81,33 @@ internal static class ImageKeyCommands
             json.WriteNumber("id", reply.ImageCreateResult.Id);
             json.WriteNumber("size_bytes", bytes);
             json.WriteBoolean("encrypted", true);
-            json.WriteString("key_file", made);
+            json.WriteString("key_file", first.MadeFile);
+            json.WriteString("kind", NameOf(first.Kind));
             json.WriteEndObject();
-        }, output => output.WriteLine($"image '{image}' made, {SizeText.Format(bytes)}, encrypted; without its key "
-            + $"nobody can read it{(made is null ? "" : $": keep a copy of {made}")}"));
+        }, output => output.WriteLine($"image '{image}' made, {SizeText.Format(bytes)}, encrypted; its key is "
+            + $"{first.Text}, and nobody can read it without: "
+            + (first.MadeFile is null ? "keep it safe" : $"keep a copy of {first.MadeFile}")));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Finds the usual refusals before a key is made. A program that stores keys by the image's name would
+    /// replace that of an image that exists.</summary>
+    private static async ReactorTask RequireMakeableAsync(ClusterSession session, ImageSpec image, string refused)
+    {
+        // A request without a slot makes nothing. It is called invalid only if this key may make the image.
+        ControlReply trial = await session.Mon.RequestAsync(new ControlRequest
+        {
+            ImageCreateEncrypted = new ImageCreateRequest { Pool = image.Pool, Name = image.Image },
+        }, session.LeftNanos);
+        if (trial.Status is not ControlStatus.StatusInvalid || ClusterSession.IsUnknown(trial))
+        {
+            ClusterSession.Require(trial, refused);
+        }
+        ClusterMap map = await session.MapAsync();
+        if (map.TryGetImage(ImageShowCommands.FindPool(session, map, image.Pool).Id, image.Image, out _))
+        {
+            throw new OperatorException(ExitCode.Exists, $"{refused}: there is an image {image} already");
+        }
     }
 
     private static ManualCommand CreateChange(string name, string text, bool isRotation, string example)
@@ -92,6 +120,7 @@ internal static class ImageKeyCommands
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
             SecretPlace next = new(parsed.GetRequiredValue(NewKey));
+            if (next.IsNowhere) { throw new OperatorException(ExitCode.Usage, "--new-key is empty"); }
             return ClusterSession.Run(parsed,
                 session => ChangeAsync(session, image, next, parsed.GetValue(Note), isRotation));
         });
@@ -157,28 +186,32 @@ internal static class ImageKeyCommands
         string? note, bool isRotation)
     {
         (ImageInfo image, ImageKeyRecord record) = await SlotsAsync(session, spec, "--manage");
-        OpenedSlot opened = await OpenAsync(session, spec, image, record);
-        if (isRotation && opened.Number == 0)
+        NewImageKey key = KeyAt(session, next, spec, note);
+        (ImageKeyChangeRequest? request, uint number) = await BlockingWork.RunAsync(session.Reactor,
+            () => key.Plan(session.ImageKeys, record, image.Encryption!.Check, isRotation));
+        string done = isRotation ? $"the old key does not open image '{spec}', and the new one is key {number} already"
+            : $"image '{spec}' has this key already, as key {number}";
+        if (request is not null)
         {
-            throw new OperatorException(ExitCode.Usage,
-                "the data key itself cannot be replaced: copy the image into a new one, or use 'image key add'");
+            request.Image = image.Id.Value;
+            ControlReply reply =
+                await session.Mon.RequestAsync(new ControlRequest { ImageKeyChange = request }, session.LeftNanos);
+            key.RequireTaken(reply, $"the keys of image '{spec}' were not changed", "it is unknown whether the keys "
+                + $"of image '{spec}' were changed: keep both keys, and give the command again");
+            number = reply.ImageKeysResult.Added;
+            done = isRotation ? $"image '{spec}': key {number} replaces key {string.Join(" and key ", request.Remove)}"
+                : $"image '{spec}' has a new key {number}";
         }
-        (ImageKeySlot slot, string? made) = await WrapAsync(session, opened.Key!, next, spec, note);
-        ImageKeyChangeRequest request = new() { Image = image.Id.Value, Add = slot };
-        if (isRotation) { request.Remove.Add(opened.Number); }
-        ControlReply reply = await AskAsync(session, made, new ControlRequest { ImageKeyChange = request },
-            $"the keys of image '{spec}' stay as they were");
-        uint number = reply.ImageKeysResult.Added;
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
             json.WriteString("image", spec.ToString());
             json.WriteNumber("added", number);
-            if (isRotation) { json.WriteNumber("removed", opened.Number); }
-            json.WriteString("key_file", made);
+            if (isRotation) { json.WriteNumber("removed", request?.Remove[0] ?? 0); }
+            json.WriteString("key_file", key.MadeFile);
+            json.WriteString("kind", NameOf(key.Kind));
             json.WriteEndObject();
-        }, output => output.WriteLine((isRotation ? $"image '{spec}': key {number} replaces key {opened.Number}"
-            : $"image '{spec}' has a new key {number}") + (made is null ? "" : $", in {made}")));
+        }, output => output.WriteLine($"{done}: {key.Text}"));
         return ExitCode.Ok;
     }
 
@@ -192,17 +225,28 @@ internal static class ImageKeyCommands
         }
         ImageKeyChangeRequest request = new() { Image = image.Id.Value };
         request.Remove.Add(number);
-        _ = await session.AskAsync(new ControlRequest { ImageKeyChange = request },
-            $"key {number} of image '{spec}' was not removed");
+        NewImageKey.Require(
+            await session.Mon.RequestAsync(new ControlRequest { ImageKeyChange = request }, session.LeftNanos),
+            $"key {number} of image '{spec}' was not removed",
+            $"it is unknown whether key {number} was removed: see 'fastblock image key ls {spec}'");
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
             json.WriteString("image", spec.ToString());
             json.WriteNumber("removed", number);
             json.WriteEndObject();
-        }, output => output.WriteLine($"key {number} of image '{spec}' removed: it opens the image no more, but a "
-            + "server that has the image open goes on"));
+        }, output => output.WriteLine($"key {number} of image '{spec}' removed: {EffectOfRemoval(record, number)}"));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Says what a removed key still does. Version 0.2.0 gave a key that was added twice two slots.</summary>
+    internal static string EffectOfRemoval(ImageKeyRecord record, uint number)
+    {
+        List<ImageKeySlot> slots = [.. record.Slots];
+        ImageKeySlot? gone = slots.Find(slot => slot.Number == number);
+        return slots.Find(slot => slot != gone && slot.Kind == gone?.Kind && slot.Note == gone.Note) is { } twin
+            ? $"key {twin.Number} has the same note; if it is the same key, that still opens the image"
+            : "it opens the image no more, but a server that has the image open goes on";
     }
 
     /// <summary>Returns the slots that stay when one is removed. Throws if they are known to hold no key.</summary>
@@ -259,41 +303,13 @@ internal static class ImageKeyCommands
         ImageKeyRecord record, string when = "")
     {
         OpenedSlot opened = await BlockingWork.RunAsync(session.Reactor,
-            () => session.ImageKeys.Unlock(spec.ToString(), image.Encryption!.Check, record));
+            () => session.ImageKeys.Unlock(spec.ToString(), image.Encryption!.Check, record, out _));
         return opened.Key is not null ? opened
             : throw new OperatorException(ExitCode.Permission, $"image '{spec}'{when}: {opened.WhyNot}");
     }
 
-    private static async ReactorTask<(ImageKeySlot Slot, string? MadeFile)> WrapAsync(ClusterSession session,
-        DataKey key, SecretPlace place, ImageSpec image, string? note)
-    {
-        CoreDumps.Forbid();
-        (ImageKeySlot? slot, string? made, string wrong) = await BlockingWork.RunAsync(session.Reactor, () =>
-        {
-            ImageSecret secret = place.ReadOrMake(image.ToString(), KernelSecrets.Instance, out string? file);
-            int rounds = secret.Kind == ImageSecretKind.Passphrase
-                ? KeySlots.RoundsOfOneSecond(session.Reactor.Clock) : 0;
-            string name = note ?? System.IO.Path.GetFileName(secret.Source);
-            (ImageKeySlot? wrapped, string whyNot) = KeySlots.Wrap(key, secret, image.ToString(), name,
-                KernelSecrets.Instance, rounds);
-            return (wrapped, file, whyNot.Length > 0 ? $"{secret.Source}: {whyNot}" : "");
-        });
-        return slot is not null ? (slot, made)
-            : throw new OperatorException(ExitCode.Failed, $"{wrong}; nothing was changed");
-    }
-
-    /// <summary>Asks the monitors. After a refusal, a key file that was made for the request is of no use.</summary>
-    private static async ReactorTask<ControlReply> AskAsync(ClusterSession session, string? madeFile,
-        ControlRequest request, string doing)
-    {
-        try { return await session.AskAsync(request, doing); }
-        catch (OperatorException error)
-            when (madeFile is not null && error.Code is not (ExitCode.Timeout or ExitCode.NoConnection))
-        {
-            System.IO.File.Delete(madeFile);
-            throw;
-        }
-    }
+    private static NewImageKey KeyAt(ClusterSession session, SecretPlace place, ImageSpec image, string? note) =>
+        new(place, image.ToString(), note, () => KeySlots.RoundsOfOneSecond(session.Reactor.Clock));
 
     private static void RequireOpenSsl()
     {

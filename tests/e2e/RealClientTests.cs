@@ -191,8 +191,24 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
             .Refused(8, "not encrypted");
         string[] bench = ["bench", "rw", Name, "--rw", "read", "--time", "0.1", "--image-key", folder];
         _cluster.Cli(bench).Ok();
+        _cluster.Cli([.. bench[..^1], ""]).Refused(2, "empty");
         File.Copy(all, Path.Combine(folder, Name));
         _cluster.Cli(bench).Refused(8, "not encrypted");
+    }
+
+    /// <summary>Goal: a program that stores keys by the image's name loses none unnoticed.</summary>
+    [Fact]
+    public void A_repeated_create_wraps_no_key_and_a_rename_warns()
+    {
+        string program = Path.Combine(_cluster.Root, "store");
+        File.WriteAllText(program, "#!/bin/sh\ncase $1 in wrap) cat >$0.key; echo $2 ;; *) cat $0.key ;; esac\n");
+        Shell.Run("chmod", "+x", program).Ok();
+        string[] create = ["image", "create", "vol/stored", "--size", "1M", "--encrypt", "--image-key", program];
+        Assert.Contains("the program", _cluster.Cli(create).Ok().Output, StringComparison.Ordinal);
+        _cluster.Cli(create).Refused(4, "already");
+        _cluster.Cli("image", "key", "export", "vol/stored", $"{program}.safe", "--image-key", program).Ok();
+        Assert.Contains("key program", _cluster.Cli("image", "rename", "vol/stored", "moved").Ok().Error,
+            StringComparison.Ordinal);
     }
 
     /// <summary>Goal: a key program that hangs holds up its own image alone, and the health names it.</summary>

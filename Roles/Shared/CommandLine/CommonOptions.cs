@@ -101,6 +101,7 @@ internal static class CommonOptions
         }
         if (parsed.GetResult(ImageKey) is not null && parsed.GetValue(ImageKey) is string imageKey)
         {
+            if (imageKey.Length == 0) { throw new OperatorException(ExitCode.Usage, "--image-key is empty"); }
             config = config with { Client = config.Client with { ImageKeys = imageKey, IsImageKeyGiven = true } };
         }
         string? key = parsed.GetValue(Key) ?? Environment.GetEnvironmentVariable(KeyPlaces.Variable);

@@ -53,7 +53,10 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
     /// <summary>Judges an image that is not encrypted. Blocks: the keys may lie on a mount that hangs.</summary>
     public string? WhyNotPlain(string name)
     {
-        if (place.FindOwnFile(name) is { } file)
+        string? file;
+        try { file = place.FindOwnFile(name); }
+        catch (OperatorException error) { return $"it is not encrypted, and may have a key: {error.Message}"; }
+        if (file is not null)
         {
             return $"it is not encrypted, but {file} is a key for it: remove that file, or copy the image into one "
                 + "that was made with --encrypt";
@@ -95,14 +98,16 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
     }
 
     /// <summary>Finds the data key, and the slot that has it. Blocks.</summary>
-    public OpenedSlot Unlock(string name, ulong check, ImageKeyRecord slots, KeyAttempt? attempt = null)
+    /// <param name="secret">The secret that was tried; null = none could be read.</param>
+    public OpenedSlot Unlock(string name, ulong check, ImageKeyRecord slots, out ImageSecret? secret,
+        KeyAttempt? attempt = null)
     {
+        secret = null;
         if (OpenSslLibrary.WhyMissing is { } missing)
         {
             return new OpenedSlot(null, 0, $"it is encrypted, which needs OpenSSL: {missing}");
         }
         CoreDumps.Forbid();
-        ImageSecret secret;
         try { secret = place.Read(name); }
         catch (OperatorException error) { return new OpenedSlot(null, 0, error.Message); }
         if (attempt is not null && secret.Kind == ImageSecretKind.Program)
@@ -155,7 +160,7 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
     private void Search(KeyAttempt attempt, string name, ulong check, ImageKeyRecord slots)
     {
         CoreSet.FreeThisThread(); // or it would take the core of the reactor that caused it
-        OpenedSlot outcome = Unlock(name, check, slots, attempt);
+        OpenedSlot outcome = Unlock(name, check, slots, out _, attempt);
         lock (_gate)
         {
             (attempt.Outcome, attempt.EndedNanos) = (outcome, clock.NowNanos);

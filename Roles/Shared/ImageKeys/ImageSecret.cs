@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Shared.ImageKeys;
@@ -26,9 +27,24 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
         "DHHC-1:", "NVMeTLSkey-1:",
     ];
 
+    private static readonly char[] LineEnds = ['\n', '\r'];
+
+    /// <summary>What tools print when they have no value.</summary>
+    private static readonly string[] NoValues = ["null", "undefined", "None", "{}", "[]", "\"\""];
+
+    /// <summary>Ways in which scripts read their arguments.</summary>
+    private static readonly string[] Arguments = ["$1", "${1", "$@", "argv", "ARGV"];
+
     /// <summary>What the contents look like, if that is not what they were taken as; empty = no doubt. Such a secret
     /// still opens a slot that was made with it, but gets no new one.</summary>
     public string Doubt { get; private init; } = "";
+
+    /// <summary>Invisible parts of a passphrase, which may be why it opens nothing; empty = there are none.</summary>
+    public string Hint { get; private init; } = "";
+
+    /// <summary>For a key file that an editor has changed: its text as a passphrase. Version 0.2.0 took it as
+    /// one.</summary>
+    public ImageSecret? Literal { get; private init; }
 
     /// <summary>Recognises the contents of a file. Whatever is not a key that fastblock has written is a passphrase,
     /// without the end of its line.</summary>
@@ -39,6 +55,7 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
         {
             Doubt = LooksLikeProgram(content) ? "it looks like a program, but cannot be executed (chmod +x)"
                 : secret.Kind == ImageSecretKind.Passphrase ? DoubtOfPassphrase(content) : "",
+            Hint = secret.Kind == ImageSecretKind.Passphrase ? HintOf(secret.Bytes) : "",
         };
     }
 
@@ -53,13 +70,32 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
 
     private static string DoubtOfPassphrase(ReadOnlySpan<byte> content)
     {
-        string text = LettersOf(content);
+        string text = LettersOf(content).Trim();
+        bool isJson = text.StartsWith('{') && text.EndsWith('}') && Has("\":");
+        // Two of three signs: a passphrase may have one.
+        int signs = (Has("\n") ? 1 : 0) + (Has("wrap") ? 1 : 0) + (Array.Exists(Arguments, Has) ? 1 : 0);
+        bool isScript = signs >= 2 && Has(" ") && Utf8.IsValid(content);
         return Has(KeyFileWord.Trim()) || Has(DataKeyWord.Trim()) || Has(KeyFileHead) || Has(DataKeyHead)
             ? "it looks like a key file of fastblock, but its key is damaged or missing"
-            : Array.Exists(OtherKeys, Has) ? "it looks like a key for another purpose" : "";
+            : Array.Exists(OtherKeys, Has) ? "it looks like a key for another purpose"
+            : isJson ? "it is JSON, like a key for another purpose or the answer of a key server"
+            : isScript ? "it looks like a program, but cannot be executed (a first line with #!, and chmod +x)"
+            : text.Length == 0 ? "it is empty, or has only blanks"
+            : Array.IndexOf(NoValues, text) >= 0 ? $"it says only {text}" : "";
 
         bool Has(string mark) => text.Contains(mark, StringComparison.Ordinal);
     }
+
+    private static string HintOf(ReadOnlySpan<byte> passphrase) => passphrase switch
+    {
+        [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] => "it is saved as UTF-16, which makes it another passphrase",
+        [0xEF, 0xBB, 0xBF, ..] => "it begins with a byte order mark, which counts as part of the passphrase",
+        [(byte)'\n' or (byte)'\r', ..] or [.., (byte)'\n' or (byte)'\r'] =>
+            "it has an empty line, which counts as part of the passphrase",
+        [(byte)' ' or (byte)'\t', ..] or [.., (byte)' ' or (byte)'\t'] =>
+            "it begins or ends with a blank, which counts as part of the passphrase",
+        _ => "",
+    };
 
     /// <summary>Returns a text without its byte order mark, also if an editor has saved it as UTF-16.</summary>
     private static string LettersOf(ReadOnlySpan<byte> content)
@@ -72,7 +108,17 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
 
     private static ImageSecret Decode(ReadOnlySpan<byte> content, string source)
     {
-        foreach (string line in Encoding.ASCII.GetString(content).Split('\n'))
+        if (FindKey(Encoding.ASCII.GetString(content).Split('\n'), source) is { } key) { return key; }
+        ImageSecret? edited = FindKey(LettersOf(content).Split(LineEnds, StringSplitOptions.TrimEntries), source);
+        if (content.EndsWith("\n"u8)) { content = content[..^1]; }
+        if (content.EndsWith("\r"u8)) { content = content[..^1]; }
+        ImageSecret passphrase = new(ImageSecretKind.Passphrase, content.ToArray(), source);
+        return edited is null ? passphrase : edited with { Literal = passphrase };
+    }
+
+    private static ImageSecret? FindKey(string[] lines, string source)
+    {
+        foreach (string line in lines)
         {
             if (TryReadHex(line, KeyFileWord, KeyFileBytes, out byte[] key))
             {
@@ -83,9 +129,7 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
                 return new ImageSecret(ImageSecretKind.DataKey, key, source);
             }
         }
-        if (content.EndsWith("\n"u8)) { content = content[..^1]; }
-        if (content.EndsWith("\r"u8)) { content = content[..^1]; }
-        return new ImageSecret(ImageSecretKind.Passphrase, content.ToArray(), source);
+        return null;
     }
 
     /// <summary>Returns the text of a file with a new random key.</summary>

@@ -4,6 +4,7 @@ using System.Diagnostics;
 using System.IO;
 using System.Text;
 using System.Threading.Tasks;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.ImageKeys;
@@ -68,10 +69,40 @@ internal static class KeyProgram
             }
             return process.ExitCode == 0 ? (answer, "") : (null, $"it ended with exit code {process.ExitCode}");
         }
-        catch (Exception error) when (error is Win32Exception or IOException or AggregateException)
+        catch (Win32Exception error)
+        {
+            return (null, $"it cannot be run: {WhyNotStarted(program, (Errno)error.NativeErrorCode) ?? error.Message}");
+        }
+        catch (Exception error) when (error is IOException or AggregateException)
         {
             return (null, $"it cannot be run: {error.Message}");
         }
+    }
+
+    /// <summary>Explains the kernel's refusal by the first line of the file. Quotes no line that may be a
+    /// passphrase.</summary>
+    /// <returns>Null if that line is not the cause.</returns>
+    private static string? WhyNotStarted(string program, Errno error)
+    {
+        Span<byte> line = stackalloc byte[256];
+        try
+        {
+            using FileStream file = File.OpenRead(program);
+            line = line[..file.Read(line)];
+        }
+        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException) { return null; }
+        if (line.IndexOf((byte)'\n') is >= 0 and int end) { line = line[..end]; }
+        return (error, line.StartsWith("#!"u8)) switch
+        {
+            (Errno.NotFound, true) when line.EndsWith("\r"u8) => "its lines end with CR LF: save it with LF alone",
+            (Errno.NotFound, true) => $"its interpreter is missing ({Encoding.UTF8.GetString(line).Trim()})",
+            (Errno.NotExecutable, false) when line.StartsWith("\u007fELF"u8) => null,
+            (Errno.NotExecutable, false) when ImageSecret.LooksLikeProgram(line) =>
+                "a byte order mark or a blank stands before its #!",
+            (Errno.NotExecutable, false) =>
+                "it has an x bit, but no #! in its first line: add that to a script, or chmod -x a passphrase file",
+            _ => null,
+        };
     }
 
     /// <summary>Reads the answer, up to the end of the output or of the program. A child that stays, such as an agent,

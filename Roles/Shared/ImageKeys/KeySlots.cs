@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
@@ -84,7 +85,31 @@ internal static class KeySlots
 
     /// <summary>Finds the slot that a secret opens.</summary>
     /// <param name="check">Of the image's data key.</param>
-    public static OpenedSlot Unwrap(ImageKeyRecord record, ImageSecret secret, string image, ulong check)
+    public static OpenedSlot Unwrap(ImageKeyRecord record, ImageSecret secret, string image, ulong check) =>
+        Search(record.Slots, secret, image, check);
+
+    /// <summary>Finds all slots that belong to a secret.</summary>
+    /// <param name="note">Tells the slots of a program from those of others that ask the same key server.</param>
+    public static List<uint> SlotsOf(IEnumerable<ImageKeySlot> slots, ImageSecret secret, string image, ulong check,
+        string note)
+    {
+        List<uint> numbers = [];
+        foreach (ImageKeySlot slot in slots)
+        {
+            if (secret.Kind == ImageSecretKind.Program && slot.Note != note) { continue; }
+            if (Search([slot], secret, image, check).Number > 0) { numbers.Add(slot.Number); }
+        }
+        return numbers;
+    }
+
+    private static OpenedSlot Search(IList<ImageKeySlot> slots, ImageSecret secret, string image, ulong check)
+    {
+        OpenedSlot opened = SearchKind(slots, secret, image, check);
+        return opened.Key is null && secret.Literal is { } literal
+            && SearchKind(slots, literal, image, check) is { Key: not null } older ? older : opened;
+    }
+
+    private static OpenedSlot SearchKind(IList<ImageKeySlot> slots, ImageSecret secret, string image, ulong check)
     {
         if (secret.Kind == ImageSecretKind.DataKey)
         {
@@ -93,8 +118,8 @@ internal static class KeySlots
                 : new OpenedSlot(null, 0, $"{secret.Source} is the data key of another image");
         }
         int tried = 0;
-        string said = "";
-        foreach (ImageKeySlot slot in record.Slots)
+        string said = secret.Hint.Length > 0 ? $": {secret.Hint}" : "";
+        foreach (ImageKeySlot slot in slots)
         {
             if (slot.Kind != KindOf(secret.Kind)) { continue; }
             tried++;
@@ -127,7 +152,7 @@ internal static class KeySlots
         secret.Kind == ImageSecretKind.Program ? KeyProgram.Unwrap(secret.Source, image, slot.Wrapped.ToStringUtf8())
             : (TryOpen(slot, secret), "");
 
-    private static ImageKeyKind KindOf(ImageSecretKind kind) => kind switch
+    public static ImageKeyKind KindOf(ImageSecretKind kind) => kind switch
     {
         ImageSecretKind.Passphrase => ImageKeyKind.ImageKeyPassphrase,
         ImageSecretKind.KeyFile => ImageKeyKind.ImageKeyFile,

@@ -3,6 +3,7 @@ using System.IO;
 using System.Text;
 using System.Threading;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Storage.Device;
 
@@ -27,9 +28,15 @@ internal sealed class SecretPlace(string place)
 
     public bool IsFolder => Directory.Exists(place);
 
-    /// <summary>Returns the file that a folder has for this image alone; null = there is none.</summary>
+    public bool IsTyped => place == "-";
+
+    /// <summary>Returns the file that a folder has for this image alone; null = there is none. Throws an
+    /// <see cref="OperatorException"/> if that cannot be found out.</summary>
     public string? FindOwnFile(string image) =>
-        IsFolder && Path.Combine(place, image) is var own && File.Exists(own) ? own : null;
+        !IsNowhere && !IsTyped && Path.Combine(place, image) is var own && IsFile(own) ? own : null;
+
+    /// <summary>True if <see cref="ReadOrMake"/> would make no file.</summary>
+    public bool Has(string image) => IsTyped || IsFile(PathFor(image));
 
     /// <summary>Reads the secret of an image. Throws an <see cref="OperatorException"/> if there is none.</summary>
     /// <param name="image">pool/image.</param>
@@ -40,9 +47,9 @@ internal sealed class SecretPlace(string place)
             throw new OperatorException(ExitCode.Permission, "it is encrypted: give --image-key FILE (or - for a "
                 + "passphrase, or a program), or set image_keys in section [client]");
         }
-        if (place == "-") { return Typed(image, isNew: false); }
+        if (IsTyped) { return Typed(image, isNew: false); }
         string path = PathFor(image);
-        if (!File.Exists(path))
+        if (!IsFile(path))
         {
             throw new OperatorException(ExitCode.NotFound, Directory.Exists(place)
                 ? $"it is encrypted, and there is neither {path} nor {Path.Combine(place, Default)}"
@@ -57,47 +64,81 @@ internal sealed class SecretPlace(string place)
     public ImageSecret ReadOrMake(string image, ISecretSource random, out string? made)
     {
         made = null;
-        if (place == "-") { return Typed(image, isNew: true); }
+        if (IsTyped) { return Typed(image, isNew: true); }
         string path = PathFor(image);
-        if (File.Exists(path)) { return ReadFile(path); }
-        if (Directory.Exists(place)) { _ = Directory.CreateDirectory(Path.GetDirectoryName(path)!); }
-        WriteSecret(path, ImageSecret.NewKeyFile(random));
-        made = path;
+        if (!IsFile(path) && TryWriteSecret(path, ImageSecret.NewKeyFile(random), makesFolder: IsFolder))
+        {
+            made = path;
+        }
         return ReadFile(path);
     }
 
     /// <summary>Writes a new file that only its owner may read.</summary>
     public static void WriteSecret(string path, string text)
     {
-        try
-        {
-            FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (OperatingSystem.IsLinux()) { options.UnixCreateMode = OwnerOnly; }
-            using FileStream file = new(path, options);
-            file.Write(Encoding.ASCII.GetBytes(text));
-            file.Flush(flushToDisk: true);
-        }
-        catch (IOException) when (File.Exists(path))
+        if (IsFile(path) || !TryWriteSecret(path, text, makesFolder: false))
         {
             throw new OperatorException(ExitCode.Exists, $"{path} exists already: it is not overwritten");
         }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+    }
+
+    /// <summary>Writes a draft, and gives it its name when it is whole: other commands may read it at once.</summary>
+    /// <returns>False if another file has the name.</returns>
+    private static bool TryWriteSecret(string path, string text, bool makesFolder)
+    {
+        string folder = Path.GetDirectoryName(path) ?? "", draft = Path.Combine(folder, $".key-{Guid.NewGuid():N}");
+        bool isMade = true;
+        try
         {
-            throw new OperatorException(ExitCode.Failed, $"{path} cannot be written: {error.Message}");
+            if (makesFolder) { _ = Directory.CreateDirectory(folder); }
+            WriteNew(draft, text);
+            // File.Move can replace a file that appears meanwhile. FAT has no links.
+            Errno linked = Libc.link(draft, path) == 0 ? Errno.None : Libc.LastErrno;
+            if (linked is Errno.NoSpace or Errno.QuotaExceeded) { throw new IOException(ErrnoText.Of(linked)); }
+            if (linked is not Errno.None) { WriteNew(path, text); }
         }
+        catch (IOException error) when (error.HResult == (int)Errno.Exists && File.Exists(path))
+        {
+            isMade = false;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            string why = error is ArgumentOutOfRangeException ? "the limit of file sizes is reached (ulimit -f)"
+                : error.Message.Replace(Path.GetFileName(draft), Path.GetFileName(path), StringComparison.Ordinal);
+            throw new OperatorException(ExitCode.Failed, $"{path} cannot be written: {why}");
+        }
+        finally { _ = Libc.unlink(draft); }
         // Without its folder, the file would be gone after a power cut.
         Errno synced = UringFile.SyncDirectoryOf(path);
-        if (synced is not (Errno.None or Errno.Invalid))
-        {
-            throw OperatorException.FromErrno(synced, $"the folder of {path} cannot be written");
-        }
+        return synced is Errno.None or Errno.Invalid ? isMade
+            : throw OperatorException.FromErrno(synced, $"the folder of {path} cannot be written");
+    }
+
+    private static void WriteNew(string path, string text)
+    {
+        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
+        if (OperatingSystem.IsLinux()) { options.UnixCreateMode = OwnerOnly; }
+        using FileStream file = new(path, options);
+        file.Write(Encoding.ASCII.GetBytes(text));
+        file.Flush(flushToDisk: true);
+    }
+
+    /// <summary>Like <see cref="File.Exists"/>, but throws at every error other than "not there".</summary>
+    private static bool IsFile(string path)
+    {
+        int fd = Libc.open(path, Libc.O_PATH | Libc.O_CLOEXEC, 0);
+        Errno error = fd < 0 ? Libc.LastErrno : Errno.None;
+        if (fd >= 0) { _ = Libc.close(fd); }
+        return error is Errno.None or Errno.NotFound or Errno.NotDirectory ? File.Exists(path)
+            : throw new OperatorException(ExitCode.Permission,
+                $"the key file {path} cannot be looked for: {ErrnoText.Of(error)}");
     }
 
     private string PathFor(string image)
     {
         if (!Directory.Exists(place)) { return place; }
         string own = Path.Combine(place, image), all = Path.Combine(place, Default);
-        return !File.Exists(own) && File.Exists(all) ? all : own;
+        return !IsFile(own) && IsFile(all) ? all : own;
     }
 
     private static ImageSecret ReadFile(string path)

@@ -114,6 +114,11 @@ public sealed class KeySlotTests : IDisposable
     [InlineData("# Opens encrypted images of fastblock: keep it secret, and keep a copy.\n", "damaged")]
     [InlineData("-----BEGIN PUBLIC KEY-----\nMCow\n", "another purpose")]
     [InlineData("fastblock-key-1:AAAA", "another purpose")]
+    [InlineData("case $1 in\nwrap) vault write ;;\nesac\n", "chmod +x")]
+    [InlineData("exec kms-wrap \"$@\"\n", "chmod +x")]
+    [InlineData("{\"kty\":\"oct\",\"k\":\"Gawg\"}\n", "JSON")]
+    [InlineData("null\n", "only null")]
+    [InlineData(" \t \n", "blanks")]
     public void What_looks_like_a_program_or_a_key_is_no_new_passphrase(string text, string why)
     {
         string file = FileOf("odd", text);
@@ -126,14 +131,66 @@ public sealed class KeySlotTests : IDisposable
     }
 
     [Fact]
-    public void A_key_file_stays_one_with_an_x_bit_and_is_noticed_as_utf_16()
+    public void A_key_file_stays_one_with_an_x_bit_and_as_utf_16()
     {
         Assert.Equal(1u, Add(PathOf("made.key")));
         File.WriteAllText(PathOf("wide"), File.ReadAllText(PathOf("made.key")), System.Text.Encoding.Unicode);
-        Assert.Contains("damaged", WhyNoSlot(PathOf("wide")), StringComparison.Ordinal);
+        Assert.Equal(1u, Open(PathOf("wide")).Number);
         File.SetUnixFileMode(PathOf("made.key"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
         Assert.Equal(1u, Open(PathOf("made.key")).Number);
         Assert.Equal(2u, Add(FileOf("generated", "#!x9$Tk\n")));
+        Assert.Equal(3u, Add(FileOf("words", "a sandwich for $1\n")));
+    }
+
+    [Theory]
+    [InlineData("\ufeff", "")]
+    [InlineData("  ", " ")]
+    public void A_padded_key_file_opens_its_slot_and_that_of_its_text(string before, string after)
+    {
+        Assert.Equal(1u, Add(PathOf("made.key")));
+        string padded = FileOf("padded", before + File.ReadAllLines(PathOf("made.key"))[1] + after);
+        Assert.Equal(1u, Open(padded).Number);
+        ImageSecret typed = new(ImageSecretKind.Passphrase, File.ReadAllBytes(padded), "typed");
+        _record.Slots[0] = KeySlots.Wrap(_key, typed, Image, "", KernelSecrets.Instance, rounds: 100).Slot;
+        Assert.NotNull(Open(padded).Key);
+    }
+
+    [Theory]
+    [InlineData("\ufeffwords\r\n", false, "byte order mark")]
+    [InlineData("words\n", true, "UTF-16")]
+    [InlineData("words\n\n", false, "empty line")]
+    [InlineData("words \n", false, "blank")]
+    public void What_an_editor_has_added_to_a_passphrase_is_named(string text, bool isWide, string why)
+    {
+        _ = Add(FileOf("right", "words\n"));
+        string file = FileOf("edited", text);
+        if (isWide) { File.WriteAllText(file, text, System.Text.Encoding.Unicode); }
+        Assert.Contains(why, Open(file).WhyNot, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("#!/bin/sh\r\ncat\r\n", "CR LF")]
+    [InlineData("#!/bin/missing\n", "interpreter is missing (#!/bin/missing)")]
+    [InlineData("\ufeff#!/bin/sh\ncat\n", "byte order mark")]
+    [InlineData("hunter2\n", "chmod -x")]
+    public void A_program_that_does_not_start_is_explained(string text, string why)
+    {
+        string program = Script("");
+        File.WriteAllText(program, text);
+        Assert.Contains(why, WhyNoSlot(program), StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter", WhyNoSlot(program), StringComparison.Ordinal);
+    }
+
+    /// <summary>A loop of links stands for a folder without rights, which would not stop root.</summary>
+    [Fact]
+    public void A_folder_that_cannot_be_searched_opens_no_image()
+    {
+        _ = FileOf("default", "words");
+        _ = File.CreateSymbolicLink(PathOf("vol"), "vol");
+        Assert.Contains("too many levels", KeyringOf(_folder).WhyNotPlain(Image), StringComparison.Ordinal);
+        Assert.Contains("too many levels", Assert.Throws<OperatorException>(() => Open(_folder)).Message,
+            StringComparison.Ordinal);
+        Assert.Null(KeyringOf(_folder).WhyNotPlain("other/plain"));
     }
 
     [Theory]

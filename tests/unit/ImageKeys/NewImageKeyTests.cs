@@ -1,0 +1,150 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Runtime.Versioning;
+using System.Threading.Tasks;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.ImageKeys;
+using Fastblock.Roles.Shared.Settings;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.ImageKeys;
+
+/// <summary>Commands that add keys are refused, repeated, and run at the same time.</summary>
+[SupportedOSPlatform("linux")]
+public sealed class NewImageKeyTests : IDisposable
+{
+    private const string Image = "vol/secret";
+    private readonly string _folder = Directory.CreateTempSubdirectory("fastblock-keys-").FullName;
+    private readonly DataKey _key = DataKey.Create(KernelSecrets.Instance);
+    private readonly ImageKeyRecord _record = new();
+    private uint _last;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData((int)ControlStatus.StatusExists, "refused: why; the new file ")]
+    [InlineData((int)ControlStatus.StatusTimeout, "unknown: why")]
+    [InlineData((int)ControlStatus.StatusNoConnection, "unknown: why")]
+    public void A_new_file_stays_after_a_failure_and_no_answer_is_no_refusal(int status, string text)
+    {
+        NewImageKey key = KeyAt("new");
+        _ = key.Wrap(_key);
+        ControlReply reply = new() { Status = (ControlStatus)status, Text = "why" };
+        OperatorException failure = Assert.Throws<OperatorException>(
+            () => key.RequireTaken(reply, "refused", "unknown"));
+        Assert.StartsWith(text, failure.Message, StringComparison.Ordinal);
+        Assert.Equal(status, (int)failure.Code);
+        Assert.Equal([PathOf("new")], Directory.GetFiles(_folder));
+    }
+
+    [Fact]
+    public void Commands_that_make_the_same_file_get_the_same_key()
+    {
+        for (int round = 0; round < 20; round++)
+        {
+            string name = $"new{round}";
+            NewImageKey[] keys = [KeyAt(name), KeyAt(name), KeyAt(name)];
+            ImageKeySlot[] slots = new ImageKeySlot[keys.Length];
+            _ = Parallel.For(0, keys.Length, i => slots[i] = keys[i].Wrap(_key));
+            _ = Assert.Single(keys, key => key.MadeFile is not null);
+            ImageSecret secret = new SecretPlace(PathOf(name)).Read(Image);
+            Assert.All(slots, slot => Assert.NotNull(
+                KeySlots.Unwrap(new ImageKeyRecord { Slots = { slot } }, secret, Image, _key.Check).Key));
+        }
+    }
+
+    [Fact]
+    public void A_key_gets_one_slot_however_often_it_is_added()
+    {
+        Put("a");
+        File.WriteAllText(PathOf("words"), "correct horse\n");
+        Script("program", "cat");
+        foreach (string name in (string[])["b", "words", "program"])
+        {
+            Assert.Equal(0u, Change("a", name, isRotation: false));
+            Assert.Equal(_last, Change("a", name, isRotation: false));
+        }
+        Assert.Equal(4, _record.Slots.Count);
+        Assert.Equal(
+            [$"the key file {PathOf("b")}", $"the text of {PathOf("words")} as a passphrase",
+                $"the program {PathOf("program")}"],
+            ((string[])["b", "words", "program"]).Select(name => KeyAt(name).Text));
+    }
+
+    [Fact]
+    public void A_rotation_ends_all_slots_of_the_old_key_and_may_be_repeated()
+    {
+        Put("a", "b", "a", "c");
+        Assert.StartsWith("key 3 has the same note", ImageKeyCommands.EffectOfRemoval(_record, 1),
+            StringComparison.Ordinal);
+        Assert.Contains("no more", ImageKeyCommands.EffectOfRemoval(_record, 2), StringComparison.Ordinal);
+        Assert.Equal(0u, Change("a", "c", isRotation: true));
+        Assert.Equal([2u, 5u], _record.Slots.Select(slot => slot.Number));
+        Assert.Equal(5u, Change("a", "c", isRotation: true));
+        Assert.Equal((ExitCode.Permission, false), (Refusal("a", "d"), File.Exists(PathOf("d"))));
+        Assert.Equal(ExitCode.Permission, Refusal("misspelled", "c"));
+    }
+
+    [Fact]
+    public void A_program_that_fails_does_not_count_as_replaced()
+    {
+        Script("program", "cat");
+        Put("program", "b");
+        Assert.Equal(0u, Change("program", "program", isRotation: true));
+        Script("program", "exit 7");
+        Assert.Equal(ExitCode.Permission, Refusal("program", "b"));
+        _record.Slots.RemoveAt(1);
+        Assert.Equal(2u, Change("program", "b", isRotation: true));
+    }
+
+    [Fact]
+    public void A_key_does_not_replace_itself()
+    {
+        Put("");
+        Assert.Equal(ExitCode.Usage, Refusal("", ""));
+    }
+
+    private string PathOf(string name) => Path.Combine(_folder, name);
+
+    private NewImageKey KeyAt(string name) => new(new SecretPlace(PathOf(name)), Image, note: null, () => 100);
+
+    private void Script(string name, string text)
+    {
+        File.WriteAllText(PathOf(name), $"#!/bin/sh\n{text}\n");
+        File.SetUnixFileMode(PathOf(name), UnixFileMode.UserRead | UnixFileMode.UserExecute | UnixFileMode.UserWrite);
+    }
+
+    private void Put(params string[] names)
+    {
+        foreach (string name in names) { Put(KeyAt(name).Wrap(_key)); }
+    }
+
+    private void Put(ImageKeySlot slot)
+    {
+        slot.Number = ++_last;
+        _record.Slots.Add(slot);
+    }
+
+    private ExitCode Refusal(string old, string next) =>
+        Assert.Throws<OperatorException>(() => Change(old, next, isRotation: true)).Code;
+
+    /// <returns>The slot that the new key had; 0 if the slots were changed.</returns>
+    private uint Change(string old, string next, bool isRotation)
+    {
+        ImageKeyring keys = new(new SecretPlace(PathOf(old)), isGiven: true, BootClock.Instance,
+            new Log("keys", BootClock.Instance, new StderrLogOutput()));
+        (ImageKeyChangeRequest? request, uint had) = KeyAt(next).Plan(keys, _record, _key.Check, isRotation);
+        if (request is null) { return had; }
+        foreach (uint number in request.Remove)
+        {
+            Assert.True(_record.Slots.Remove(_record.Slots.Single(slot => slot.Number == number)));
+        }
+        Put(request.Add);
+        return 0;
+    }
+}
