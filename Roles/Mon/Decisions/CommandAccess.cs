@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
@@ -104,9 +105,18 @@ internal sealed class CommandAccess(MonFacts facts)
             CommandRight.Write => AuthLevel.Write,
             _ => request.ImageRenew is { Generation: > 0 } ? AuthLevel.Write : AuthLevel.Read,
         };
-        foreach (CommandTarget target in _targets.Of(request))
+        List<CommandTarget> targets = _targets.Of(request);
+        foreach (CommandTarget target in targets)
         {
             if (IsAllowed(client, level, target)) { continue; }
+            // A subsystem that the client may not see is answered like one that does not exist.
+            if (level is AuthLevel.Manage && target.Subsystem is { } subsystem
+                && !targets.Exists(one => one.Subsystem is not null && IsAllowed(client, AuthLevel.Read, one)))
+            {
+                CommandTarget none = CommandTargets.NoVolumes(target.Doing);
+                return IsAllowed(client, level, none) ? SubsystemCommands.NoSuchSubsystem(subsystem)
+                    : Refusal(client, $"{none.Doing} {none.Name}", GrantNames.OptionFor(level, none.Name, ""));
+            }
             bool isSecret = target.IsById && !IsAllowed(client, AuthLevel.Read, target);
             string name = isSecret ? $"image {target.Image!.Value.Value}" : target.Name;
             string[] parts = target.Name.Split('/');

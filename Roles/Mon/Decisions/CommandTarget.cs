@@ -11,4 +11,7 @@ internal readonly record struct CommandTarget(string Doing, PoolId? Pool, ImageI
 {
     /// <summary>True if the asker has given a number, and may not know the name.</summary>
     public bool IsById { get; init; }
+
+    /// <summary>For a volume of a subsystem: the name that the asker has given to the subsystem.</summary>
+    public string? Subsystem { get; init; }
 }

@@ -79,6 +79,9 @@ internal sealed class CommandTargets(MonFacts facts)
         {
             volumes.AddRange(Image(doing, volume.Image.Value));
         }
-        return volumes.Count > 0 ? volumes : [new CommandTarget(doing, null, null, "POOL")];
+        return volumes.Count > 0 ? volumes.ConvertAll(one => one with { Subsystem = name }) : [NoVolumes(doing)];
     }
+
+    /// <summary>Returns the target of a subsystem that is empty, or does not exist.</summary>
+    public static CommandTarget NoVolumes(string doing) => new(doing, null, null, "POOL");
 }

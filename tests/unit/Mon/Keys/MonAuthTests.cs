@@ -88,6 +88,28 @@ public sealed class MonAuthTests
         Assert.Equal(ControlStatus.StatusPermission, _mon.Do(new() { ConfigSet = new() }).Status);
     }
 
+    [Theory]
+    [InlineData("other", "")]
+    [InlineData("vol", "golden")]
+    public void A_subsystem_that_a_key_may_not_see_is_refused_like_none(string pool, string image)
+    {
+        _ = _mon.Do(new() { PoolCreate = new() { Name = "other", PgCount = 1 } });
+        _ = Mode(AuthMode.AuthOptional, "admin", key: 1);
+        _ = Add("one", 2, grants: new AuthGrantName { Level = AuthLevel.Manage, Pool = pool, Image = image });
+        ControlReply Take()
+        {
+            As("one", 2);
+            return _mon.Do(new() { NamespaceRemove = new() { Subsystem = "hid", Nsid = 9 } });
+        }
+        ControlReply none = Take();
+        As("admin", 1);
+        _ = _mon.Do(new() { SubsystemCreate = new() { Subsystem = "hid" } });
+        Assert.Equal(ControlStatus.StatusOk,
+            _mon.Do(new() { NamespaceAdd = new() { Subsystem = "hid", Pool = "vol", Image = "db" } }).Status);
+        ControlReply hidden = Take();
+        Assert.Equal((none.Status, none.Text), (hidden.Status, hidden.Text));
+    }
+
     [Fact]
     public void An_old_cluster_gets_an_authority_when_it_is_enabled_and_keeps_it()
     {
