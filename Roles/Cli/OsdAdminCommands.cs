@@ -46,8 +46,11 @@ internal static class OsdAdminCommands
             foreach (string id in parsed.GetRequiredValue(ids)) { request.ClearRestored.Add(ParseId(id)); }
             return ClusterSession.Run(parsed, async session =>
             {
-                _ = await session.AskAsync(new ControlRequest { OsdMark = request }, "osd clear-mark");
                 ClusterMap map = await session.MapAsync();
+                List<uint> marked = [.. request.ClearRestored];
+                _ = marked.RemoveAll(id => !map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.IsRestored);
+                _ = await session.AskAsync(new ControlRequest { OsdMark = request }, "osd clear-mark");
+                map = await session.MapAsync();
                 foreach (uint id in request.ClearRestored)
                 {
                     if (!map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.IsRestored) { continue; }
@@ -58,12 +61,15 @@ internal static class OsdAdminCommands
                 {
                     json.WriteStartObject();
                     json.WriteStartArray("cleared");
-                    foreach (uint id in request.ClearRestored) { json.WriteNumberValue(id); }
+                    foreach (uint id in marked) { json.WriteNumberValue(id); }
                     json.WriteEndArray();
                     json.WriteEndObject();
                 }, output =>
                 {
-                    foreach (uint id in request.ClearRestored) { output.WriteLine($"osd.{id}: the mark is gone"); }
+                    foreach (uint id in request.ClearRestored)
+                    {
+                        output.WriteLine(marked.Contains(id) ? $"osd.{id}: the mark is gone" : $"osd.{id} has no mark");
+                    }
                 });
                 return ExitCode.Ok;
             });

@@ -147,7 +147,8 @@ internal static class SubsystemCommand
         Argument<string> spec = ImageCommand.SpecArgument();
         Option<uint> nsid = new("--nsid")
         {
-            Description = "Number of the volume in the subsystem, 1 to 1024 (default: the next free one).",
+            Description = "Number of the volume in the subsystem, 1 to 1024 (default: the next that no other image "
+                + "has had).",
             HelpName = "N",
         };
         ManualCommand add = new("add", "Offer an image as a volume. Connected hosts see it at once.",

@@ -67,7 +67,8 @@ internal sealed record BenchResult
         if (Seed is ulong seed) { output.WriteLine(string.Create(plain, $"  seed: {seed}")); }
         if (VerifiedBlocks is long blocks)
         {
-            output.WriteLine(string.Create(plain, $"  verified: {blocks} blocks, all as written"));
+            output.WriteLine(blocks == 0 ? "  verified: nothing, since this run has written no block"
+                : string.Create(plain, $"  verified: {blocks} blocks, all as written"));
         }
     }
 

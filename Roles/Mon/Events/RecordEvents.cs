@@ -136,6 +136,7 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             AddOfServer(subject, now.Full ? "OSD_FULL" : "OSD_NOT_FULL",
                 $"{name} {(now.Full ? "is full" : "has room again")}", now.Full ? HealthErr : HealthOk);
         }
+        if (old.IsRestored && !now.IsRestored) { Add("OSD_MARK_CLEARED", $"{name} is no longer marked as restored"); }
         if (old.Weight != now.Weight) { Add("OSD_REWEIGHTED", $"{name} has weight {now.Weight}, not {old.Weight}"); }
         if (old.Host != now.Host || old.Rack != now.Rack)
         {

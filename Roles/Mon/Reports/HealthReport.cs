@@ -195,14 +195,19 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         return names;
     }
 
-    private static void AddItem(HealthResult result, HealthCode code, List<string> details, int of = 0)
+    private static void AddItem(HealthResult result, HealthCode code, (List<string> Lines, int Count) found) =>
+        AddItem(result, code, found.Lines, count: found.Count);
+
+    /// <param name="count">For the summary; null = the number of details.</param>
+    private static void AddItem(HealthResult result, HealthCode code, List<string> details, int of = 0,
+        int? count = null)
     {
         if (details.Count == 0) { return; }
         HealthItem item = new()
         {
             Level = code.Level,
             Code = code.Name,
-            Summary = string.Format(CultureInfo.InvariantCulture, code.Summary, details.Count, of),
+            Summary = string.Format(CultureInfo.InvariantCulture, code.Summary, count ?? details.Count, of),
             Advice = code.Advice,
         };
         const int Most = MonLimits.DetailsListed;

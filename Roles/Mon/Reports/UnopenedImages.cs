@@ -15,21 +15,25 @@ internal sealed class UnopenedImages(MonFacts facts)
 {
     /// <param name="view">What the asker may see. Other images appear without their names and causes.</param>
     /// <param name="troublesOf">Selects one list of a report.</param>
-    public async ReactorTask<List<string>> ListAsync(MapView view, long nowNanos,
+    /// <returns>A line for each image and server, and the number of images.</returns>
+    public async ReactorTask<(List<string> Lines, int Images)> ListAsync(MapView view, long nowNanos,
         Func<ServerReport, IList<ImageTrouble>> troublesOf)
     {
         List<string> lines = [];
+        HashSet<ulong> images = [];
         foreach (ServerReport report in facts.Servers.Clients(nowNanos))
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             IList<ImageTrouble> troubles = troublesOf(report);
             for (int i = 0; i < Math.Min(troubles.Count, ImageTroubles.MaxListed); i++)
             {
-                if (LineOf(view, report, troubles[i]) is { } line) { lines.Add(line); }
+                if (LineOf(view, report, troubles[i]) is not { } line) { continue; }
+                lines.Add(line);
+                _ = images.Add(troubles[i].Image);
             }
         }
         lines.Sort(StringComparer.Ordinal);
-        return lines;
+        return (lines, images.Count);
     }
 
     private string? LineOf(MapView view, ServerReport report, ImageTrouble trouble)

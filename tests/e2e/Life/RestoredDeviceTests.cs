@@ -27,7 +27,8 @@ public sealed class RestoredDeviceTests
         cluster.Cli("osd", "clear-mark", "7").Refused(3, "osd.7");
         cluster.Cli("osd", "clear-mark", "0").Ok();
         Assert.Contains("OSD_RESTORED", cluster.HealthCodes());
-        cluster.Cli("osd", "clear-mark", "osd.1").Ok();
+        Assert.Equal("osd.0 has no mark\nosd.1: the mark is gone\n",
+            cluster.Cli("osd", "clear-mark", "0", "osd.1").Ok().Output);
         Assert.DoesNotContain("OSD_RESTORED", cluster.HealthCodes());
     }
 

@@ -43,7 +43,8 @@ public sealed class BenchResultTests
         Assert.False(json.TryGetProperty("read_stages_us", out _));
 
         StringWriter text = new();
-        result.WriteText(text);
+        (result with { VerifiedBlocks = 0 }).WriteText(text);
+        Assert.Contains("verified: nothing", text.ToString(), System.StringComparison.Ordinal);
         Assert.Matches(
             @"(?m)^  write us, mean/p50/p99: queue 0\.0/0\.0/0\.0, wire 20\.0/20\.\d/20\.\d, .*storage 29\.8/10\.\d/1000\.0", text.ToString());
 

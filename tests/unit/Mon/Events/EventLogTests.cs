@@ -98,11 +98,14 @@ public sealed class EventLogTests
         PgInfo pg = _mon.Map.Pgs.First();
         Note(null, changes => changes.Put(_mon.Map.Osds[0] with { Full = true }));
         Note(null, changes => changes.Put(_mon.Map.Osds[0] with { Full = false }));
+        Note(null, changes => changes.Put(_mon.Map.Osds[0] with { IsRestored = true }));
+        Do(new() { OsdMark = new() { ClearRestored = { 0u } } });
         Note(new() { PgRecover = new() { Pg = pg.Id.Value, From = 2 } }, changes => changes.Put(pg));
         Note(new() { PgRecover = new() { Pg = pg.Id.Value, Empty = true } }, changes => changes.Put(pg));
         Assert.Equal(
         [
             "OSD_FULL osd.0 on h0 is full", "OSD_NOT_FULL osd.0 on h0 has room again",
+            "OSD_MARK_CLEARED osd.0 on h0 is no longer marked as restored",
             $"PG_RECOVERED pg {pg.Id} continues from osd.2", $"PG_RECOVERED pg {pg.Id} starts over, empty",
         ], News());
 

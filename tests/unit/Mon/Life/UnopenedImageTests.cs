@@ -32,6 +32,20 @@ public sealed class UnopenedImageTests
     }
 
     [Fact]
+    public void An_image_counts_once_at_several_servers()
+    {
+        ImageTroubles.Add(_report.HungPrograms, new ImageId(_mon.CreateImage().ImageCreateResult.Id), "hangs");
+        foreach (string name in (string[])["nvmf.a", "nvmf.b"])
+        {
+            ServerReport report = _report.Clone();
+            report.Name = name;
+            Assert.True(_mon.Facts.Servers.Take(report, Guid.NewGuid(), _mon.Now));
+        }
+        HealthItem item = _mon.Health().Items.Single(one => one.Code == "KEY_PROGRAM_HUNG");
+        Assert.Equal(('1', 2), (item.Summary[0], item.Details.Count));
+    }
+
+    [Fact]
     public void A_key_without_a_right_to_the_image_raises_nothing()
     {
         ImageTroubles.Add(_report.Unavailable, new ImageId(_mon.CreateImage().ImageCreateResult.Id), "no key");
