@@ -7,7 +7,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
-using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 
