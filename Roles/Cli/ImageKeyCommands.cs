@@ -85,8 +85,7 @@ internal static class ImageKeyCommands
             json.WriteString("kind", NameOf(first.Kind));
             json.WriteEndObject();
         }, output => output.WriteLine($"image '{image}' made, {SizeText.Format(bytes)}, encrypted; its key is "
-            + $"{first.Text}, and nobody can read it without: "
-            + (first.MadeFile is null ? "keep it safe" : $"keep a copy of {first.MadeFile}")));
+            + $"{first.Text}; without that nobody can read it{(first.MadeFile is null ? "" : ": keep a copy")}"));
         return ExitCode.Ok;
     }
 
