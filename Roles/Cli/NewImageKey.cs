@@ -117,7 +117,7 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
     }
 
     /// <summary>Finds this key's slot when the old secret opens none.</summary>
-    /// <returns>0 if there is none, or the old secret may open another slot once it works.</returns>
+    /// <returns>0 if there is none, or another slot may be the one that was meant.</returns>
     private uint SlotAfterRotation(ImageKeyRecord record, ulong check, ImageSecret old)
     {
         bool isProgram = old.Kind == ImageSecretKind.Program;
@@ -128,7 +128,7 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
         List<uint> own = KeySlots.SlotsOf(record.Slots, Secret, image, check, Note);
         foreach (ImageKeySlot slot in record.Slots)
         {
-            bool mayBeOld = isProgram ? slot.Kind == ImageKeyKind.ImageKeyProgram : old.Doubt.Length > 0;
+            bool mayBeOld = slot.Kind == KeySlots.KindOf(old.Kind) || old.Doubt.Length > 0;
             if (mayBeOld && !own.Contains(slot.Number)) { return 0; }
         }
         return own.Count > 0 ? own[0] : 0;

@@ -257,6 +257,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
             .Where(pg => pg is { IsWhole: true, Aside.Reason: PgAside.Diverged }).Select(pg => pg.Id)).Any(),
             "not all diverged replicas are kept");
         admin.AwaitMonitors();
+        Work(); // each restored OSD gives its verdict
         admin.Discard();
         admin.PutIn(keeper);
         admin.AwaitHealth();

@@ -85,9 +85,11 @@ public sealed class NewImageKeyTests : IDisposable
         Assert.Contains("no more", ImageKeyCommands.EffectOfRemoval(_record, 2), StringComparison.Ordinal);
         Assert.Equal(0u, Change("a", "c", isRotation: true));
         Assert.Equal([2u, 5u], _record.Slots.Select(slot => slot.Number));
-        Assert.Equal(5u, Change("a", "c", isRotation: true));
         Assert.Equal((ExitCode.Permission, false), (Refusal("a", "d"), File.Exists(PathOf("d"))));
         Assert.Equal(ExitCode.Permission, Refusal("misspelled", "c"));
+        Assert.Equal(ExitCode.Permission, Refusal("a", "c")); // "b" may be meant, and would stay
+        _record.Slots.RemoveAt(0);
+        Assert.Equal(5u, Change("a", "c", isRotation: true));
     }
 
     [Fact]
