@@ -163,20 +163,20 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_emptied_osd_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("emptied", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
-    /// <summary>The seeds take the stories in turn: each search begins at the one that is made for it.</summary>
+    /// <summary>The seeds take the stories in turn: each search keeps to the one that is made for it.</summary>
     [Theory]
-    [InlineData(nameof(SabotageKind.PositionsIgnored), 2, 30)]
-    [InlineData(nameof(SabotageKind.VotesBeforeAsking), 1, 30)]
-    [InlineData(nameof(SabotageKind.PositionToldEarly), 4, 30)]
-    [InlineData(nameof(SabotageKind.PresentRunTrusted), 6, 30)]
-    [InlineData(nameof(SabotageKind.RunsCounted), 5, 100)]
-    [InlineData(nameof(SabotageKind.OverruledReplicaVotes), 5, 100)]
-    [InlineData(nameof(SabotageKind.DivergedReplicaDeleted), 5, 30)]
-    [InlineData(nameof(SabotageKind.ServiceForgotten), 5, 100)]
-    [InlineData(nameof(SabotageKind.DeletedBeforeAsking), 7, 100)]
-    [InlineData(nameof(SabotageKind.PassedCopyDeleted), 8, 30)]
-    public void The_restore_scenario_notices(string kind, ulong first, ulong last) =>
-        Expect(FixedSeeds.FindBug("restores", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
+    [InlineData(nameof(SabotageKind.PositionsIgnored), 2)]
+    [InlineData(nameof(SabotageKind.VotesBeforeAsking), 1)]
+    [InlineData(nameof(SabotageKind.PositionToldEarly), 4)]
+    [InlineData(nameof(SabotageKind.PresentRunTrusted), 6)]
+    [InlineData(nameof(SabotageKind.RunsCounted), 5)]
+    [InlineData(nameof(SabotageKind.OverruledReplicaVotes), 5)]
+    [InlineData(nameof(SabotageKind.DivergedReplicaDeleted), 5)]
+    [InlineData(nameof(SabotageKind.ServiceForgotten), 5)]
+    [InlineData(nameof(SabotageKind.DeletedBeforeAsking), 7)]
+    [InlineData(nameof(SabotageKind.PassedCopyDeleted), 8)]
+    public void The_restore_scenario_notices(string kind, ulong story) => Expect(FixedSeeds.FindBug("restores",
+        System.Enum.Parse<SabotageKind>(kind), story, 400, Restores.RestoreScenario.Stories), kind);
 
     /// <summary>Without generations, the late writes of the old gateway are accepted.</summary>
     [Theory]

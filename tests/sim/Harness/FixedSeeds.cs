@@ -96,8 +96,8 @@ internal static class FixedSeeds
         }
     }
 
-    public static SimResult? FindBug(string name, SabotageKind kind, ulong first, ulong last) =>
-        SimRunner.FindBug(name, kind, first, last, Scenarios[name].Create, seed => Run(name, seed));
+    public static SimResult? FindBug(string name, SabotageKind kind, ulong first, ulong last, ulong step = 1) =>
+        SimRunner.FindBug(name, kind, first, last, Scenarios[name].Create, seed => Run(name, seed), step);
 
     /// <summary>Runs a seed, whether that was done before or not.</summary>
     public static SimResult RunAnew(string name, ulong seed, SimOptions options) =>

@@ -123,9 +123,9 @@ internal static class SimRunner
     /// else the find means nothing.</summary>
     /// <param name="runClean">Runs a seed without a defect, or knows what came of it.</param>
     public static SimResult? FindBug(string name, SabotageKind sabotage, ulong first,
-        ulong last, Func<SimWorld, Scenario> create, Func<ulong, SimResult> runClean)
+        ulong last, Func<SimWorld, Scenario> create, Func<ulong, SimResult> runClean, ulong step = 1)
     {
-        for (ulong seed = first; seed <= last; seed++)
+        for (ulong seed = first; seed <= last; seed += step)
         {
             SimResult broken = Run(name, seed, create, FromEnvironment(name, seed, sabotage));
             if (broken.Failure == null) { continue; }

@@ -20,7 +20,7 @@ namespace Fastblock.Tests.Sim.Restores;
 /// operator's word, and no write after the restore is. Ordinary trouble follows.</summary>
 internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, draw => Shape(draw, world.Seed))
 {
-    private const int Stories = 10;
+    public const int Stories = 10;
 
     private readonly LossChecker _losses = new();
     private readonly List<(ISimNode Node, byte[]?[] Medium)> _copies = [];
