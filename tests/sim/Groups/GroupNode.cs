@@ -64,8 +64,9 @@ internal sealed partial class GroupNode : ISimNode, IHelloGate, IConnectionAccep
         {
             _knownApplied[id] = Math.Max(_knownApplied.GetValueOrDefault(id), machine.AppliedDurably.Value);
         }
+        // The newest writes are spared: their loss looks like a torn tail.
         if (Scenario.MayRot && Scenario.World.Prng.Below(3) == 0
-            && _disk.TryRotOld(LogOffset, LogBytes, Scenario.World.Now - Units.NanosPerSecond))
+            && _disk.TryRotOld(LogOffset, LogBytes, Host.EndedNanos - Units.NanosPerSecond))
         {
             Scenario.MayRot = false;
             HasRotted = true;

@@ -39,6 +39,9 @@ internal sealed class SimHost
 
     public IReadOnlyList<SimDisk> Disks => _disks;
 
+    /// <summary>Time at which the last process ended.</summary>
+    public long EndedNanos { get; private set; }
+
     public SimDisk AddDisk(long sizeBytes)
     {
         var disk = new SimDisk(World, this, sizeBytes, World.Prng.Fork());
@@ -90,6 +93,6 @@ internal sealed class SimHost
         HasPower = !powerCut;
         if (process == null) { return; }
         process.End(powerCut, orderly);
-        Process = null;
+        (Process, EndedNanos) = (null, World.Now);
     }
 }
