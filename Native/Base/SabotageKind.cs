@@ -331,6 +331,12 @@ internal enum SabotageKind
     /// <summary>Monitors ignore that OSDs have heard the owner of an image.</summary>
     OwnerAtOsdsIgnored,
 
+    /// <summary>A client waits for a newer map however long that takes.</summary>
+    MapAwaitedForEver,
+
+    /// <summary>A client with an old map asks no follower to forward to a leader that the map does not name.</summary>
+    UnknownLeaderAwaited,
+
     /// <summary>A node is believed with any key that the authority has ever signed for its number.</summary>
     NodeKeyNotCompared,
 

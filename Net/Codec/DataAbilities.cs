@@ -17,7 +17,7 @@ internal static class DataAbilities
     /// <summary><see cref="DataOp.ListObjects"/>.</summary>
     public const ulong ObjectLists = 1 << 14;
 
-    /// <summary><see cref="DataFlags.Forward"/>, <see cref="DataFlags.WithoutMonitors"/> and, between OSDs, vitals and
-    /// forwarded requests.</summary>
+    /// <summary><see cref="DataFlags.OldMap"/>, <see cref="DataFlags.Forward"/>,
+    /// <see cref="DataFlags.WithoutMonitors"/> and, between OSDs, vitals and forwarded requests.</summary>
     public const ulong HalfFailures = 1UL << 32;
 }

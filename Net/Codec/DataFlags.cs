@@ -20,6 +20,10 @@ internal enum DataFlags : byte
     /// has announced <see cref="DataAbilities.ReplicaReads"/>.</summary>
     AnyReplica = 4,
 
+    /// <summary>The sender gets no newer map. The OSD serves the request although the PG has changed since. Only for an
+    /// OSD that has announced <see cref="DataAbilities.HalfFailures"/>.</summary>
+    OldMap = 16,
+
     /// <summary>A follower shall pass the request on to its leader. Only for an OSD that has announced
     /// <see cref="DataAbilities.HalfFailures"/>.</summary>
     Forward = 32,
@@ -28,5 +32,5 @@ internal enum DataFlags : byte
     /// right to write, and <see cref="DataAbilities.HalfFailures"/>.</summary>
     WithoutMonitors = 64,
 
-    All = NoHole | Resent | AnyReplica | Forward | WithoutMonitors,
+    All = NoHole | Resent | AnyReplica | OldMap | Forward | WithoutMonitors,
 }

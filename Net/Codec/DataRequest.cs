@@ -22,7 +22,7 @@ internal ref struct DataRequest
     public PgId Pg;
 
     /// <summary>Map that the client routed by. If it is newer than the OSD's, the OSD fetches it. If it is older than
-    /// the PG's last change, the answer is StaleEpoch.</summary>
+    /// the PG's last change, the answer is StaleEpoch, except with <see cref="DataFlags.OldMap"/>.</summary>
     public Epoch Epoch;
 
     public ImageId Image;

@@ -118,7 +118,7 @@ internal abstract class PgShard
                 new DataReply { Tag = request.Tag, Status = DataStatus.NoSuchPg, Pg = request.Pg, Epoch = Map.Epoch });
             return;
         }
-        if (pg.Info is not null && request.Epoch < pg.Info.Changed)
+        if (pg.Info is not null && request.Epoch < pg.Info.Changed && (request.Flags & DataFlags.OldMap) == 0)
         {
             link.Answer(new DataReply
             {

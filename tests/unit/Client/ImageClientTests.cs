@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Client;
@@ -316,6 +317,18 @@ public sealed class ImageClientTests
         Assert.Equal(0, bench.Buffers.Outstanding);
     }
 
+    [Fact]
+    public void Logs_one_line_while_no_known_OSD_serves_a_PG()
+    {
+        Lines lines = new();
+        ClientBench bench = ClientBench.Opened(
+            options: new ImageClientOptions { Log = new Log("client", new ManualClock(), lines) });
+        long end = bench.Clock.NowNanos + (30 * Units.NanosPerSecond);
+        bench.Cluster.Script = (_, _, _) => bench.Clock.NowNanos < end ? DataStatus.NoSuchPg : null;
+        Assert.Equal(Errno.None, bench.Write(0, new byte[FakeCluster.ObjectBytes * 2]));
+        Assert.Contains("I/O waits, since no OSD", Assert.Single(lines), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData((byte)DataStatus.NoSpace, Errno.NoSpace)]
     [InlineData((byte)DataStatus.OutOfRange, Errno.Invalid)]
@@ -546,5 +559,10 @@ public sealed class ImageClientTests
         ReactorTask<ImageOpenResult> task = bench.Client.OpenAsync(pool, image, ImageOpenMode.Write, "test", 1);
         Assert.True(task.IsCompleted);
         return task.TakeResult();
+    }
+
+    private sealed class Lines : List<string>, ILogOutput
+    {
+        public void Write(string line) => Add(line);
     }
 }

@@ -32,6 +32,10 @@ internal sealed partial class ImageClient
     /// <summary>The objects that may hold data.</summary>
     internal StoredObjects Stored => _stored;
 
+    /// <summary>True if objects that are not listed hold nothing. An old map does not show that a PG has been recovered
+    /// from a replica with more objects.</summary>
+    private bool MayTrustLists => _stored.IsComplete && !IsMapOverdue;
+
     /// <summary>True if the I/O has no effect and no result where nothing is stored, and
     /// this client owns the image.</summary>
     private bool MayLeaveOut(ImageIo io) =>
@@ -52,7 +56,7 @@ internal sealed partial class ImageClient
     /// the image after the I/O had begun.</summary>
     private void LeaveOut(ImageIo io, ref ImageIoProgress progress)
     {
-        if (!_stored.IsComplete)
+        if (!MayTrustLists)
         {
             _askedForNothing++;
             return;

@@ -16,6 +16,9 @@ namespace Fastblock.Roles.Shared.Client.Images;
 /// (<see cref="Share"/>). They have their own connections, and share only the numbers of their writes.</para></summary>
 internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
 {
+    /// <summary>Time for which requests wait for a map that an OSD has asked for.</summary>
+    private const long MapWaitNanos = Units.NanosPerSecond;
+
     private readonly IImageAuthority _authority;
     private readonly List<OsdLink> _links = [];
     private readonly Dictionary<(uint Osd, int Shard), OsdLink> _linkIndex = []; // looked up, never iterated
@@ -32,6 +35,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     private RequestScratch? _scratch;
     private Errno _fault;
     private bool _isRunQueued;
+    private long _awaitedSinceNanos;
     private ulong _sizeGeneration;
     private long _openIos;
 
@@ -73,7 +77,14 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     internal ulong Generation { get; private set; }
 
     /// <summary>Epoch that a PG waits for before it sends again.</summary>
-    internal Epoch AwaitedEpoch { get; set; }
+    internal Epoch AwaitedEpoch { get; private set; }
+
+    /// <summary>True if the awaited map has not come in time. Requests then go by the old one.</summary>
+    internal bool IsMapOverdue => AwaitedEpoch != default && Reactor.NowNanos - _awaitedSinceNanos >= MapWaitNanos
+        && !Sabotage.Is(SabotageKind.MapAwaitedForEver);
+
+    /// <summary>Time of the last log line about a PG that no OSD serves.</summary>
+    internal long WaitLoggedNanos { get; set; } = long.MinValue;
 
     internal RequestScratch Scratch => _scratch!;
 
@@ -97,7 +108,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         if (io.Op == ImageOp.BlockMap)
         {
             if (TrySeek(io)) { return; }
-            LimitMap(io, isListed: MayLeaveOut(io) && _stored.IsComplete);
+            LimitMap(io, isListed: MayLeaveOut(io) && MayTrustLists);
         }
         SplitIntoParts(io);
     }
@@ -242,6 +253,13 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         AwaitedEpoch = default;
         foreach (OsdLink link in _links) { link.OnMapChanged(); }
         foreach (PgRequests pg in _pgs) { pg.OnRoutesChanged(); }
+    }
+
+    /// <summary>Notes that an OSD has asked for a newer map.</summary>
+    internal void AwaitMap(Epoch epoch)
+    {
+        if (AwaitedEpoch == default) { _awaitedSinceNanos = Reactor.NowNanos; }
+        AwaitedEpoch = epoch;
     }
 
     /// <summary>Takes the image's size from the map. A new monitor may be behind the previous one: within one

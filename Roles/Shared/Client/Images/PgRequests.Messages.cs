@@ -172,6 +172,7 @@ internal sealed partial class PgRequests
                 break;
             case DataStatus.Ok:
                 if (_avoided is not null && isNewest && op.Link == _link) { OnDetourAnswered(in reply); }
+                if (_isLeaderUnknown && isNewest) { NoteLeader(in reply, DataReplyFlags.Forwarded); }
                 OnSuccess(op, in reply, in frame);
                 break;
             case DataStatus.StaleOwner or DataStatus.UnknownSession or DataStatus.NotPermitted
@@ -241,20 +242,21 @@ internal sealed partial class PgRequests
         {
             case DataStatus.NotLeader:
                 _client.Stats.Redirected++;
+                if ((reply.Flags & DataReplyFlags.HasHint) != 0) { NoteLeader(in reply, DataReplyFlags.HasHint); }
                 if (fromTarget) { FailOver(reply.LeaderHint, (reply.Flags & DataReplyFlags.HasHint) != 0); }
                 break;
             case DataStatus.NoSuchPg:
                 if (fromTarget) { FailOver(default, hasHint: false); }
                 break;
             case DataStatus.StaleEpoch:
-                if (reply.Epoch > _client.Map.Epoch) { _needsEpoch = _client.AwaitedEpoch = reply.Epoch; }
+                if (reply.Epoch > _client.Map.Epoch) { _client.AwaitMap(_needsEpoch = reply.Epoch); }
                 PauseAbout(_client.Options.BackOffMaxNanos);
                 break;
             case DataStatus.BadChecksum:
                 _client.Stats.WriteChecksumErrors++;
                 op.WantsBounce = true;
                 break;
-            case DataStatus.Again when _avoided is not null:
+            case DataStatus.Again when _avoided is not null || _isLeaderUnknown:
                 PauseAbout(_client.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
                 break;
             default:

@@ -26,7 +26,7 @@ internal sealed partial class PgRequests
     {
         bool isNearer = _near is not null && _nearDistance < _targetDistance;
         if (!isNearer || op.Op != DataOp.Read || (op.Flags & DataFlags.Resent) != 0 || now < _nearPausedUntilNanos
-            || now < _near!.ShunnedUntilNanos)
+            || now < _near!.ShunnedUntilNanos || _client.IsMapOverdue)
         {
             return _link!;
         }

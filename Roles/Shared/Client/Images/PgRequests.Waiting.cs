@@ -14,6 +14,9 @@ namespace Fastblock.Roles.Shared.Client.Images;
 /// carry.</summary>
 internal sealed partial class PgRequests
 {
+    /// <summary>Time after which the log tells of a request that no OSD takes.</summary>
+    private const long LongWaitNanos = 10 * Units.NanosPerSecond;
+
     private long _lostNanos;
 
     /// <summary>Repeats overdue requests, and asks a silent OSD for a sign of life.</summary>
@@ -51,6 +54,20 @@ internal sealed partial class PgRequests
             Reached.Mark("client: an OSD that lives was asked again");
             _lostNanos = Math.Min(_lostNanos * 2, _client.Options.RequestLostMaxNanos);
         }
+    }
+
+    /// <summary>Logs that no OSD takes the requests. One line stands for all requests that wait by then.</summary>
+    private void LogLongWait(long now)
+    {
+        if ((_failures == 0 && _needsEpoch == default) || _queue.First is not { } op
+            || now - op.QueuedNanos < LongWaitNanos || op.QueuedNanos <= _client.WaitLoggedNanos)
+        {
+            return;
+        }
+        _client.WaitLoggedNanos = now;
+        Reached.Mark("client: no known OSD serves a PG");
+        _client.Options.Log?.Warn($"{_client.Name}: I/O waits, since no OSD that this client knows serves "
+            + $"{Describe()}; if the PG has moved, only a monitor can tell where");
     }
 
     /// <summary>Returns the time at which to check on <paramref name="oldest"/>, which

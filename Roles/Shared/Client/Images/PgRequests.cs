@@ -29,6 +29,9 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Link to the presumed leader while it is cut off. A follower then passes requests on.</summary>
     private OsdLink? _avoided;
 
+    /// <summary>True if the map is overdue and does not name the leader. A follower then passes requests on.</summary>
+    private bool _isLeaderUnknown;
+
     private long _pausedUntilNanos;
     private bool _waitsForLink;
     private long _timeoutNanos;
@@ -174,6 +177,7 @@ internal sealed partial class PgRequests : TimerEntry
     public override void OnTimer(long nowNanos)
     {
         RepeatOverdue(nowNanos);
+        LogLongWait(nowNanos);
         Pump();
     }
 
@@ -226,11 +230,19 @@ internal sealed partial class PgRequests : TimerEntry
     private DataFlags RouteFlags(OsdLink link, long now)
     {
         if (link != _link) { return DataFlags.AnyReplica; }
-        if (_avoided is null) { return DataFlags.None; }
-        if (!_avoided.Watch.IsCutOff(now)) { _avoided = null; }
-        return _avoided is not null && (link.Features & DataAbilities.HalfFailures) != 0 ? DataFlags.Forward
-            : DataFlags.None;
+        if (_avoided is not null && !_avoided.Watch.IsCutOff(now)) { _avoided = null; }
+        bool isMapOld = _client.IsMapOverdue;
+        _isLeaderUnknown &= isMapOld;
+        if ((link.Features & DataAbilities.HalfFailures) == 0) { return DataFlags.None; }
+        return (isMapOld ? DataFlags.OldMap : DataFlags.None)
+            | (_avoided is not null || _isLeaderUnknown ? DataFlags.Forward : DataFlags.None);
     }
+
+    /// <summary>Learns from an answer whether the leader is an OSD that the map does not name for this PG.</summary>
+    /// <param name="naming">Flag by which the answer names a leader other than its sender.</param>
+    private void NoteLeader(in DataReply reply, DataReplyFlags naming) =>
+        _isLeaderUnknown = (reply.Flags & naming) != 0 && _client.IsMapOverdue && !_info!.Has(reply.LeaderHint)
+            && !Sabotage.Is(SabotageKind.UnknownLeaderAwaited);
 
     /// <summary>Learns from the target's answer whether the avoided OSD still leads.</summary>
     private void OnDetourAnswered(in DataReply reply)
