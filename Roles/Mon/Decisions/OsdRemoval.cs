@@ -118,7 +118,8 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
         }
         if (others.Count > 0 && pg.State is not PgState.Creating)
         {
-            lost.Add($"pg {pg.Id}: no majority without it, no I/O until {string.Join(" and ", others)} are enough");
+            lost.Add($"pg {pg.Id}: no majority without it, no I/O until {string.Join(" and ", others)} "
+                + $"{(others.Count == 1 ? "is" : "are")} part of a majority, or until 'fastblock pg recover'");
             return;
         }
         gone.Add(pg);

@@ -44,12 +44,12 @@ internal sealed class HealthCode
             + "and is put out like a dead one otherwise");
 
     public static readonly HealthCode OsdSlow = new("OSD_SLOW", HealthLevel.HealthWarn,
-        "{0} OSDs have a device that is much slower than those of their peers",
+        "{0} OSDs have a device that was much slower than those of their peers within the last minute",
         "other OSDs lead their PGs; check the device (dmesg, smartctl) and replace it, beginning with 'fastblock osd "
             + "out'; for a device that is slow by design, raise osd.outlier_ms");
 
     public static readonly HealthCode OsdLagging = new("OSD_LAGGING", HealthLevel.HealthWarn,
-        "{0} OSDs answer other OSDs much later than their peers do",
+        "{0} OSDs answered other OSDs much later than their peers within the last minute",
         "other OSDs lead their PGs; see whether the OSD gets its cores ('fastblock doctor', limits of its cgroup, "
             + "swapping), and whether the network of its host loses packets");
 

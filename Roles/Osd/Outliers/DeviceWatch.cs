@@ -209,7 +209,7 @@ internal sealed class DeviceWatch(DeviceMeter meter, IBlockDevice part)
 
         /// <param name="isUnfinished">True if the time includes a request that has not ended.</param>
         public string Describe(long nanos, bool isUnfinished = false) =>
-            $"its device takes {(isUnfinished ? "at least " : "")}{Millis(nanos)} ms for a {name}"
+            $"its device took {(isUnfinished ? "at least " : "")}{Millis(nanos)} ms for a {name}"
             + (_peersNanos is { } peers ? $", those of its peers {Millis(peers)} ms" : "");
 
         private static string Millis(long nanos) => ((double)nanos / Units.NanosPerMilli)

@@ -214,7 +214,7 @@ internal sealed class OutlierWatch
         else if (MostSay(VitalFlags.ReceiverLags) && !IsBusy())
         {
             bool isDevice = _cause is OsdTrouble.Slow && _probation.IsRecent(now);
-            if (!isDevice) { OnTrouble(OsdTrouble.Lagging, "it answers other OSDs much later than its peers do", now); }
+            if (!isDevice) { OnTrouble(OsdTrouble.Lagging, "it answered other OSDs much later than its peers", now); }
         }
         if (_probation.IsRecent(now)) { return _cause; }
         if (MostSay(VitalFlags.ReceiverFlaps)) { return ExplainOutages(now); }

@@ -88,7 +88,7 @@ public sealed class MonOsdRemoveTests
         ulong incarnation = mon.Map.Pgs.Single().Incarnation;
         OsdRemoveRequest request = new() { Id = next.Osd.Value, Force = true };
         ControlReply refused = mon.Do(new ControlRequest { OsdRemove = request });
-        Assert.Contains($"no I/O until osd.{has.Osd.Value}", refused.Text, StringComparison.Ordinal);
+        Assert.Contains($"no I/O until osd.{has.Osd.Value} is part of", refused.Text, StringComparison.Ordinal);
         request.AllowDataLoss = true;
         Assert.Equal(ControlStatus.StatusOk, mon.Do(new ControlRequest { OsdRemove = request }).Status);
         Assert.Equal(incarnation, mon.Map.Pgs.Single().Incarnation);
