@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.IO;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -38,12 +39,13 @@ internal static class DfCommand
         }
         pools.WriteTo(output);
         output.WriteLine();
-        TextTable osds = new("OSD", ">SIZE", ">USED", ">FREE", ">%USE", ">PGS", ">LEADING");
+        TextTable osds = new("OSD", ">SIZE", ">USED", ">FREE", ">%USE", ">PGS", ">LEADING",
+            df.Osds.Any(osd => osd.Uncounted) ? "NOTE" : "");
         foreach (OsdUsage osd in df.Osds)
         {
             osds.Add($"osd.{osd.Id}", SizeText.Format(osd.SizeBytes), SizeText.Format(osd.UsedBytes),
                 SizeText.Format(osd.SizeBytes - osd.UsedBytes), Percent(osd.UsedBytes, osd.SizeBytes),
-                Text(osd.Pgs), Text(osd.PgsLeading));
+                Text(osd.Pgs), Text(osd.PgsLeading), osd.Uncounted ? "down and out, not counted" : "");
         }
         osds.WriteTo(output);
     }
@@ -76,6 +78,7 @@ internal static class DfCommand
             json.WriteNumber("used_bytes", osd.UsedBytes);
             json.WriteNumber("pgs", osd.Pgs);
             json.WriteNumber("pgs_leading", osd.PgsLeading);
+            json.WriteBoolean("counted", !osd.Uncounted);
             json.WriteEndObject();
         }
         json.WriteEndArray();

@@ -197,7 +197,7 @@ internal sealed class CopyRoom
     private Space? SourceOf(ulong id)
     {
         if (_sources.TryGetValue(id, out Space? source)) { return source; }
-        if ((_shared ??= SharedRoom.OfLiving(_facts)).SpaceOf(id) is { } device)
+        if ((_shared ??= SharedRoom.OfLiving(_facts)).LastingSpaceOf(id) is { } device)
         {
             source = SpaceOf(device, parts: 1);
             source.Kept = Math.Min(device.UsedBytes, MostBytes);

@@ -51,13 +51,21 @@ internal sealed partial class HealthReport
     {
         List<string> near = [];
         List<string> full = [];
+        SharedRoom shared = SharedRoom.OfLiving(facts);
         foreach (OsdInfo info in Map.Osds)
         {
             if (!info.Up || !facts.TryGetReport(info.Id, out OsdReport? osd) || osd!.SizeBytes <= 0) { continue; }
             long percent = osd.UsedPercent;
             string text = $"osd.{osd.Id.Value}: {percent} % of {osd.SizeBytes / Units.MiB} MiB used";
+            long most = percent;
+            if (shared.FullerThan(osd) is { } below)
+            {
+                most = below.UsedPercent;
+                text = $"osd.{osd.Id.Value}: {most} % used of the {below.SizeBytes / Units.MiB} MiB that it shares "
+                    + "with other OSDs on its file system";
+            }
             if (info.Full || osd.HasNoRoom || percent >= facts.Options.FullPercent) { full.Add(text); }
-            else if (info.NearFull || percent >= facts.Options.NearFullPercent) { near.Add(text); }
+            else if (info.NearFull || most >= facts.Options.NearFullPercent) { near.Add(text); }
         }
         AddItem(result, HealthCode.OsdFull, full);
         AddItem(result, HealthCode.OsdNearFull, near);

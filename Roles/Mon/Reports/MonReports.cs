@@ -49,7 +49,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
         {
             result.OsdsUp += osd.Up ? 1u : 0;
             result.OsdsIn += osd.In ? 1u : 0;
-            if (!facts.TryGetReport(osd.Id, out OsdReport? report)) { continue; }
+            if (!SharedRoom.IsCounted(osd) || !facts.TryGetReport(osd.Id, out OsdReport? report)) { continue; }
             result.SizeBytes += report!.SizeBytes;
             result.UsedBytes += report.UsedBytes;
             shared.Add(report);

@@ -28,14 +28,13 @@ internal sealed class UsageReport(MonFacts facts)
         SharedRoom shared = new();
         foreach (OsdInfo osd in Map.Osds)
         {
-            OsdUsage usage = new() { Id = osd.Id.Value };
-            if (facts.TryGetReport(osd.Id, out OsdReport? report))
-            {
-                usage.SizeBytes = report!.SizeBytes;
-                usage.UsedBytes = report.UsedBytes;
-                shared.Add(report);
-            }
+            OsdUsage usage = new() { Id = osd.Id.Value, Uncounted = !SharedRoom.IsCounted(osd) };
             osds.Add(osd.Id.Value, usage);
+            if (!facts.TryGetReport(osd.Id, out OsdReport? report)) { continue; }
+            usage.SizeBytes = report!.SizeBytes;
+            usage.UsedBytes = report.UsedBytes;
+            if (usage.Uncounted) { continue; }
+            shared.Add(report);
             result.SizeBytes += usage.SizeBytes;
             result.UsedBytes += usage.UsedBytes;
         }
@@ -54,19 +53,24 @@ internal sealed class UsageReport(MonFacts facts)
             pool.Images++;
             pool.ProvisionedBytes = Units.SaturatingAdd(pool.ProvisionedBytes, image.SizeBytes);
         }
+        Dictionary<(uint Osd, int Shard), long> onShards = [];
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            AddUsage(pg, osds, pools);
+            AddUsage(pg, osds, pools, onShards);
         }
         SharedRoom living = SharedRoom.OfLiving(facts);
-        foreach (PoolInfo pool in Map.Pools) { pools[pool.Id.Value].AvailableBytes = Available(pool, living); }
+        foreach (PoolInfo pool in Map.Pools)
+        {
+            pools[pool.Id.Value].AvailableBytes = Available(pool, living, onShards);
+        }
         result.Osds.AddRange(osds.Values);
         result.Pools.AddRange(pools.Values);
         return result;
     }
 
-    private void AddUsage(PgInfo pg, SortedDictionary<uint, OsdUsage> osds, SortedDictionary<uint, PoolUsage> pools)
+    private void AddUsage(PgInfo pg, SortedDictionary<uint, OsdUsage> osds, SortedDictionary<uint, PoolUsage> pools,
+        Dictionary<(uint Osd, int Shard), long> onShards)
     {
         PgStat? leaderStat = facts.LeaderStat(pg, out OsdId leader);
         if (leaderStat is not null && osds.TryGetValue(leader.Value, out OsdUsage? leading)) { leading.PgsLeading++; }
@@ -77,6 +81,8 @@ internal sealed class UsageReport(MonFacts facts)
             if (osds.TryGetValue(member.Osd.Value, out OsdUsage? osd)) { osd.Pgs++; }
             if (facts.StatOf(pg, member) is not { } stat) { continue; }
             pool.UsedBytes = Units.SaturatingAdd(pool.UsedBytes, stat.UsedBytes);
+            (uint, int) shard = (member.Osd.Value, pg.Shard);
+            onShards[shard] = Units.SaturatingAdd(onShards.GetValueOrDefault(shard), stat.UsedBytes);
             if (leaderStat is null && stat.UsedBytes > largest) { largest = stat.UsedBytes; }
         }
         pool.StoredBytes = Units.SaturatingAdd(pool.StoredBytes, largest);
@@ -84,16 +90,21 @@ internal sealed class UsageReport(MonFacts facts)
 
     /// <summary>Returns how much one copy of the pool's data may grow before the first of its OSDs is full. Data
     /// spreads over the PGs evenly, so an OSD that holds k of n PGs takes k/n of it. A file system below
-    /// several OSDs takes the shares of them all.</summary>
-    private long Available(PoolInfo pool, SharedRoom shared)
+    /// several OSDs takes the shares of them all. One shard may be full before its OSD is.</summary>
+    /// <param name="onShards">Bytes of the replicas on each shard.</param>
+    private long Available(PoolInfo pool, SharedRoom shared, Dictionary<(uint Osd, int Shard), long> onShards)
     {
+        int shards = Map.Cluster!.Shards;
         SortedDictionary<uint, int> held = [];
+        Dictionary<(uint Osd, int Shard), int> heldByShard = [];
         foreach (PgInfo? pg in Map.PgsOf(pool.Id))
         {
             if (pg is null) { continue; }
             foreach (PgMember member in pg.Members)
             {
                 held[member.Osd.Value] = held.GetValueOrDefault(member.Osd.Value) + 1;
+                (uint, int) shard = (member.Osd.Value, pg.Shard);
+                heldByShard[shard] = heldByShard.GetValueOrDefault(shard) + 1;
             }
         }
         long available = long.MaxValue;
@@ -107,7 +118,13 @@ internal sealed class UsageReport(MonFacts facts)
             {
                 continue;
             }
-            Limit(DeviceSpace.Of(osd), replicas);
+            DeviceSpace own = DeviceSpace.Of(osd);
+            Limit(own, replicas);
+            for (int shard = 0; shard < shards; shard++)
+            {
+                if (!heldByShard.TryGetValue((id, shard), out int count)) { continue; }
+                LimitTo((own.UsableBytes(shards) / shards) - onShards.GetValueOrDefault((id, shard)), count);
+            }
             heldBelow[osd.Room.Source] = heldBelow.GetValueOrDefault(osd.Room.Source) + replicas;
         }
         foreach ((ulong source, int replicas) in heldBelow)
@@ -118,9 +135,13 @@ internal sealed class UsageReport(MonFacts facts)
 
         void Limit(DeviceSpace space, int replicas)
         {
-            long full = Math.Min(space.SizeBytes / 100 * facts.Options.FullPercent,
-                space.UsableBytes(Map.Cluster!.Shards));
-            Int128 room = (Int128)Math.Max(0, full - space.UsedBytes) * pool.PgCount / replicas;
+            long full = Math.Min(space.SizeBytes / 100 * facts.Options.FullPercent, space.UsableBytes(shards));
+            LimitTo(full - space.UsedBytes, replicas);
+        }
+
+        void LimitTo(long freeBytes, int replicas)
+        {
+            Int128 room = (Int128)Math.Max(0, freeBytes) * pool.PgCount / replicas;
             if (room < available) { available = (long)room; }
         }
     }

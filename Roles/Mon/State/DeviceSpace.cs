@@ -9,6 +9,8 @@ namespace Fastblock.Roles.Mon.State;
 /// sparse file cannot grow that far.</param>
 internal readonly record struct DeviceSpace(long SizeBytes, long UsedBytes, long PromisedBytes)
 {
+    public long UsedPercent => SizeBytes <= 0 ? 0 : (long)((Int128)UsedBytes * 100 / SizeBytes);
+
     public static DeviceSpace Of(OsdReport osd) =>
         new(osd.SizeBytes, osd.UsedBytes, osd.SizeBytes + Math.Max(0, osd.Room.WantedBytes - osd.Room.FreeBytes));
 

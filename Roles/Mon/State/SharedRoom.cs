@@ -20,7 +20,18 @@ internal sealed class SharedRoom
         public long UsedBytes;
         public long LargestBytes;
 
-        public long CountedTwice => Math.Max(0, WantedBytes - FreeBytes - MissingBytes);
+        /// <summary>Bytes that the logs have yet to allocate: the sum, and the most of one OSD.</summary>
+        public long LogBytes;
+        public long LargestLogBytes;
+
+        /// <summary>Bytes that are too many in the sum of the sizes, once all logs have taken their room.</summary>
+        public long CountedTwiceAtMost => Math.Max(0, WantedBytes - FreeBytes - MissingBytes);
+
+        /// <summary>Bytes that are too many at present. An OSD takes data until only the room for its own log is
+        /// left.</summary>
+        public long CountedTwice => Math.Max(0, CountedTwiceAtMost - (LogBytes - LargestLogBytes));
+
+        public DeviceSpace Without(long bytes) => new(Math.Max(SizeBytes - bytes, UsedBytes), UsedBytes, LargestBytes);
     }
 
     private readonly Dictionary<ulong, Source> _sources = [];
@@ -37,6 +48,10 @@ internal sealed class SharedRoom
         return shared;
     }
 
+    /// <summary>True if the sums of the cluster include the OSD. One that is down and out has no room to offer, and its
+    /// data goes to others.</summary>
+    public static bool IsCounted(OsdInfo osd) => osd.Up || osd.In;
+
     public void Add(OsdReport osd)
     {
         (ulong id, long wanted, long free) = osd.Room;
@@ -49,6 +64,9 @@ internal sealed class SharedRoom
         source.SizeBytes += own.SizeBytes;
         source.UsedBytes += own.UsedBytes;
         source.LargestBytes = Math.Max(source.LargestBytes, own.PromisedBytes);
+        long log = Math.Max(0, wanted - (own.PromisedBytes - own.UsedBytes));
+        source.LogBytes += log;
+        source.LargestLogBytes = Math.Max(source.LargestLogBytes, log);
     }
 
     /// <summary>Subtracts the bytes that are counted more than once from a sum of sizes, but never used
@@ -61,10 +79,16 @@ internal sealed class SharedRoom
 
     /// <summary>Returns a file system as one more device, which holds the replicas of all its OSDs. Null if it has the
     /// room that they report.</summary>
-    public DeviceSpace? SpaceOf(ulong id)
-    {
-        if (!_sources.TryGetValue(id, out Source? source) || source.CountedTwice == 0) { return null; }
-        long size = Math.Max(source.SizeBytes - source.CountedTwice, source.UsedBytes);
-        return new DeviceSpace(size, source.UsedBytes, source.LargestBytes);
-    }
+    public DeviceSpace? SpaceOf(ulong id) =>
+        _sources.TryGetValue(id, out Source? source) && source.CountedTwice > 0 ? source.Without(source.CountedTwice)
+            : null;
+
+    /// <summary>Returns <see cref="SpaceOf"/> as it will be when all logs have taken their room.</summary>
+    public DeviceSpace? LastingSpaceOf(ulong id) =>
+        _sources.TryGetValue(id, out Source? source) && source.CountedTwiceAtMost > 0
+            ? source.Without(source.CountedTwiceAtMost) : null;
+
+    /// <summary>Returns the file system below an OSD if it is fuller than the OSD itself, otherwise null.</summary>
+    public DeviceSpace? FullerThan(OsdReport osd) =>
+        SpaceOf(osd.Room.Source) is { } space && space.UsedPercent > osd.UsedPercent ? space : null;
 }

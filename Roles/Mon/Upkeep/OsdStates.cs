@@ -21,6 +21,7 @@ internal sealed class OsdStates(MonFacts facts)
     public void Check(MonChanges changes, SortedDictionary<uint, string> unreachable, long nowNanos, int inCount,
         int known)
     {
+        SharedRoom shared = SharedRoom.OfLiving(facts);
         foreach (OsdInfo osd in Map.Osds)
         {
             OsdInfo now = osd with
@@ -35,7 +36,7 @@ internal sealed class OsdStates(MonFacts facts)
             report?.ForgetImpostor(nowNanos);
             if (isKnown && report is { HasStats: true })
             {
-                now = now with { Full = IsFull(osd, report, nowNanos), NearFull = IsNearFull(osd, report) };
+                now = now with { Full = IsFull(osd, report, nowNanos), NearFull = IsNearFull(osd, report, shared) };
             }
             if (IsToBePutOut(now, nowNanos, inCount, known))
             {
@@ -83,6 +84,7 @@ internal sealed class OsdStates(MonFacts facts)
             ? MonLimits.FullMarginPercent : 0);
     }
 
-    private bool IsNearFull(OsdInfo osd, OsdReport report) =>
-        report.UsedPercent >= facts.Options.NearFullPercent - (osd.NearFull ? MonLimits.FullMarginPercent : 0);
+    private bool IsNearFull(OsdInfo osd, OsdReport report, SharedRoom shared) =>
+        (shared.FullerThan(report)?.UsedPercent ?? report.UsedPercent)
+            >= facts.Options.NearFullPercent - (osd.NearFull ? MonLimits.FullMarginPercent : 0);
 }

@@ -1,5 +1,8 @@
+using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli;
+using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon;
@@ -46,6 +49,44 @@ public sealed class MonSharedRoomTests
         for (uint osd = 0; osd < 4; osd++) { Report(osd, source: 7, wanted: 1000, free); }
         DfResult df = _mon.Do(new ControlRequest { Df = new DfRequest() }).DfResult;
         Assert.InRange(df.Pools[0].AvailableBytes / Units.MiB, available - 1, available);
+    }
+
+    /// <summary>Four files of 1,100 MiB lie on 1,300 MiB, and their logs of 100 MiB are not allocated. Each OSD takes
+    /// data until 100 MiB are left.</summary>
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(250, false)]
+    [InlineData(256, true)]
+    [InlineData(280, true)]
+    public void The_sum_is_what_the_osds_take_and_the_warning_follows_it(long used, bool isNearFull)
+    {
+        for (uint osd = 0; osd < 4; osd++) { Report(osd, source: 7, wanted: 1100 - used, 1300 - (4 * used), used); }
+        DfResult df = _mon.Do(new ControlRequest { Df = new DfRequest() }).DfResult;
+        Assert.Equal((1200, isNearFull), (df.SizeBytes / Units.MiB, _mon.HasHealth("OSD_NEARFULL")));
+    }
+
+    [Fact]
+    public void The_sums_leave_out_an_osd_that_is_down_and_out()
+    {
+        for (uint osd = 0; osd < 4; osd++) { Report(osd, source: 0, wanted: 0, free: 0, used: 100); }
+        _ = _mon.Do(new ControlRequest { OsdMark = new OsdMarkRequest { Ids = { 3 } } });
+        Assert.Equal(4000 * Units.MiB, _mon.Do(new ControlRequest { Df = new DfRequest() }).DfResult.SizeBytes);
+        _ = _mon.Do(new ControlRequest
+        {
+            OsdStop = new OsdStopRequest
+            {
+                Id = 3,
+                DeviceUuid = UuidBytes.ToBytes(MonFixture.Device(3)),
+                Boots = _mon.HeartbeatOf(3).Boots,
+            },
+        });
+        StatusResult status = _mon.Do(new ControlRequest { Status = new StatusRequest() }).StatusResult;
+        DfResult df = _mon.Do(new ControlRequest { Df = new DfRequest() }).DfResult;
+        Assert.Equal((3000 * Units.MiB, 300 * Units.MiB), (df.SizeBytes, df.UsedBytes));
+        Assert.Equal((df.SizeBytes, df.UsedBytes), (status.SizeBytes, status.UsedBytes));
+        using StringWriter text = new();
+        DfCommand.WriteText(text, df);
+        Assert.Matches(@"osd\.2 .* 0\nosd\.3 .* down and out, not counted\n", text.ToString());
     }
 
     /// <summary>In MiB. The OSD leaves out what it cannot get, as the product does.</summary>

@@ -53,6 +53,16 @@ public sealed class CopyRoomTests
         Assert.Equal((420, 16), (world.UsedOn(1, 0), world.UsedOn(1, 1)));
     }
 
+    /// <summary>A shard takes 487.5 MiB and half of all new data.</summary>
+    [Fact]
+    public void Max_avail_ends_where_the_fullest_shard_does()
+    {
+        RoomWorld world = new([1000, 1000, 1000]) { PgSize = pg => pg.Shard == 0 ? 28 : 0 };
+        world.Report();
+        DfResult df = world.Mon.Do(new ControlRequest { Df = new DfRequest() }).DfResult;
+        Assert.Equal(79 * Units.MiB, df.Pools[0].AvailableBytes);
+    }
+
     /// <summary>A shard of 20 MiB refuses writes at 15 MiB, which is only 75 %.</summary>
     [Fact]
     public void The_reserves_of_a_small_device_count()
