@@ -110,6 +110,13 @@ internal sealed class OutlierWatch
         return ids;
     }
 
+    /// <summary>Sends the padded question first. If that is lost, no entries follow: they would hold buffers until the
+    /// connection is given up.</summary>
+    public void OnLinkUp(PeerLink link)
+    {
+        if (TakesVitals(link)) { Ask(PeerOf(link), _shard.Reactor.NowNanos); }
+    }
+
     /// <returns>False if the frame is malformed.</returns>
     public bool OnVitals(PeerLink link, in Frame frame)
     {

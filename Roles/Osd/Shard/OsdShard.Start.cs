@@ -83,6 +83,7 @@ internal sealed partial class OsdShard
                 _owner.OnShardFailed(Index, status);
             },
             OnRoleFrame = OnPeerFrame,
+            OnLinkUp = link => Outliers.OnLinkUp(link),
         };
         Outliers = new OutlierWatch(this, meter, _log)
         {

@@ -292,6 +292,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         PeerInstance = _connection!.PeerHello.Instance;
         IsOnThisMachine = _connection.PeerHello.IsOnThisMachine;
         IsUp = true;
+        _host.OnLinkUp?.Invoke(this);
         _host.OnLinkChanged(this);
     }
 

@@ -20,6 +20,9 @@ internal sealed partial class RaftHost
     /// <summary>Takes the frames of peers that do not belong to Raft; null = there are none.</summary>
     public RoleFrameHandler? OnRoleFrame { get; set; }
 
+    /// <summary>Called when a link has come up, before any group sends on it.</summary>
+    public Action<PeerLink>? OnLinkUp { get; set; }
+
     /// <returns>False if the frame is malformed: the connection must be closed.</returns>
     internal bool OnFrame(PeerLink link, IConnection connection, in Frame frame)
     {

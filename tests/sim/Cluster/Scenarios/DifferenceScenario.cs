@@ -64,7 +64,9 @@ internal sealed class DifferenceScenario : ClusterScenario
     private void MakeWrongSoon() => World.Schedule(World.Prng.Between(50, 700) * Units.NanosPerMilli, () =>
     {
         if (_isOver) { return; }
-        foreach ((OsdNode osd, PgReplica pg) in Leaders())
+        // A move may make the OSD a leader, and copy its wrong contents to a new member.
+        bool isSettled = Leaders().TrueForAll(one => one.Pg.Info is { IsSettled: true });
+        foreach ((OsdNode osd, PgReplica pg) in isSettled ? Leaders() : [])
         {
             if (osd == _follower || pg.Info is null || pg.Info.PreferredLeader.Value != osd.Id) { continue; }
             if (World.Prng.Below(Leaders().Count) == 0) { MakeWrong(_follower, pg.Id); }
