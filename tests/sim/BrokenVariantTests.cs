@@ -175,6 +175,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.ServiceForgotten), 5)]
     [InlineData(nameof(SabotageKind.DeletedBeforeAsking), 7)]
     [InlineData(nameof(SabotageKind.PassedCopyDeleted), 8)]
+    [InlineData(nameof(SabotageKind.StaleReplicaDeleted), 10)]
     public void The_restore_scenario_notices(string kind, ulong story) => Expect(FixedSeeds.FindBug("restores",
         System.Enum.Parse<SabotageKind>(kind), story, 400, Restores.RestoreScenario.Stories), kind);
 

@@ -70,7 +70,10 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
     {
         MonChanges changes = new(facts.Store);
         List<DivergedReplica> discarded = [];
-        foreach (DivergedReplica replica in pg.Diverged) { discarded.Add(replica with { IsDiscarded = true }); }
+        foreach (DivergedReplica replica in pg.Diverged)
+        {
+            discarded.Add(replica.IsRestored ? replica : replica with { IsDiscarded = true });
+        }
         if (HasDiverged(pg)) { changes.Put(pg with { Diverged = discarded }); }
         return Do(changes);
     }

@@ -67,8 +67,15 @@ internal sealed class RestoreMarks(MonFacts facts)
         }
     }
 
-    private static bool IsListed(PgInfo pg, PgMember member, PgStat stat) => stat.Incarnation == pg.Incarnation
-        && (stat.Aside is PgAside.Diverged || (stat.Aside is PgAside.Restored && !pg.IsReported(member)));
+    private static bool IsListed(PgInfo pg, PgMember member, PgStat stat) => stat.Aside switch
+    {
+        PgAside.Diverged => stat.Incarnation == pg.Incarnation,
+        PgAside.Restored when pg.Recovery is { IsPending: true } pending =>
+            stat.Incarnation == pending.FromIncarnation && member != pending.From
+            && !PgMembership.Contains(pending.Left, member),
+        PgAside.Restored => stat.Incarnation == pg.Incarnation && !pg.IsReported(member),
+        _ => false,
+    };
 
     /// <summary>True if the PG has had a leader with a majority since the OSD's boot.</summary>
     private bool WorksWithout(PgInfo pg, OsdId osd) =>

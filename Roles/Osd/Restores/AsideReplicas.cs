@@ -42,6 +42,13 @@ internal sealed class AsideReplicas(PgShard shard, Log log)
         }
     }
 
+    /// <summary>Keeps a replica that its PG has let go like one on an old copy, until the PG is known to work.</summary>
+    public void SetStale(PgReplica pg)
+    {
+        Reached.Mark("osd: stale replica kept");
+        Set(pg, PgAside.Restored);
+    }
+
     /// <summary>Sets a replica aside whose group has gone on without something that it has.</summary>
     public void SetDiverged(PgReplica pg)
     {

@@ -69,6 +69,12 @@ internal sealed class CopyWatch : ILinkGate
     public bool HasWorkingPg => _shard.Pgs.Exists(static pg =>
         pg.Group is { Members.Voters.Length: > 1 } group && (group.IsLeader || !group.LeaderHint.IsNone));
 
+    /// <summary>True if the monitors are of a version that knows no old copies, and so gives none up.</summary>
+    public bool AreMonitorsOld { get; set; }
+
+    /// <summary>True if the operator has given this OSD up.</summary>
+    public bool IsRemoved => !_shard.Map.TryGetOsd(_shard.Identity.Id, out _);
+
     private RaftHost Host => _shard.Host;
 
     /// <summary>Begins to wait for the witnesses. Call it when all replicas are open.</summary>
@@ -109,17 +115,30 @@ internal sealed class CopyWatch : ILinkGate
     /// group may have gone on from old copies, and this replica may be the newest.</summary>
     public bool IsVouchedFor(RaftGroup group)
     {
-        // The operator has given this OSD up, and its peers refuse it.
-        if (!_shard.Map.TryGetOsd(new OsdId(_shard.Self.Value), out _)) { return true; }
+        if (IsRemoved) { return true; } // its peers refuse it
         foreach (NodeId id in group.Members.All)
         {
-            if (group.Members.IsVoter(id) && Host.FindLink(id) is { IsUp: false } && !_remembered.Of(id).IsNone
+            if (group.Members.IsVoter(id) && Host.FindLink(id) is { IsUp: false } link && MustHear(link)
                 && _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && (osd.Up || osd.In))
             {
                 return Sabotage.Is(SabotageKind.DeletedBeforeAsking);
             }
         }
         return true;
+    }
+
+    /// <summary>True if another voter of a group is down, restored or emptied, so that its PG may have lost more than
+    /// this replica lacks.</summary>
+    public bool IsInDoubt(RaftGroup group)
+    {
+        if (AreMonitorsOld || IsRemoved || Sabotage.Is(SabotageKind.StaleReplicaDeleted)) { return false; }
+        foreach (NodeId id in group.Members.All)
+        {
+            bool isSound = _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && osd.Up && !osd.IsRestored
+                && _peers.GetValueOrDefault(id) is not { HasNewLine: true };
+            if (!isSound && id != _shard.Self && group.Members.IsVoter(id)) { return true; }
+        }
+        return false;
     }
 
     /// <summary>Called when any shard has found that the device is a copy.</summary>
@@ -142,7 +161,7 @@ internal sealed class CopyWatch : ILinkGate
         foreach (PeerLink link in Host.Links)
         {
             // The peer's groups may have removed this OSD. It must hear the word all the same.
-            if (link is { Users: > 0, IsConnected: false } && !_remembered.Of(link.Id).IsNone) { link.Knock(); }
+            if (link is { Users: > 0, IsConnected: false } && MustHear(link)) { link.Knock(); }
         }
         Release();
         if (_held.Count == 0 || _hasComplained || _shard.Reactor.NowNanos < _startedAt + ComplainNanos) { return; }
@@ -166,7 +185,11 @@ internal sealed class CopyWatch : ILinkGate
     {
         if (!PositionFrame.TryRead(body, out PositionFrame frame)) { return false; }
         Peer state = _peers.GetValueOrDefault(peer)!;
-        if (frame.Verdict is WordVerdict.Passed) { _remembered.Remember(peer, frame.Own); }
+        if (frame.Verdict is WordVerdict.Passed)
+        {
+            state.HasNewLine |= _remembered.Of(peer) is { IsNone: false } before && frame.Own.Line > before.Line;
+            _remembered.Remember(peer, frame.Own);
+        }
         if (state.Link.IsUp) { return true; }
         if (state.Word != frame.Word) { state.HeardAt = _shard.Reactor.NowNanos; }
         (state.Word, state.Judged) = (frame.Word, frame.Verdict);
@@ -181,6 +204,10 @@ internal sealed class CopyWatch : ILinkGate
         // At once: a forgotten vote gives a term two leaders, whose entries cannot be told apart.
         foreach (Peer peer in _peers.Values) { Tell(peer); }
     }
+
+    /// <summary>True if this shard has a word on the peer, and the peer is not known to run an older version.</summary>
+    private bool MustHear(PeerLink link) =>
+        (link.Features & OsdAbilities.Positions) is not 0 && !_remembered.Of(link.Id).IsNone;
 
     /// <summary>Takes the next step with a peer.</summary>
     private void Answer(Peer peer)
@@ -322,5 +349,8 @@ internal sealed class CopyWatch : ILinkGate
 
         /// <summary>True if the link has been open since the start.</summary>
         public bool HasConfirmed { get; set; }
+
+        /// <summary>True if this process has found that the peer's device was restored or emptied.</summary>
+        public bool HasNewLine { get; set; }
     }
 }

@@ -5,6 +5,7 @@ using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Restores;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Replication;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -30,16 +31,22 @@ internal sealed partial class OsdShard
     }
 
     /// <summary>Deletes a replica that the map has no place for, unless the map and the PG may come from old
-    /// copies.</summary>
+    /// copies, or the PG has moved while this OSD was away and may have lost its data since.</summary>
     private void DropOnceVouchedFor(PgReplica pg, string why)
     {
-        if (pg.Aside.Reason is not PgAside.None || Copies.IsVouchedFor(pg.Group!))
+        RaftGroup group = pg.Group!;
+        bool takesPart = pg.Aside.Reason is PgAside.None;
+        if (takesPart && !Copies.IsVouchedFor(group))
+        {
+            Reached.Mark("osd: replica kept until its voters have heard the word");
+            (_awaitsVoters, group.IsLetGo) = (true, true);
+        }
+        else if (takesPart && pg.Info is null && Copies.IsInDoubt(group)) { Copies.Aside.SetStale(pg); }
+        else
         {
             Drop(pg, why);
             return;
         }
-        Reached.Mark("osd: replica kept until its voters have heard the word");
-        _awaitsVoters = true;
         _ = _unsettled.Add(pg.Id);
     }
 
@@ -47,12 +54,12 @@ internal sealed partial class OsdShard
     /// monitors have not told yet. An old copy is restored because newer data are lost.</summary>
     private bool MayBeLastCopy(PgReplica pg, PgInfo info)
     {
-        bool isKept = _boots == 0 && Map.TryGetOsd(Identity.Id, out _) && !Sabotage.Is(SabotageKind.StaleMapTaken);
+        bool isKept = _boots == 0 && !Copies.IsRemoved && !Sabotage.Is(SabotageKind.StaleMapTaken);
         if (pg.Aside.Reason is PgAside.Restored && info.State is not PgState.Creating)
         {
             bool isMember = info.IsReported(OwnMember);
             pg.MayGo |= isMember && HearsOfOwnBoot;
-            isKept = isMember || !pg.MayGo;
+            isKept = !Copies.AreMonitorsOld && !Copies.IsRemoved && (isMember || !pg.MayGo);
         }
         if (!isKept || Sabotage.Is(SabotageKind.PassedCopyDeleted)) { return false; }
         _ = _unsettled.Add(pg.Id);

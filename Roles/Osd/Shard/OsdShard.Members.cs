@@ -119,7 +119,8 @@ internal sealed partial class OsdShard
             pg.FollowedEpoch = info.Changed.Value;
             _toNote.Add(pg);
         }
-        pg.Group!.SetPreferredLeader(new NodeId(info.PreferredLeader.Value));
+        pg.Group!.IsLetGo = false;
+        pg.Group.SetPreferredLeader(new NodeId(info.PreferredLeader.Value));
         if (info.State is not PgState.Active) { return; }
         pg.Group.SetKnownMembers(new LogIndex(info.Reported?.Index ?? 0));
         pg.Group.SetTarget(MembersOf(info.Members, []));

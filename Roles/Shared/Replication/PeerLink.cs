@@ -267,7 +267,11 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
 
     public void OnUp(IConnection connection)
     {
-        if (connection == _knock) { connection.Close(Errno.ShutDown); }
+        if (connection == _knock)
+        {
+            if (!IsConnected) { Features = connection.PeerHello.Features; }
+            connection.Close(Errno.ShutDown);
+        }
         if (connection == _next) { ChangeOver(); }
         if (connection != _connection) { return; }
         Guid instance = connection.PeerHello.Instance;

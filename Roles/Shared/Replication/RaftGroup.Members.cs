@@ -112,6 +112,9 @@ internal sealed partial class RaftGroup
     /// knows: they may all be gone.</summary>
     internal bool IsSeeking => _isSeeking;
 
+    /// <summary>True if the group is known to have removed this replica, which then seeks no leader.</summary>
+    public bool IsLetGo { get; set; }
+
     // ---- changes ----
 
     /// <summary>Takes the next step of a change of members, in a leader's turn, if one is due.</summary>
@@ -308,7 +311,7 @@ internal sealed partial class RaftGroup
         {
             _leaderlessSince = now;
         }
-        bool seeks = isLost && (_node.Members == RaftMembers.Unknown
+        bool seeks = isLost && !IsLetGo && (_node.Members == RaftMembers.Unknown
             || now - _leaderlessSince > SeekAfter * _host.ElectionTimeoutNanos);
         if (seeks == _isSeeking) { return; }
         _isSeeking = seeks;

@@ -14,6 +14,10 @@ internal static class Shell
     /// never happen is given up.</summary>
     private static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(5);
 
+    /// <summary>Adds the folders that only root's PATH has: tests run mkfs and the like on files.</summary>
+    static Shell() =>
+        Environment.SetEnvironmentVariable("PATH", Environment.GetEnvironmentVariable("PATH") + ":/usr/sbin:/sbin");
+
     public static CommandResult Fastblock(params string[] arguments) => Run(Binary.Path, arguments);
 
     /// <summary>Tries something for which a user, or a container, may lack the right; the test is
@@ -75,6 +79,6 @@ internal static class Shell
         {
             if (File.Exists(Path.Combine(folder, program))) { return true; }
         }
-        return File.Exists("/sbin/" + program) || File.Exists("/usr/sbin/" + program);
+        return false;
     }
 }

@@ -57,10 +57,10 @@ public sealed class UdevTests
             "--iodepth=16", "--size=6m", "--buffer_pattern=0x0dd001c0").Ok();
         cluster.Stop();
         string osd = Path.Combine(cluster.Root, "osd.0.img");
-        CommandResult probed = Shell.Run("env", "PATH=/usr/sbin:/sbin:/usr/bin:/bin", "blkid", "--probe", osd);
+        CommandResult probed = Shell.Run("blkid", "--probe", osd);
         Assert.Equal((2, ""), (probed.Code, probed.Output + probed.Error));
         Assert.DoesNotMatch("OTHER_USE", UdevProperties.Of(osd));
-        _ = Shell.Run("env", "PATH=/usr/sbin:/sbin:/usr/bin:/bin", "mkswap", osd).Ok();
+        _ = Shell.Run("mkswap", osd).Ok();
         Assert.Matches("\nFASTBLOCK_OTHER_USE=swap space\n", UdevProperties.Of(osd));
     }
 

@@ -55,7 +55,7 @@ internal static class FixedSeeds
         ["lostmajority"] = new Entry(16, world => new LostMajorityScenario(world)),
         ["monchanges"] = new Entry(12, world => new MonitorChangeScenario(world)),
         ["oldmonitor"] = new Entry(12, world => new OldMonitorScenario(world)),
-        ["restores"] = new Entry(20, world => new RestoreScenario(world)),
+        ["restores"] = new Entry(22, world => new RestoreScenario(world)),
         ["keys"] = new Entry(8, world => new KeysScenario(world)),
         ["gateways"] = new Entry(8, world => new GatewayScenario(world)),
         ["lanes"] = new Entry(40, world => new LaneScenario(world)),

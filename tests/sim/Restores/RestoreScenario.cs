@@ -20,7 +20,7 @@ namespace Fastblock.Tests.Sim.Restores;
 /// operator's word, and no write after the restore is. Ordinary trouble follows.</summary>
 internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, draw => Shape(draw, world.Seed))
 {
-    public const int Stories = 10;
+    public const int Stories = 11;
 
     private readonly LossChecker _losses = new();
     private readonly List<(ISimNode Node, byte[]?[] Medium)> _copies = [];
@@ -34,7 +34,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
 
     private static ClusterDraw Shape(ClusterDraw draw, ulong seed) => draw.WithSmallEntries() with
     {
-        Osds = seed % Stories is 7 or 8 ? 4 : 3,
+        Osds = seed % Stories is 7 or 8 or 10 ? 4 : 3,
         Replicas = 3,
         EmptyOneOsd = false,
         KillClients = false,
@@ -62,7 +62,8 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
             case 6: OneWithItsMemory(a); break;
             case 7: AllButOneThatIsPutOut(); break;
             case 8: EveryOsdAfterAMove(); break;
-            default: EveryOsdTwice(); break;
+            case 9: EveryOsdTwice(); break;
+            default: AllButOneThatWasReplaced(); break;
         }
         base.MakeTrouble();
     }
@@ -145,6 +146,34 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         admin.PutOut(left);
         Wait(2000, 3000);
         RestoreEveryOsd(from: left);
+        admin.PutIn(left);
+        admin.Leave();
+        LearnWhatIsLeft();
+    }
+
+    /// <summary>The OSD that was replaced after the copy has the newest data that are left.</summary>
+    private void AllButOneThatWasReplaced()
+    {
+        OsdNode left = Osds.First(osd => RestoreOperator.ReplicasOf(osd).Any());
+        OsdNode[] others = [.. Osds.Where(osd => osd != left)];
+        _story = $"all but {left.Host.Name}, which was replaced";
+        Copy(others);
+        Work();
+        int held = RestoreOperator.ReplicasOf(left).Count();
+        Crash([left]);
+        RestoreOperator admin = new(this);
+        admin.PutOut(left);
+        EndClients();
+        Crash(others);
+        PutBack();
+        Start(others);
+        Wait(0, 3000);
+        left.Start();
+        admin.AwaitCode("PG_NO_QUORUM");
+        Wait(4000, 5000);
+        Require(RestoreOperator.ReplicasOf(left).Count() == held, "the newest replica that is left was deleted");
+        Accept(admin, others, from: left);
+        admin = new RestoreOperator(this);
         admin.PutIn(left);
         admin.Leave();
         LearnWhatIsLeft();
