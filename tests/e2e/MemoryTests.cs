@@ -29,7 +29,8 @@ public sealed class MemoryTests
     [Needs("nbdcopy")]
     public void Every_server_works_in_little_memory_and_says_when_there_is_too_little()
     {
-        static string[] Within(int mib) => ["sh", "-c", $"ulimit -d {mib << 10} && exec \"$@\"", "-", Binary.Path];
+        static string[] Within(int mib) =>
+            ["/bin/sh", "-c", $"ulimit -d {mib << 10} && exec \"$@\"", "-", Binary.Path];
         static CommandResult Run(string[] command) => Shell.Run(command[0], command[1..]);
         using VstartCluster cluster =
             VstartCluster.Over(Path.Combine(Directory.CreateTempSubdirectory("fb").FullName, "c"), _ => []);

@@ -57,7 +57,7 @@ public sealed class NvmfGuestTests
         {
             host.Disconnect();
             host.Connect(digests);
-            _ = guest.UntilRuns($"test -b {disk}");
+            _ = guest.UntilRuns($"test -b {disk} -a -b {shared}");
             _ = guest.Run($"dd if=/tmp/data of={shared} bs=64k oflag=direct && echo 3 > /proc/sys/vm/drop_caches && "
                 + $"dd if={shared} bs=1M count=1 iflag=direct | cmp - /tmp/data");
             Verify(guest, disk);
