@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
@@ -198,6 +199,7 @@ internal static class ImageKeyCommands
             key.RequireTaken(reply, $"the keys of image '{spec}' were not changed", "it is unknown whether the keys "
                 + $"of image '{spec}' were changed: keep both keys, and give the command again");
             number = reply.ImageKeysResult.Added;
+            foreach (string warning in key.Warnings) { Console.Error.WriteLine($"fastblock: {warning}"); }
             done = isRotation ? $"image '{spec}': key {number} replaces key {string.Join(" and key ", request.Remove)}"
                 : $"image '{spec}' has a new key {number}";
         }
@@ -243,8 +245,11 @@ internal static class ImageKeyCommands
     {
         List<ImageKeySlot> slots = [.. record.Slots];
         ImageKeySlot? gone = slots.Find(slot => slot.Number == number);
-        return slots.Find(slot => slot != gone && slot.Kind == gone?.Kind && slot.Note == gone.Note) is { } twin
-            ? $"key {twin.Number} has the same note; if it is the same key, that still opens the image"
+        List<uint> alike = slots.FindAll(slot => slot != gone && slot.Kind == gone?.Kind)
+            .ConvertAll(slot => slot.Number);
+        return alike.Count > 0
+            ? $"it still opens the image if key {string.Join(" or key ", alike)} is the same key; a server that has "
+                + "the image open goes on"
             : "it opens the image no more, but a server that has the image open goes on";
     }
 

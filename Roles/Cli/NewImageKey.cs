@@ -23,6 +23,9 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
     /// <summary>Path of the key file if this command has made it.</summary>
     public string? MadeFile => _madeFile;
 
+    /// <summary>Ways in which the old secret may open the image after the planned rotation.</summary>
+    public List<string> Warnings { get; } = [];
+
     public ImageKeyKind Kind => KeySlots.KindOf(Secret.Kind);
 
     /// <summary>Says as what the secret was taken.</summary>
@@ -92,11 +95,24 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
         if (!isRotation && own.Count > 0) { return (null, own[0]); }
         ImageKeyChangeRequest request = new() { Add = Wrap(opened.Key) };
         if (!isRotation) { return (request, 0); }
-        List<ImageKeySlot> slots = [.. record.Slots];
-        int at = slots.FindIndex(slot => slot.Number == opened.Number);
         request.Remove.Add(opened.Number);
-        request.Remove.Add(KeySlots.SlotsOf(slots[(at + 1)..], old, image, check, slots[at].Note));
-        request.Remove.Add(own.FindAll(number => !request.Remove.Contains(number)));
+        foreach (ImageKeySlot slot in record.Slots)
+        {
+            if (slot.Number == opened.Number) { continue; }
+            bool? goes = own.Contains(slot.Number) ? true : KeySlots.Opens(old, slot, image, check);
+            if (goes is true) { request.Remove.Add(slot.Number); }
+            if (goes is null)
+            {
+                Warnings.Add($"key {slot.Number} stays, and {old.Source} may still open it: the program failed when "
+                    + $"that was tried; unless the key is another program's, 'fastblock image key rm {image} "
+                    + $"{slot.Number}'");
+            }
+        }
+        if (old.Kind == ImageSecretKind.Program && old.Source != Secret.Source
+            && KeySlots.Opens(old, request.Add, image, check) is true)
+        {
+            Warnings.Add($"{old.Source} opens the new key, too: take its rights away at the key server");
+        }
         return (request, 0);
     }
 
@@ -126,9 +142,11 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
             return 0;
         }
         List<uint> own = KeySlots.SlotsOf(record.Slots, Secret, image, check, Note);
+        bool mayBePassphrase = isProgram && KeyProgram.MayBePassphrase(old.Source);
         foreach (ImageKeySlot slot in record.Slots)
         {
-            bool mayBeOld = slot.Kind == KeySlots.KindOf(old.Kind) || old.Doubt.Length > 0;
+            bool mayBeOld = slot.Kind == KeySlots.KindOf(old.Kind) || old.Doubt.Length > 0
+                || (mayBePassphrase && slot.Kind == ImageKeyKind.ImageKeyPassphrase);
             if (mayBeOld && !own.Contains(slot.Number)) { return 0; }
         }
         return own.Count > 0 ? own[0] : 0;

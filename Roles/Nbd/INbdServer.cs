@@ -11,6 +11,7 @@ internal interface INbdServer
     /// <summary>Buffer bytes that all NBD connections share. The rest of the pool is for the connections to the
     /// OSDs.</summary>
     ByteBudget Budget { get; }
+    NbdShare Share { get; }
     NbdStats Stats { get; }
 
     /// <summary>Null if clients cannot have TLS.</summary>

@@ -56,7 +56,7 @@ internal sealed partial class NbdConnection
         {
             SendSimple(request.Cookie, NbdError.None, 0);
         }
-        else if ((request.IsPiecewise && !request.IsInOrder) || request.LengthBytes == 0)
+        else if ((request.IsPiecewise && !request.IsHeadSent) || request.LengthBytes == 0)
         {
             SendReadEnd(request);
         }

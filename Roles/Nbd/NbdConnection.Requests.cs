@@ -158,7 +158,7 @@ internal sealed partial class NbdConnection
         _handshake.IsStructured && (flags & NbdWire.CMD_FLAG_DF) == 0 && length > NbdLimits.WholeReadBytes;
 
     private long ReadBudget(ushort flags, uint length) =>
-        IsPiecewise(flags, length) ? NbdLimits.PieceBytes : length;
+        IsPiecewise(flags, length) ? _pieceBytes : length;
 
     /// <summary>Starts as many reads of a request as its window allows. With much unsent data it waits for the
     /// socket, unless the server stops.</summary>
@@ -171,7 +171,7 @@ internal sealed partial class NbdConnection
         {
             long at = request.OffsetBytes + request.StartedBytes;
             long length = request.LengthBytes - request.StartedBytes;
-            if (request.IsPiecewise) { length = Math.Min(length, NbdLimits.PieceBytes - at % NbdLimits.PieceBytes); }
+            if (request.IsPiecewise) { length = Math.Min(length, _pieceBytes - at % _pieceBytes); }
             if (!TryCover(request, length))
             {
                 if (request.IosInFlight > 0) { return; } // this method runs again when one of them ends
@@ -225,10 +225,10 @@ internal sealed partial class NbdConnection
         _isReadWaiting = false;
         if (_isStreamClosed || !_pausedReads.TryPopFront(out NbdRequest? request))
         {
-            GiveBudget(NbdLimits.PieceBytes); // the reads have ended meanwhile, or are about to
+            GiveBudget(_pieceBytes); // the reads have ended meanwhile, or are about to
             return;
         }
-        request.BudgetBytes = NbdLimits.PieceBytes;
+        request.BudgetBytes = _pieceBytes;
         StartReads(request);
     }
 
@@ -285,7 +285,7 @@ internal sealed partial class NbdConnection
     private bool TryBeginPiece()
     {
         long at = _write!.OffsetBytes + _write.LengthBytes - _dataLeft;
-        int length = (int)Math.Min(_dataLeft, NbdLimits.PieceBytes - at % NbdLimits.PieceBytes);
+        int length = (int)Math.Min(_dataLeft, _pieceBytes - at % _pieceBytes);
         int lead = (int)(at % Units.BlockBytes);
         if (_budgetForPiece == 0)
         {

@@ -23,6 +23,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private readonly BudgetShare _share;
     private readonly BudgetWish _commandWish;
     private readonly BudgetWish _readWish;
+    private readonly int _pieceBytes;
     private readonly Stack<NbdRequest> _freeRequests = new();
     private readonly Stack<ImageIo> _freeIos = new();
     private IByteStream _stream = null!;
@@ -53,7 +54,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         _handshake = new NbdHandshake(_export);
         _share = new BudgetShare(server.Budget);
         _commandWish = new BudgetWish(this, isForRead: false);
-        _readWish = new BudgetWish(this, isForRead: true) { BudgetBytes = NbdLimits.PieceBytes };
+        _pieceBytes = server.Share.PieceBytes;
+        _readWish = new BudgetWish(this, isForRead: true) { BudgetBytes = _pieceBytes };
     }
 
     /// <summary>Index in the server's list.</summary>
@@ -288,7 +290,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     /// <summary>True if only other clients hold up the next read, perhaps forever. The read must be answered as a
     /// whole, which takes more than the guaranteed budget. No other request of this client is in flight.</summary>
     private bool IsHeldUpByOthers => _isWaitingForBudget && _phase == NbdPhase.Command && _requestsInFlight == 0
-        && _share.UnderWayBytes == 0 && _commandWish.BudgetBytes > NbdLimits.GuaranteedBytes;
+        && _share.UnderWayBytes == 0 && _commandWish.BudgetBytes > _server.Share.GuaranteedBytes;
 
     /// <summary>Withdraws the request for budget. The read is answered piece by piece, in order.</summary>
     private void GoInOrder()

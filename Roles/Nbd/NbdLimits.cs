@@ -1,6 +1,5 @@
 using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Client.Images;
-using Fastblock.Roles.Shared.Client.Sessions;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -12,7 +11,7 @@ internal static class NbdLimits
     public const uint MaxRequestBytes = ImageIo.MaxDataBytes;
 
     /// <summary>Size of the pieces into which big reads and writes are cut, at its multiples. Each piece is one PG
-    /// request.</summary>
+    /// request. A small budget has smaller pieces (<see cref="NbdShare"/>).</summary>
     public const int PieceBytes = (int)(512 * Units.KiB);
 
     /// <summary>Largest read that is answered as a whole. A bigger one is answered piece by piece if the client allows
@@ -33,7 +32,7 @@ internal static class NbdLimits
     public const int MaxQueuedBytes = (int)(4 * Units.MiB);
 
     /// <summary>Buffer bytes that each connection may use at any time, even if clients that do not read their answers
-    /// hold all others forever. Covers the requests of common clients.</summary>
+    /// hold all others forever. Covers the requests of common clients. Shrinks with the budget.</summary>
     public const long GuaranteedBytes = 2 * Units.MiB;
 
     /// <summary>Buffer bytes of one connection above which its next request must wait.</summary>
@@ -41,10 +40,6 @@ internal static class NbdLimits
 
     /// <summary>Maximum number of connections of one server; further ones are closed at once.</summary>
     public const int MaxConnections = 256;
-
-    /// <summary>Returns the maximum number of connections with a budget. Their guaranteed bytes must fit into the spare
-    /// buffers, or clients that do not read could leave none for the replies of OSDs.</summary>
-    public static int ConnectionsOf(long budgetBytes) => (int)FrontEndBuffers.Scale(MaxConnections, budgetBytes);
 
     /// <summary>Silence after which the kernel checks whether a client still exists.</summary>
     public const int KeepAliveSeconds = 60;

@@ -31,8 +31,8 @@ internal sealed class NbdRequest
     /// <summary>True for a big read that is answered piece by piece.</summary>
     public bool IsPiecewise { get; set; }
 
-    /// <summary>True for a piecewise read whose answer has one head. Its pieces follow each other, and no other
-    /// answer may come between them.</summary>
+    /// <summary>True for a read that is cut because others leave no budget. Its pieces follow each other, and no
+    /// other answer may come between them: the answer may have only one head.</summary>
     public bool IsInOrder { get; set; }
 
     /// <summary>True if the head of such an answer was sent: only the data can follow.</summary>

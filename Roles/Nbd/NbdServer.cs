@@ -33,6 +33,7 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     {
         Reactor = reactor;
         _log = log;
+        Budget = new ByteBudget(FrontEndBuffers.BudgetBytes / 4, Share.GuaranteedBytes);
         // Bounded by the budget and the connection's own limits; a limit here could cut an answer in two.
         _streams = new TcpStreams(reactor, new TcpStreamOptions
         {
@@ -47,7 +48,8 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
 
     public Reactor Reactor { get; }
     public NbdExport Export => _export!;
-    public ByteBudget Budget { get; } = new(FrontEndBuffers.BudgetBytes / 4, NbdLimits.GuaranteedBytes);
+    public ByteBudget Budget { get; }
+    public NbdShare Share { get; } = NbdShare.Of(FrontEndBuffers.BudgetBytes);
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
     public int Connections => _connections.Count;
@@ -133,12 +135,11 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     /// <summary>Takes over a connection that <see cref="Expect"/> has counted.</summary>
     public void Serve(int fd)
     {
-        int most = NbdLimits.ConnectionsOf(FrontEndBuffers.BudgetBytes);
-        bool isFull = _connections.Count + _early.Count >= most;
+        bool isFull = _connections.Count + _early.Count >= NbdLimits.MaxConnections;
         if (isFull && !_isStopping && !_hasRefused)
         {
             _hasRefused = true;
-            _log.Warn($"a client was refused: there are {most} connections, which is the most");
+            _log.Warn($"a client was refused: there are {NbdLimits.MaxConnections} connections, which is the most");
         }
         if (!_isStopping && !isFull && _export is not null)
         {

@@ -71,6 +71,8 @@ internal sealed class CommandAccess(MonFacts facts)
                 Needs(client, AuthRight.SeeStatus, "see the status of the cluster"),
             CommandRight.AddOsds => Needs(client, AuthRight.AddOsds, "add OSDs"),
             CommandRight.Admin => IsQuestion(request) ? null : Needs(client, AuthRight.Admin, "change the cluster"),
+            CommandRight.Read when request.ImageOffer is { } offer =>
+                WhyNotImages(request, client, right) ?? WhyNotNqn(offer, client),
             CommandRight.Read or CommandRight.Write or CommandRight.Manage => WhyNotImages(request, client, right),
             _ => Refuse(ControlStatus.StatusPermission, $"{client.Name} is a client: only nodes may ask this"),
         };
@@ -124,6 +126,17 @@ internal sealed class CommandAccess(MonFacts facts)
                 : GrantNames.OptionFor(level, parts[0], parts.Length > 1 && target.Image is not null ? parts[1] : ""));
         }
         return null;
+    }
+
+    /// <summary>An offer under the NQN of a subsystem makes its number 1 a reused one, which can fail I/O of its
+    /// hosts. The offer of volume 1 itself changes nothing.</summary>
+    private MonVerdict? WhyNotNqn(ImageOfferRequest offer, ClientInfo client)
+    {
+        bool isAllowed = !Map.Fabrics.TryGetSubsystem(offer.Nqn, out SubsystemInfo? subsystem)
+            || (subsystem.TryGetNamespace(1, out NamespaceInfo first) && first.Image.Value == offer.Image)
+            || _targets.Volumes("", offer.Nqn).TrueForAll(volume => IsAllowed(client, AuthLevel.Manage, volume));
+        return isAllowed ? null : Refuse(ControlStatus.StatusPermission,
+            $"{offer.Nqn} is the NQN of a subsystem that {client.Name} may not manage: give another one with --nqn");
     }
 
     private static bool IsAllowed(ClientInfo client, AuthLevel level, CommandTarget target)

@@ -70,7 +70,7 @@ internal sealed class CommandTargets(MonFacts facts)
     }
 
     /// <summary>Finds the volumes of a subsystem. One without volumes needs a right to some whole pool.</summary>
-    private List<CommandTarget> Volumes(string doing, string name)
+    public List<CommandTarget> Volumes(string doing, string name)
     {
         List<CommandTarget> volumes = [];
         string nqn = Nqns.Resolve(Map.Cluster!.Uuid, name) ?? "";

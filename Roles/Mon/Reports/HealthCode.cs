@@ -214,7 +214,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode KeyProgramHung = new("KEY_PROGRAM_HUNG", HealthLevel.HealthWarn,
         "{0} images do not open, since their key program gives no answer",
-        "run the program by hand on the host named here, and look into the key server that it asks");
+        "run the program by hand on the host named here, and look into the key server that it asks; or mend the "
+            + "mount of the keys, if a line names that");
 
     // For information: scripts wait for HEALTH_OK, also in a cluster whose clients have no keys yet.
     public static readonly HealthCode AuthOptional = new("AUTH_OPTIONAL", HealthLevel.HealthOk,

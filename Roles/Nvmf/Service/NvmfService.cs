@@ -65,7 +65,7 @@ internal sealed class NvmfService : IRunnable
         ClusterMap map = await _session.MapAsync();
         _session.ImageKeys.ServesManyImages = _options.Image is null;
         _session.ImageKeys.PatienceNanos = KeyAttempt.HungNanos; // then the health names the volume
-        SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(SubsystemFor(map, spec)) : null;
+        SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(await SubsystemForAsync(map, spec)) : null;
         List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll,
             hasRdma: _options.RdmaListen.Count > 0);
         _options.Reload.Follow(log, _session.MonNames,
@@ -160,6 +160,10 @@ internal sealed class NvmfService : IRunnable
         {
             ImageOffer = new ImageOfferRequest { Nqn = only.Nqn, Image = volume.Image.Value },
         }, _session.LeftNanos);
+        if (reply.Status is ControlStatus.StatusPermission)
+        {
+            ClusterSession.Require(reply, $"image '{_options.Image}' is not served");
+        }
         bool isReused = reply.SubsystemResult?.Reused ?? !ClusterSession.IsUnknown(reply);
         return only with { Namespaces = [volume with { IsReused = isReused }] };
     }
@@ -189,7 +193,7 @@ internal sealed class NvmfService : IRunnable
     }
 
     /// <summary>Makes a subsystem of one image, without any record.</summary>
-    private SubsystemInfo SubsystemFor(ClusterMap map, ImageSpec spec)
+    private async ReactorTask<SubsystemInfo> SubsystemForAsync(ClusterMap map, ImageSpec spec)
     {
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool)
             || !map.TryGetImage(pool.Id, spec.Image, out ImageInfo? image))
@@ -197,7 +201,9 @@ internal sealed class NvmfService : IRunnable
             throw new OperatorException(ExitCode.NotFound,
                 $"there is no image '{spec}'{_session.Mon.Unseen($"--write {spec}")}");
         }
-        if (image.Encryption is null && _session.ImageKeys.WhyNotPlain(spec.ToString()) is { } wrong)
+        long deadline = _session.Reactor.NowNanos + _session.LeftNanos;
+        if (image.Encryption is null
+            && await _session.ImageKeys.WhyNotPlainAsync(_session.Reactor, spec.ToString(), deadline) is ({ } wrong, _))
         {
             throw new OperatorException(ExitCode.Permission, $"image '{spec}' cannot be opened: {wrong}");
         }

@@ -12,15 +12,19 @@ internal interface IImageKeys
 
     /// <summary>Judges an image that is not encrypted.</summary>
     /// <param name="name">pool/image.</param>
-    /// <returns>Null if it may be opened. Otherwise a key was named for it, and its user expects encryption.</returns>
-    async ReactorTask<string?> WhyNotPlainAsync(Reactor reactor, string name)
+    /// <param name="deadline">Ends the wait for a place of keys that gives no answer.</param>
+    /// <returns>No reason if it may be opened. Otherwise a key may be named for it, and its user may expect
+    /// encryption.</returns>
+    async ReactorTask<(string? WhyNot, bool MayPass)> WhyNotPlainAsync(Reactor reactor, string name, long deadline)
     {
         await ReactorTask.Completed;
-        return null;
+        return (null, false);
     }
 
     /// <summary>Unwraps the data key of an image. Never throws.</summary>
     /// <param name="name">pool/image, for messages and for programs.</param>
     /// <param name="slots">The wrapped forms of the key, as the monitors have them.</param>
-    ReactorTask<UnlockResult> UnlockAsync(Reactor reactor, string name, ImageInfo image, ImageKeyRecord slots);
+    /// <param name="deadline">Ends the wait for a place of keys that gives no answer, but not for a program.</param>
+    ReactorTask<UnlockResult> UnlockAsync(Reactor reactor, string name, ImageInfo image, ImageKeyRecord slots,
+        long deadline);
 }

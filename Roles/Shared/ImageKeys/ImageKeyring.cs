@@ -31,24 +31,47 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
     private const long YoungNanos = 500 * Units.NanosPerMilli;
     private const long LongestLookNanos = 50 * Units.NanosPerMilli;
 
+    /// <summary>Time that the place has to answer, even if the open has none left.</summary>
+    private const long LeastWaitNanos = 500 * Units.NanosPerMilli;
+
     private readonly ConcurrentDictionary<ulong, DataKey> _found = new();
     private readonly Dictionary<ulong, KeyAttempt> _attempts = [];
     private readonly List<KeyAttempt> _running = [];
+    private readonly Dictionary<string, PlainLook> _looks = []; // those in flight
     private readonly Lock _gate = new();
     private readonly Lock _passphrases = new(); // one at a time: a passphrase takes a core for a second
 
     /// <summary>True for a server whose images are named later. Its key is meant for the encrypted ones.</summary>
     public bool ServesManyImages { get; set; }
 
-    /// <summary>Time after which an open fails whose key program hangs. The program runs on, and a later open finds its
-    /// answer.</summary>
+    /// <summary>Time after which an open fails whose key program or place hangs. The program runs on, and a later open
+    /// finds its answer.</summary>
     public long PatienceNanos { get; set; } = long.MaxValue;
 
     public DataKey? Find(ImageInfo image) =>
         image.Encryption is { } how && _found.TryGetValue(how.Check, out DataKey? key) ? key : null;
 
-    public async ReactorTask<string?> WhyNotPlainAsync(Reactor reactor, string name) =>
-        place.IsNowhere ? null : await BlockingWork.RunAsync(reactor, () => WhyNotPlain(name));
+    public async ReactorTask<(string? WhyNot, bool MayPass)> WhyNotPlainAsync(Reactor reactor, string name,
+        long deadline)
+    {
+        if (place.IsNowhere) { return (null, false); }
+        long began = reactor.NowNanos;
+        deadline = Math.Max(deadline, began + LeastWaitNanos);
+        PlainLook? look = null;
+        for (long pause = Units.NanosPerMilli; ; pause = Math.Min(2 * pause, LongestLookNanos))
+        {
+            look ??= LookAt(name);
+            await reactor.Delay(pause);
+            lock (_gate)
+            {
+                if (look is { IsDone: true }) { return (look.WhyNot, false); }
+            }
+            if (reactor.NowNanos >= deadline || reactor.NowNanos - began >= PatienceNanos)
+            {
+                return ($"it is not encrypted, and may have a key, but {place.HungText}", true);
+            }
+        }
+    }
 
     /// <summary>Judges an image that is not encrypted. Blocks: the keys may lie on a mount that hangs.</summary>
     public string? WhyNotPlain(string name)
@@ -72,16 +95,17 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
     }
 
     public async ReactorTask<UnlockResult> UnlockAsync(Reactor reactor, string name, ImageInfo image,
-        ImageKeyRecord slots)
+        ImageKeyRecord slots, long deadline)
     {
+        deadline = Math.Max(deadline, reactor.NowNanos + LeastWaitNanos);
         for (long pause = Units.NanosPerMilli; ; pause = Math.Min(2 * pause, LongestLookNanos))
         {
-            if (Advance(name, image, slots) is { } result) { return result; }
+            if (Advance(name, image, slots, isLate: reactor.NowNanos >= deadline) is { } result) { return result; }
             await reactor.Delay(pause);
         }
     }
 
-    /// <summary>Returns the searches whose key program hangs.</summary>
+    /// <summary>Returns the searches whose key program or place hangs.</summary>
     public List<KeyAttempt> Hung()
     {
         List<KeyAttempt> hung = [];
@@ -110,9 +134,10 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
         CoreDumps.Forbid();
         try { secret = place.Read(name); }
         catch (OperatorException error) { return new OpenedSlot(null, 0, error.Message); }
-        if (attempt is not null && secret.Kind == ImageSecretKind.Program)
+        if (attempt is not null)
         {
-            lock (_gate) { attempt.Program = secret.Source; }
+            string program = secret.Kind == ImageSecretKind.Program ? secret.Source : "";
+            lock (_gate) { (attempt.Reading, attempt.Program) = (null, program); }
         }
         OpenedSlot opened;
         if (secret.Kind != ImageSecretKind.Passphrase) { opened = KeySlots.Unwrap(slots, secret, name, check); }
@@ -133,8 +158,9 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
         attempt.Outcome is not null && nowNanos - attempt.EndedNanos >= forNanos;
 
     /// <summary>Begins a search if there is none, and the limits allow one.</summary>
+    /// <param name="isLate">True if the caller waits no longer for the place.</param>
     /// <returns>Null while the caller has to wait.</returns>
-    private UnlockResult? Advance(string name, ImageInfo image, ImageKeyRecord slots)
+    private UnlockResult? Advance(string name, ImageInfo image, ImageKeyRecord slots, bool isLate)
     {
         if (Find(image) is { } key) { return new UnlockResult(key, ""); }
         ulong check = image.Encryption!.Check;
@@ -143,14 +169,20 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
             long now = clock.NowNanos;
             if (_attempts.TryGetValue(check, out KeyAttempt? last) && !IsOver(last, now, FailureNanos))
             {
-                bool givesUp = last.IsHung(now) && now - last.BeganNanos >= PatienceNanos;
+                bool givesUp = (last.IsHung(now) && now - last.BeganNanos >= PatienceNanos)
+                    || (isLate && last.Reading is not null && now - last.BeganNanos >= LeastWaitNanos);
                 bool isOfProgram = last.Program.Length > 0;
-                return givesUp ? new UnlockResult(null, last.HungText, isOfProgram)
+                return givesUp ? new UnlockResult(null, last.HungText, MayPass: true)
                     : last.Outcome is { } outcome ? new UnlockResult(outcome.Key, outcome.WhyNot, isOfProgram) : null;
+            }
+            if (isLate && _running.Count >= MaxRunning && _running[^1] is { Reading: not null } newest)
+            {
+                return new UnlockResult(null, newest.HungText, MayPass: true);
             }
             bool isBusy = _running.Count >= MaxYoung && now - _running[^MaxYoung].BeganNanos < YoungNanos;
             if (isBusy || _running.Count >= MaxRunning) { return null; }
             KeyAttempt attempt = _attempts[check] = new KeyAttempt(image.Id, now, last?.IsHung(now) ?? false);
+            attempt.Reading = place.IsInput ? null : place;
             _running.Add(attempt);
             new Thread(() => Search(attempt, name, check, slots)) { Name = "image key", IsBackground = true }.Start();
             return null;
@@ -163,8 +195,39 @@ internal sealed class ImageKeyring(SecretPlace place, bool isGiven, IClock clock
         OpenedSlot outcome = Unlock(name, check, slots, out _, attempt);
         lock (_gate)
         {
-            (attempt.Outcome, attempt.EndedNanos) = (outcome, clock.NowNanos);
+            (attempt.Outcome, attempt.EndedNanos, attempt.Reading) = (outcome, clock.NowNanos, null);
             _ = _running.Remove(attempt);
         }
+    }
+
+    /// <summary>Returns the look for the key of a plain image. Begins one if none is in flight.</summary>
+    /// <returns>Null if the limit allows none.</returns>
+    private PlainLook? LookAt(string name)
+    {
+        lock (_gate)
+        {
+            if (_looks.TryGetValue(name, out PlainLook? running) || _looks.Count >= MaxRunning) { return running; }
+            PlainLook look = _looks[name] = new PlainLook();
+            new Thread(() => Look(look, name)) { Name = "image key", IsBackground = true }.Start();
+            return look;
+        }
+    }
+
+    private void Look(PlainLook look, string name)
+    {
+        CoreSet.FreeThisThread();
+        string? wrong = WhyNotPlain(name);
+        lock (_gate)
+        {
+            (look.WhyNot, look.IsDone) = (wrong, true);
+            _ = _looks.Remove(name);
+        }
+    }
+
+    /// <summary>One call of <see cref="WhyNotPlain"/>. The lock guards it.</summary>
+    private sealed class PlainLook
+    {
+        public bool IsDone { get; set; }
+        public string? WhyNot { get; set; }
     }
 }

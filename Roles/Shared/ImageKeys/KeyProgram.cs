@@ -41,6 +41,10 @@ internal static class KeyProgram
         return result;
     }
 
+    /// <summary>True if only its x bit makes a file a program.</summary>
+    public static bool MayBePassphrase(string program) =>
+        HeadOf(program) is not { } head || !ImageSecret.LooksLikeProgram(head);
+
     private static (string? Answer, string WhyNot) Run(string program, string what, string image, string input)
     {
         try
@@ -84,16 +88,13 @@ internal static class KeyProgram
     /// <returns>Null if that line is not the cause.</returns>
     private static string? WhyNotStarted(string program, Errno error)
     {
-        Span<byte> line = stackalloc byte[256];
-        try
-        {
-            using FileStream file = File.OpenRead(program);
-            line = line[..file.Read(line)];
-        }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException) { return null; }
+        if (HeadOf(program) is not { } head) { return null; }
+        ReadOnlySpan<byte> line = head;
         if (line.IndexOf((byte)'\n') is >= 0 and int end) { line = line[..end]; }
         return (error, line.StartsWith("#!"u8)) switch
         {
+            (Errno.NotFound, true) when !ImageSecret.LooksLikeProgram(head) =>
+                "it has an x bit, but no path after its #!: add that to a script, or chmod -x a passphrase file",
             (Errno.NotFound, true) when line.EndsWith("\r"u8) => "its lines end with CR LF: save it with LF alone",
             (Errno.NotFound, true) => $"its interpreter is missing ({Encoding.UTF8.GetString(line).Trim()})",
             (Errno.NotExecutable, false) when line.StartsWith("\u007fELF"u8) => null,
@@ -103,6 +104,18 @@ internal static class KeyProgram
                 "it has an x bit, but no #! in its first line: add that to a script, or chmod -x a passphrase file",
             _ => null,
         };
+    }
+
+    /// <summary>Returns the first bytes of a file; null = it cannot be read.</summary>
+    private static byte[]? HeadOf(string program)
+    {
+        try
+        {
+            using FileStream file = File.OpenRead(program);
+            byte[] head = new byte[256];
+            return head[..file.Read(head)];
+        }
+        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException) { return null; }
     }
 
     /// <summary>Reads the answer, up to the end of the output or of the program. A child that stays, such as an agent,

@@ -102,6 +102,15 @@ internal static class KeySlots
         return numbers;
     }
 
+    /// <summary>Tries a secret on one slot, whatever its note is: clients ignore notes, too.</summary>
+    /// <returns>Null if a program has failed. Its next run may open the slot.</returns>
+    public static bool? Opens(ImageSecret secret, ImageKeySlot slot, string image, ulong check)
+    {
+        if (secret.Kind != ImageSecretKind.Program) { return Search([slot], secret, image, check).Key is not null; }
+        if (slot.Kind != ImageKeyKind.ImageKeyProgram || IsVoid(slot)) { return false; }
+        return Open(slot, secret, image).Key is { } key ? key.Check == check : null;
+    }
+
     private static OpenedSlot Search(IList<ImageKeySlot> slots, ImageSecret secret, string image, ulong check)
     {
         OpenedSlot opened = SearchKind(slots, secret, image, check);

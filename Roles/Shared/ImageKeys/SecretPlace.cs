@@ -30,6 +30,13 @@ internal sealed class SecretPlace(string place)
 
     public bool IsTyped => place == "-";
 
+    /// <summary>True for stdin and for a pipe of the shell. A read may wait for a person there.</summary>
+    public bool IsInput => place is "-" or "/dev/stdin" || place.StartsWith("/dev/fd/", StringComparison.Ordinal)
+        || place.StartsWith("/proc/self/fd/", StringComparison.Ordinal);
+
+    /// <summary>Describes a place at which a look does not end.</summary>
+    public string HungText => $"{place} gives no answer: look for a mount that hangs";
+
     /// <summary>Returns the file that a folder has for this image alone; null = there is none. Throws an
     /// <see cref="OperatorException"/> if that cannot be found out.</summary>
     public string? FindOwnFile(string image) =>

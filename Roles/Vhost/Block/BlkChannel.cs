@@ -13,6 +13,7 @@ internal sealed class BlkChannel(BlkDevice device, Reactor reactor, CoreBudgets 
     public DiskStats Stats { get; } = new();
     public BudgetShare Reads { get; } = new(budgets.Reads);
     public BudgetShare Writes { get; } = new(budgets.Writes);
+    public long ReadPieceBytes { get; } = budgets.ReadPieceBytes;
 
     /// <summary>Set before the first queue runs.</summary>
     public IImage Image { get; set; } = null!;

@@ -154,7 +154,7 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter
 
     private void BeginPiece()
     {
-        _pieceBytes = Math.Min(_dataBytes - _doneBytes, MaxPieceBytes);
+        _pieceBytes = Math.Min(_dataBytes - _doneBytes, _type == BlkType.Read ? _port.ReadPieceBytes : MaxPieceBytes);
         Share.Budget.Start(Share, this);
     }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.IO;
 using System.Runtime.Versioning;
 using System.Threading;
@@ -173,6 +174,8 @@ public sealed class KeySlotTests : IDisposable
     [InlineData("#!/bin/missing\n", "interpreter is missing (#!/bin/missing)")]
     [InlineData("\ufeff#!/bin/sh\ncat\n", "byte order mark")]
     [InlineData("hunter2\n", "chmod -x")]
+    [InlineData("#!hunter2\n", "chmod -x")]
+    [InlineData("#!hunter2\r\n", "chmod -x")]
     public void A_program_that_does_not_start_is_explained(string text, string why)
     {
         string program = Script("");
@@ -231,7 +234,8 @@ public sealed class KeySlotTests : IDisposable
         _ = Add(Script("cat"));
         ImageInfo image = new() { Encryption = new ImageCipherInfo(ImageCipherInfo.AesXts, _key.Check) };
         bool MayPass(string place) =>
-            Await(reactor => KeyringOf(place).UnlockAsync(reactor, Image, image, _record), out _).IsOfProgram;
+            Await(reactor => KeyringOf(place).UnlockAsync(reactor, Image, image, _record, long.MaxValue), out _)
+                .MayPass;
         Assert.Equal((true, false), (MayPass(Script("exit 7")), MayPass(PathOf("missing"))));
     }
 
@@ -240,9 +244,55 @@ public sealed class KeySlotTests : IDisposable
     {
         _ = Add(_folder);
         Assert.Contains("not encrypted",
-            Await(reactor => KeyringOf(_folder).WhyNotPlainAsync(reactor, Image), out bool isAtOnce),
+            Await(reactor => KeyringOf(_folder).WhyNotPlainAsync(reactor, Image, long.MaxValue), out bool isAtOnce)
+                .WhyNot,
             StringComparison.Ordinal);
         Assert.False(isAtOnce);
+    }
+
+    /// <summary>A pipe without a writer stands for a mount that hangs.</summary>
+    [Fact]
+    public void A_key_that_cannot_be_read_in_time_fails_the_open_and_counts_as_hung()
+    {
+        _ = Add(PathOf("made.key"));
+        string path = PathOf("pipe");
+        using (Process pipe = Process.Start("mkfifo", path)) { pipe.WaitForExit(); }
+        ImageInfo image = new() { Encryption = new ImageCipherInfo(ImageCipherInfo.AesXts, _key.Check) };
+        ImageKeyring keys = KeyringOf(path);
+        UnlockResult late = Await(reactor => keys.UnlockAsync(reactor, Image, image, _record, deadline: 0), out _);
+        Assert.True(late is { Key: null, MayPass: true });
+        Assert.Contains($"{path} gives no answer", late.Text, StringComparison.Ordinal);
+        Assert.True(SpinWait.SpinUntil(() => keys.Hung().Count == 1, KeyProgram.TimeLimitMillis));
+        using (FileStream writer = new(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        {
+            writer.Write(File.ReadAllBytes(PathOf("made.key")));
+        }
+        Assert.NotNull(Await(reactor => keys.UnlockAsync(reactor, Image, image, _record, long.MaxValue), out _).Key);
+        Assert.Empty(keys.Hung());
+    }
+
+    /// <summary>The warning of the look blocks, as a mount would.</summary>
+    [Fact]
+    public void A_look_that_hangs_fails_the_open_of_a_plain_image_and_is_not_repeated()
+    {
+        string path = FileOf("words", "words");
+        HeldLog output = new();
+        ImageKeyring keys = new(new SecretPlace(path), isGiven: true, BootClock.Instance,
+            new Log("keys", BootClock.Instance, output))
+        {
+            ServesManyImages = true,
+        };
+        for (int i = 0; i < 2; i++)
+        {
+            (string? wrong, bool mayPass) = Await(reactor => keys.WhyNotPlainAsync(reactor, Image, 0), out _);
+            Assert.Contains($"{path} gives no answer", wrong, StringComparison.Ordinal);
+            Assert.True(mayPass);
+        }
+        output.Free();
+        Assert.Null(Await(reactor => keys.WhyNotPlainAsync(reactor, Image, long.MaxValue), out _).WhyNot);
+        Assert.InRange(output.Lines, 1, 2); // the last open may have a look of its own
+        Assert.Null(Await(reactor => KeyringOf("").WhyNotPlainAsync(reactor, Image, 0), out bool isAtOnce).WhyNot);
+        Assert.True(isAtOnce);
     }
 
     private static ImageKeyring KeyringOf(string place) => new(new SecretPlace(place), isGiven: true,
@@ -300,4 +350,19 @@ public sealed class KeySlotTests : IDisposable
 
     private OpenedSlot Open(string place) =>
         KeySlots.Unwrap(_record, new SecretPlace(place).Read(Image), Image, _key.Check);
+
+    private sealed class HeldLog : ILogOutput
+    {
+        private volatile bool _isFree;
+
+        public int Lines { get; private set; }
+
+        public void Free() => _isFree = true;
+
+        public void Write(string line)
+        {
+            Lines++;
+            _ = SpinWait.SpinUntil(() => _isFree, KeyProgram.TimeLimitMillis);
+        }
+    }
 }

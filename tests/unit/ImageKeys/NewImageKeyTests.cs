@@ -23,6 +23,7 @@ public sealed class NewImageKeyTests : IDisposable
     private readonly DataKey _key = DataKey.Create(KernelSecrets.Instance);
     private readonly ImageKeyRecord _record = new();
     private uint _last;
+    private string _warnings = "";
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -80,9 +81,6 @@ public sealed class NewImageKeyTests : IDisposable
     public void A_rotation_ends_all_slots_of_the_old_key_and_may_be_repeated()
     {
         Put("a", "b", "a", "c");
-        Assert.StartsWith("key 3 has the same note", ImageKeyCommands.EffectOfRemoval(_record, 1),
-            StringComparison.Ordinal);
-        Assert.Contains("no more", ImageKeyCommands.EffectOfRemoval(_record, 2), StringComparison.Ordinal);
         Assert.Equal(0u, Change("a", "c", isRotation: true));
         Assert.Equal([2u, 5u], _record.Slots.Select(slot => slot.Number));
         Assert.Equal((ExitCode.Permission, false), (Refusal("a", "d"), File.Exists(PathOf("d"))));
@@ -101,6 +99,60 @@ public sealed class NewImageKeyTests : IDisposable
         Script("program", "exit 7");
         Assert.Equal(ExitCode.Permission, Refusal("program", "b"));
         _record.Slots.RemoveAt(1);
+        Assert.Equal(2u, Change("program", "b", isRotation: true));
+    }
+
+    [Fact]
+    public void A_removal_names_all_keys_that_may_be_the_same()
+    {
+        Script("program", "cat");
+        Put("a", "b", "program", "c");
+        Assert.Contains("if key 2 or key 4 is", ImageKeyCommands.EffectOfRemoval(_record, 1), StringComparison.Ordinal);
+        Assert.Contains("no more", ImageKeyCommands.EffectOfRemoval(_record, 3), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_rotation_ends_the_slots_of_a_program_whatever_their_notes_are()
+    {
+        Script("program", "cat");
+        Script("renamed", "cat");
+        Put("program", "b", "renamed");
+        Assert.Equal(0u, Change("program", "c", isRotation: true));
+        Assert.Equal([2u, 4u], _record.Slots.Select(slot => slot.Number));
+        Assert.Empty(_warnings);
+    }
+
+    [Theory]
+    [InlineData(1, "")]
+    [InlineData(2, "key 2 stays")]
+    public void A_slot_on_which_the_old_program_fails_once_is_ended_or_named(int failingRun, string warning)
+    {
+        Script("program", "cat");
+        Put("program", "program");
+        Script("program", $"echo >>$0.runs; test $(wc -l <$0.runs) -ne {failingRun} && cat");
+        Assert.Equal(0u, Change("program", "c", isRotation: true));
+        Assert.Equal(warning, _warnings.Split(',')[0]);
+        Assert.Equal(failingRun, _record.Slots.Count);
+    }
+
+    [Fact]
+    public void An_old_program_that_opens_the_new_slot_is_named()
+    {
+        Script("program", "cat");
+        Script("next", "cat");
+        Put("program");
+        Assert.Equal(0u, Change("program", "next", isRotation: true));
+        Assert.Contains("opens the new key", _warnings, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_passphrase_with_an_x_bit_does_not_count_as_replaced()
+    {
+        File.WriteAllText(PathOf("words"), "correct horse\n");
+        Put("words", "b");
+        File.SetUnixFileMode(PathOf("words"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Assert.Equal(ExitCode.Permission, Refusal("words", "b"));
+        Script("program", "cat");
         Assert.Equal(2u, Change("program", "b", isRotation: true));
     }
 
@@ -140,7 +192,9 @@ public sealed class NewImageKeyTests : IDisposable
     {
         ImageKeyring keys = new(new SecretPlace(PathOf(old)), isGiven: true, BootClock.Instance,
             new Log("keys", BootClock.Instance, new StderrLogOutput()));
-        (ImageKeyChangeRequest? request, uint had) = KeyAt(next).Plan(keys, _record, _key.Check, isRotation);
+        NewImageKey key = KeyAt(next);
+        (ImageKeyChangeRequest? request, uint had) = key.Plan(keys, _record, _key.Check, isRotation);
+        _warnings = string.Join('\n', key.Warnings);
         if (request is null) { return had; }
         foreach (uint number in request.Remove)
         {

@@ -33,7 +33,7 @@ internal sealed class OneImageKey(DataKey key) : IImageKeys
     public DataKey? Find(ImageInfo image) => image.Encryption?.Check == key.Check ? key : null;
 
     public async ReactorTask<UnlockResult> UnlockAsync(Reactor reactor, string name, ImageInfo image,
-        ImageKeyRecord slots)
+        ImageKeyRecord slots, long deadline)
     {
         await ReactorTask.Completed;
         return new UnlockResult(null, "this is another key");

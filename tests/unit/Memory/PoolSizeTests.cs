@@ -65,8 +65,21 @@ public sealed class PoolSizeTests
         }
         Assert.True((long)classes[^1].Count * classes[^1].Bytes >= budget + (32 * Units.MiB));
         long spare = (classes[^1].Count - (budget / classes[^2].Bytes)) * classes[^1].Bytes;
-        Assert.InRange(NbdLimits.ConnectionsOf(budget) * NbdLimits.GuaranteedBytes, spare / 2, spare);
         Assert.InRange(127 * CoreBudgets.GuaranteedReadBytesOf(budget), spare / 2, spare);
+    }
+
+    [Fact]
+    public void The_pieces_of_all_nbd_connections_leave_buffers_of_their_size()
+    {
+        for (long budget = 4 * Units.MiB; budget <= 48 * Units.MiB; budget += Units.MiB)
+        {
+            NbdShare share = NbdShare.Of(budget);
+            long held = (budget + (NbdLimits.MaxConnections * share.GuaranteedBytes)) / share.PieceBytes;
+            Assert.InRange(share.PieceBytes, 1, share.GuaranteedBytes);
+            Assert.InRange(held + 64, 0,
+                Array.Find(FrontEndBuffers.ClassesOf(budget), one => one.Bytes == share.PieceBytes).Count);
+        }
+        Assert.Equal(new NbdShare(NbdLimits.GuaranteedBytes, NbdLimits.PieceBytes), NbdShare.Of(48 * Units.MiB));
     }
 
     [Theory]

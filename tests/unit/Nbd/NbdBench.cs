@@ -25,7 +25,8 @@ internal sealed class NbdBench : INbdServer
             new BufferPool([(4096, 600), (65536, 1800), (512 * 1024, 80)], poison: true));
         Image = new MemoryImage(Reactor, ImageBytes, readOnly);
         Export = new NbdExport("vol/demo", Image, readOnly);
-        Budget = new ByteBudget(budgetBytes / 4, NbdLimits.GuaranteedBytes);
+        Share = NbdShare.Of(budgetBytes);
+        Budget = new ByteBudget(budgetBytes / 4, Share.GuaranteedBytes);
         Zeros = Reactor.Buffers.TryRent(65536)!;
         Zeros.Span(0, 65536).Clear();
     }
@@ -35,6 +36,7 @@ internal sealed class NbdBench : INbdServer
     public MemoryImage Image { get; }
     public NbdExport Export { get; }
     public ByteBudget Budget { get; }
+    public NbdShare Share { get; }
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
     public NbdOrphans? Orphans { get; init; }

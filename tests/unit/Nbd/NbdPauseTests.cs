@@ -98,6 +98,43 @@ public sealed class NbdPauseTests
         bench.AssertAtRest();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void With_a_small_budget_all_other_connections_may_stall(bool structured)
+    {
+        NbdBench bench = new(budgetBytes: 4 << 20);
+        new Random(1).NextBytes(bench.Image.Data);
+        Array.Fill(bench.Image.Mapped, true);
+        FakeStream[] deaf = new FakeStream[NbdLimits.MaxConnections - 1];
+        for (int i = 0; i < deaf.Length; i++)
+        {
+            deaf[i] = bench.Ready();
+            deaf[i].IsStuck = true;
+            deaf[i].Type(NbdBench.Command(NbdWire.CMD_READ, 1, 0, 4 << 20));
+        }
+        bench.Pump(100);
+        Assert.InRange(bench.Budget.UnderWayBytes, 4 << 20, 20 << 20);
+        FakeStream other = bench.Ready(structured);
+        other.Type(NbdBench.Command(NbdWire.CMD_READ, 1, 512, 1 << 20));
+        other.Type(NbdBench.Command(NbdWire.CMD_WRITE, 2, 8 << 20, 1 << 20));
+        other.Type(new byte[1 << 20]);
+        other.Type(NbdBench.Command(NbdWire.CMD_READ, 3, 0, 2 << 20));
+        bench.Pump(1000);
+        NbdReplies replies = new();
+        replies.Expect(1, 512, 1 << 20);
+        replies.Expect(3, 0, 2 << 20);
+        _ = replies.Parse(other.Sent);
+        Assert.Equal((0u, 0u, 0u), (replies.Errors[1], replies.Errors[2], replies.Errors[3]));
+        Assert.True(replies.Data(1).AsSpan().SequenceEqual(bench.Image.Data.AsSpan(512, 1 << 20)));
+        foreach (FakeStream stream in deaf)
+        {
+            stream.IsStuck = false;
+            stream.HangUp();
+        }
+        bench.AssertAtRest();
+    }
+
     /// <summary>Its answer has one head, so the next answer has to wait for the end of it.</summary>
     [Theory]
     [InlineData(false, 0)]

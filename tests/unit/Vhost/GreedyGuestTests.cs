@@ -146,12 +146,14 @@ public sealed unsafe class GreedyGuestTests
 
     /// <summary>Four disks wait for PGs that do not answer, with all that there is.</summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_fifth_disk_goes_on(bool isWrite)
+    [InlineData(false, 48)]
+    [InlineData(false, 9)]
+    [InlineData(false, 4)]
+    [InlineData(true, 48)]
+    public void A_fifth_disk_goes_on(bool isWrite, int budgetMib)
     {
         BlkType type = isWrite ? BlkType.Write : BlkType.Read;
-        List<RingBench> benches = Crowd(type);
+        List<RingBench> benches = Crowd(type, budgetMib);
         benches[4].Image.IsStuck = false;
         benches[4].Image.Kick();
         benches[4].Pump();
@@ -229,14 +231,14 @@ public sealed unsafe class GreedyGuestTests
 
     /// <summary>Five disks of one core that do not answer; each wants more than its share, and four
     /// shares are all that there is.</summary>
-    private static List<RingBench> Crowd(BlkType type)
+    private static List<RingBench> Crowd(BlkType type, int budgetMib = 48)
     {
         int bytes = (type == BlkType.Write ? 4 * MiB : 3 * MiB) - 4096;
         List<RingBench> benches = [];
         for (int i = 0; i < 5; i++)
         {
             RingBench bench = new(isPacked: false, hasEventIndex: false, imageBytes: 4 * MiB,
-                beside: benches.FirstOrDefault());
+                beside: benches.FirstOrDefault(), budgets: new CoreBudgets(budgetMib * MiB));
             benches.Add(bench);
             bench.Driver.IsIndirect = true;
             bench.Image.IsStuck = true;

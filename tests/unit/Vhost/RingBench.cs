@@ -19,12 +19,12 @@ internal sealed class RingBench : IDisposable
 
     /// <param name="beside">Has the same core.</param>
     public RingBench(bool isPacked, bool hasEventIndex, int size = 64, bool tracksInflight = false,
-        int imageBytes = ImageBytes, RingBench? beside = null)
+        int imageBytes = ImageBytes, RingBench? beside = null, CoreBudgets? budgets = null)
     {
         Clock = beside?.Clock ?? new ManualClock();
         Reactor = beside?.Reactor
             ?? new Reactor(0, Clock, new Prng(3), new NullEventSource(), new BufferPool(FrontEndBuffers.Classes));
-        Budgets = beside?.Budgets ?? new CoreBudgets();
+        Budgets = beside?.Budgets ?? budgets ?? new CoreBudgets();
         Image = new MemoryImage(Reactor, imageBytes) { IsForGuests = true };
         Port = new BlkChannel(new BlkDevice("disk", imageBytes), Reactor, Budgets) { Image = Image };
         IsPacked = isPacked;

@@ -22,8 +22,12 @@ internal sealed partial class ImageClient
     {
         if (image.Encryption is not { } how)
         {
-            string? wrong = Options.Keys is null ? null : await Options.Keys.WhyNotPlainAsync(Reactor, Name);
-            return new ImageOpenResult(wrong is null ? Errno.None : Errno.NotPermitted, wrong ?? "");
+            (string? wrong, bool mayPass) = Options.Keys is null ? default
+                : await Options.Keys.WhyNotPlainAsync(Reactor, Name, deadline);
+            return new ImageOpenResult(wrong is null ? Errno.None : Errno.NotPermitted, wrong ?? "")
+            {
+                MayPass = mayPass,
+            };
         }
         if (how.Cipher != ImageCipherInfo.AesXts)
         {
@@ -36,10 +40,10 @@ internal sealed partial class ImageClient
         {
             (Errno status, ImageKeyRecord? slots, string text) = await _authority.KeysAsync(image.Id, deadline);
             if (slots is null) { return new ImageOpenResult(status, text); }
-            UnlockResult unlocked = await keys.UnlockAsync(Reactor, Name, image, slots);
+            UnlockResult unlocked = await keys.UnlockAsync(Reactor, Name, image, slots, deadline);
             if (unlocked.Key is null)
             {
-                return new ImageOpenResult(Errno.NotPermitted, unlocked.Text) { MayPass = unlocked.IsOfProgram };
+                return new ImageOpenResult(Errno.NotPermitted, unlocked.Text) { MayPass = unlocked.MayPass };
             }
             _key = unlocked.Key;
         }

@@ -11,6 +11,6 @@ internal readonly record struct ImageOpenResult(Errno Status, string Text)
 {
     public bool IsOk => Status == Errno.None;
 
-    /// <summary>True if a key program has failed or is late. Its next run may succeed.</summary>
+    /// <summary>True if a key program has failed or is late, or the place of keys hangs. That may pass.</summary>
     public bool MayPass { get; init; }
 }

@@ -49,7 +49,7 @@ internal static class FrontEndBuffers
     /// large for the next smaller one, and adds some buffers for arriving replies. Without those, the acknowledgements
     /// behind a reply, which free other buffers, could not arrive. When the budget is used up, each client may exceed
     /// it by its guaranteed share. The largest size has enough for 256 NBD connections or 128 virtual disks. With a
-    /// smaller budget, NBD takes fewer connections, and disks have smaller shares.</summary>
+    /// smaller budget, connections and disks have smaller shares.</summary>
     internal static (int Bytes, int Count)[] ClassesOf(long budgetBytes) =>
     [
         ((int)(4 * Units.KiB), (int)Math.Max(2048, Scale(8192, budgetBytes))),

@@ -71,6 +71,31 @@ public sealed class MonAuthTests
         return reply;
     }
 
+    [Fact]
+    public void Only_a_key_that_manages_a_subsystem_offers_another_image_under_its_nqn()
+    {
+        const string Nqn = "nqn.2026-01.org.example:theirs";
+        ulong own = _mon.CreateImage("own").ImageCreateResult.Id;
+        ulong theirs = _mon.CreateImage("theirs").ImageCreateResult.Id;
+        _ = _mon.Do(new() { SubsystemCreate = new() { Subsystem = Nqn } });
+        _ = _mon.Do(new() { NamespaceAdd = new() { Subsystem = Nqn, Pool = "vol", Image = "theirs" } });
+        _ = Mode(AuthMode.AuthOptional, "admin", key: 1);
+        _ = Add("tenant", 2, grants: [Write("vol", "own"), Write("vol", "theirs")]);
+        _ = Add("manager", 3, grants: new AuthGrantName { Level = AuthLevel.Manage, Pool = "vol" });
+        ControlStatus Offer(string nqn, ulong image) =>
+            _mon.Do(new() { ImageOffer = new() { Nqn = nqn, Image = image } }).Status;
+        bool IsReused() => _mon.Map.Fabrics.Subsystems.Single().Namespaces[0].IsReused;
+        As("tenant", 2);
+        Assert.Equal(ControlStatus.StatusPermission, Offer(Nqn, own));
+        Assert.Equal((ControlStatus.StatusOk, ControlStatus.StatusOk), (Offer($"{Nqn}2", own), Offer(Nqn, theirs)));
+        Assert.False(IsReused());
+        foreach ((string name, byte key) in ((string, byte)[])[("manager", 3), ("admin", 1)])
+        {
+            As(name, key);
+            Assert.Equal((ControlStatus.StatusOk, true), (Offer(Nqn, own), IsReused()));
+        }
+    }
+
     [Theory]
     [InlineData("*", true)]
     [InlineData("vol", false)]
