@@ -65,7 +65,7 @@ public sealed class VhostCommandTests
             cluster.Cli("image", "info", "vol/a", "--json").Json().GetProperty("size_bytes").GetInt64());
     }
 
-    [Fact]
+    [Needs("setpriv")]
     public void Who_cannot_reach_the_server_hears_why()
     {
         using TempDirectory folder = new();

@@ -27,7 +27,7 @@ unpack() {
     for name in bin sbin lib lib64; do mkdir -p "usr/$name" && ln -s "usr/$name" $name; done
     mkdir -p var/lib/dpkg/{info,updates,triggers} opt srv
     for package in "$work"/apt/archives/*.deb; do
-        dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink --exclude='./usr/share/doc/*' --exclude='./usr/share/locale/*' \
+        dpkg-deb --fsys-tarfile "$package" | tar -xp --keep-directory-symlink --exclude='./usr/share/doc/*' --exclude='./usr/share/locale/*' \
             --exclude='./usr/share/man/*' --exclude='./usr/lib/*/gconv/*' || exit 1
         dpkg-deb --field "$package" > "$work/fields"
         { cat "$work/fields"; printf 'Status: install ok installed\n\n'; } >> var/lib/dpkg/status

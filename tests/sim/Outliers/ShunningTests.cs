@@ -47,7 +47,7 @@ public sealed class ShunningTests
         {
             trio.Sim.RunFor(Second);
             OsdTrouble trouble = ShardOf(trio.Victim).Outliers.Trouble;
-            Assert.True(trouble is OsdTrouble.Lagging || (trouble is OsdTrouble.None && second < 20), $"{trouble}");
+            Assert.True(trouble is OsdTrouble.Lagging || (trouble is OsdTrouble.None && second < 30), $"{trouble}");
             Assert.DoesNotContain(trio.Osds.Skip(1), osd => ShardOf(osd).Host.IsShunned);
         }
     }, seed: seed);

@@ -65,7 +65,6 @@ internal sealed partial class PgRequests
             return;
         }
         _client.WaitLoggedNanos = now;
-        Reached.Mark("client: no known OSD serves a PG");
         _client.Options.Log?.Warn($"{_client.Name}: I/O waits, since no OSD that this client knows serves "
             + $"{Describe()}; if the PG has moved, only a monitor can tell where");
     }
