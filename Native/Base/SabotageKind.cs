@@ -207,7 +207,7 @@ internal enum SabotageKind
     /// <summary>An old copy's replica is deleted at once if its PG has moved, or has a newer incarnation.</summary>
     PassedCopyDeleted,
 
-    /// <summary>An OSD that was away deletes a replica that has moved, although its PG has lost its data since.</summary>
+    /// <summary>An OSD that was away deletes a replica that has moved, although its PG has lost its data.</summary>
     StaleReplicaDeleted,
 
     /// <summary>An OSD takes every position that a witness names for its own.</summary>

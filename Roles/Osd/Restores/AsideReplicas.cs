@@ -42,7 +42,7 @@ internal sealed class AsideReplicas(PgShard shard, Log log)
         }
     }
 
-    /// <summary>Keeps a replica that its PG has let go like one on an old copy, until the PG is known to work.</summary>
+    /// <summary>Keeps a replica that has moved away like one on an old copy, until its PG is known to work.</summary>
     public void SetStale(PgReplica pg)
     {
         Reached.Mark("osd: stale replica kept");
