@@ -56,8 +56,8 @@ internal sealed partial class PgReplica : IStateMachine
     /// <summary>Mark of a replica that is kept, but takes no part in its group; default = it has none.</summary>
     public AsideRecord Aside { get; set; }
 
-    /// <summary>True if a restored replica may be deleted once it is a member no more: it is given up, or this process
-    /// has seen it as a member, so that only a leader or the operator can have removed it.</summary>
+    /// <summary>True if the replica may be deleted once it is a member no more: it is given up, or it has been a
+    /// member since the boot, so that only a leader or the operator can have removed it.</summary>
     public bool MayGo { get; set; }
 
     /// <summary>True if the replica exists on this OSD's disk.</summary>

@@ -38,7 +38,9 @@ internal sealed class AsideReplicas(PgShard shard, Log log)
     {
         foreach (PgReplica pg in shard.Pgs)
         {
-            if (pg.Aside.Reason is PgAside.None) { Set(pg, PgAside.Restored); }
+            if (pg.Aside.Reason is not PgAside.None) { continue; }
+            pg.MayGo = false; // the machine may have been reverted with its memory
+            Set(pg, PgAside.Restored);
         }
     }
 

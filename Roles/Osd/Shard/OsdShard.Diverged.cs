@@ -41,7 +41,7 @@ internal sealed partial class OsdShard
             Reached.Mark("osd: replica kept until its voters have heard the word");
             (_awaitsVoters, group.IsLetGo) = (true, true);
         }
-        else if (takesPart && pg.Info is null && Copies.IsInDoubt(group)) { Copies.Aside.SetStale(pg); }
+        else if (takesPart && !pg.MayGo && Copies.IsInDoubt(group)) { Copies.Aside.SetStale(pg); }
         else
         {
             Drop(pg, why);
@@ -57,9 +57,7 @@ internal sealed partial class OsdShard
         bool isKept = _boots == 0 && !Copies.IsRemoved && !Sabotage.Is(SabotageKind.StaleMapTaken);
         if (pg.Aside.Reason is PgAside.Restored && info.State is not PgState.Creating)
         {
-            bool isMember = info.IsReported(OwnMember);
-            pg.MayGo |= isMember && HearsOfOwnBoot;
-            isKept = !Copies.AreMonitorsOld && !Copies.IsRemoved && (isMember || !pg.MayGo);
+            isKept = !Copies.AreMonitorsOld && !Copies.IsRemoved && (info.IsReported(OwnMember) || !pg.MayGo);
         }
         if (!isKept || Sabotage.Is(SabotageKind.PassedCopyDeleted)) { return false; }
         _ = _unsettled.Add(pg.Id);

@@ -74,6 +74,7 @@ internal sealed partial class OsdShard
             _ = _lost.Remove(info.Id);
             bool isOld = info.Changed.Value < pg.FollowedEpoch && !Sabotage.Is(SabotageKind.StaleMapTaken);
             if (isOld || info.Incarnation < pg.Group!.Config.Incarnation) { return; }
+            pg.MayGo |= HearsOfOwnBoot && info.IsReported(OwnMember);
             Copies.Aside.TakeDiscard(pg, info);
             if (info.Incarnation > pg.Group.Config.Incarnation)
             {

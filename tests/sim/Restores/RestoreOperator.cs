@@ -87,7 +87,7 @@ internal sealed class RestoreOperator
     {
         OsdId id = new(osd.Id!.Value);
         _ = _admin.Command("osd out", new ControlRequest { OsdMark = new OsdMarkRequest { Ids = { id.Value } } });
-        bool HasLeft() => _admin.Map.Pgs.All(pg => pg.Holders.All(member => member.Osd != id));
+        bool HasLeft() => _admin.Map.Pgs.Any() && !_admin.Map.Pgs.Any(pg => pg.Has(id));
         if (!_cluster.World.RunUntil(HasLeft, 120 * Units.NanosPerSecond))
         {
             throw new SimFailure($"osd.{id.Value} is out, and stays a member");
