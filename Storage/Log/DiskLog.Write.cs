@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -49,6 +50,9 @@ internal sealed partial class DiskLog
 
     /// <summary>None as long as every write has succeeded.</summary>
     public Errno Failure => _failure;
+
+    /// <summary>Called once when the log has failed, also by a write that has no listener.</summary>
+    public Action<Errno>? OnFailed { get; set; }
 
     /// <summary>Group commit: hands the gathered records to the device. If enough is in flight, the log keeps
     /// gathering.</summary>
@@ -214,6 +218,7 @@ internal sealed partial class DiskLog
         _open?.TellFailed(status);
         _durable.OnProgress();
         TellRoom();
+        OnFailed?.Invoke(status);
     }
 
     private void TellRoom()

@@ -38,6 +38,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         Reactor = reactor;
         Transport = transport;
         DiskLog = log;
+        log.OnFailed = OnLogFailed;
         Kv = kv;
         _replay = replay;
         Options = options;

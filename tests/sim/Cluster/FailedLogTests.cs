@@ -1,0 +1,28 @@
+using Fastblock.Native.Base;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Restores;
+using Fastblock.Storage.Label;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Cluster;
+
+/// <summary>Goal: a shard whose log has failed says so, whichever write has met the error.</summary>
+public sealed class FailedLogTests
+{
+    [Fact]
+    public void A_failed_write_that_no_group_waits_for_ends_the_shard()
+    {
+        using OneShard world = new(seed: 1);
+        world.Start();
+        world.PutPool();
+        world.Sim.RunFor(5 * Units.NanosPerSecond);
+        Errno told = Errno.None;
+        world.Shard!.Host.OnFailed = status => told = status;
+
+        world.Disk.Faults.ErrorPerMillion = 1_000_000;
+        world.Do(shard => new PeerPositions(shard).Remember(new NodeId(1), new LogPosition(0, 1, 1)));
+        world.Sim.RunFor(Units.NanosPerSecond);
+
+        Assert.Equal(Errno.Io, told);
+    }
+}
