@@ -98,6 +98,11 @@ pack() {
     (cd "$root" && find . | cpio --create --format=newc --quiet --owner=0:0) > "$work/initrd" || exit 1
 }
 
+# The guest counts the host's time stamps. It is told their rate: measured on a busy host, its clock can run three times too fast.
+clock_option() {
+    [ "$(uname -m)" != x86_64 ] || awk '/^bogomips/ { printf "tsc_early_khz=%d", $3 * 500; exit }' /proc/cpuinfo
+}
+
 # boot CONSOLE [QEMU OPTION...]: starts it; $qemu is its pid. Two CPUs, since the servers poll; the clock is trusted and the kernel's own tests are off:
 # emulation is slow enough.
 boot() {
@@ -105,7 +110,7 @@ boot() {
     shift
     qemu-system-x86_64 -machine q35 -accel tcg,thread=multi -cpu max -smp 2 -nodefaults -no-user-config -display none \
         -kernel "$kernel/vmlinuz" -initrd "$work/initrd" \
-        -append "console=ttyS0 quiet panic=-1 mitigations=off tsc=reliable no_timer_check random.trust_cpu=on cryptomgr.notests audit=0 ${kernel_options:-}" \
+        -append "console=ttyS0 quiet panic=-1 mitigations=off tsc=reliable no_timer_check random.trust_cpu=on cryptomgr.notests audit=0 $(clock_option) ${kernel_options:-}" \
         -chardev "file,id=console,path=$console,append=on" -serial chardev:console "$@" >> "$work/qemu" 2>&1 &
     qemu=$!
 }
