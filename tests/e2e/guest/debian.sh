@@ -27,7 +27,7 @@ unpack() {
     for name in bin sbin lib lib64; do mkdir -p "usr/$name" && ln -s "usr/$name" $name; done
     mkdir -p var/lib/dpkg/{info,updates,triggers} opt srv
     for package in "$work"/apt/archives/*.deb; do
-        dpkg-deb --fsys-tarfile "$package" | tar -xp --keep-directory-symlink --exclude='./usr/share/doc/*' --exclude='./usr/share/locale/*' \
+        dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink --exclude='./usr/share/doc/*' --exclude='./usr/share/locale/*' \
             --exclude='./usr/share/man/*' --exclude='./usr/lib/*/gconv/*' || exit 1
         dpkg-deb --field "$package" > "$work/fields"
         { cat "$work/fields"; printf 'Status: install ok installed\n\n'; } >> var/lib/dpkg/status
@@ -35,6 +35,7 @@ unpack() {
         ! grep -q '^Multi-Arch: same' "$work/fields" || name=$name:amd64
         : > "var/lib/dpkg/info/$name.list"
     done
+    chmod 1777 tmp var/tmp # tar keeps these rights only for root
     echo 1 > var/lib/dpkg/info/format
     find . -mindepth 1 -maxdepth 4 -type d -printf '/%P\n' > var/lib/dpkg/info/base-files.list # so that no removal takes them
     rm -r var/run etc/selinux 2> /dev/null

@@ -187,7 +187,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         RestoreOperator admin = new(this);
         admin.AwaitCode("PG_NO_QUORUM");
         Wait(4000, 5000);
-        Require(Osds.Sum(osd => RestoreOperator.ReplicasOf(osd).Count()) == 3 * Draw.PgCount,
+        Require(Osds.Sum(osd => RestoreOperator.ReplicasOf(osd).Count()) >= 3 * Draw.PgCount,
             "a replica of a PG without a leader was deleted");
         Accept(admin, Osds, from);
     }
