@@ -44,7 +44,7 @@ internal sealed partial class RaftGroup
                 return false;
             }
             int at = IndexOf(_node.Leader);
-            return at >= 0 && _peers[at].IsReachable;
+            return at >= 0 && _peers[at].IsReachable && !_peers[at].Link.Condition.IsSilent;
         }
     }
 

@@ -66,6 +66,9 @@ internal static class FixedSeeds
     /// (docs/internals/pitfalls.md, "Log and replay").</summary>
     private static readonly ulong[] Found = [108, 120, 167, 187];
 
+    /// <summary>A seed of `halves` beyond the range: a follower hears its leader, and is not heard.</summary>
+    private const ulong UnheardFollower = 10201;
+
     private static readonly ConcurrentDictionary<(string Name, ulong Seed), Lazy<SimResult>> Results = new();
 
     public static IEnumerable<string> Names => Scenarios.Keys;
@@ -76,6 +79,7 @@ internal static class FixedSeeds
     public static IEnumerable<object[]> For(string name)
     {
         foreach (ulong seed in SimRunner.Seeds(1, Scenarios[name].Count)) { yield return [seed]; }
+        if (name == "halves" && !SimRunner.IsChosen) { yield return [UnheardFollower]; }
         if (name != "cluster" || SimRunner.IsChosen) { yield break; }
         foreach (ulong seed in Found) { yield return [seed]; }
     }
