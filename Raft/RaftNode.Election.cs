@@ -11,6 +11,12 @@ internal sealed partial class RaftNode
     /// percent of an election timeout.</summary>
     private const int PreferredPercent = 15;
 
+    /// <summary>Longest delay of a campaign that a slow device causes.</summary>
+    private const long MaxSpreadNanos = 10 * Units.NanosPerSecond;
+
+    /// <summary>Time at which the newest term or vote went to the device.</summary>
+    private long _savingSince;
+
     /// <summary>Time at which this node itself last heard from its leader, merged heartbeats aside, or
     /// long.MinValue.</summary>
     private long _heardAt = long.MinValue;
@@ -23,6 +29,10 @@ internal sealed partial class RaftNode
     /// election.</summary>
     private bool _checking;
     private long _heardWhenArmed;
+
+    /// <summary>True while a pre-candidate still counts the votes of its campaign in this term. A voter's disk may
+    /// take longer than a whole election time to store a vote.</summary>
+    private bool _takesLateVotes;
 
     private NodeId _preferred;
     private bool _needsState;
@@ -138,7 +148,8 @@ internal sealed partial class RaftNode
             ArmCheck(heard);
             return;
         }
-        if (!MayCampaign)
+        // A node that has not even stored its last vote would only spoil the election that it voted in.
+        if (!MayCampaign || !IsHardStateDurable)
         {
             ForgetLeader(effects);
             _deadline = now + _electionTimeout;
@@ -163,11 +174,12 @@ internal sealed partial class RaftNode
     private void PreCampaign(long now, Effects effects)
     {
         ForgetLeader(effects);
+        _takesLateVotes = _role == RaftRole.Candidate || (_role == RaftRole.PreCandidate && _takesLateVotes);
         _role = RaftRole.PreCandidate;
-        ClearGrants();
+        foreach (Progress peer in _peers) { peer.HasPreVoted = false; }
         _checking = false;
         _deadline = now + (_electionTimeout / 4) + _prng.Between(0, _electionTimeout / 2);
-        if (Wins())
+        if (Wins(preVote: true))
         {
             Campaign(transfer: false, now, effects);
             return;
@@ -181,9 +193,9 @@ internal sealed partial class RaftNode
         _role = RaftRole.Candidate;
         _term = _term.Next;
         _vote = _self;
-        ClearGrants();
+        foreach (Progress peer in _peers) { peer.HasVoted = false; }
         _matched = default;
-        SaveHardState(effects);
+        SaveHardState(now, effects);
         _checking = false;
         _deadline = now + (_electionTimeout / 2) + _prng.Between(0, _electionTimeout / 2);
         effects.LeadershipChanged = true;
@@ -218,7 +230,7 @@ internal sealed partial class RaftNode
             if (_vote != request.From)
             {
                 _vote = request.From;
-                SaveHardState(effects);
+                SaveHardState(now, effects);
             }
             if (_role != RaftRole.Follower) { _role = RaftRole.Follower; }
             ArmElection(now);
@@ -241,14 +253,14 @@ internal sealed partial class RaftNode
     private void OnPreVoteReply(in RaftMessage reply, long now, Effects effects)
     {
         if (_role != RaftRole.PreCandidate || reply.Is(MessageFlags.Reject) || reply.Term != _term.Next) { return; }
-        _peers[PeerIndex(reply.From)].Granted = true;
-        if (Wins()) { Campaign(transfer: false, now, effects); }
+        _peers[PeerIndex(reply.From)].HasPreVoted = true;
+        if (Wins(preVote: true)) { Campaign(transfer: false, now, effects); }
     }
 
     private void OnVoteReply(in RaftMessage reply, long now, Effects effects)
     {
-        if (_role != RaftRole.Candidate || reply.Is(MessageFlags.Reject)) { return; }
-        _peers[PeerIndex(reply.From)].Granted = true;
+        if (!TakesVotes || reply.Is(MessageFlags.Reject)) { return; }
+        _peers[PeerIndex(reply.From)].HasVoted = true;
         CountVotes(now, effects);
     }
 
@@ -267,24 +279,36 @@ internal sealed partial class RaftNode
         Campaign(transfer: true, now, effects);
     }
 
+    private bool TakesVotes => _role == RaftRole.Candidate || (_role == RaftRole.PreCandidate && _takesLateVotes);
+
+    /// <summary>Lets the election go on now that this node's vote is stored and sent.</summary>
+    private void OnVoteDurable(long now, Effects effects)
+    {
+        if (_role == RaftRole.Leader || _isSuspended) { return; }
+        // Others learn of a campaign only once it is stored. So the next ones must lie further apart than that takes.
+        long least = _electionTimeout / 4, took = now - _savingSince;
+        long spread = took > least ? _prng.Between(0, Math.Min(4 * took, MaxSpreadNanos)) : 0;
+        if (!_checking) { _deadline = Math.Max(_deadline, now + least + spread); }
+        CountVotes(now, effects);
+    }
+
     private void CountVotes(long now, Effects effects)
     {
         // This node's own vote counts like any other: once it is durable.
-        if (_role == RaftRole.Candidate && IsHardStateDurable && Wins()) { BecomeLeader(now, effects); }
+        if (TakesVotes && IsHardStateDurable && Wins(preVote: false)) { BecomeLeader(now, effects); }
     }
 
     /// <summary>True if the configuration's majority has granted its vote, this node included.</summary>
-    private bool Wins()
+    private bool Wins(bool preVote)
     {
         ReadOnlySpan<NodeId> all = _members.All;
         Span<long> values = stackalloc long[all.Length];
-        int peer = 0;
-        for (int i = 0; i < all.Length; i++) { values[i] = all[i] == _self || _peers[peer++].Granted ? 1 : 0; }
+        int next = 0;
+        for (int i = 0; i < all.Length; i++)
+        {
+            Progress? peer = all[i] == _self ? null : _peers[next++];
+            values[i] = peer is null || (preVote ? peer.HasPreVoted : peer.HasVoted) ? 1 : 0;
+        }
         return MajorityOf(values, own: 1, SabotageKind.ElectByIncomingOnly) > 0;
-    }
-
-    private void ClearGrants()
-    {
-        foreach (Progress peer in _peers) { peer.Granted = false; }
     }
 }

@@ -153,11 +153,13 @@ internal sealed partial class RaftNode
             Deny(in message, effects);
             return;
         }
+        bool isRepeated = previous + (ulong)entries.Length <= _matched;
         _matched = LogIndex.Max(_matched, LogIndex.Min(previous + (ulong)entries.Length, _log.LastIndex));
         _leaderCommit = LogIndex.Max(_leaderCommit, message.Commit);
         FollowCommit(effects);
-        // New entries are acknowledged once they are durable. All else, durable entries included, is acknowledged now.
-        if (entries.IsEmpty || _durable >= _matched || Sabotage.Is(SabotageKind.AckBeforeDurable)) { _ackDue = true; }
+        // New entries are acknowledged once they are durable. All else is answered now: a new leader repeats its first
+        // entry, and must not take a slow device for a follower that is gone.
+        _ackDue |= entries.IsEmpty || isRepeated || _durable >= _matched || Sabotage.Is(SabotageKind.AckBeforeDurable);
         effects.SendDue = true;
     }
 

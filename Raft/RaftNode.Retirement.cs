@@ -22,6 +22,9 @@ internal sealed partial class RaftNode
     /// <summary>Stops this node from campaigning. It still votes and takes entries.</summary>
     public void Retire() => _isRetiring = true;
 
+    /// <summary>Lets a standstill of the log count only from a time on: until then the device is merely slow.</summary>
+    public void AllowStandstillUntil(long at) => _durableSeenAt = Math.Max(_durableSeenAt, at);
+
     /// <summary>Hands the leadership over if the log stands still. A device may take requests and finish none,
     /// without an error. Writes that a majority has without this node are still answered. But soon the log takes
     /// nothing more, and reads of the latest writes wait.</summary>

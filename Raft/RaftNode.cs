@@ -216,7 +216,7 @@ internal sealed partial class RaftNode
         Invariant.Require(version <= _hardVersion);
         _durableHardVersion = version;
         while (!_held.IsEmpty && _held[0].Version <= version) { effects.Messages.PushBack(_held.PopFront().Message); }
-        if (_role == RaftRole.Candidate && IsHardStateDurable) { CountVotes(now, effects); }
+        if (IsHardStateDurable) { OnVoteDurable(now, effects); }
         if (_ackDue) { effects.SendDue = true; }
     }
 
@@ -349,7 +349,7 @@ internal sealed partial class RaftNode
         {
             _term = term;
             _vote = NodeId.None;
-            SaveHardState(effects);
+            SaveHardState(now, effects);
         }
         if (changed)
         {
@@ -365,8 +365,9 @@ internal sealed partial class RaftNode
         ArmElection(now);
     }
 
-    private void SaveHardState(Effects effects)
+    private void SaveHardState(long now, Effects effects)
     {
+        _savingSince = now;
         _hardVersion++;
         if (Sabotage.Is(SabotageKind.VoteNotPersisted))
         {

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
@@ -64,11 +65,23 @@ internal sealed partial class PgPlanner(MonFacts facts)
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (pg.State is not PgState.Active || facts.LeaderStat(pg) is not { Membership: { } record }) { continue; }
+            if (pg.State is not PgState.Active || ReportedMembership(pg) is not { } record) { continue; }
             if (!PgMembership.TryRead(record, out PgMembership reported) || !IsNewer(reported, pg)) { continue; }
             changes.Put(pg with { Reported = reported });
             if (--left == 0) { return; }
         }
+    }
+
+    /// <summary>Returns the configuration that the PG's leader reports. If the map does not name the leader, its
+    /// followers report in its place.</summary>
+    private PgMembershipRecord? ReportedMembership(PgInfo pg)
+    {
+        if (facts.LeaderStat(pg) is { } leader) { return leader.Membership; }
+        foreach (PgMember member in pg.Holders)
+        {
+            if (facts.StatOf(pg, member) is { Role: PgRole.Follower, Membership: { } record }) { return record; }
+        }
+        return null;
     }
 
     /// <summary>True if the reported configuration is newer than the map's. Configurations of one PG are ordered by

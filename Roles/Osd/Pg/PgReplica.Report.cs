@@ -83,6 +83,7 @@ internal sealed partial class PgReplica
         PgMember self = new(_shard.Identity.Id, _shard.Identity.Device);
         always |= Aside.Reason is PgAside.Restored && record is not null
             && (record.Incarnation > Group.Config.Incarnation || !record.IsReported(self));
+        always |= FollowsStranger;
         (PgAside, ulong) aside = Aside.Reason is PgAside.None ? default : (Aside.Reason, lostAt);
         if (!always && now == _reported && health == _reportedHealth && aside == _reportedAside) { return null; }
         _reportedAside = aside;
@@ -142,11 +143,17 @@ internal sealed partial class PgReplica
 
     private bool IsMoving => Group!.IsRecovering || Info is { IsSettled: false };
 
-    /// <summary>Leader: returns the newest committed configuration if the map does not have it yet.</summary>
+    /// <summary>True if this replica follows an OSD that the map does not name for the PG. The monitors take no report
+    /// from that leader. This happens when 'mon recover' has gone back to a map from before a move.</summary>
+    private bool FollowsStranger =>
+        Role is PgRole.Follower && Info is { } info && !info.Has(new OsdId(Group!.LeaderHint.Value));
+
+    /// <summary>Returns the newest committed configuration if the map does not have it yet, and this replica is the
+    /// one to report it.</summary>
     private PgMembershipRecord? NewMembership()
     {
         ulong index = Group!.CommittedMembersIndex.Value;
-        if (!IsServing || Info is null || index <= (Info.Reported?.Index ?? 0)) { return null; }
+        if (!(IsServing || FollowsStranger) || Info is null || index <= (Info.Reported?.Index ?? 0)) { return null; }
         RaftMembers members = Group.CommittedMembers;
         PgMembership membership = new(Group.Term.Value, index)
         {

@@ -113,6 +113,7 @@ internal sealed partial class RaftGroup
     {
         if (_isClosed) { return; }
         Effects effects = BeginStep();
+        _node.AllowStandstillUntil(_host.LogDueAt);
         _node.OnTimer(now, effects);
         EndStep(effects);
         if (_target is not null && !_isTargetReached && _node.IsLeader) { _host.MarkReady(this); }

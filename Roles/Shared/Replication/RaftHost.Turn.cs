@@ -10,6 +10,11 @@ namespace Fastblock.Roles.Shared.Replication;
 // What drives the groups: turns of the reactor, durable log records, timers, and requests from the log's cleaner.
 internal sealed partial class RaftHost
 {
+    /// <summary>Longest wait for the log that still counts as the pace of a slow device.</summary>
+    private const long MaxLogPaceNanos = 4 * Units.NanosPerSecond;
+
+    private long _notesWaitSince;
+
     /// <summary>Maximum time that the cleaner waits for a role to persist the entries of a segment.
     /// After that it copies them.</summary>
     private const long ReleaseWaitNanos = 200 * Units.NanosPerMilli;
@@ -102,6 +107,7 @@ internal sealed partial class RaftHost
     internal void AddNote(in LogNote note)
     {
         Invariant.Require(_notes.IsEmpty || _notes[_notes.Count - 1].Sequence <= note.Sequence);
+        if (_notes.IsEmpty) { _notesWaitSince = Reactor.NowNanos; }
         _notes.PushBack(note);
     }
 
@@ -120,9 +126,14 @@ internal sealed partial class RaftHost
         }
     }
 
+    /// <summary>Time by which the log's next write should be durable, judged by its last one.</summary>
+    internal long LogDueAt { get; private set; } = long.MinValue;
+
     public void OnLogDurable(ulong sequence)
     {
         if (Failure != Errno.None) { return; }
+        long now = Reactor.NowNanos, took = _notes.IsEmpty ? 0 : now - _notesWaitSince;
+        (LogDueAt, _notesWaitSince) = (now + Math.Min(2 * took, MaxLogPaceNanos), now);
         (bool hasEntry, bool hasVote) = (false, false);
         while (!_notes.IsEmpty && _notes[0].Sequence <= sequence)
         {

@@ -62,12 +62,13 @@ internal static class FixedSeeds
         ["monitors"] = new Entry(12, world => new MonitorScenario(world)),
     };
 
-    /// <summary>Cluster seeds beyond the range: their logs are full while the cleaner works
-    /// (docs/internals/pitfalls.md, "Log and replay").</summary>
-    private static readonly ulong[] Found = [108, 120, 167, 187];
-
-    /// <summary>A seed of `halves` beyond the range: a follower hears its leader, and is not heard.</summary>
-    private const ulong UnheardFollower = 10201;
+    /// <summary>Seeds beyond the ranges that reach rare cases.</summary>
+    private static readonly Dictionary<string, ulong[]> Found = new()
+    {
+        ["cluster"] = [108, 120, 167, 187], // logs are full while the cleaner works
+        ["halves"] = [10201, 10598], // a follower that is not heard; a leader's entry waits behind others
+        ["restores"] = [10996], // the recovered map does not name a PG's leader
+    };
 
     private static readonly ConcurrentDictionary<(string Name, ulong Seed), Lazy<SimResult>> Results = new();
 
@@ -79,9 +80,8 @@ internal static class FixedSeeds
     public static IEnumerable<object[]> For(string name)
     {
         foreach (ulong seed in SimRunner.Seeds(1, Scenarios[name].Count)) { yield return [seed]; }
-        if (name == "halves" && !SimRunner.IsChosen) { yield return [UnheardFollower]; }
-        if (name != "cluster" || SimRunner.IsChosen) { yield break; }
-        foreach (ulong seed in Found) { yield return [seed]; }
+        if (SimRunner.IsChosen) { yield break; }
+        foreach (ulong seed in Found.GetValueOrDefault(name, [])) { yield return [seed]; }
     }
 
     /// <summary>Runs a seed, unless that was done; throws with the full report when it fails.</summary>

@@ -199,6 +199,14 @@ public sealed class RaftClusterTests(ITestOutputHelper output)
             leader = net.Elect();
         }
         net.Run(500);
+        // The preferred leader may just have taken over: its first commit travels with the next heartbeat.
+        Term term;
+        do
+        {
+            term = net.Elect().Node.Term;
+            net.Run(100);
+        }
+        while (net.Elect().Node.Term != term);
         net.CheckLogs();
         leader = net.Elect();
         Assert.True(leader.Node.Members.IsSame(target) && !leader.Node.IsChanging,
@@ -207,7 +215,7 @@ public sealed class RaftClusterTests(ITestOutputHelper output)
         {
             if (!target.IsMember(peer.Id)) { continue; }
             Assert.True(peer.Node.Members.IsSame(target));
-            Assert.Equal(leader.Node.Log.LastIndex, peer.Node.Commit);
+            Assert.True(leader.Node.Log.LastIndex == peer.Node.Commit, $"a commit is behind{net.State()}");
             Assert.Equal(leader.Log, peer.Log);
             Assert.Equal(0, peer.Violations);
         }

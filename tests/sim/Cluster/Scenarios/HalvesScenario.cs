@@ -226,8 +226,18 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
         Require(!health.Items.Any(item => item.Code.StartsWith("OSD_", StringComparison.Ordinal)),
             $"an OSD is blamed: {health}");
         Require(Terms().All(pg => pg.Value == before[pg.Key]), $"a leadership has moved{State()}");
+        if (_fault == HalfFault.AllSlow && Prng.Below(2) == 0) { RequireElections(); }
         _isIdle = true; // the devices do not all finish their last slow requests at one moment
         World.RunFor(4 * nanos);
+    }
+
+    /// <summary>Slow devices still elect leaders, although storing a vote outlasts the election time.</summary>
+    private void RequireElections()
+    {
+        _victim.Host.Kill();
+        Await("all PGs to have a leader", () => _admin.Map.Pgs.All(pg => Osds.Any(osd => osd != _victim
+            && osd.Server!.Shards.Any(shard => shard.Host.FindGroup(pg.Id) is { IsReady: true }))), 60 * Second);
+        _victim.Start();
     }
 
     private void Relapse()
