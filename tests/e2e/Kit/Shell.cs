@@ -63,12 +63,13 @@ internal static class Shell
     }
 
     /// <summary>Waits until something holds; never for a fixed time.</summary>
-    public static void Until(string what, Func<bool> reached)
+    /// <param name="state">Describes what is there instead, for the failure.</param>
+    public static void Until(string what, Func<bool> reached, Func<string>? state = null)
     {
         Stopwatch watch = Stopwatch.StartNew();
         while (!reached())
         {
-            Assert.True(watch.Elapsed < TimeMax, $"waited {TimeMax} for {what}");
+            if (watch.Elapsed >= TimeMax) { Assert.Fail($"waited {TimeMax} for {what}\n{state?.Invoke()}"); }
             Thread.Sleep(20);
         }
     }

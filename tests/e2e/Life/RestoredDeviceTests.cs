@@ -38,9 +38,13 @@ public sealed class RestoredDeviceTests
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "2");
         string newest = CopyWriteAndPutBack(cluster, ["mon.0", "osd.0", "osd.1"], out Faults.Dead third);
         Assert.NotEqual(newest, Read(cluster));
+        // Until the monitor has heard that the copies serve, they may still give way to the third OSD.
+        Shell.Until("the copies to report", () => cluster.HealthCodes() is var codes && codes.Contains("OSD_DOWN")
+            && codes.Contains("PG_DEGRADED") && !codes.Contains("PG_INACTIVE"));
         third.Restart();
         Shell.Until("the monitor to take the newer map",
-            () => cluster.Cli("mon", "recover").Code == 0 && cluster.HealthCodes().Contains("PG_DIVERGED"));
+            () => cluster.Cli("mon", "recover").Code == 0 && cluster.HealthCodes().Contains("PG_DIVERGED"),
+            () => cluster.Cli("mon", "recover").Error + cluster.Cli("health").Output + cluster.Logs());
         Shell.Until("both PGs to be shown", () => cluster.Cli("pg", "recover", "--all", "--discard").Output
             .Split("would give up what only osd.2 has").Length == 3);
         Shell.Until("a choice to be asked for", () => Recover(cluster).Output
