@@ -77,11 +77,16 @@ internal sealed partial class PgPlanner(MonFacts facts)
     private PgMembershipRecord? ReportedMembership(PgInfo pg)
     {
         if (facts.LeaderStat(pg) is { } leader) { return leader.Membership; }
+        PgMembershipRecord? newest = null;
         foreach (PgMember member in pg.Holders)
         {
-            if (facts.StatOf(pg, member) is { Role: PgRole.Follower, Membership: { } record }) { return record; }
+            if (facts.StatOf(pg, member) is { Role: PgRole.Follower, Membership: { } record }
+                && record.Index > (newest?.Index ?? 0))
+            {
+                newest = record;
+            }
         }
-        return null;
+        return newest;
     }
 
     /// <summary>True if the reported configuration is newer than the map's. Configurations of one PG are ordered by

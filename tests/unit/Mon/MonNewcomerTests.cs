@@ -74,6 +74,21 @@ public sealed class MonNewcomerTests
             mon.Map.Pgs.Single().Voters.Select(member => member.Osd.Value).Order());
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Without_a_known_leader_the_newest_report_of_a_follower_counts(uint ahead)
+    {
+        foreach (uint osd in (uint[])[0, 1, 2])
+        {
+            PgMembership seen = new(1, osd == ahead ? 9u : 7u) { Voters = Members([0, 1, 2]) };
+            Report(osd, stat => (stat.Role, stat.Membership) = (PgRole.Follower, seen.ToRecord()));
+        }
+        _mon.Tick();
+        Assert.Equal(9u, Pg.Reported!.Index);
+    }
+
     private void RequireTarget(params uint[] osds)
     {
         _mon.Tick();
