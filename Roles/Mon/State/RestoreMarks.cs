@@ -58,7 +58,7 @@ internal sealed class RestoreMarks(MonFacts facts)
             _ = _replicas.Remove((id, osd));
             if (!facts.Map.TryGetPg(new PgId(id), out PgInfo? pg)
                 || !facts.Map.TryGetOsd(new OsdId(osd), out OsdInfo? holder)
-                || Follow(pg, new PgMember(holder.Id, holder.Device), stat) is not { } diverged)
+                || (Follow(pg, new PgMember(holder.Id, holder.Device), stat) ?? GiveUpSilent(pg)) is not { } diverged)
             {
                 continue;
             }
@@ -81,6 +81,19 @@ internal sealed class RestoreMarks(MonFacts facts)
     private bool WorksWithout(PgInfo pg, OsdId osd) =>
         facts.LeaderStat(pg, out OsdId leader)?.MembersSeen.Count >= pg.Majority
         && facts.OsdReports.Of(leader).StatsNanos >= facts.OsdReports.Of(osd).BootedNanos + ProofNanos;
+
+    /// <summary>Gives up the spare replicas of OSDs that are down: these report no more, and could not be
+    /// removed.</summary>
+    /// <returns>The PG's listed replicas; null = they are the same.</returns>
+    private List<DivergedReplica>? GiveUpSilent(PgInfo pg)
+    {
+        List<DivergedReplica> replicas = [.. pg.Diverged];
+        int at = replicas.FindIndex(known => known is { IsRestored: true, IsDiscarded: false }
+            && !facts.IsUp(known.Member) && WorksWithout(pg, known.Member.Osd));
+        if (at < 0) { return null; }
+        replicas[at] = replicas[at] with { IsDiscarded = true };
+        return replicas;
+    }
 
     /// <returns>The PG's listed replicas after a member's report; null = they are the same.</returns>
     private List<DivergedReplica>? Follow(PgInfo pg, PgMember member, PgStat stat)

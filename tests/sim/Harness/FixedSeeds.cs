@@ -68,6 +68,7 @@ internal static class FixedSeeds
         ["cluster"] = [108, 120, 167, 187], // logs are full while the cleaner works
         ["halves"] = [10201, 10598], // a follower that is not heard; a leader's entry waits behind others
         ["restores"] = [10996], // the recovered map does not name a PG's leader
+        ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
     };
 
     private static readonly ConcurrentDictionary<(string Name, ulong Seed), Lazy<SimResult>> Results = new();
