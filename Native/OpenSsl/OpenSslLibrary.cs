@@ -75,18 +75,8 @@ internal sealed unsafe class OpenSslLibrary
         bool isReady = missing is null
             && found.Keys.OPENSSL_init_crypto(KeyFunctions.OPENSSL_INIT_NO_ATEXIT, null) == 1;
         return missing is not null ? (null, $"this OpenSSL has no function {missing}: {Advice}")
-            : !isReady || !MakesKeys(found.Keys)
-                ? (null, "this OpenSSL makes no Ed25519 keys: is it in FIPS mode?") : (found, "");
-    }
-
-    /// <summary>True if this machine's settings of OpenSSL allow the kind of key that every node has.</summary>
-    private static bool MakesKeys(KeyFunctions api)
-    {
-        byte* secret = stackalloc byte[SigningKey.SecretBytes];
-        void* pair = api.EVP_PKEY_new_raw_private_key(KeyFunctions.EVP_PKEY_ED25519, null, secret,
-            SigningKey.SecretBytes);
-        if (pair is not null) { api.EVP_PKEY_free(pair); }
-        api.ERR_clear_error();
-        return pair is not null;
+            : !isReady ? (null, "this OpenSSL does not start: check its configuration")
+            : OpenSslProbe.FindForbidden(found, OpenSslProbe.Group) is { } forbidden
+                ? (null, $"this OpenSSL does not allow {forbidden}: FIPS mode is not supported") : (found, "");
     }
 }

@@ -20,9 +20,6 @@ internal sealed unsafe class TlsContexts
     /// changes.</summary>
     private const int Kept = 8;
 
-    private const int SSL_CTRL_SET_GROUPS_LIST = 92;
-    private const int SSL_CTRL_SET_SIGALGS_LIST = 98;
-
     private readonly List<(OwnKey Own, bool Seals, nint Context)> _contexts = [];
 
     /// <summary>Returns the settings for a key. They stay valid while connections use them.</summary>
@@ -51,12 +48,13 @@ internal sealed unsafe class TlsContexts
         _ = api.SSL_CTX_ctrl(context, TlsFunctions.SSL_CTRL_SET_SESS_CACHE_MODE, 0, null);
         _ = api.SSL_CTX_set_options(context, TlsFunctions.SSL_OP_NO_TICKET);
         _ = api.SSL_CTX_set_num_tickets(context, 0);
-        fixed (byte* suite = "TLS_AES_128_GCM_SHA256\0"u8, group = "X25519\0"u8, protocols = Protocols(seals),
-            signature = "ed25519\0"u8) // strangers cannot make this side check keys of other kinds, which may be slow
+        // One kind of signature: strangers cannot make this side check keys of other kinds, which may be slow.
+        fixed (byte* suite = OpenSslProbe.Suite, group = OpenSslProbe.Group, signature = OpenSslProbe.Signature,
+            protocols = Protocols(seals))
         {
             Invariant.Require(api.SSL_CTX_set_ciphersuites(context, suite) == 1
-                && api.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, group) == 1
-                && api.SSL_CTX_ctrl(context, SSL_CTRL_SET_SIGALGS_LIST, 0, signature) == 1
+                && api.SSL_CTX_ctrl(context, OpenSslProbe.SSL_CTRL_SET_GROUPS_LIST, 0, group) == 1
+                && api.SSL_CTX_ctrl(context, OpenSslProbe.SSL_CTRL_SET_SIGALGS_LIST, 0, signature) == 1
                 && api.SSL_CTX_set_alpn_protos(context, protocols, (uint)Protocols(seals).Length) == 0);
         }
         void* certificate = Certificate.Open(own.Certificate.Der), key = own.Key.Open();

@@ -57,7 +57,8 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     public FoundKey? Key => _state.Key;
 
     /// <summary>Text for the end of an error, which names the key file; empty = there is none to blame.</summary>
-    public string Blame => _state is { Key: { } key } ? $" (key file {key.Place}, of {key.File.Name})" : "";
+    public string Blame => _state is { Key: { } key } ? $" (key file {key.Place}, of {key.File.Name})"
+        : _state is { Missing: { } why } state ? $" (key file {state.Keys[0].Place} cannot be used: {why})" : "";
 
     /// <summary>Is called on a thread of its own when the key has changed.</summary>
     public Action<string>? Changed { get; set; }

@@ -123,6 +123,14 @@ public sealed class CryptographyTests
         Assert.Null(Certificate.TryRead(Encoding.ASCII.GetBytes("no certificate")));
     }
 
+    /// <summary>In FIPS mode, OpenSSL 3.5 knows X25519 as little as this group.</summary>
+    [Fact]
+    public void A_key_exchange_that_is_not_offered_is_found_before_the_first_handshake()
+    {
+        Assert.Equal("X25519", OpenSslProbe.FindForbidden(OpenSslLibrary.Api, "none\0"u8));
+        Assert.Equal("", OpenSslLibrary.TakeError());
+    }
+
     private static byte[] Repeated(byte value, int count)
     {
         byte[] bytes = new byte[count];
