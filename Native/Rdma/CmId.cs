@@ -10,8 +10,8 @@ internal unsafe struct CmId
     /// <summary>Port space of reliable connections.</summary>
     public const int ReliablePorts = 0x106;
 
-    /// <summary>An option of level 0.</summary>
-    public const int AckTimeoutOption = 3;
+    /// <summary>Options of level 0, each of one byte.</summary>
+    public const int TrafficClassOption = 0, AckTimeoutOption = 3;
 
     /// <summary>The ibv_context of the device; null while none is chosen.</summary>
     [FieldOffset(0)] public void* Context;

@@ -6,11 +6,7 @@ namespace Fastblock.Native.Rdma;
 [StructLayout(LayoutKind.Explicit, Size = 232)]
 internal struct DeviceLimits
 {
-    /// <summary>Bit of <see cref="Abilities"/>: a send may end a key of the peer.</summary>
-    public const uint MemoryExtensions = 1 << 21;
-
     [FieldOffset(112)] public int QueueEntries;
-    [FieldOffset(116)] public uint Abilities;
     [FieldOffset(120)] public int Segments;
     [FieldOffset(132)] public int CompletionEntries;
 

@@ -18,14 +18,16 @@ internal sealed unsafe class RdmaDevice
     /// <summary>Offset of the name in struct ibv_device, to which a context points first.</summary>
     private const int NameOffset = 24;
 
-    /// <summary>Offset of the number of interrupts in struct ibv_context.</summary>
-    private const int VectorsOffset = 272;
+    /// <summary>Offsets in struct ibv_context: the descriptor of asynchronous events, the number of
+    /// interrupts.</summary>
+    private const int EventsOffset = 268, VectorsOffset = 272;
 
     private readonly RdmaHub _hub;
     private readonly Dictionary<uint, RdmaEndpoint> _endpoints = [];
     private readonly List<RdmaMemory> _memory = [];
     private CompletionChannel* _channel;
     private ReadableWatch? _watch;
+    private ReadableWatch? _news; // of asynchronous events
     private int _freeCompletions;
     private bool _expectsEvent;
 
@@ -42,9 +44,6 @@ internal sealed unsafe class RdmaDevice
 
     /// <summary>Known once the device is open.</summary>
     public DeviceLimits Limits { get; private set; }
-
-    /// <summary>True if a send may end a key of the peer. Otherwise the peer does that itself.</summary>
-    public bool CanInvalidate => (Limits.Abilities & DeviceLimits.MemoryExtensions) != 0;
 
     public PoolKeys Pool { get; }
 
@@ -137,7 +136,11 @@ internal sealed unsafe class RdmaDevice
             && (_channel = Api.ibv_create_comp_channel(Context)) is not null
             && (Completions = Api.ibv_create_cq(Context, _freeCompletions, null, _channel, vector)) is not null
             && (_watch = ReadableWatch.TryCreate(_hub.Reactor, _channel->Fd, OnEvent)) is not null;
-        if (isOpen) { return null; }
+        if (isOpen)
+        {
+            _news = ReadableWatch.TryCreate(_hub.Reactor, *(int*)((byte*)Context + EventsOffset), OnNews);
+            return null;
+        }
         error = RdmaFunctions.LastError;
         Destroy();
         return Explain(error, "a completion queue");
@@ -146,7 +149,12 @@ internal sealed unsafe class RdmaDevice
     /// <summary>A slow call.</summary>
     internal RdmaMemory? TryRegister(byte* start, long bytes, bool isOwn, out string? whyNot)
     {
-        MemoryRegion* region = Api.ibv_reg_mr(Domain, start, (nuint)bytes, MemoryRegion.LocalWrite);
+        MemoryRegion* region =
+            Api.ibv_reg_mr(Domain, start, (nuint)bytes, MemoryRegion.LocalWrite | MemoryRegion.RelaxedOrdering);
+        if (region is null && RdmaFunctions.LastError is not Errno.NoMemory)
+        {
+            region = Api.ibv_reg_mr(Domain, start, (nuint)bytes, MemoryRegion.LocalWrite);
+        }
         whyNot = region is null ? Explain(RdmaFunctions.LastError, $"{bytes / Units.KiB} KiB of buffers") : null;
         if (region is null) { return null; }
         RdmaMemory memory = new(start, bytes, region, isOwn);
@@ -171,6 +179,7 @@ internal sealed unsafe class RdmaDevice
     internal void Add(uint queuePair, RdmaEndpoint endpoint)
     {
         _endpoints[queuePair] = endpoint;
+        if (!IsOpen) { _news?.Arm(); }
         IsOpen = true;
     }
 
@@ -187,6 +196,7 @@ internal sealed unsafe class RdmaDevice
         if (--Users > 0) { return false; }
         IsOpen = false;
         _watch?.Close();
+        _news?.Close();
         return true;
     }
 
@@ -222,7 +232,11 @@ internal sealed unsafe class RdmaDevice
     /// <summary>A slow call, after the last queue pair is destroyed.</summary>
     internal void Destroy()
     {
-        if (Users > 0) { _watch?.Abandon(); }
+        if (Users > 0)
+        {
+            _watch?.Abandon();
+            _news?.Abandon();
+        }
         if (SharedQueue is not null) { _ = Api.ibv_destroy_srq(SharedQueue); }
         while (_memory.Count > 0) { Free(_memory[^1]); }
         if (Completions is not null) { _ = Api.ibv_destroy_cq(Completions); }
@@ -233,6 +247,11 @@ internal sealed unsafe class RdmaDevice
             Api.Devices.ChangeUsers(-1);
         }
         SharedQueue = Completions = Domain = _channel = null;
+    }
+
+    private void OnNews()
+    {
+        if (_hub.DeviceEvents.Read(this)) { _news!.Arm(); }
     }
 
     private void OnEvent()

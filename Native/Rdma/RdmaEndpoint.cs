@@ -252,7 +252,10 @@ internal sealed unsafe class RdmaEndpoint : TimerEntry
             return failure;
         }
         Id = id;
-        return null;
+        // Before the route is resolved. The accepting side of RoCE and InfiniBand follows the request.
+        byte traffic = _hub.TrafficClass;
+        return traffic == 0 ? null
+            : Check(Api.rdma_set_option(id, 0, CmId.TrafficClassOption, &traffic, 1), "the traffic class is refused");
     }
 
     private string? Bind(IPEndPoint address)

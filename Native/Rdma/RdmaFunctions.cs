@@ -52,6 +52,14 @@ internal sealed unsafe class RdmaFunctions(Func<string, nint> find)
     public readonly delegate* unmanaged<int, byte*> ibv_wc_status_str =
         (delegate* unmanaged<int, byte*>)find("ibv_wc_status_str");
 
+    /// <summary>Context, event.</summary>
+    public readonly delegate* unmanaged<void*, DeviceEvent*, int> ibv_get_async_event =
+        (delegate* unmanaged<void*, DeviceEvent*, int>)find("ibv_get_async_event");
+    public readonly delegate* unmanaged<DeviceEvent*, void> ibv_ack_async_event =
+        (delegate* unmanaged<DeviceEvent*, void>)find("ibv_ack_async_event");
+    public readonly delegate* unmanaged<DeviceEventKind, byte*> ibv_event_type_str =
+        (delegate* unmanaged<DeviceEventKind, byte*>)find("ibv_event_type_str");
+
     /// <summary>Returns a struct whose only field is its descriptor.</summary>
     public readonly delegate* unmanaged<int*> rdma_create_event_channel =
         (delegate* unmanaged<int*>)find("rdma_create_event_channel");

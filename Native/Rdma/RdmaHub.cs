@@ -22,11 +22,13 @@ internal sealed unsafe class RdmaHub : IPoller, IDisposable
 
     /// <summary>Opens nothing yet. Must not be called from a poller.</summary>
     /// <param name="reactor">A reactor whose event source is an io_uring.</param>
+    /// <param name="log">Gets the events of devices.</param>
     /// <param name="functions">Null = those of the installed libraries.</param>
-    public RdmaHub(Reactor.Reactor reactor, RdmaFunctions? functions = null)
+    public RdmaHub(Reactor.Reactor reactor, Log log, RdmaFunctions? functions = null)
     {
         Reactor = reactor;
         Calls = new SlowCalls(reactor);
+        DeviceEvents = new DeviceEventLog(this, log);
         _api = functions;
         reactor.AddPoller(this);
     }
@@ -36,6 +38,9 @@ internal sealed unsafe class RdmaHub : IPoller, IDisposable
     /// <summary>Names of the devices that may be used, separated by commas; empty = all.</summary>
     public string AllowedDevices { get; init; } = "";
 
+    /// <summary>Traffic class of the connections that this side makes; 0 = the system chooses.</summary>
+    public byte TrafficClass { get; init; }
+
     /// <summary>The functions; known once an endpoint is ready.</summary>
     public RdmaFunctions Api => _api!;
 
@@ -43,6 +48,8 @@ internal sealed unsafe class RdmaHub : IPoller, IDisposable
 
     /// <summary>True if no endpoint and no device is open.</summary>
     public bool IsEmpty => _endpoints.Count == 0 && _devices.Count == 0;
+
+    internal DeviceEventLog DeviceEvents { get; }
 
     internal int* Channel { get; private set; }
 

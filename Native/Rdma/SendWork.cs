@@ -7,7 +7,7 @@ namespace Fastblock.Native.Rdma;
 internal unsafe struct SendWork
 {
     /// <summary>Values of <see cref="Opcode"/>.</summary>
-    public const int RdmaWrite = 0, Send = 2, RdmaRead = 4, SendAndInvalidate = 9;
+    public const int RdmaWrite = 0, Send = 2, RdmaRead = 4;
 
     /// <summary>Bit of <see cref="Flags"/>: a completion is wanted also on success.</summary>
     public const int Signaled = 2;
@@ -18,7 +18,6 @@ internal unsafe struct SendWork
     [FieldOffset(24)] public int SegmentCount;
     [FieldOffset(28)] public int Opcode;
     [FieldOffset(32)] public int Flags;
-    [FieldOffset(36)] public uint InvalidatedKey;
     [FieldOffset(40)] public ulong RemoteAddress;
     [FieldOffset(48)] public uint RemoteKey;
 }

@@ -22,7 +22,7 @@ internal sealed class RdmaLanes : IIterationHook, IDisposable
         Options = options;
         Troubles = new RdmaTroubles(reactor, options, Counters, log);
         if (options.Mode is RdmaMode.Off) { return; }
-        _hub = new RdmaHub(reactor, options.Functions) { AllowedDevices = options.Devices };
+        _hub = options.CreateHub(reactor, log);
         reactor.AddIterationHook(this, HookStage.Network);
     }
 

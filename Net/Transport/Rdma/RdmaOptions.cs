@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Rdma;
+using Fastblock.Native.Reactor;
 
 namespace Fastblock.Net.Transport.Rdma;
 
@@ -10,6 +11,9 @@ internal sealed class RdmaOptions
 
     /// <inheritdoc cref="RdmaHub.AllowedDevices"/>
     public string Devices { get; init; } = "";
+
+    /// <inheritdoc cref="RdmaHub.TrafficClass"/>
+    public byte TrafficClass { get; init; }
 
     /// <summary>Null = those of the installed libraries.</summary>
     public RdmaFunctions? Functions { get; init; }
@@ -30,4 +34,7 @@ internal sealed class RdmaOptions
     /// <summary>Time in which a lane has to be ready. The first one on a device waits until its slots are locked in
     /// memory.</summary>
     public long SetUpNanos { get; init; } = 10 * Units.NanosPerSecond;
+
+    public RdmaHub CreateHub(Reactor reactor, Log log) =>
+        new(reactor, log, Functions) { AllowedDevices = Devices, TrafficClass = TrafficClass };
 }

@@ -19,9 +19,7 @@ internal sealed unsafe partial class RdmaQueue
     private bool _isPaused;  // waits for the data of the next command, or for the verdict on a Connect
     private bool _isFetched; // that data is in the slot
 
-    // Of the command that is being taken.
-    private uint _key;
-    private bool _endsKey;
+    private uint _key; // of the command that is being taken
 
     protected override void Block() => _isBlocked = true;
 
@@ -88,7 +86,7 @@ internal sealed unsafe partial class RdmaQueue
         }
         if ((dataBytes == 0 ? Rent(in command) : TryRent(in command, dataBytes)) is not { } request) { return false; }
         if (dataBytes > 0) { data.CopyTo(request.Buffer!.Span(request.DataAt, dataBytes)); }
-        (request.HostKey, request.EndsHostKey, request.Status) = (_key, _endsKey, status);
+        (request.HostKey, request.Status) = (_key, status);
         Commands.Begin(request);
         return true;
     }
@@ -97,14 +95,13 @@ internal sealed unsafe partial class RdmaQueue
     /// <returns>Status with which the command fails; Success = none.</returns>
     private ushort Translate(ref NvmeCommand command)
     {
-        (_key, _endsKey) = (command.SglKey, false);
+        _key = command.SglKey;
         if (command.SglType is not (NvmeCommand.SglKeyed or NvmeCommand.SglKeyedOnce))
         {
             bool isSound = command.SglBytes == 0 || command is { SglType: NvmeCommand.SglInCapsule, Reads: false };
             return isSound ? NvmeStatus.Success : NvmeStatus.SglTypeInvalid;
         }
         command.SglBytes &= NvmeCommand.KeyedBytesMax;
-        _endsKey = command.SglType == NvmeCommand.SglKeyedOnce && command.SglBytes > 0;
         command.SglType = NvmeCommand.SglTransport;
         return command.SglAddress > ulong.MaxValue - command.SglBytes ? NvmeStatus.InvalidField : NvmeStatus.Success;
     }

@@ -27,7 +27,7 @@ internal sealed unsafe partial class RdmaQueue
 
     public override void Complete(NvmeRequest request, ushort status, ulong result = 0)
     {
-        Answer(request.Command.Cid, status, result, request.HostKey, request.EndsHostKey);
+        SendResponse(request.Command.Cid, status, result);
         Free(request);
     }
 
@@ -69,19 +69,16 @@ internal sealed unsafe partial class RdmaQueue
         Move(RdmaWork.Kind.Data, request, at, request.Buffer!, request.DataAt, request.DataBytes).Request = request;
     }
 
-    protected override void SendResponse(ushort cid, ushort status, ulong result) =>
-        Answer(cid, status, result, _key, _endsKey);
-
-    /// <summary>Returns the memory that a copy takes: at least a buffer.</summary>
-    private static int ChargeFor(int bytes) => Math.Max(bytes, Units.BlockBytes);
-
-    private void Answer(ushort cid, ushort status, ulong result, uint key, bool endsKey)
+    protected override void SendResponse(ushort cid, ushort status, ulong result)
     {
         if (IsGone) { return; }
         RdmaWork work = Add(RdmaWork.Kind.Answer);
-        (work.Cid, work.Status, work.Result, work.HostKey, work.EndsKey) = (cid, status, result, key, endsKey);
+        (work.Cid, work.Status, work.Result) = (cid, status, result);
         _unpostedAnswers++;
     }
+
+    /// <summary>Returns the memory that a copy takes: at least a buffer.</summary>
+    private static int ChargeFor(int bytes) => Math.Max(bytes, Units.BlockBytes);
 
     /// <param name="at">Offset within the command's data.</param>
     private RdmaWork Move(RdmaWork.Kind kind, NvmeRequest request, int at, PooledBuffer buffer, int offset, int bytes)
@@ -159,8 +156,8 @@ internal sealed unsafe partial class RdmaQueue
             NvmeCompletion.SizeBytes);
         NvmeCompletion.Write(new Span<byte>(segment->Address, segment->Length), work.Result, Head, queueId, work.Cid,
             work.Status);
-        send->Opcode = work.EndsKey && _endpoint.Device!.CanInvalidate ? SendWork.SendAndInvalidate : SendWork.Send;
-        send->InvalidatedKey = work.HostKey;
+        // The host invalidates its key itself. Broadcom's library announces sends that do so, and fails them.
+        send->Opcode = SendWork.Send;
         _unpostedAnswers--;
         return true;
     }

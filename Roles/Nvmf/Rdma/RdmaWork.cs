@@ -44,7 +44,6 @@ internal sealed class RdmaWork
     public uint HostKey;
 
     // Only for an answer.
-    public bool EndsKey;
     public ushort Cid;
     public ushort Status;
     public ulong Result;

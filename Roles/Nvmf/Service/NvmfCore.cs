@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Numerics;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
-using Fastblock.Native.Rdma;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nvmf.Paths;
@@ -19,7 +19,7 @@ internal sealed class NvmfCore : IDisposable
 
     private readonly ClientCore? _own; // the first one belongs to the command
 
-    private NvmfCore(ClusterSession session, ClientCore? own, int index, bool isShared, bool hasRdma)
+    private NvmfCore(ClusterSession session, ClientCore? own, int index, bool isShared, Log log, bool hasRdma)
     {
         _own = own;
         Reactor reactor = own?.Reactor ?? session.Reactor;
@@ -35,8 +35,7 @@ internal sealed class NvmfCore : IDisposable
         });
         Target = new TargetCore(reactor, index, Streams)
         {
-            Rdma = !hasRdma ? null
-                : new RdmaHub(reactor) { AllowedDevices = session.Config.Net.ToRdmaOptions().Devices },
+            Rdma = hasRdma ? session.Config.Net.ToRdmaOptions().CreateHub(reactor, log) : null,
         };
     }
 
@@ -49,7 +48,7 @@ internal sealed class NvmfCore : IDisposable
 
     /// <summary>Creates the cores of a mask, the first one last: threads that a bound thread creates would be bound,
     /// too.</summary>
-    public static List<NvmfCore> CreateAll(ClusterSession session, ulong mask, WaitStrategy poll, bool hasRdma)
+    public static List<NvmfCore> CreateAll(ClusterSession session, ulong mask, WaitStrategy poll, Log log, bool hasRdma)
     {
         List<NvmfCore> cores = [];
         int first = mask == 0 ? -1 : BitOperations.TrailingZeroCount(mask);
@@ -59,13 +58,13 @@ internal sealed class NvmfCore : IDisposable
             int index = cores.Count + 1;
             ClientCore own = new(session, BitOperations.TrailingZeroCount(left), $"nvmf-{index}", poll,
                 FrontEndBuffers.Classes);
-            NvmfCore core = new(session, own, index, isShared: true, hasRdma);
+            NvmfCore core = new(session, own, index, isShared: true, log, hasRdma);
             cores.Add(core);
             own.Start();
             core.Reactor.Post(new Posted(own.Mon.Start));
         }
         if (first >= 0) { _ = CoreSet.PinThisThread(first); }
-        cores.Insert(0, new NvmfCore(session, null, 0, isShared: cores.Count > 0, hasRdma));
+        cores.Insert(0, new NvmfCore(session, null, 0, isShared: cores.Count > 0, log, hasRdma));
         return cores;
     }
 

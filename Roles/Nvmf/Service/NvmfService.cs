@@ -66,7 +66,7 @@ internal sealed class NvmfService : IRunnable
         _session.ImageKeys.ServesManyImages = _options.Image is null;
         _session.ImageKeys.PatienceNanos = KeyAttempt.HungNanos; // then the health names the volume
         SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(await SubsystemForAsync(map, spec)) : null;
-        List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll,
+        List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll, log,
             hasRdma: _options.RdmaListen.Count > 0);
         _options.Reload.Follow(log, _session.MonNames,
             ("nvmf.poll", config => cores.ForEach(core => core.Reactor.Strategy = config.Nvmf.Poll)));

@@ -50,9 +50,6 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
     /// <summary>Over RDMA: key of the host's memory for the command's data.</summary>
     public uint HostKey { get; set; }
 
-    /// <summary>True if the answer invalidates that key.</summary>
-    public bool EndsHostKey { get; set; }
-
     /// <summary>I/Os that have not ended.</summary>
     public int IosInFlight { get; set; }
 

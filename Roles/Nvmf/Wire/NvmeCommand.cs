@@ -46,7 +46,7 @@ internal struct NvmeCommand
     /// <summary>Block of the host's memory that RDMA reaches by a key.</summary>
     public const byte SglKeyed = 0x40;
 
-    /// <summary>The same, and the answer invalidates the key.</summary>
+    /// <summary>The same, and the answer may invalidate the key.</summary>
     public const byte SglKeyedOnce = 0x4F;
 
     public const uint KeyedBytesMax = 0xFF_FFFF;

@@ -26,6 +26,9 @@ internal static class ConfigSchema
         ConfigKey.TextList("net", "rdma_devices",
             "RDMA devices that may be used, as 'rdma link' names them; none = all.",
             c => c.Net.RdmaDevices, (c, v) => c with { Net = c.Net with { RdmaDevices = v } }),
+        ConfigKey.Integer("net", "rdma_traffic_class",
+            "Traffic class of RDMA packets: four times the DSCP, plus the ECN bits; 0 = the system's.", 0, 255,
+            c => c.Net.RdmaTrafficClass, (c, v) => c with { Net = c.Net with { RdmaTrafficClass = (byte)v } }),
 
         ConfigKey.Text("mon", "device", "File or block device of the metadata store, made by 'fastblock mon mkfs'.",
             c => c.Mon.Device, (c, v) => c with { Mon = c.Mon with { Device = v } }),

@@ -12,5 +12,9 @@ internal sealed record NetConfig
     /// <summary>Names of the RDMA devices that may be used; empty = all.</summary>
     public IReadOnlyList<string> RdmaDevices { get; init; } = [];
 
-    public RdmaOptions ToRdmaOptions() => new() { Mode = Rdma, Devices = string.Join(',', RdmaDevices) };
+    /// <summary>Traffic class of connections over RDMA; 0 = the system chooses.</summary>
+    public byte RdmaTrafficClass { get; init; }
+
+    public RdmaOptions ToRdmaOptions() =>
+        new() { Mode = Rdma, Devices = string.Join(',', RdmaDevices), TrafficClass = RdmaTrafficClass };
 }

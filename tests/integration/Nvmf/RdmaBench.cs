@@ -40,15 +40,15 @@ internal sealed class RdmaBench : IVolumeBackend, IVolume, ILogOutput, IDisposab
 
     public RdmaBench()
     {
+        _log = new Log("nvmf", Clock, this);
         UringOptions options = new() { WithoutRegisteredBuffers = true };
         _rigs = [new(options, FrontEndBuffers.Classes, Clock), new(options, FrontEndBuffers.Classes, Clock),
             new(options, clock: Clock)];
         Cores = [.. _rigs[..2].Select((rig, index) =>
-            new TargetCore(rig.Reactor, index) { Rdma = new RdmaHub(rig.Reactor, Verbs.Functions) })];
+            new TargetCore(rig.Reactor, index) { Rdma = new RdmaHub(rig.Reactor, _log, Verbs.Functions) })];
         Images = [.. Cores.Select(core => new RamImage(core.Reactor, Data, new Prng(1)))];
-        HostHub = new RdmaHub(_rigs[2].Reactor, Verbs.Functions);
+        HostHub = new RdmaHub(_rigs[2].Reactor, _log, Verbs.Functions);
         _rigs[2].Reactor.AddPoller(Verbs);
-        _log = new Log("nvmf", Clock, this);
         Guid instance = Guid.NewGuid();
         MonClient mon = new(Cores[0].Reactor, new FakeCluster(),
             new MonClientOptions { Mons = [Ports[0].Address], Instance = instance }, new Prng(1));

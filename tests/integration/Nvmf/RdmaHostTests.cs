@@ -38,7 +38,6 @@ public sealed class RdmaHostTests : IDisposable
             Assert.True(data.AsSpan().SequenceEqual(_bench.Data.AsSpan(block * 512, data.Length)));
             Assert.Equal(data, host.Queues[1 - block % 2].Run(NvmeCommand.Read(1, block, blocks)).Ok().Received);
         }
-        Assert.Equal(0, _bench.Verbs.ExposedRegions); // each answer has ended its key
         _bench.AssertAtRest();
     }
 

@@ -97,9 +97,7 @@ public sealed class RdmaRuleTests : IDisposable
         Assert.Equal(WrongLength, StatusOf(false, 8, capsule => capsule[32] = 1));
         Assert.Equal(WrongType, StatusOf(false, 8, capsule => capsule[39] = 0x40));
         Assert.Equal(changes, _bench.Images[0].Changes);
-        int keys = _bench.Verbs.ExposedRegions;
         Assert.Equal(0, StatusOf(true, 16, capsule => capsule[39] = 0x40));
-        Assert.Equal(keys + 1, _bench.Verbs.ExposedRegions); // a key that is to stay
         _bench.AssertAtRest();
     }
 

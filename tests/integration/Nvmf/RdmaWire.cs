@@ -19,7 +19,7 @@ internal sealed unsafe class RdmaWire(RdmaBench bench) : IHostWire, IRdmaHandler
     private const ulong SendId = ulong.MaxValue;
 
     private readonly Queue<byte> _received = [];
-    private readonly Dictionary<ushort, (byte[] Memory, bool Reads)> _open = [];
+    private readonly Dictionary<ushort, (byte[] Memory, bool Reads, uint Key)> _open = [];
     private RdmaEndpoint? _endpoint;
     private RdmaMemory? _memory;
     private byte[] _greeting = [];
@@ -124,7 +124,8 @@ internal sealed unsafe class RdmaWire(RdmaBench bench) : IHostWire, IRdmaHandler
         new Span<byte>(AnswerAt((int)completion.Id).Address, AnswerBytes).CopyTo(answer.Header.AsSpan(8));
         if (TakesAnswers) { Post((int)completion.Id); }
         ushort id = answer.Get16(20);
-        if (_open.Remove(id, out (byte[] Memory, bool Reads) open) && open.Reads && answer.Get16(22) == 0)
+        if (_open.Remove(id, out (byte[] Memory, bool Reads, uint Key) open)) { bench.Verbs.Withdraw(open.Key); }
+        if (open.Reads && answer.Get16(22) == 0)
         {
             Deliver(HostPdu.Make(PduType.C2HData, 24, open.Memory, HostPdu.Last).Set16(8, id)
                 .Set32(16, (uint)open.Memory.Length));
@@ -140,11 +141,12 @@ internal sealed unsafe class RdmaWire(RdmaBench bench) : IHostWire, IRdmaHandler
         byte[] memory = GC.AllocateArray<byte>(bytes, pinned: true);
         memory.AsSpan().Fill(0xEE);
         data.CopyTo(memory);
-        _open[BinaryPrimitives.ReadUInt16LittleEndian(command.AsSpan(2))] = (memory, data.IsEmpty);
         fixed (byte* start = memory)
         {
+            uint key = bench.Verbs.Expose(start, bytes);
+            _open[BinaryPrimitives.ReadUInt16LittleEndian(command.AsSpan(2))] = (memory, data.IsEmpty, key);
             BinaryPrimitives.WriteUInt64LittleEndian(command.AsSpan(24), (ulong)start);
-            BinaryPrimitives.WriteUInt32LittleEndian(command.AsSpan(35), bench.Verbs.Expose(start, bytes));
+            BinaryPrimitives.WriteUInt32LittleEndian(command.AsSpan(35), key);
         }
     }
 

@@ -21,6 +21,9 @@ internal sealed unsafe partial class FakeVerbs
     /// <summary>Private data of the last refusal.</summary>
     public byte[] LastRefusal { get; private set; } = [];
 
+    /// <summary>Traffic class of each route that was resolved; null = none was set.</summary>
+    public List<byte?> TrafficClasses { get; } = [];
+
     public void RemoveDevice()
     {
         lock (_lock)
@@ -34,7 +37,15 @@ internal sealed unsafe partial class FakeVerbs
         }
     }
 
-    public void AddDevice() => HasDevice = true;
+    public void AddDevice()
+    {
+        lock (_lock)
+        {
+            _ = Libc.close(EventsFd);
+            EventsFd = NewSignal();
+            HasDevice = true;
+        }
+    }
 
     private void DefineConnections()
     {
@@ -78,7 +89,11 @@ internal sealed unsafe partial class FakeVerbs
             Get<Id>(id).Channel = Get<EventChannel>(channel);
             return 0;
         });
-        Define("rdma_set_option", (_, _, _, _, _) => 0);
+        Define("rdma_set_option", (id, level, option, value, bytes) =>
+        {
+            if (((int)level, (int)option, bytes) == (0, 0, 1)) { Get<Id>(id).TrafficClass = *(byte*)value; }
+            return 0;
+        });
         Define("rdma_bind_addr", (id, address, _, _, _) => Bind((CmId*)id, (SocketAddress*)address));
         Define("rdma_listen", (id, _, _, _, _) =>
         {
@@ -90,7 +105,11 @@ internal sealed unsafe partial class FakeVerbs
             ((CmId*)id)->Peer = *(SocketAddress*)peer;
             return Bind((CmId*)id, (SocketAddress*)own) != 0 ? -1 : Announce(Get<Id>(id), CmEventKind.AddressResolved);
         });
-        Define("rdma_resolve_route", (id, _, _, _, _) => Announce(Get<Id>(id), CmEventKind.RouteResolved));
+        Define("rdma_resolve_route", (id, _, _, _, _) =>
+        {
+            TrafficClasses.Add(Get<Id>(id).TrafficClass);
+            return Announce(Get<Id>(id), CmEventKind.RouteResolved);
+        });
         Define("rdma_connect", (id, parameters, _, _, _) => Connect(Get<Id>(id), (CmParameters*)parameters));
         Define("rdma_accept", (address, _, _, _, _) =>
         {
@@ -186,6 +205,7 @@ internal sealed unsafe partial class FakeVerbs
         public CmId* Struct { get; set; }
         public Pair? Pair { get; set; }
         public Id? Peer { get; set; }
+        public byte? TrafficClass { get; set; }
         public bool Listens { get; set; }
         public bool IsConnected { get; set; }
     }

@@ -35,9 +35,6 @@ internal sealed unsafe partial class FakeVerbs
         get { lock (_lock) { return All<Buffers>().Max(queue => queue.Posted.Count); } }
     }
 
-    /// <summary>Number of exposed regions whose key no send has invalidated.</summary>
-    public int ExposedRegions => _exposed.Count;
-
     public bool Poll()
     {
         lock (_lock)
@@ -119,6 +116,7 @@ internal sealed unsafe partial class FakeVerbs
             // A place is free again only with the completion of this or a later request.
             Require(pair.Sends.Count + pair.Unsignaled < pair.Shape.Sends, "a send queue overflows");
             Require(work->SegmentCount <= pair.Shape.SendSegments, "a request has too many segments");
+            Require(work->Opcode is 0 or 2 or 4, "not every card has this opcode"); // write, send, read
             pair.Sends.Enqueue((*work, new ReadOnlySpan<Segment>(work->Segments, work->SegmentCount).ToArray()));
         }
         if (pair.HasFailed) { Flush(pair); }
@@ -130,17 +128,13 @@ internal sealed unsafe partial class FakeVerbs
     private bool Step(Pair pair)
     {
         if (IsStalled || !pair.Sends.TryPeek(out (SendWork Work, Segment[] Segments) next)) { return false; }
-        bool isSend = next.Work.Opcode is SendWork.Send or SendWork.SendAndInvalidate;
+        bool isSend = next.Work.Opcode == SendWork.Send;
         Pair peer = pair.Peer!;
         if (isSend && !peer.HasFailed && peer.Receives.Posted.Count == 0) { return false; }
         _ = pair.Sends.Dequeue();
         int status = peer.HasFailed || FailsAfter-- == 0 ? RetriesExceeded
             : !Array.TrueForAll(next.Segments, segment => IsRegistered(pair, segment)) ? AccessError
             : isSend ? Send(next.Segments, peer) : Copy(next.Work, next.Segments);
-        if (status == 0 && next.Work.Opcode == SendWork.SendAndInvalidate)
-        {
-            Require(_exposed.RemoveAll(region => region.Key == next.Work.InvalidatedKey) == 1, "a wrong key ends");
-        }
         bool completes = status != 0 || (next.Work.Flags & SendWork.Signaled) != 0;
         pair.Unsignaled = completes ? 0 : pair.Unsignaled + 1;
         if (completes) { Complete(pair, next.Work.Id, status); }

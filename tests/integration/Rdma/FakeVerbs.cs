@@ -22,6 +22,7 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
     private readonly Dictionary<nint, object> _objects = [];
     private readonly List<nint> _memory = [];
     private readonly List<string> _faults = [];
+    private readonly Queue<DeviceEventKind> _events = [];
     private readonly Prng _prng;
     private readonly nint _context;
     private uint _lastKey;
@@ -33,7 +34,8 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
     {
         _prng = new Prng(seed);
         _context = Allocate(328);
-        *(long*)(_context + 264) = -1; // its two descriptors
+        *(int*)(_context + 264) = -1; // the descriptor for commands
+        EventsFd = NewSignal();
         nint device = *(nint*)_context = Allocate(664);
         "fake0"u8.CopyTo(new Span<byte>((void*)(device + 24), 8));
         DefineVerbs();
@@ -56,6 +58,15 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
         get { lock (_lock) { return All<Region>().Sum(region => region.Bytes); } }
     }
 
+    /// <summary>True = relaxed ordering is refused, as by old kernels.</summary>
+    public bool RefusesRelaxed { get; set; }
+
+    /// <summary>Access of each registration so far.</summary>
+    public List<int> Accesses { get; } = [];
+
+    /// <summary>Number of asynchronous events that were not read and acknowledged.</summary>
+    public int OpenEvents { get; private set; }
+
     /// <summary>Name of a function that fails for lack of memory.</summary>
     public string? Failing { get; set; }
 
@@ -65,11 +76,25 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
         get { lock (_lock) { return _objects.Values.Count(one => one is not EventChannel); } }
     }
 
+    private ref int EventsFd => ref *(int*)(_context + 268);
+
+    /// <summary>Raises an asynchronous event on port 1.</summary>
+    public void Raise(DeviceEventKind kind)
+    {
+        lock (_lock)
+        {
+            _events.Enqueue(kind);
+            OpenEvents++;
+            Signal(EventsFd);
+        }
+    }
+
     public bool TryRest() => !Poll();
 
     /// <summary>Fails the test if a rule of the libraries was broken.</summary>
     public void Dispose()
     {
+        if (_memory.Count > 0) { _ = Libc.close(EventsFd); }
         foreach (nint memory in _memory) { NativeMemory.Free((void*)memory); }
         _memory.Clear();
         Assert.Empty(_faults);
@@ -83,6 +108,12 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
             _exposed.Add(new Region((nint)start, bytes, ++_lastKey));
             return _lastKey;
         }
+    }
+
+    /// <summary>Ends the key of such memory.</summary>
+    public void Withdraw(uint key)
+    {
+        lock (_lock) { _ = _exposed.RemoveAll(region => region.Key == key); }
     }
 
     private static nint Fail(Errno error, nint result = -1)
@@ -165,12 +196,22 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
         nint status = Allocate(32);
         "transport retry counter exceeded"u8[..31].CopyTo(new Span<byte>((void*)status, 32));
         Define("ibv_wc_status_str", (_, _, _, _, _) => status);
+        nint kind = Allocate(16);
+        "some event"u8.CopyTo(new Span<byte>((void*)kind, 16));
+        Define("ibv_event_type_str", (_, _, _, _, _) => kind);
+        Define("ibv_get_async_event", (_, one, _, _, _) =>
+        {
+            if (!HasDevice) { return Fail(Errno.Io); }
+            if (!TryTakeSignal(EventsFd)) { return Fail(Errno.Again); }
+            *(DeviceEvent*)one = new DeviceEvent { Port = 1, Kind = _events.Dequeue() };
+            return 0;
+        });
+        Define("ibv_ack_async_event", (_, _, _, _, _) => --OpenEvents);
         Define("ibv_query_device", (_, limits, _, _, _) =>
         {
             *(DeviceLimits*)limits = new DeviceLimits
             {
                 QueueEntries = 16384,
-                Abilities = DeviceLimits.MemoryExtensions,
                 Segments = 16,
                 CompletionEntries = 1 << 22,
                 OwnReads = 16,
@@ -187,7 +228,10 @@ internal sealed unsafe partial class FakeVerbs : IPoller, IDisposable
         });
         Define("ibv_reg_mr", (domain, start, bytes, access, unused) =>
         {
-            Require((int)access == MemoryRegion.LocalWrite, "memory is open to peers");
+            Require(((int)access & ~MemoryRegion.RelaxedOrdering) == MemoryRegion.LocalWrite,
+                "memory is open to peers");
+            if (RefusesRelaxed && (int)access != MemoryRegion.LocalWrite) { return Fail(Errno.Invalid, 0); }
+            Accesses.Add((int)access);
             _ = Get<string>(domain);
             if (LockedBytes + bytes > LockedLimit) { return Fail(Errno.NoMemory, 0); }
             nint region = Make(new Region(start, bytes, ++_lastKey, domain), sizeof(MemoryRegion));

@@ -116,7 +116,8 @@ public sealed class LaneRuleTests
         rig.Verbs.OnConnect = (port, data) => data[^1] == 1 || (seen ??= (port, data)).Port == 0;
         (Peer client, Peer server) = rig.Tcp.Pair();
         rig.Until(() => seen is not null);
-        using RdmaHub hub = new(rig.Tcp.Rig.Reactor, rig.Verbs.Functions);
+        using RdmaHub hub = new(rig.Tcp.Rig.Reactor, new Log("stranger", rig.Tcp.Rig.Reactor.Clock, rig),
+            rig.Verbs.Functions);
         Stranger[] strangers = [new([.. seen!.Value.Data[..16], 0, .. new byte[38], 1]),
             new([.. seen.Value.Data[..16], 1, .. new byte[38], 1])];
         foreach (Stranger one in strangers)

@@ -18,7 +18,7 @@ internal sealed class RdmaRig : ILogOutput, IDisposable
 
     public RdmaRig(RdmaMode client = RdmaMode.Auto, RdmaMode server = RdmaMode.Auto,
         Protection protection = Protection.None, int receiveSlots = 128, int sendSlots = 32, string devices = "",
-        TcpTransportOptions? options = null, int maxUnsettled = 128)
+        TcpTransportOptions? options = null, int maxUnsettled = 128, byte trafficClass = 0)
     {
         Tcp = new TransportRig(options, [(4096, 64), (65536, 16), (1 << 20, 40)], protection: protection);
         Tcp.Rig.Reactor.AddPoller(Verbs);
@@ -30,6 +30,7 @@ internal sealed class RdmaRig : ILogOutput, IDisposable
             Mode = mode,
             Functions = Verbs.Functions,
             Devices = devices,
+            TrafficClass = trafficClass,
             ReceiveSlots = receiveSlots,
             SendSlots = sendSlots,
             MaxUnsettled = maxUnsettled,

@@ -14,7 +14,7 @@ public sealed class RdmaLayoutTests
     [Theory]
     [InlineData(typeof(Segment), "16: Address 0, Length 8, Key 12")]
     [InlineData(typeof(SendWork), "128: Id 0, Next 8, Segments 16, SegmentCount 24, Opcode 28, Flags 32, "
-        + "InvalidatedKey 36, RemoteAddress 40, RemoteKey 48")]
+        + "RemoteAddress 40, RemoteKey 48")]
     [InlineData(typeof(ReceiveWork), "32: Id 0, Next 8, Segments 16, SegmentCount 24")]
     [InlineData(typeof(Completion), "48: Id 0, Status 8, Bytes 20, QueuePair 28")]
     [InlineData(typeof(QueuePairShape), "64: SendCompletions 8, ReceiveCompletions 16, SharedQueue 24, Sends 32, "
@@ -22,8 +22,9 @@ public sealed class RdmaLayoutTests
     [InlineData(typeof(QueuePairChange), "144: State 0, NotReadyTimer 128")]
     [InlineData(typeof(QueuePair), "160: Number 52")]
     [InlineData(typeof(SharedQueueShape), "24: Receives 8, Segments 12")]
-    [InlineData(typeof(DeviceLimits), "232: QueueEntries 112, Abilities 116, Segments 120, CompletionEntries 132, "
+    [InlineData(typeof(DeviceLimits), "232: QueueEntries 112, Segments 120, CompletionEntries 132, "
         + "OwnReads 156, SharedQueueEntries 216")]
+    [InlineData(typeof(DeviceEvent), "16: Port 0, Kind 8")]
     [InlineData(typeof(MemoryRegion), "48: Key 36")]
     [InlineData(typeof(CompletionChannel), "16: Fd 8")]
     [InlineData(typeof(CmId), "416: Context 0, QueuePair 24, Own 32, Peer 160")]
