@@ -13,22 +13,33 @@ namespace Fastblock.Roles.Mon.Decisions;
 
 /// <summary>Registers gateways of NVMe over Fabrics. A gateway keeps its number over restarts: the ids of its
 /// controllers are made from the number. A name and the same addresses identify a gateway that was started
-/// again.</summary>
+/// again. The name belongs to the key that the gateway came with.</summary>
 internal sealed class GatewayCommands(MonFacts facts)
 {
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
     /// <summary>Registers a gateway, renews it, or notes its end.</summary>
-    public MonVerdict Announce(GatewayAnnounceRequest request, string keyName, long nowNanos, long wallMillis)
+    /// <param name="client">Null = the peer may do everything.</param>
+    public MonVerdict Announce(GatewayAnnounceRequest request, ClientInfo? client, string keyName, long nowNanos,
+        long wallMillis)
     {
         List<NetAddress> addresses = [], rdma = [];
         if (WhyNot(request, out Guid instance, addresses, rdma) is { } why) { return Invalid(why); }
         bool isKnown = Fabrics.TryGetGateway(request.Name, out GatewayInfo? known);
         bool isRenewal = isKnown && known!.Instance == instance;
         if (request.Stopping && !isRenewal) { return Answer(new ControlReply()); }
+        if (isKnown && !MayUse(client, known!))
+        {
+            return Refuse(ControlStatus.StatusExists, $"gateway {request.Name} has another key: give this one another "
+                + $"name, or have an administrator run 'fastblock subsystem forget {request.Name}'");
+        }
+        if (!isRenewal && Fabrics.TryGetGatewayOf(instance, out GatewayInfo? other) && !MayUse(client, other))
+        {
+            return Invalid($"that is the uuid of gateway {other.Name}");
+        }
         bool isSamePlace = isKnown && AreSame(known!.Addresses, addresses) && AreSame(known.RdmaAddresses, rdma);
         if (isKnown && !isRenewal && WhyTaken(known!, instance, isSamePlace, nowNanos) is { } taken) { return taken; }
-        GatewayInfo? before = isKnown ? known : FindNumber();
+        GatewayInfo? before = isKnown ? known : FindNumber(client);
         if (before is null)
         {
             return Refuse(ControlStatus.StatusFailed, $"there are {ClusterLimits.MaxGateways} gateways, which is the "
@@ -41,6 +52,7 @@ internal sealed class GatewayCommands(MonFacts facts)
             Addresses = addresses,
             RdmaAddresses = rdma,
             Host = request.Host,
+            Client = client?.Name ?? "",
             IsAlive = !request.Stopping,
             IsStopped = request.Stopping,
         };
@@ -82,6 +94,12 @@ internal sealed class GatewayCommands(MonFacts facts)
         facts.Gateways.Forget(gateway.Number);
         return Do(changes);
     }
+
+    /// <summary>True if a client may change the record of a gateway. Administrators, and the host of its name, could
+    /// also have it forgotten.</summary>
+    private bool MayUse(ClientInfo? client, GatewayInfo gateway) => client is null || client.Name == gateway.Client
+        || client.IsAdmin || !facts.Map.Clients.TryGet(gateway.Client, out _)
+        || (client.Has(AuthRight.Host) && HostClients.HostOf(client.Name) == gateway.Name);
 
     private bool IsAlive(GatewayInfo gateway, long nowNanos) =>
         gateway.IsAlive && !facts.Gateways.IsSilent(gateway.Number, nowNanos);
@@ -146,15 +164,16 @@ internal sealed class GatewayCommands(MonFacts facts)
     }
 
     /// <summary>Returns a new record with the lowest free number. If all numbers are taken, the one of the gateway that
-    /// stopped longest ago is used again.</summary>
-    private GatewayInfo? FindNumber()
+    /// stopped longest ago is used again, unless it belongs to another key.</summary>
+    private GatewayInfo? FindNumber(ClientInfo? client)
     {
         GatewayInfo? oldest = null;
         for (uint number = 1; number <= ClusterLimits.MaxGateways; number++)
         {
             bool isTaken = Fabrics.TryGetGateway(number, out GatewayInfo? gateway);
             if (!isTaken) { return new GatewayInfo { Number = number }; }
-            if (gateway!.IsStopped && (oldest is null || gateway.Changed < oldest.Changed)) { oldest = gateway; }
+            bool isFree = gateway!.IsStopped && MayUse(client, gateway);
+            if (isFree && (oldest is null || gateway.Changed < oldest.Changed)) { oldest = gateway; }
         }
         return oldest is null ? null : new GatewayInfo { Number = oldest.Number };
     }

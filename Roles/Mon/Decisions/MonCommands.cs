@@ -208,7 +208,7 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.HostSecrets => _hostSecrets.List(request.HostSecrets),
             ControlRequest.CommandOneofCase.GatewayForget => _gateways.Forget(request.GatewayForget, nowNanos),
             ControlRequest.CommandOneofCase.GatewayAnnounce =>
-                _gateways.Announce(request.GatewayAnnounce, NameOf(asker), nowNanos, wallMillis),
+                _gateways.Announce(request.GatewayAnnounce, rights, NameOf(asker), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.Reservation => _reservations.Change(request.Reservation),
             ControlRequest.CommandOneofCase.HostToken => _hosts.Token(request.HostToken, wallMillis),
             ControlRequest.CommandOneofCase.HostJoin => _hosts.Join(request.HostJoin, rights, wallMillis),

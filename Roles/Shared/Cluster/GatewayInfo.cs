@@ -35,6 +35,9 @@ internal sealed record GatewayInfo
     /// <summary>Full name of the machine.</summary>
     public string Host { get; init; } = "";
 
+    /// <summary>Name of the key that the gateway came with; empty = none.</summary>
+    public string Client { get; init; } = "";
+
     /// <summary>True if the gateway was heard within its time to live.</summary>
     public bool IsAlive { get; init; }
 
@@ -93,6 +96,7 @@ internal sealed record GatewayInfo
             Addresses = addresses,
             RdmaAddresses = rdma,
             Host = record.Host,
+            Client = record.Client,
             IsAlive = record.Alive,
             IsStopped = record.Stopped,
             StartedMillis = record.StartedMs,
@@ -109,6 +113,7 @@ internal sealed record GatewayInfo
             Name = Name,
             Instance = UuidBytes.ToBytes(Instance),
             Host = Host,
+            Client = Client,
             Alive = IsAlive,
             Stopped = IsStopped,
             StartedMs = StartedMillis,

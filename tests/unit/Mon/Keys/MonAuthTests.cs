@@ -71,6 +71,49 @@ public sealed class MonAuthTests
         return reply;
     }
 
+    private ControlReply Announce(string name, byte process, bool stopping = false) => _mon.Do(new()
+    {
+        GatewayAnnounce = new GatewayAnnounceRequest
+        {
+            Name = name,
+            Instance = UuidBytes.ToBytes(MonFixture.Device(process)),
+            Addresses = { "10.0.0.1:4420" },
+            Stopping = stopping,
+            Host = "h",
+        },
+    });
+
+    [Fact]
+    public void The_name_of_a_gateway_stays_with_its_key()
+    {
+        const ControlStatus Ok = ControlStatus.StatusOk, Taken = ControlStatus.StatusExists;
+        Assert.Equal(Ok, Announce("gw", 1).Status);
+        _ = Mode(AuthMode.AuthOptional, "admin", key: 1);
+        (_, _) = (Add("gateway", 2, grants: Write("vol")), Add("tenant", 3, grants: Write("vol")));
+        _ = Add("host.gw", 4, (ulong)AuthRight.Host, grants: Write("vol"));
+        As("gateway", 2);
+        Assert.Equal(Ok, Announce("gw", 1).Status); // it has got a key
+        As("tenant", 3);
+        Assert.Equal((Taken, Taken), (Announce("gw", 2).Status, Announce("gw", 1, stopping: true).Status));
+        Assert.Equal(ControlStatus.StatusInvalid, Announce("other", 1).Status);
+        As("gateway", 2);
+        Assert.Equal(Ok, Announce("gw", 1, stopping: true).Status);
+        As("tenant", 3);
+        Assert.Contains("'fastblock subsystem forget gw'", Announce("gw", 2).Text, StringComparison.Ordinal);
+        for (byte i = 1; i < ClusterLimits.MaxGateways; i++) { _ = Announce($"many{i}", (byte)(100 + i)); }
+        Assert.Equal(ControlStatus.StatusFailed, Announce("one-more", 200).Status); // nor does it get the number
+        As("gateway", 2);
+        Assert.Equal(Ok, Announce("gw", 3).Status);
+        As("host.gw", 4);
+        Assert.Equal(Ok, Announce("gw", 4).Status);
+        As("admin", 1);
+        Assert.Equal(Ok, _mon.Do(new() { AuthRemove = new() { Name = "host.gw" } }).Status);
+        As("gateway", 2);
+        Assert.Equal(Ok, Announce("gw", 5).Status);
+        As("admin", 1);
+        Assert.Equal(Ok, Announce("gw", 6).Status);
+    }
+
     [Fact]
     public void Only_a_key_that_manages_a_subsystem_offers_another_image_under_its_nqn()
     {
