@@ -24,6 +24,14 @@ internal sealed partial class Gateway
     public void SetSecrets(string subsystem, SubsystemSecrets secrets)
     {
         _secrets[subsystem] = secrets;
+        foreach (NvmfController controller in _controllers.Values)
+        {
+            if (controller.Host.Subsystem == subsystem
+                && secrets.Hosts.TryGetValue(controller.Host.Host, out HostSecrets? now) && now.Host is not null)
+            {
+                controller.NewSecrets = now;
+            }
+        }
         _tlsKeys.Set(subsystem, secrets);
         bool isWanted = false;
         foreach (HostSecrets one in secrets.Hosts.Values) { isWanted |= one.Tls is not null; }

@@ -63,7 +63,7 @@ internal sealed class HostTalk : TimerEntry
         if (_proof is null)
         {
             NvmfController controller = _queue.Seat.Controller;
-            _proof = new HostProof(controller.Host.Subsystem, controller.Host.Host, _secrets,
+            _proof = new HostProof(controller.Host.Subsystem, controller.Host.Host, controller.NewSecrets ?? _secrets,
                 _queue.Core.NextChallenge(), KernelSecrets.Instance);
             if (!IsArmed) { _queue.Core.Reactor.Arm(this, _queue.Core.Reactor.NowNanos + LimitNanos); }
         }

@@ -6,6 +6,7 @@ using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.HostKeys;
 
 namespace Fastblock.Roles.Nvmf.Target;
 
@@ -16,6 +17,7 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
 {
     private NamespaceView?[] _views = [];
     private LogPages.ErrorEntry _lastError;
+    private HostSecrets? _newSecrets;
     private bool _isDead;
 
     /// <summary>Any core: number of the controller, unique in the subsystem.</summary>
@@ -81,6 +83,13 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
     {
         get => Volatile.Read(ref _isDead);
         set => Volatile.Write(ref _isDead, value);
+    }
+
+    /// <summary>Any core: secrets that the host has got since it connected; null = none.</summary>
+    public HostSecrets? NewSecrets
+    {
+        get => Volatile.Read(ref _newSecrets);
+        set => Volatile.Write(ref _newSecrets, value);
     }
 
     /// <summary>The volumes by their number; changed as a whole.</summary>

@@ -191,6 +191,19 @@ public sealed class ProofTests
         _bench.AssertAtRest();
     }
 
+    /// <summary>Linux proves itself again on all its connections when it is given a new secret.</summary>
+    [Fact]
+    public void A_repeated_proof_needs_the_present_secret()
+    {
+        HostController host = Connect(new ProvingHost(Host.Nqn, TargetBench.Nqn, Secret, Own));
+        Require(Own, own: Secret);
+        ProvingHost changed = new(Host.Nqn, TargetBench.Nqn, Own, Secret);
+        Assert.Equal((0, 0), (changed.Prove(host.Admin), changed.Prove(host.Queues[0])));
+        _ = host.Queues[0].Run(NvmeCommand.Write(1, 0, 1), Sector).Ok();
+        Assert.Equal(WrongSecret, new ProvingHost(Host.Nqn, TargetBench.Nqn, Secret).Prove(host.Queues[0]));
+        _bench.AssertAtRest();
+    }
+
     [Fact]
     public void A_gateway_that_lacks_the_secret_lets_nobody_in()
     {
