@@ -151,34 +151,39 @@ internal static class SubsystemCommand
                 + "has had).",
             HelpName = "N",
         };
+        Option<string?> blockSize = VolumeAddition.BlockSizeOption();
         ManualCommand add = new("add", "Offer an image as a volume. Connected hosts see it at once.",
-            "fastblock subsystem add db vol/demo");
+            "fastblock subsystem add db vol/demo", "fastblock subsystem add db vol/demo --block-size 4096");
         add.Arguments.Add(name);
         add.Arguments.Add(spec);
         add.Options.Add(nsid);
+        add.Options.Add(blockSize);
         return add.Does(parsed =>
         {
             string subsystem = parsed.GetRequiredValue(name);
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
+            bool isLarge = VolumeAddition.IsLarge(parsed.GetValue(blockSize));
             return ClusterSession.Run(parsed,
-                session => AddAsync(session, subsystem, image, parsed.GetValue(nsid)));
+                session => AddAsync(session, subsystem, image, parsed.GetValue(nsid), isLarge));
         });
     }
 
-    private static async ReactorTask<ExitCode> AddAsync(ClusterSession session, string name, ImageSpec spec, uint nsid)
+    private static async ReactorTask<ExitCode> AddAsync(ClusterSession session, string name, ImageSpec spec, uint nsid,
+        bool hasLargeBlocks)
     {
         ClusterMap map = await session.MapAsync();
         _ = Find(session, map, name, $"--manage {spec.Pool}");
         (_, ImageInfo image) = ImageShowCommands.Find(session, map, spec, "--manage");
-        NamespaceAddRequest request = new() { Subsystem = name, Pool = spec.Pool, Image = spec.Image, Nsid = nsid };
-        ControlReply reply = await session.AskAsync(new ControlRequest { NamespaceAdd = request },
-            $"'{spec}' was not added");
+        ControlRequest request = VolumeAddition.RequestOf(name, spec, nsid, hasLargeBlocks);
+        ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
+        ClusterSession.Require(VolumeAddition.Explain(request, reply), $"'{spec}' was not added");
         if (reply.SubsystemResult.Reused)
         {
             Console.Error.WriteLine($"fastblock: volume number {reply.SubsystemResult.Nsid} has stood for another "
                 + $"image: {NamespaceInfo.ReuseDanger}");
         }
-        string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id));
+        NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, HasLargeBlocks: hasLargeBlocks);
+        string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id, added.Variant));
         List<string> lines =
         [
             $"'{spec}' is volume {reply.SubsystemResult.Nsid} of subsystem '{name}'; on Linux: /dev/disk/by-id/{link}",

@@ -30,16 +30,19 @@ internal static class SubsystemListCommand
         ClusterMap map = await session.MapAsync();
         IReadOnlyCollection<SubsystemInfo> subsystems =
             name is null ? map.Fabrics.Subsystems : [SubsystemCommand.Find(session, map, name, "--read POOL")];
-        CommandOutput.Print(session.Json, json => WriteJson(json, map, subsystems),
-            output => WriteText(output, map, subsystems));
+        CommandOutput.Print(session.Json, json => WriteJson(json, map, subsystems, session.Mon.View),
+            output => WriteText(output, map, subsystems, session.Mon.View));
         return ExitCode.Ok;
     }
 
-    internal static void WriteText(TextWriter output, ClusterMap map, IReadOnlyCollection<SubsystemInfo> subsystems)
+    /// <param name="view">Number of the part of the map that the key may see; 0 = all of it.</param>
+    internal static void WriteText(TextWriter output, ClusterMap map, IReadOnlyCollection<SubsystemInfo> subsystems,
+        ulong view = 0)
     {
         if (subsystems.Count == 0)
         {
-            output.WriteLine("no subsystems: 'fastblock subsystem create NAME' makes one");
+            output.WriteLine($"no subsystems{(view == 0 ? "" : " that this key may see")}: "
+                + "'fastblock subsystem create NAME' makes one");
         }
         foreach (SubsystemInfo subsystem in subsystems)
         {
@@ -56,12 +59,13 @@ internal static class SubsystemListCommand
             output.WriteLine($"    serial:  {subsystem.Serial}");
             output.WriteLine($"    access:  {hosts}");
             output.WriteLine();
-            WriteVolumes(output, map, subsystem);
+            WriteVolumes(output, map, subsystem, view);
             output.WriteLine();
         }
         if (map.Fabrics.Gateways.Count == 0)
         {
-            output.WriteLine("no gateway has been started yet: 'fastblock nvmf' on one or more machines");
+            output.WriteLine(view != 0 ? "no gateway that this key may see"
+                : "no gateway has been started yet: 'fastblock nvmf' on one or more machines");
             return;
         }
         TextTable gateways = new("GATEWAY", "STATE", "HOST", "ADDRESSES");
@@ -76,21 +80,24 @@ internal static class SubsystemListCommand
     /// <summary>Says how a host proves who it is.</summary>
     private static string ProofOf(SecuredHost host) => !host.HasSecret ? "TLS" : host.HasTls ? "secret, TLS" : "secret";
 
-    private static void WriteVolumes(TextWriter output, ClusterMap map, SubsystemInfo subsystem)
+    private static void WriteVolumes(TextWriter output, ClusterMap map, SubsystemInfo subsystem, ulong view)
     {
         TextTable table = new(">NSID", "IMAGE", ">SIZE", "SERVED BY", "DEVICE ON LINUX");
         foreach (NamespaceInfo volume in subsystem.Namespaces)
         {
-            bool isThere = TryFindImage(map, volume, out string name, out ImageInfo? image);
+            bool isThere = TryFindImage(map, volume, view, out string name, out ImageInfo? image);
+            string blocks = volume.HasLargeBlocks ? " (4K blocks)" : "";
             table.Add(volume.Nsid.ToString(CultureInfo.InvariantCulture), name,
-                isThere ? SizeText.Format(image!.SizeBytes) : "-", isThere ? ServerOf(map, image!) : "-",
+                isThere ? SizeText.Format(image!.SizeBytes) + blocks : "-", isThere ? ServerOf(map, image!) : "-",
                 DeviceOf(map, volume));
         }
         if (subsystem.Namespaces.Count > 0) { table.WriteTo(output); }
         else { output.WriteLine("    no volumes: 'fastblock subsystem add' adds images"); }
     }
 
-    internal static void WriteJson(Utf8JsonWriter json, ClusterMap map, IReadOnlyCollection<SubsystemInfo> subsystems)
+    /// <inheritdoc cref="WriteText"/>
+    internal static void WriteJson(Utf8JsonWriter json, ClusterMap map, IReadOnlyCollection<SubsystemInfo> subsystems,
+        ulong view = 0)
     {
         json.WriteStartObject();
         json.WriteStartArray("subsystems");
@@ -117,7 +124,7 @@ internal static class SubsystemListCommand
             json.WriteEndArray();
             json.WriteNumber("created_ms", subsystem.CreatedMillis);
             json.WriteStartArray("volumes");
-            foreach (NamespaceInfo volume in subsystem.Namespaces) { WriteVolume(json, map, volume); }
+            foreach (NamespaceInfo volume in subsystem.Namespaces) { WriteVolume(json, map, volume, view); }
             json.WriteEndArray();
             json.WriteEndObject();
         }
@@ -140,13 +147,14 @@ internal static class SubsystemListCommand
         json.WriteEndObject();
     }
 
-    private static void WriteVolume(Utf8JsonWriter json, ClusterMap map, NamespaceInfo volume)
+    private static void WriteVolume(Utf8JsonWriter json, ClusterMap map, NamespaceInfo volume, ulong view)
     {
-        bool isThere = TryFindImage(map, volume, out string name, out ImageInfo? image);
+        bool isThere = TryFindImage(map, volume, view, out string name, out ImageInfo? image);
         json.WriteStartObject();
         json.WriteNumber("nsid", volume.Nsid);
         json.WriteString("image", name);
         json.WriteNumber("size_bytes", isThere ? image!.SizeBytes : 0);
+        json.WriteNumber("block_bytes", volume.BlockBytes);
         json.WriteString("uuid", UuidOf(map, volume).ToString());
         json.WriteString("device", DeviceOf(map, volume));
         json.WriteString("served_by", isThere && image!.Owned ? ServerOf(map, image) : "");
@@ -154,11 +162,13 @@ internal static class SubsystemListCommand
     }
 
     /// <summary>Names the image of a volume.</summary>
-    /// <returns>False if the image has been removed.</returns>
-    private static bool TryFindImage(ClusterMap map, NamespaceInfo volume, out string name, out ImageInfo? image)
+    /// <returns>False if the image has been removed, or the key may not see it.</returns>
+    private static bool TryFindImage(ClusterMap map, NamespaceInfo volume, ulong view, out string name,
+        out ImageInfo? image)
     {
         bool isThere = map.TryGetImage(volume.Image, out image) && image.State is ImageState.Ready;
-        name = isThere && map.TryGetPool(image!.Pool, out PoolInfo? pool) ? $"{pool.Name}/{image.Name}" : "(removed)";
+        name = isThere && map.TryGetPool(image!.Pool, out PoolInfo? pool) ? $"{pool.Name}/{image.Name}"
+            : image is null && MapKeys.HidesImages(view) ? "(hidden)" : "(removed)";
         return isThere;
     }
 
@@ -171,7 +181,7 @@ internal static class SubsystemListCommand
         gateway.IsAlive ? "running" : gateway.IsStopped ? "stopped" : "gone";
 
     private static Guid UuidOf(ClusterMap map, NamespaceInfo volume) =>
-        VolumeIds.UuidOf(map.Cluster!.Uuid, volume.Image, volume.Snapshot);
+        VolumeIds.UuidOf(map.Cluster!.Uuid, volume.Image, volume.Variant);
 
     private static string DeviceOf(ClusterMap map, NamespaceInfo volume) =>
         $"/dev/disk/by-id/{VolumeIds.LinkOf(UuidOf(map, volume))}";

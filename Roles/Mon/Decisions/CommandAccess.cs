@@ -133,7 +133,8 @@ internal sealed class CommandAccess(MonFacts facts)
     private MonVerdict? WhyNotNqn(ImageOfferRequest offer, ClientInfo client)
     {
         bool isAllowed = !Map.Fabrics.TryGetSubsystem(offer.Nqn, out SubsystemInfo? subsystem)
-            || (subsystem.TryGetNamespace(1, out NamespaceInfo first) && first.Image.Value == offer.Image)
+            || (subsystem.TryGetNamespace(1, out NamespaceInfo first)
+                && first.IsSameAs(new NamespaceInfo(1, new ImageId(offer.Image), HasLargeBlocks: offer.LargeBlocks)))
             || _targets.Volumes("", offer.Nqn).TrueForAll(volume => IsAllowed(client, AuthLevel.Manage, volume));
         return isAllowed ? null : Refuse(ControlStatus.StatusPermission,
             $"{offer.Nqn} is the NQN of a subsystem that {client.Name} may not manage: give another one with --nqn");

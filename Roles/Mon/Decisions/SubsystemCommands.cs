@@ -99,16 +99,18 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             return Refuse(ControlStatus.StatusExists,
                 $"{request.Pool}/{request.Image} is volume {found.Nsid} of subsystem {NameOf(other.Nqn)} already");
         }
-        if (request.Nsid > ClusterLimits.MaxNamespaces)
+        NamespaceInfo added = new(request.Nsid & ~NamespaceInfo.LargeBlocksAsked, image.Id,
+            HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked);
+        if (added.Nsid > ClusterLimits.MaxNamespaces)
         {
             return Invalid($"the numbers of volumes are 1 to {ClusterLimits.MaxNamespaces}");
         }
-        if (request.Nsid > 0 && subsystem.TryGetNamespace(request.Nsid, out _))
+        if (added.Nsid > 0 && subsystem.TryGetNamespace(added.Nsid, out _))
         {
             return Refuse(ControlStatus.StatusExists,
-                $"subsystem {NameOf(subsystem.Nqn)} has a volume {request.Nsid} already");
+                $"subsystem {NameOf(subsystem.Nqn)} has a volume {added.Nsid} already");
         }
-        uint nsid = request.Nsid > 0 ? request.Nsid : NextNsid(subsystem, image.Id);
+        uint nsid = added.Nsid > 0 ? added.Nsid : NextNsid(subsystem, added);
         if (nsid == 0)
         {
             return Refuse(ControlStatus.StatusFailed, $"subsystem {NameOf(subsystem.Nqn)} has "
@@ -116,8 +118,8 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         }
         List<NamespaceInfo> volumes = [.. subsystem.Namespaces];
         int at = volumes.FindIndex(volume => volume.Nsid > nsid);
-        bool isReused = HadOther(subsystem.Nqn, nsid, image.Id);
-        volumes.Insert(at < 0 ? volumes.Count : at, new NamespaceInfo(nsid, image.Id, IsReused: isReused));
+        bool isReused = HadOther(subsystem.Nqn, added with { Nsid = nsid });
+        volumes.Insert(at < 0 ? volumes.Count : at, added with { Nsid = nsid, IsReused = isReused });
         MonVerdict verdict = Put(subsystem with { Namespaces = volumes, LastNsid = nsid }, nsid);
         verdict.Reply.SubsystemResult?.Reused = isReused;
         return verdict;
@@ -132,17 +134,18 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             return Refuse(ControlStatus.StatusNotFound, $"there is no image with id {request.Image} any more");
         }
-        bool isReused = HadOther(request.Nqn, 1, image.Id);
+        NamespaceInfo offered = new(1, image.Id, HasLargeBlocks: request.LargeBlocks);
+        bool isReused = HadOther(request.Nqn, offered);
         MonChanges changes = new(facts.Store);
         if (Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded)
-            && recorded.TryGetNamespace(1, out NamespaceInfo other) && other.Image != image.Id)
+            && recorded.TryGetNamespace(1, out NamespaceInfo other) && !other.IsSameAs(offered))
         {
             isReused = true;
             List<NamespaceInfo> volumes = [.. recorded.Namespaces];
             volumes[0] = other with { IsReused = true };
             if (!other.IsReused) { changes.Put(recorded with { Namespaces = volumes }); }
         }
-        Offers.Note(changes, request.Nqn, new NamespaceInfo(1, image.Id, IsReused: isReused));
+        Offers.Note(changes, request.Nqn, offered with { IsReused = isReused });
         ControlReply reply = new() { SubsystemResult = new() { Nqn = request.Nqn, Nsid = 1, Reused = isReused } };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
@@ -156,7 +159,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             return Invalid($"this needs an NQN, an image and a path of at most {MaxPathChars} characters");
         }
         string name = $"{request.Nqn}\n{keyName}\n{request.Path}";
-        NamespaceInfo volume = new(request.Nsid, new ImageId(request.Image));
+        NamespaceInfo volume = new(request.Nsid, new ImageId(request.Image), HasLargeBlocks: request.LargeBlocks);
         MonChanges changes = new(facts.Store);
         if (request.Identified) { Views.Set(changes, name, volume); }
         bool isKnown = request.Identified || Views.IsLast(name, volume);
@@ -258,21 +261,21 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
 
     /// <summary>Returns the next free number after the last one. Hosts that still know a removed volume would take
     /// another one with its number for the same, so such a number is the last choice.</summary>
-    private uint NextNsid(SubsystemInfo subsystem, ImageId image)
+    private uint NextNsid(SubsystemInfo subsystem, NamespaceInfo volume)
     {
         uint nsid = subsystem.LastNsid, reused = 0;
         for (int i = 0; i < ClusterLimits.MaxNamespaces; i++)
         {
             nsid = nsid >= ClusterLimits.MaxNamespaces ? 1 : nsid + 1;
             if (subsystem.TryGetNamespace(nsid, out _)) { continue; }
-            if (!HadOther(subsystem.Nqn, nsid, image)) { return nsid; }
+            if (!HadOther(subsystem.Nqn, volume with { Nsid = nsid })) { return nsid; }
             if (reused == 0) { reused = nsid; }
         }
         return reused;
     }
 
-    private bool HadOther(string nqn, uint nsid, ImageId image) =>
-        Retired.HadOther(nqn, nsid, image) || Offers.HadOther(nqn, nsid, image);
+    private bool HadOther(string nqn, NamespaceInfo volume) =>
+        Retired.HadOther(nqn, volume) || Offers.HadOther(nqn, volume);
 
     /// <summary>Remembers the number of a volume that is removed, and forgets its reservation.</summary>
     private void Retire(MonChanges changes, SubsystemInfo subsystem, NamespaceInfo volume)

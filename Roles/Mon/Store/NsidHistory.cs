@@ -9,7 +9,8 @@ namespace Fastblock.Roles.Mon.Store;
 /// <summary>Remembers which image a volume number has stood for, also after its subsystem is gone, and which one a host
 /// has identified last (docs/decisions/numbers-of-nvme-volumes.md). A name is the NQN, or the NQN with a host.
 /// <para>A hash of name and number selects one of <see cref="Lists"/> keys. Its value has the newest entries first,
-/// each of 16 bytes: the hash and the image, little-endian. So the history is bounded without upkeep.</para></summary>
+/// each of 16 bytes: the hash and the image, little-endian. So the history is bounded without upkeep. With large
+/// blocks an image counts as another one: its id has bit 63 set.</para></summary>
 /// <param name="table">Begins the keys. The entries of one table displace none of another.</param>
 internal sealed class NsidHistory(MonStore store, string table)
 {
@@ -22,19 +23,20 @@ internal sealed class NsidHistory(MonStore store, string table)
     private const ulong Several = 0;
 
     /// <summary>True if a host may know another image under this number.</summary>
-    public bool HadOther(string name, uint nsid, ImageId image) => ImageOf(name, nsid) is { } had && had != image.Value;
+    public bool HadOther(string name, NamespaceInfo volume) =>
+        ImageOf(name, volume.Nsid) is { } had && had != IdOf(volume);
 
     /// <summary>True if the number stands for this image, and no other.</summary>
-    public bool IsLast(string name, NamespaceInfo volume) => ImageOf(name, volume.Nsid) == volume.Image.Value;
+    public bool IsLast(string name, NamespaceInfo volume) => ImageOf(name, volume.Nsid) == IdOf(volume);
 
     /// <summary>Notes that hosts have seen a volume under its number, beside those before it.</summary>
     public void Note(MonChanges changes, string name, NamespaceInfo volume) => Set(changes, name,
-        volume.IsReused || HadOther(name, volume.Nsid, volume.Image) ? volume with { Image = new(Several) } : volume);
+        volume.IsReused || HadOther(name, volume) ? new NamespaceInfo(volume.Nsid, new ImageId(Several)) : volume);
 
     /// <summary>Notes a volume in the place of those before it.</summary>
     public void Set(MonChanges changes, string name, NamespaceInfo volume)
     {
-        (ulong hash, ulong image) = (HashOf(name, volume.Nsid), volume.Image.Value);
+        (ulong hash, ulong image) = (HashOf(name, volume.Nsid), IdOf(volume));
         string key = KeyOf(hash);
         byte[] list = changes.Entries.TryGetValue(key, out byte[]? changed) ? changed! : Stored(key);
         int at = Find(list, hash);
@@ -52,6 +54,9 @@ internal sealed class NsidHistory(MonStore store, string table)
         byte[] list = Stored(KeyOf(hash));
         return Find(list, hash) is >= 0 and int at ? ImageAt(list, at) : null;
     }
+
+    private static ulong IdOf(NamespaceInfo volume) =>
+        volume.Image.Value | (volume.HasLargeBlocks ? NamespaceInfo.LargeBlocks : 0);
 
     private byte[] Stored(string key) => store.TryGet(key, out StoreValue value) ? value.Bytes : [];
 

@@ -14,12 +14,13 @@ internal static class DiscoveryLog
 {
     public const int EntryBytes = 1024;
 
+    /// <summary>Types of transports.</summary>
+    public const byte Rdma = 1, Tcp = 3;
+
     private const int SecureChannelAt = 3;
     private const int SubtypeAt = 768;
     private const byte Required = 1;
     private const byte Tls13 = 2;
-    private const byte Rdma = 1;
-    private const byte Tcp = 3;
     private const byte Subsystem = 2;
     private const byte ThisDiscovery = 3;
 

@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Binary;
+using System.Numerics;
 using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Cluster;
@@ -84,35 +85,36 @@ internal static class IdentifyPages
     public static void WriteNamespace(Span<byte> page, in VolumeFacts volume, Offers offers)
     {
         page[..SizeBytes].Clear();
-        ulong blocks = (ulong)(volume.SizeBytes / Units.SectorBytes);
+        ulong blocks = (ulong)(volume.SizeBytes / volume.BlockBytes);
         for (int at = 0; at < 24; at += 8) { BinaryPrimitives.WriteUInt64LittleEndian(page[at..], blocks); }
         page[24] = 1 << 4; // preferred sizes are named
         if (volume.AtomicBytes > 0)
         {
             page[24] |= 1 << 1;
-            ushort atomic = (ushort)(volume.AtomicBytes / Units.SectorBytes - 1);
+            ushort atomic = (ushort)(volume.AtomicBytes / volume.BlockBytes - 1);
             BinaryPrimitives.WriteUInt16LittleEndian(page[34..], atomic);
             BinaryPrimitives.WriteUInt16LittleEndian(page[36..], atomic);
             BinaryPrimitives.WriteUInt16LittleEndian(page[40..], atomic);
             BinaryPrimitives.WriteUInt16LittleEndian(page[44..], atomic);
         }
         page[30] = 1; // shared by controllers
-        page[31] = offers.Reservations ? (byte)0x7F : (byte)0;
+        // Reservations persist; all six types; "ignore existing key" means what it does since NVMe 1.3.
+        page[31] = offers.Reservations ? (byte)0xFF : (byte)0;
         page[33] = 1 | 1 << 3; // freed blocks read as zeros; Write Zeroes can free
-        BinaryPrimitives.WriteUInt64LittleEndian(page[48..], (ulong)volume.SizeBytes);
-        const ushort PreferredBlocks = Units.BlockBytes / Units.SectorBytes - 1;
-        for (int at = 64; at <= 72; at += 2) { BinaryPrimitives.WriteUInt16LittleEndian(page[at..], PreferredBlocks); }
+        BinaryPrimitives.WriteUInt64LittleEndian(page[48..], blocks * (ulong)volume.BlockBytes);
+        ushort preferred = (ushort)(Units.BlockBytes / volume.BlockBytes - 1);
+        for (int at = 64; at <= 72; at += 2) { BinaryPrimitives.WriteUInt16LittleEndian(page[at..], preferred); }
         BinaryPrimitives.WriteUInt32LittleEndian(page[92..], volume.Nsid); // its ANA group
         page[99] = volume.IsReadOnly ? (byte)1 : (byte)0;
         _ = volume.Uuid.TryWriteBytes(page.Slice(104, 16), bigEndian: true, out _);
-        page[130] = 9; // blocks of 2^9 bytes
+        page[130] = (byte)BitOperations.Log2((uint)volume.BlockBytes);
     }
 
     /// <summary>Writes the limits of commands without data.</summary>
     public static void WriteLimits(Span<byte> page)
     {
         page[..SizeBytes].Clear();
-        page[1] = 13; // 2^13 pages of 4 KiB are filled with zeros at once: as many as a command can name
+        page[1] = 13; // 2^13 pages of 4 KiB are filled with zeros at once: 65,536 blocks of 512 bytes
     }
 
     /// <summary>Writes the numbers of volumes, at most 1024.</summary>

@@ -41,7 +41,7 @@ internal static class LogPages
     }
 
     /// <summary>Writes the newest error; all zeros if there was none.</summary>
-    public static void WriteError(Span<byte> page, in ErrorEntry error)
+    public static void WriteError(Span<byte> page, in ErrorEntry error, bool isRdma)
     {
         page[..ErrorBytes].Clear();
         if (error.Count == 0) { return; }
@@ -52,7 +52,7 @@ internal static class LogPages
         BinaryPrimitives.WriteUInt16LittleEndian(page[14..], 0xFFFF); // no field of the command is named
         BinaryPrimitives.WriteUInt64LittleEndian(page[16..], error.Lba);
         BinaryPrimitives.WriteUInt32LittleEndian(page[24..], error.Nsid);
-        page[29] = 3; // TCP
+        page[29] = isRdma ? DiscoveryLog.Rdma : DiscoveryLog.Tcp;
     }
 
     /// <summary>Writes the health log. A cluster has no temperature and no wear: those fields say "normal".</summary>
@@ -97,7 +97,8 @@ internal static class LogPages
         }
     }
 
-    /// <summary>Writes which commands exist, and which of them change data.</summary>
+    /// <summary>Writes which commands exist, and which of them change data. Compare exists only as half of a fused
+    /// pair, which the controller's page announces.</summary>
     public static void WriteEffects(Span<byte> page, IdentifyPages.Offers offers)
     {
         const uint Exists = 1, ChangesData = 1 << 1;
@@ -111,7 +112,6 @@ internal static class LogPages
         Set(io, NvmeOpcode.Write, Exists | ChangesData);
         Set(io, NvmeOpcode.WriteZeroes, Exists | ChangesData);
         Set(io, NvmeOpcode.DatasetManagement, Exists | ChangesData);
-        if (offers.CompareAndWrite) { Set(io, NvmeOpcode.Compare, Exists); }
         if (!offers.Reservations) { return; }
         ReadOnlySpan<byte> reservations = [NvmeOpcode.ReservationRegister, NvmeOpcode.ReservationReport,
             NvmeOpcode.ReservationAcquire, NvmeOpcode.ReservationRelease];
@@ -172,7 +172,7 @@ internal static class LogPages
     }
 
     /// <summary>Writes one piece of news about a reservation.</summary>
-    /// <param name="count">Number of news so far; 0 = there is none.</param>
+    /// <param name="count">Number of this one, from 1; 0 = there is none.</param>
     /// <param name="left">Number of unread ones, this one included.</param>
     public static void WriteNotice(Span<byte> page, ulong count, ReservationNotice notice, int left, uint nsid)
     {

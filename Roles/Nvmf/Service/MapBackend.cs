@@ -32,7 +32,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
             return null;
         }
         return new IVolumeBackend.VolumeDescription($"{pool.Name}/{image.Name}",
-            VolumeIds.UuidOf(cluster.Uuid, volume.Image, volume.Snapshot), image.SizeBytes, isReadOnly)
+            VolumeIds.UuidOf(cluster.Uuid, volume.Image, volume.Variant), image.SizeBytes, isReadOnly)
         {
             AtomicBytes = ImageClient.AtomicBytesOf(pool),
         };
@@ -49,6 +49,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
                 Nqn = nqn,
                 Nsid = volume.Nsid,
                 Image = volume.Image.Value,
+                LargeBlocks = volume.HasLargeBlocks,
                 Path = path,
                 Identified = isIdentified,
             },
@@ -117,7 +118,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
         if (!mon.Map.TryGetImage(volume.Image, out ImageInfo? image)
             || !mon.Map.TryGetPool(image.Pool, out PoolInfo? pool))
         {
-            return (null, new ImageOpenResult(Errno.NotFound, "the image was removed"));
+            return (null, new ImageOpenResult(Errno.NotFound, $"the image was removed{mon.Unseen("--write POOL")}"));
         }
         ClusterVolume opened = new(cores);
         ImageOpenResult result = await opened.OpenAsync(pool.Name, image.Name,

@@ -41,6 +41,7 @@ internal static class NvmfCommand
             HelpName = "NQN",
         };
         Option<bool> readOnly = new("--read-only") { Description = "No host may write to the image." };
+        Option<string?> blockSize = VolumeAddition.BlockSizeOption();
         Option<string?> name = new("--name")
         {
             Description = "Name of this gateway in the cluster. Default: [nvmf] name of the configuration, else that "
@@ -73,7 +74,7 @@ internal static class NvmfCommand
             "fastblock nvmf vol/demo --listen 192.0.2.11:4420 --read-only",
             "fastblock nvmf --listen 192.0.2.11:4420 --listen rdma://192.0.2.11:4420");
         nvmf.Arguments.Add(image);
-        foreach (Option option in (Option[])[listen, nqn, readOnly, name, cores, poll, rpc, metrics,
+        foreach (Option option in (Option[])[listen, nqn, readOnly, blockSize, name, cores, poll, rpc, metrics,
             CommonOptions.ImageKey])
         {
             nvmf.Options.Add(option);
@@ -89,6 +90,7 @@ internal static class NvmfCommand
                 Image = only is null ? null : ImageSpec.Parse(only),
                 Nqn = NqnOf(parsed.GetValue(nqn)),
                 ReadOnly = parsed.GetValue(readOnly),
+                HasLargeBlocks = VolumeAddition.IsLarge(parsed.GetValue(blockSize)),
                 Name = ImageSpec.ParseName(given.Length > 0 ? given : HostName.Full, "gateway"),
                 Listen = AddressesOf(parsed.GetValue(listen) ?? [], config, out List<NetAddress> rdma),
                 RdmaListen = rdma,
@@ -101,6 +103,11 @@ internal static class NvmfCommand
             if (options.Image is null && (options.ReadOnly || options.Nqn.Length > 0))
             {
                 throw new OperatorException(ExitCode.Usage, "--nqn and --read-only need an image: POOL/IMAGE");
+            }
+            if (options.Image is null && parsed.GetValue(blockSize) is not null)
+            {
+                throw new OperatorException(ExitCode.Usage,
+                    "--block-size needs an image: volumes of subsystems get theirs from 'fastblock subsystem add'");
             }
             CoreMask.Require(options.CoreMask);
             FrontEndBuffers.Fit("nvmf", options.CoreMask);

@@ -85,19 +85,12 @@ internal sealed class NvmfRpc : IRpcMethods
         RpcParameters one = given.Group("namespace");
         ImageSpec image = ImageSpec.Parse(one.RequiredText("bdev_name"));
         long nsid = one.Number("nsid") ?? 0;
+        bool isLarge = one.Number("block_size") is { } bytes && VolumeAddition.IsLarge(bytes, $"'block_size' {bytes}");
         one.End(); // identifiers are given by the cluster
         given.Ignore("tgt_name");
         given.End();
-        ControlReply reply = await RequestAsync(new ControlRequest
-        {
-            NamespaceAdd = new NamespaceAddRequest
-            {
-                Subsystem = nqn,
-                Pool = image.Pool,
-                Image = image.Image,
-                Nsid = NsidOf(nsid),
-            },
-        }, $"image '{image}' was not added");
+        ControlReply reply = await RequestAsync(VolumeAddition.RequestOf(nqn, image, NsidOf(nsid), isLarge),
+            $"image '{image}' was not added");
         return json => json.WriteNumberValue(reply.SubsystemResult?.Nsid ?? 0);
     }
 
@@ -215,7 +208,7 @@ internal sealed class NvmfRpc : IRpcMethods
     private async ReactorTask<ControlReply> RequestAsync(ControlRequest request, string doing)
     {
         ControlReply reply = await _session.Mon.RequestAsync(request, AnswerNanos);
-        ClusterSession.Require(reply, doing);
+        ClusterSession.Require(VolumeAddition.Explain(request, reply), doing);
         _ = await _session.Mon.WaitForEpochAsync(new Epoch(reply.Revision), AnswerNanos);
         await _session.Reactor.Delay(0);
         return reply;

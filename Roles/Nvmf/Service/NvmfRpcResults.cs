@@ -86,6 +86,7 @@ internal static class NvmfRpcResults
             json.WriteString("nguid", volume.Uuid.ToString("N").ToUpperInvariant());
             json.WriteString("uuid", volume.Uuid);
             json.WriteNumber("anagrpid", one.Nsid);
+            json.WriteNumber("block_size", one.BlockBytes);
             json.WriteEndObject();
         }
         json.WriteEndArray();

@@ -18,6 +18,9 @@ internal sealed record NvmfServeOptions
     /// <summary>True if no host may write to that image.</summary>
     public bool ReadOnly { get; init; }
 
+    /// <summary>True if hosts see that image in blocks of 4,096 bytes.</summary>
+    public bool HasLargeBlocks { get; init; }
+
     /// <summary>Name of the gateway in the cluster.</summary>
     public required string Name { get; init; }
 

@@ -158,7 +158,12 @@ internal sealed class NvmfService : IRunnable
         NamespaceInfo volume = only.Namespaces[0];
         ControlReply reply = await _session.Mon.RequestAsync(new ControlRequest
         {
-            ImageOffer = new ImageOfferRequest { Nqn = only.Nqn, Image = volume.Image.Value },
+            ImageOffer = new ImageOfferRequest
+            {
+                Nqn = only.Nqn,
+                Image = volume.Image.Value,
+                LargeBlocks = volume.HasLargeBlocks,
+            },
         }, _session.LeftNanos);
         if (reply.Status is ControlStatus.StatusPermission)
         {
@@ -214,7 +219,7 @@ internal sealed class NvmfService : IRunnable
                 : Nqns.Resolve(map.Cluster!.Uuid, Names.IsValid(name) ? name : spec.Image)!,
             Serial = $"image-{image.Id.Value}",
             AnyHost = true,
-            Namespaces = [new NamespaceInfo(1, image.Id)],
+            Namespaces = [new NamespaceInfo(1, image.Id, HasLargeBlocks: _options.HasLargeBlocks)],
         };
     }
 
@@ -227,7 +232,8 @@ internal sealed class NvmfService : IRunnable
             Errno error = first.Streams.Listen(StreamAddress.OfInternet(address), port, out TcpListener? listener);
             if (error != Errno.None) { throw OperatorException.FromErrno(error, $"cannot listen on {address}"); }
             PortRecord record = new((ushort)(ports.Count + 1), listener!.Bound.Internet!);
-            port.Record = record with { Address = ReachableOf(record.Address) };
+            port.Record = record;
+            if (record.Address.IsWildcard) { gateway.Wildcards.Add(record.Address, ReachableOf(record.Address)); }
             ports.Add(record);
         }
         return ports;
@@ -257,8 +263,8 @@ internal sealed class NvmfService : IRunnable
             : throw OperatorException.FromErrno(error, $"cannot listen on {_options.RpcSocket}");
     }
 
-    /// <summary>Returns the address that hosts are told: instead of that of all interfaces, the one on the way to the
-    /// monitors.</summary>
+    /// <summary>Returns the address that other gateways tell hosts: instead of that of all interfaces, the one on the
+    /// way to the monitors.</summary>
     private NetAddress ReachableOf(NetAddress address) => !address.IsWildcard ? address
         : new NetAddress(LocalRoute.SourceTo(_session.MonNames.Addresses[0]) ?? IPAddress.Loopback, address.Port);
 

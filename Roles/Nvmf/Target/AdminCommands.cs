@@ -202,7 +202,7 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
                 LogPages.WriteSupported(page = new byte[LogPages.SupportedBytes]);
                 return page;
             case LogPages.Errors:
-                LogPages.WriteError(page = new byte[LogPages.ErrorBytes], in Controller.LastError);
+                LogPages.WriteError(page = new byte[LogPages.ErrorBytes], in Controller.LastError, Controller.IsRdma);
                 return page;
             case LogPages.Health:
                 LogPages.WriteHealth(page = new byte[LogPages.HealthBytes], gateway.HealthOf(Controller));
@@ -216,8 +216,8 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
             case LogPages.Reservations:
                 page = new byte[LogPages.NoticeBytes];
                 bool hasNews = Controller.Notices.TryPeek(out (ReservationNotice Notice, uint Nsid) news);
-                LogPages.WriteNotice(page, hasNews ? Controller.NoticeCount : 0, news.Notice, Controller.Notices.Count,
-                    news.Nsid);
+                ulong oldest = hasNews ? Controller.NoticeCount + 1 - (ulong)Controller.Notices.Count : 0;
+                LogPages.WriteNotice(page, oldest, news.Notice, Controller.Notices.Count, news.Nsid);
                 return page;
             case LogPages.Effects:
                 LogPages.WriteEffects(page = new byte[LogPages.EffectsBytes], gateway.Offers);

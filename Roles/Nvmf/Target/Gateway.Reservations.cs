@@ -30,7 +30,11 @@ internal sealed partial class Gateway
     /// <summary>Called when the map has a newer reservation, or a host has just changed it.</summary>
     public void SetReservation(ReservationInfo now)
     {
-        if (!_volumes.TryGetValue((now.Image, 0), out GatewayVolume? volume)) { return; }
+        if (!_volumes.TryGetValue((now.Image, 0), out GatewayVolume? volume)
+            && !_volumes.TryGetValue((now.Image, NamespaceInfo.LargeBlocks), out volume))
+        {
+            return;
+        }
         ReservationInfo before = volume.Reservation;
         if (now.Changed < before.Changed) { return; }
         volume.Reservation = now;

@@ -22,7 +22,7 @@ internal sealed partial class Gateway
     /// command has waited for 30 s.</summary>
     private const long KeyProgramNanos = 20 * Units.NanosPerSecond;
 
-    private readonly Dictionary<(ImageId Image, ulong Snapshot), GatewayVolume> _volumes = [];
+    private readonly Dictionary<(ImageId Image, ulong Variant), GatewayVolume> _volumes = [];
     private readonly SortedDictionary<string, SubsystemInfo> _subsystems = new(StringComparer.Ordinal);
     private IReadOnlyList<PortRecord> _ports = [];
     private string _discovery = ""; // all that the log depends on
@@ -40,10 +40,13 @@ internal sealed partial class Gateway
     /// <summary>Addresses of all gateways.</summary>
     public IReadOnlyList<PortRecord> Ports => _ports;
 
+    /// <summary>Ports that this gateway has on all addresses of its machine.</summary>
+    public WildcardPorts Wildcards { get; } = new();
+
     public bool HasSubsystem(string nqn) => _subsystems.ContainsKey(nqn);
 
     public bool TryGetVolume(in NamespaceInfo info, [NotNullWhen(true)] out GatewayVolume? volume) =>
-        _volumes.TryGetValue((info.Image, info.Snapshot), out volume);
+        _volumes.TryGetValue((info.Image, info.Variant), out volume);
 
     /// <summary>The subsystem by which hosts find the others.</summary>
     private static SubsystemInfo DiscoverySubsystem { get; } =
@@ -72,7 +75,7 @@ internal sealed partial class Gateway
         foreach (GatewayVolume volume in (GatewayVolume[])[.. _volumes.Values])
         {
             if (volume.IsWanted) { continue; }
-            _ = _volumes.Remove((volume.Image, volume.Snapshot));
+            _ = _volumes.Remove((volume.Image, volume.Variant));
             foreach (TargetCore core in _cores) { core.Reactor.Post(new Posted(volume.On(core).Close)); }
             CloseAsync(volume).Start();
         }
@@ -93,11 +96,12 @@ internal sealed partial class Gateway
         {
             _ = volume.KnownTo.Add((controller.Host.Subsystem, view.Nsid, controller.PathName));
         }
+        NamespaceInfo info = new(view.Nsid, volume.Image, HasLargeBlocks: volume.BlockBytes == Units.BlockBytes);
         bool? isKnown = null;
         while (isKnown is null && !controller.IsDead && controller.ViewOf(view.Nsid) == view)
         {
-            isKnown = await _backend.HasIdentifiedAsync(controller.Host.Subsystem,
-                new NamespaceInfo(view.Nsid, volume.Image), controller.PathName, isIdentified);
+            isKnown = await _backend.HasIdentifiedAsync(controller.Host.Subsystem, info, controller.PathName,
+                isIdentified);
             if (isKnown is null) { await First.Reactor.Delay(ReopenNanos); }
         }
         if (isKnown != true) { return; }
@@ -115,7 +119,7 @@ internal sealed partial class Gateway
         }
         // A host elsewhere cannot use an address of this machine alone.
         bool isHere = controller.Port is not { } port || IPAddress.IsLoopback(port.Address.Address);
-        List<PortRecord> ports = [.. _ports];
+        List<PortRecord> ports = Wildcards.Replace(_ports, controller.Port?.Address.Address);
         if (!isHere) { _ = ports.RemoveAll(one => IPAddress.IsLoopback(one.Address.Address)); }
         return DiscoveryLog.Write(_discoveryChanges, allowed, ports, controller.Port, controller.Host.Host);
     }
@@ -147,15 +151,15 @@ internal sealed partial class Gateway
     private void Want(in NamespaceInfo info, HashSet<GatewayVolume> resized)
     {
         if (_backend.Describe(in info) is not { } facts) { return; }
-        if (!_volumes.TryGetValue((info.Image, info.Snapshot), out GatewayVolume? volume))
+        if (!_volumes.TryGetValue((info.Image, info.Variant), out GatewayVolume? volume))
         {
-            volume = new GatewayVolume(info.Image, info.Snapshot, facts.Uuid, facts.Name, _cores.Count)
+            volume = new GatewayVolume(in info, facts.Uuid, facts.Name, _cores.Count)
             {
                 IsReadOnly = facts.IsReadOnly,
                 SizeBytes = facts.SizeBytes,
                 AtomicBytes = facts.AtomicBytes,
             };
-            _volumes.Add((info.Image, info.Snapshot), volume);
+            _volumes.Add((info.Image, info.Variant), volume);
             OpenAsync(volume, info).Start();
         }
         if (volume.SizeBytes != facts.SizeBytes) { _ = resized.Add(volume); }
@@ -196,7 +200,7 @@ internal sealed partial class Gateway
         NamespaceView?[] views = new NamespaceView?[infos[^1].Nsid + 1];
         foreach (NamespaceInfo info in infos)
         {
-            if (!_volumes.TryGetValue((info.Image, info.Snapshot), out GatewayVolume? volume)) { continue; }
+            if (!_volumes.TryGetValue((info.Image, info.Variant), out GatewayVolume? volume)) { continue; }
             NamespaceView? known = controller.ViewOf(info.Nsid);
             views[info.Nsid] = known?.Volume == volume ? known
                 : new NamespaceView(controller, info.Nsid, volume, GateFor(controller, in info, volume));

@@ -16,18 +16,21 @@ internal sealed class GatewayVolume
     private long _sizeBytes;
     private ReservationInfo _reservation;
 
-    public GatewayVolume(ImageId image, ulong snapshot, Guid uuid, string name, int cores)
+    public GatewayVolume(in NamespaceInfo info, Guid uuid, string name, int cores)
     {
-        (Image, Snapshot, Uuid, Name) = (image, snapshot, uuid, name);
-        _reservation = new ReservationInfo { Image = image };
+        (Image, Variant, BlockBytes, Uuid, Name) = (info.Image, info.Variant, info.BlockBytes, uuid, name);
+        _reservation = new ReservationInfo { Image = info.Image };
         _cores = new CoreVolume[cores];
         for (int i = 0; i < cores; i++) { _cores[i] = new CoreVolume(); }
     }
 
     public ImageId Image { get; }
 
-    /// <summary>0 = the image itself.</summary>
-    public ulong Snapshot { get; }
+    /// <inheritdoc cref="NamespaceInfo.Variant"/>
+    public ulong Variant { get; }
+
+    /// <summary>Size of the blocks that commands count: 512 or 4,096.</summary>
+    public int BlockBytes { get; }
 
     public Guid Uuid { get; }
 

@@ -21,7 +21,7 @@ internal sealed partial class IoCommands
 
     private void BeginRead(NvmeRequest request)
     {
-        long bytes = (long)request.Command.Blocks * Units.SectorBytes;
+        long bytes = request.LengthBytes;
         ushort status = CheckRange(request, bytes);
         if (status == NvmeStatus.Success && request.Command.SglBytes < bytes) { status = NvmeStatus.SglLengthInvalid; }
         if (status != NvmeStatus.Success)
@@ -34,7 +34,7 @@ internal sealed partial class IoCommands
 
     private void BeginWrite(NvmeRequest request)
     {
-        long bytes = (long)request.Command.Blocks * Units.SectorBytes;
+        long bytes = request.LengthBytes;
         ushort status = CheckRange(request, bytes);
         if (status == NvmeStatus.Success) { status = CheckData(request, bytes); }
         if (status == NvmeStatus.Success && request.View!.Volume.IsReadOnly) { status = NvmeStatus.WriteProtected; }
@@ -43,7 +43,9 @@ internal sealed partial class IoCommands
             queue.Complete(request, status);
             return;
         }
-        if (request.Buffer is not null) { WritePiece(request); } else { WaitForPiece(request); }
+        if (request.Buffer is null) { WaitForPiece(request); }
+        else if (request.DataAt == request.OffsetBytes % Units.BlockBytes) { WritePiece(request); }
+        else { queue.Complete(request, NvmeStatus.InvalidNamespace); } // the data was placed for another volume
     }
 
     private void BeginZeroes(NvmeRequest request)
@@ -56,7 +58,7 @@ internal sealed partial class IoCommands
             return;
         }
         request.IsStarted = true;
-        ImageIo io = Rent(request, ImageOp.WriteZeroes, request.Command.Lba, request.Command.Blocks);
+        ImageIo io = Rent(request, ImageOp.WriteZeroes, request.OffsetBytes, request.LengthBytes);
         io.NoHole = (request.Command.Cdw12 & MayFree) == 0;
         Submit(io);
     }
@@ -94,7 +96,7 @@ internal sealed partial class IoCommands
                 request.Status = NvmeStatus.OutOfRange;
                 break;
             }
-            Submit(Rent(request, ImageOp.Discard, lba, blocks));
+            Submit(Rent(request, ImageOp.Discard, (long)lba * request.BlockBytes, blocks * request.BlockBytes));
             if (!request.IsInUse) { return; } // ended within the call
         }
         request.IsStarted |= request.Status != NvmeStatus.Success;
@@ -103,8 +105,8 @@ internal sealed partial class IoCommands
 
     private void WaitForPiece(NvmeRequest request)
     {
-        long all = (long)request.Command.Blocks * Units.SectorBytes;
-        long at = (long)request.Command.Lba * Units.SectorBytes + request.Started;
+        long all = request.LengthBytes;
+        long at = request.OffsetBytes + request.Started;
         // Cut only at multiples: what lies within one of them is one entry in the log, and so all or nothing.
         WaitForRoom(request, Math.Min(all - request.Started, NvmfLimits.PieceBytes - at % NvmfLimits.PieceBytes));
     }
@@ -120,8 +122,7 @@ internal sealed partial class IoCommands
     private void AskForPiece(NvmeRequest request)
     {
         int bytes = (int)request.BudgetBytes;
-        long at = request.Command.Opcode == NvmeOpcode.Write
-            ? (long)request.Command.Lba * Units.SectorBytes + request.Started : 0;
+        long at = request.Command.Opcode == NvmeOpcode.Write ? request.OffsetBytes + request.Started : 0;
         int lead = (int)(at % Units.BlockBytes);
         if (Core.Reactor.Buffers.TryRent(lead + bytes) is not { } buffer)
         {
@@ -143,9 +144,9 @@ internal sealed partial class IoCommands
     /// <summary>Writes the data that has arrived, and asks for the next.</summary>
     private void WritePiece(NvmeRequest request)
     {
-        long all = (long)request.Command.Blocks * Units.SectorBytes;
-        long at = (long)request.Command.Lba * Units.SectorBytes + request.Started;
-        ImageIo io = Rent(request, ImageOp.Write, (ulong)at / Units.SectorBytes, request.DataBytes / Units.SectorBytes);
+        long all = request.LengthBytes;
+        long at = request.OffsetBytes + request.Started;
+        ImageIo io = Rent(request, ImageOp.Write, at, request.DataBytes);
         io.AddData(request.Buffer!, request.DataAt, request.DataBytes);
         if (!request.BlockCrcs.IsEmpty) { request.BlockCrcs.CopyTo(io.UseCrcs()); }
         request.ForgetBlockCrcs();
@@ -181,7 +182,7 @@ internal sealed partial class IoCommands
 
     private static bool IsInside(NvmeRequest request, ulong lba, uint blocks)
     {
-        ulong size = (ulong)(request.View!.Volume.SizeBytes / Units.SectorBytes);
+        ulong size = (ulong)(request.View!.Volume.SizeBytes / request.BlockBytes);
         return lba <= size && blocks <= size - lba;
     }
 

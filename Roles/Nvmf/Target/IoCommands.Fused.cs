@@ -49,7 +49,6 @@ internal sealed partial class IoCommands
 
     private static ushort CheckPair(NvmeRequest first, NvmeRequest second)
     {
-        long bytes = (long)first.Command.Blocks * Units.SectorBytes;
         if (first.Command.Opcode != NvmeOpcode.Compare || second.Command.Opcode != NvmeOpcode.Write)
         {
             return NvmeStatus.InvalidOpcode;
@@ -60,13 +59,10 @@ internal sealed partial class IoCommands
             return NvmeStatus.InvalidField;
         }
         if (first.View is null || first.View != second.View) { return NvmeStatus.InvalidNamespace; }
+        long bytes = first.LengthBytes;
         ushort status = CheckRange(first, bytes);
         if (status != NvmeStatus.Success) { return status; }
-        const uint BlockSectors = Units.BlockBytes / Units.SectorBytes;
-        if (first.Command.Lba % BlockSectors + (ulong)first.Command.Blocks > BlockSectors)
-        {
-            return NvmeStatus.AtomicUnitExceeded;
-        }
+        if (first.OffsetBytes % Units.BlockBytes + bytes > Units.BlockBytes) { return NvmeStatus.AtomicUnitExceeded; }
         status = CheckData(first, bytes);
         if (status == NvmeStatus.Success) { status = CheckData(second, bytes); }
         return status == NvmeStatus.Success && first.View.Volume.IsReadOnly ? NvmeStatus.WriteProtected : status;
@@ -93,7 +89,7 @@ internal sealed partial class IoCommands
     {
         NvmeRequest first = second.Partner!;
         if (first.Buffer is null || second.Buffer is null || first.AwaitedBytes + second.AwaitedBytes > 0) { return; }
-        ImageIo io = Rent(second, ImageOp.CompareAndWrite, second.Command.Lba, second.Command.Blocks);
+        ImageIo io = Rent(second, ImageOp.CompareAndWrite, second.OffsetBytes, second.LengthBytes);
         io.AddData(first.Buffer, first.DataAt, first.DataBytes);
         io.AddData(second.Buffer, second.DataAt, second.DataBytes);
         first.IosInFlight++; // keeps its buffer

@@ -46,10 +46,9 @@ internal sealed partial class IoCommands
 
     private void ReportReservation(NvmeRequest request)
     {
-        const ushort HostIdFormat = 0x24 | NvmeStatus.DoNotRetry;
         long bytes = ((long)request.Command.Cdw10 + 1) * 4;
         bool isLong = (request.Command.Cdw11 & 1) != 0;
-        ushort status = !isLong ? HostIdFormat : bytes > NvmfLimits.TransferBytes ? NvmeStatus.InvalidField
+        ushort status = !isLong ? NvmeStatus.HostIdFormat : bytes > NvmfLimits.TransferBytes ? NvmeStatus.InvalidField
             : request.Command.SglBytes < bytes ? NvmeStatus.SglLengthInvalid : NvmeStatus.Success;
         if (status != NvmeStatus.Success)
         {

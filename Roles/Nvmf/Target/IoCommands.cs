@@ -99,7 +99,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
             request.ReadBytes = (int)request.BudgetBytes;
             request.BudgetBytes = 0;
             request.IsStarted = true;
-            ImageIo io = Rent(request, ImageOp.Read, request.Command.Lba, request.Command.Blocks);
+            ImageIo io = Rent(request, ImageOp.Read, request.OffsetBytes, request.LengthBytes);
             io.WantsCrcs = queue.HasDataDigest;
             Submit(io);
             return;
@@ -194,7 +194,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
             Reserve(io, request);
             return;
         }
-        End(io, StatusOf(io.Status));
+        End(io, io is { Status: Errno.Io, Op: not ImageOp.Read } ? NvmeStatus.WriteFault : StatusOf(io.Status));
     }
 
     /// <summary>Returns the status for an outcome of the image.</summary>
@@ -238,8 +238,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
     /// <summary>Replaces an I/O that has ended by the same one, with the same data.</summary>
     private ImageIo Renew(ImageIo io, NvmeRequest request)
     {
-        ImageIo next = Rent(request, io.Op, (ulong)io.OffsetBytes / Units.SectorBytes,
-            io.LengthBytes / Units.SectorBytes);
+        ImageIo next = Rent(request, io.Op, io.OffsetBytes, io.LengthBytes);
         next.NoHole = io.NoHole;
         foreach (ref readonly PayloadPart part in io.Data) { next.AddData(part.Buffer, part.Offset, part.Length); }
         request.IosInFlight--;
@@ -307,10 +306,10 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
 
     private VolumeStats StatsOf(NvmeRequest request) => request.View!.Volume.On(Core).Stats;
 
-    private ImageIo Rent(NvmeRequest request, ImageOp op, ulong lba, long blocks)
+    private ImageIo Rent(NvmeRequest request, ImageOp op, long offsetBytes, long lengthBytes)
     {
         ImageIo io = _freeIos.TryPop(out ImageIo? free) ? free : new ImageIo(this);
-        io.Prepare(op, (long)lba * Units.SectorBytes, blocks * Units.SectorBytes);
+        io.Prepare(op, offsetBytes, lengthBytes);
         io.Owner = request;
         request.IosInFlight++;
         return io;

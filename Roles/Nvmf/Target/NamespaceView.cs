@@ -47,7 +47,8 @@ internal sealed class NamespaceView(NvmfController controller, uint nsid, Gatewa
         _ => MayWrite,
     };
 
-    public VolumeFacts Facts => new(nsid, volume.Uuid, volume.SizeBytes, volume.IsReadOnly, volume.AtomicBytes);
+    public VolumeFacts Facts =>
+        new(nsid, volume.Uuid, volume.SizeBytes, volume.IsReadOnly, volume.AtomicBytes, volume.BlockBytes);
 
     /// <summary>Notes that writes wait for a decision.</summary>
     /// <returns>True if the gateway does not know yet.</returns>

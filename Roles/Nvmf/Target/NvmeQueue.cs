@@ -69,7 +69,7 @@ internal abstract class NvmeQueue : TimerEntry
     public string Peer { get; protected set; } = "";
 
     /// <summary>Address at which the host has connected; null if unknown.</summary>
-    public PortRecord? Port { get; init; }
+    public PortRecord? Port { get; set; }
 
     /// <summary>NQNs for which the host has proved by TLS that it has the key; empty without TLS.</summary>
     public (string Host, string Subsystem) Proved { get; protected set; } = ("", "");
@@ -172,6 +172,7 @@ internal abstract class NvmeQueue : TimerEntry
         // Aligned as in the image's blocks, so that the data need not be moved.
         bool isWrite = Seat.QueueId != 0 && command.Opcode == NvmeOpcode.Write;
         int lead = isWrite ? (int)(command.Lba % (Units.BlockBytes / Units.SectorBytes)) * Units.SectorBytes : 0;
+        if (lead > 0 && Seat.Controller.ViewOf(command.Nsid)?.Volume.BlockBytes == Units.BlockBytes) { lead = 0; }
         if (!TryTakeCapsule(dataBytes)) { return null; }
         if (Core.Reactor.Buffers.TryRent(lead + dataBytes) is not { } buffer)
         {

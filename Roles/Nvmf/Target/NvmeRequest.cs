@@ -27,6 +27,15 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
     /// <summary>The volume, as the command's controller sees it.</summary>
     public NamespaceView? View { get; private set; }
 
+    /// <summary>Size of the blocks that the command counts. Needs <see cref="View"/>.</summary>
+    public long BlockBytes => View!.Volume.BlockBytes;
+
+    /// <summary>Start of the command's blocks in the image, once they are known to lie within it.</summary>
+    public long OffsetBytes => (long)Command.Lba * BlockBytes;
+
+    /// <summary>Length of the command's blocks.</summary>
+    public long LengthBytes => Command.Blocks * BlockBytes;
+
     /// <summary>The gate that was shut when the command came; null = there was none.</summary>
     public NamespaceGate? Gate { get; private set; }
 

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Net;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -80,7 +81,7 @@ internal sealed class TargetCore : IIterationHook
     private bool IsFull => QueueCount >= NvmfLimits.Connections || Lingering >= NvmfLimits.Lingering;
 
     /// <summary>Serves a socket that was accepted on this core.</summary>
-    /// <param name="port">Address at which the host has connected.</param>
+    /// <param name="port">Address that is listened on.</param>
     public void Accept(Gateway gateway, int fd, PortRecord port)
     {
         if (IsFull)
@@ -91,7 +92,13 @@ internal sealed class TargetCore : IIterationHook
         }
         TcpQueue queue = new(gateway, this) { Port = port };
         SocketStream stream = new(queue);
-        stream.Attach(_streams!.Adopt(fd, stream));
+        TcpStream socket = _streams!.Adopt(fd, stream);
+        if (port.Address.IsWildcard && socket.OwnAddress is { } own)
+        {
+            // Without the number of the interface, which is another one on the host.
+            queue.Port = port with { Address = port.Address with { Address = new IPAddress(own.GetAddressBytes()) } };
+        }
+        stream.Attach(socket);
         queue.Start(stream);
     }
 

@@ -19,6 +19,7 @@ internal static class NvmeStatus
     public const ushort SglTypeInvalid = 0x011 | DoNotRetry;
     public const ushort AtomicUnitExceeded = 0x014 | DoNotRetry;
     public const ushort SglOffsetInvalid = 0x016 | DoNotRetry;
+    public const ushort HostIdFormat = 0x018 | DoNotRetry;
     public const ushort WriteProtected = 0x020 | DoNotRetry;
     public const ushort TransportError = 0x022;
     public const ushort OutOfRange = 0x080 | DoNotRetry;
@@ -37,6 +38,7 @@ internal static class NvmeStatus
     public const ushort ProofRequired = 0x191 | DoNotRetry;
 
     // Media
+    public const ushort WriteFault = 0x280 | DoNotRetry;
     public const ushort Unrecovered = 0x281 | DoNotRetry;
     public const ushort CompareFailed = 0x285 | DoNotRetry;
 

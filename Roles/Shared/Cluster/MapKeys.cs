@@ -29,6 +29,9 @@ internal static class MapKeys
     /// <summary>Key slots of encrypted images, which no watch shows.</summary>
     public const string ImageKeys = "key/";
 
+    /// <summary>True if the map of a watcher with this view may lack images.</summary>
+    public static bool HidesImages(ulong view) => view != 0 && (view & ViewOfAllImages) == 0;
+
     public static string ImageKey(ImageId image) =>
         ImageKeys + image.Value.ToString("x16", CultureInfo.InvariantCulture);
 

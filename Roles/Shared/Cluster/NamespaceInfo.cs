@@ -6,9 +6,26 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <param name="Nsid">Number of the volume in its subsystem, from 1.</param>
 /// <param name="Snapshot">0 = the image itself.</param>
 /// <param name="IsReused">True if another image has had the number: hosts may still mean that one.</param>
-internal readonly record struct NamespaceInfo(uint Nsid, ImageId Image, ulong Snapshot = 0, bool IsReused = false)
+/// <param name="HasLargeBlocks">True if blocks have 4,096 bytes, not 512. For hosts that is another volume, with
+/// another UUID: docs/decisions/block-sizes-of-nvme-volumes.md.</param>
+internal readonly record struct NamespaceInfo(uint Nsid, ImageId Image, ulong Snapshot = 0, bool IsReused = false,
+    bool HasLargeBlocks = false)
 {
+    /// <summary>Bit of <see cref="Variant"/>.</summary>
+    public const ulong LargeBlocks = 1UL << 63;
+
+    /// <summary>Bit of the number in a request to add a volume.</summary>
+    public const uint LargeBlocksAsked = 1u << 31;
+
     /// <summary>Ends the warning for an operator who gives a number to another image.</summary>
     public const string ReuseDanger = "a host that does not compare identifiers, such as SPDK, writes that image's "
         + "data into this one; detach such hosts first, and attach them again";
+
+    public int BlockBytes => HasLargeBlocks ? Units.BlockBytes : Units.SectorBytes;
+
+    /// <summary>Tells the volumes of one image apart. Records have it in the place of the snapshot.</summary>
+    public ulong Variant => Snapshot | (HasLargeBlocks ? LargeBlocks : 0);
+
+    /// <summary>True if hosts take both for one volume.</summary>
+    public bool IsSameAs(in NamespaceInfo other) => Image == other.Image && Variant == other.Variant;
 }

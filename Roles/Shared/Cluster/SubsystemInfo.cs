@@ -91,7 +91,8 @@ internal sealed record SubsystemInfo
             NamespaceRecord one = record.Namespaces[i];
             if (one.Nsid <= last || one.Nsid > ClusterLimits.MaxNamespaces || one.Image == 0) { return false; }
             last = one.Nsid;
-            namespaces[i] = new NamespaceInfo(one.Nsid, new ImageId(one.Image), one.Snapshot, one.Reused);
+            namespaces[i] = new NamespaceInfo(one.Nsid, new ImageId(one.Image),
+                one.Snapshot & ~NamespaceInfo.LargeBlocks, one.Reused, (one.Snapshot & NamespaceInfo.LargeBlocks) != 0);
         }
         SortedSet<string> hosts = new(record.Hosts, StringComparer.Ordinal);
         List<SecuredHost> secured = [];
@@ -147,7 +148,7 @@ internal sealed record SubsystemInfo
             {
                 Nsid = one.Nsid,
                 Image = one.Image.Value,
-                Snapshot = one.Snapshot,
+                Snapshot = one.Variant,
                 Reused = one.IsReused,
             });
         }

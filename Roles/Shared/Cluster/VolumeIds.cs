@@ -5,7 +5,7 @@ using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Shared.Cluster;
 
-/// <summary>Identities of volumes towards hosts. They depend on the cluster, the image and the snapshot alone, so every
+/// <summary>Identities of volumes towards hosts. They depend on the cluster, the image and the variant alone, so every
 /// gateway gives the same ones, for ever.</summary>
 internal static class VolumeIds
 {
@@ -16,18 +16,18 @@ internal static class VolumeIds
     /// Returns the UUID of a volume. Its 16 bytes, in their order, are also the NGUID.
     /// <code>
     /// offset  size
-    ///      0    10  of the cluster's uuid, with version 8 and the variant of RFC 9562; changed by a snapshot's id
+    ///      0    10  of the cluster's uuid, with version 8 and the variant of RFC 9562; mixed with the volume's variant
     ///     10     6  image id, big-endian
     /// </code>
     /// </summary>
-    /// <param name="snapshot">0 = the image itself.</param>
-    public static Guid UuidOf(Guid cluster, ImageId image, ulong snapshot = 0)
+    /// <param name="variant">See <see cref="NamespaceInfo.Variant"/>.</param>
+    public static Guid UuidOf(Guid cluster, ImageId image, ulong variant = 0)
     {
         Span<byte> bytes = stackalloc byte[16];
         _ = cluster.TryWriteBytes(bytes, bigEndian: true, out _);
-        if (snapshot != 0)
+        if (variant != 0)
         {
-            ulong mixed = BinaryPrimitives.ReadUInt64BigEndian(bytes) ^ Mix.Bits(snapshot);
+            ulong mixed = BinaryPrimitives.ReadUInt64BigEndian(bytes) ^ Mix.Bits(variant);
             BinaryPrimitives.WriteUInt64BigEndian(bytes, mixed);
         }
         bytes[6] = (byte)((bytes[6] & 0x0F) | 0x80);

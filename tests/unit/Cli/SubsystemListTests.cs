@@ -17,10 +17,10 @@ public sealed class SubsystemListTests
     private static readonly Guid Gateway = new("dddddddd-0000-0000-0000-000000000001");
     private readonly MonFixture _mon = new MonFixture().WithOsds(3).WithPool();
 
-    private string Text()
+    private string Text(ulong view = 0)
     {
         StringWriter output = new();
-        SubsystemListCommand.WriteText(output, _mon.Map, _mon.Map.Fabrics.Subsystems);
+        SubsystemListCommand.WriteText(output, _mon.Map, _mon.Map.Fabrics.Subsystems, view);
         return output.ToString();
     }
 
@@ -38,6 +38,19 @@ public sealed class SubsystemListTests
     {
         Assert.Contains("'fastblock subsystem create NAME'", Text(), StringComparison.Ordinal);
         Assert.Contains("'fastblock nvmf'", Text(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void What_a_key_may_not_see_is_not_called_missing()
+    {
+        const ulong Limited = 1UL << 32;
+        Assert.Contains("no subsystems that this key may see", Text(Limited), StringComparison.Ordinal);
+        _ = _mon.Do(new ControlRequest { SubsystemCreate = new SubsystemCreateRequest { Subsystem = "db" } });
+        Offer("a");
+        _mon.Map.Remove(MapKeys.Image(new ImageId(1)), new Epoch(1000));
+        Assert.Contains("(hidden)", Text(Limited), StringComparison.Ordinal);
+        Assert.Contains("no gateway that this key may see", Text(Limited), StringComparison.Ordinal);
+        Assert.Contains("(removed)", Text(Limited | MapKeys.ViewOfAllImages), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -166,7 +166,7 @@ public sealed class FabricsMapTests
         Assert.Equal("nvme-uuid.11111111-2222-8333-8444-000000001234", VolumeIds.LinkOf(uuid));
         Assert.Equal("nvme-fastblock_FB1_3", VolumeIds.LinkOf("FB1", 3));
         Assert.Equal("801b3cfd-ab20-8ff2-8444-000000001234",
-            VolumeIds.UuidOf(Cluster, new ImageId(0x1234), snapshot: 1).ToString());
+            VolumeIds.UuidOf(Cluster, new ImageId(0x1234), variant: 1).ToString());
         Assert.Equal(Nqn, Nqns.Resolve(Cluster, "db"));
         Assert.Equal("db", Nqns.Shorten(Cluster, Nqn));
         Assert.Equal(Nqns.Discovery, Nqns.Shorten(Cluster, Nqns.Discovery));

@@ -3,6 +3,7 @@ using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon;
@@ -76,6 +77,38 @@ public sealed class MonSubsystemTests
     }
 
     [Fact]
+    public void An_image_with_other_blocks_counts_as_another_volume()
+    {
+        ulong x = _mon.CreateImage("x").ImageCreateResult.Id;
+        (_, _, _) = (Create(), Add("x"), Take("x"));
+        Assert.True(_mon.Do(VolumeAddition.RequestOf("db", ImageSpec.Parse("vol/x"), 1, true)).SubsystemResult.Reused);
+        Assert.Equal((1u, 4096, 0ul), Db.Namespaces.Select(one => (one.Nsid, one.BlockBytes, one.Snapshot)).Single());
+        const string Nqn = "nqn.2026-01.org.example:s";
+        Assert.Equal([false, false, true], ((bool[])[true, true, false]).Select(isLarge => _mon.Do(new ControlRequest
+        {
+            ImageOffer = new() { Nqn = Nqn, Image = x, LargeBlocks = isLarge },
+        }).SubsystemResult.Reused).ToArray());
+        Assert.Equal([false, true], ((bool[])[true, false]).Select(isLarge => _mon.Do(new ControlRequest
+        {
+            HostView = new() { Nqn = Nqn, Nsid = 1, Image = x, LargeBlocks = isLarge, Identified = isLarge },
+        }).SubsystemResult.Reused).ToArray());
+    }
+
+    /// <summary>Monitors of 0.2.0 refuse numbers above 1,024, and its gateways serve no snapshots.</summary>
+    [Fact]
+    public void Large_blocks_are_written_so_that_older_servers_refuse_them()
+    {
+        (_, _) = (_mon.CreateImage("x"), Create());
+        ControlRequest request = VolumeAddition.RequestOf("db", ImageSpec.Parse("vol/x"), 0, hasLargeBlocks: true);
+        Assert.True(request.NamespaceAdd.Nsid > ClusterLimits.MaxNamespaces);
+        Refused(VolumeAddition.Explain(request, Add("x", 1025)), ControlStatus.StatusWrongState, "upgrade them");
+        Refused(_mon.Do(VolumeAddition.RequestOf("db", ImageSpec.Parse("vol/x"), (1u << 31) + 1, false)),
+            ControlStatus.StatusInvalid, "1 to 1024");
+        Assert.Equal(1u, _mon.Do(request).SubsystemResult.Nsid);
+        Assert.Equal(1ul << 63, SubsystemRecord.Parser.ParseFrom(Db.ToBytes()).Namespaces.Single().Snapshot);
+    }
+
+    [Fact]
     public void A_gateway_of_one_image_hears_whether_its_nqn_had_another()
     {
         ulong x = _mon.CreateImage("x").ImageCreateResult.Id, y = _mon.CreateImage("y").ImageCreateResult.Id;
@@ -132,7 +165,7 @@ public sealed class MonSubsystemTests
         Assert.InRange(changes.Entries.Values.Sum(list => list!.Length), 8 * Most, 16 * Most);
         _mon.Apply(changes);
         Assert.All(Enumerable.Range((2 * Most) - 10_000, 10_000),
-            i => Assert.True(history.HadOther($"nqn.{i / 1024}", (uint)(i % 1024) + 1, new(2))));
+            i => Assert.True(history.HadOther($"nqn.{i / 1024}", new((uint)(i % 1024) + 1, new(2)))));
     }
 
     [Fact]

@@ -25,8 +25,6 @@ internal sealed partial class MonClient
     private ClusterMap? _received;
     private bool _needFull = true;
 
-    /// <summary>Number of what this client may see; the monitors send everything again if that has changed.</summary>
-    private ulong _view;
     private ulong _watchId;
 
     /// <summary>Revision of the monitor when it accepted the watch.</summary>
@@ -34,6 +32,10 @@ internal sealed partial class MonClient
 
     /// <summary>True if all of the map came from monitors that have proved who they are.</summary>
     private bool _isMapProved;
+
+    /// <summary>Number of what this client may see; 0 = everything. The monitors send all of it again if that has
+    /// changed.</summary>
+    public ulong View { get; private set; }
 
     /// <summary>Returns the end of a refusal: the command that gives the right, and the key file.</summary>
     /// <param name="option">The missing right, as in "--read vol/golden".</param>
@@ -44,7 +46,7 @@ internal sealed partial class MonClient
     /// text does not tell whether the thing exists.</summary>
     /// <inheritdoc cref="Advice"/>
     public string Unseen(string option, string doing = "see it") =>
-        _view == 0 || (_view & MapKeys.ViewOfAllImages) != 0 ? "" : $"; or this key may not {doing}: {Advice(option)}";
+        MapKeys.HidesImages(View) ? $"; or this key may not {doing}: {Advice(option)}" : "";
 
     private async ReactorTask WatchAsync(ControlChannel channel)
     {
@@ -53,7 +55,7 @@ internal sealed partial class MonClient
         _needFull |= _options.Keys is not null && channel.PeerHello.Identity is not null && !_isMapProved;
         ControlRequest request = new()
         {
-            Watch = new WatchRequest { FromRevision = _needFull ? 0 : Map.Epoch.Value, View = _view },
+            Watch = new WatchRequest { FromRevision = _needFull ? 0 : Map.Epoch.Value, View = View },
         };
         // rights of clients, which only nodes get
         if (_options.Role is not PeerRole.Client && _transport.Keys is not null)
@@ -98,7 +100,7 @@ internal sealed partial class MonClient
             return;
         }
         _needFull = false;
-        if (_delta.Full) { _view = change.View; }
+        if (_delta.Full) { View = change.View; }
         IsMapReady = true;
         LearnMons();
         _isMapProved = channel.PeerHello.Identity is not null && (_isMapProved || _delta.Full);

@@ -23,6 +23,8 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
     /// <summary>Nothing completes while set.</summary>
     public bool IsStuck { get; set; }
 
+    public bool FailsWrites { get; set; }
+
     public int Pending => _pending.Count;
 
     /// <summary>Most I/O at a time.</summary>
@@ -86,6 +88,7 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
             return Errno.None;
         }
         if (IsReadOnly) { return Errno.ReadOnly; }
+        if (FailsWrites) { return Errno.Io; }
         Span<byte> range = data.AsSpan((int)io.OffsetBytes, (int)io.LengthBytes);
         switch (io.Op)
         {

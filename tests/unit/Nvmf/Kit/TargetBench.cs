@@ -91,9 +91,12 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         Pump(10);
     }
 
-    public MemoryWire Connect()
+    public MemoryWire Connect() => ConnectAt(null);
+
+    public MemoryWire ConnectAt(PortRecord? port)
     {
         TcpQueue queue = Gateway.Connect();
+        queue.Port = port;
         FakeStream stream = new(queue);
         _streams.Add(stream);
         queue.Start(stream);
@@ -155,7 +158,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     }
 
     IVolumeBackend.VolumeDescription? IVolumeBackend.Describe(in NamespaceInfo volume) =>
-        new(Image.Name, new Guid((int)volume.Image.Value, 2, 3, new byte[8]), ImageOf(volume).SizeBytes,
+        new(Image.Name, VolumeIds.UuidOf(Guid.Empty, volume.Image, volume.Variant), ImageOf(volume).SizeBytes,
             IsReadOnly: false);
 
     async ReactorTask<bool?> IVolumeBackend.HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path,
