@@ -69,7 +69,8 @@ public sealed class VhostGuestTests
         guest.GrowAndEnd(cluster);
     }
 
-    /// <summary>The BIOS has a driver of its own, which polls its ring and asks for no interrupts.</summary>
+    /// <summary>The BIOS has a driver of its own, which polls its ring and asks for no interrupts. The memory
+    /// of this machine is a file.</summary>
     [Needs("qemu-system-x86_64", "nbdcopy")]
     public async Task A_machine_starts_from_its_disk()
     {

@@ -2,6 +2,8 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Roles.Vhost.Block;
+using Fastblock.Roles.Vhost.Memory;
 using Fastblock.Roles.Vhost.Session;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Integration.Vhost;
@@ -10,19 +12,17 @@ using Xunit;
 
 namespace Fastblock.Tests.E2e;
 
-/// <summary>Goal: no guest's monitor can end the disks of others by cutting off memory that it shares: whoever
-/// touches what is gone gets a signal that nothing managed can catch. Method: two guests of our own under I/O on
-/// one `fastblock vhost`; one cuts at its memory meanwhile, and a third front end brings every kind of memory that
-/// could shrink, and shrinks it.</summary>
+/// <summary>Goal: no guest's monitor can end the disks of others by cutting off memory that it shares, and its own disk
+/// gets no zeros from that. Method: two guests of our own under I/O on one `fastblock vhost`; one cuts at its sealed
+/// memory meanwhile, and a third one shrinks its file. Only the executable shows that its handler of SIGBUS
+/// works.</summary>
 [Collection(E2eCollection.Name)]
 public sealed class VhostMemoryTests
 {
     private const int ImageBytes = 1 << 20;
 
-    private static readonly (UserRequest Request, byte[] Payload, int Descriptors)[] WaysToShare =
+    private static readonly (UserRequest Request, byte[] Payload, int Descriptors)[] MustBeSealed =
     [
-        (UserRequest.SetMemoryTable, GuestSession.MemoryTable(), 2),
-        (UserRequest.AddMemoryRegion, [.. new byte[8], .. GuestSession.Region(GuestRig.Places[0])], 1),
         (UserRequest.SetLogBase, GuestSession.Words(4096, 0), 1),
         (UserRequest.SetInflightFd, [.. GuestSession.Words(GuestRig.Bytes, 0), 1, 0, 64, 0], 1),
     ];
@@ -62,21 +62,47 @@ public sealed class VhostMemoryTests
         Use(rounds: 50,
             () => Assert.Equal((-1, Errno.NotPermitted), (Libc.ftruncate(cutRig.Fd, 4096), Libc.LastErrno)));
 
-        foreach ((UserRequest request, byte[] payload, int descriptors) in WaysToShare)
+        foreach ((UserRequest request, byte[] payload, int descriptors) in MustBeSealed)
         {
             using FrontEnd front = new(vhost.SocketOf("loose"));
             front.Send((uint)UserRequest.SetProtocolFeatures, GuestSession.Words((ulong)UserFeatures.All));
             int fd = Libc.memfd_create("loose", Libc.MFD_CLOEXEC | Libc.MFD_ALLOW_SEALING);
             Assert.Equal(0, Libc.ftruncate(fd, GuestRig.Bytes));
             Assert.Equal(1ul, front.Ask(request, payload, [.. Enumerable.Repeat(fd, descriptors)]));
-            Assert.Matches(
-                $"disk 'loose': refused to the front end: {request}: .*its file could shrink while it is in use; "
-                    + $"give the guest memory that cannot", vhost.Log);
+            Assert.Matches($"disk 'loose': refused to the front end: {request}: .*is not a sealed memfd", vhost.Log);
             Use(rounds: 5, () => Assert.Equal(0, Libc.ftruncate(fd, 0)));
             _ = Libc.close(fd);
             front.Dispose();
-            Shell.Until("the front end to be gone",
-                () => !vhost.Disk("ls", "--json").Json()[1].GetProperty("connected").GetBoolean());
+            UntilFree();
         }
+
+        // The data of a write is gone, in whole or in part; then the ring itself.
+        const int DataEnd = DoomedGuest.DataAt + DoomedGuest.DataBytes;
+        foreach (int fileBytes in (int[])[DoomedGuest.DataAt, DataEnd - 4096, DataEnd - 100, 0])
+        {
+            using (DoomedGuest doomed = new(vhost.SocketOf("loose")))
+            {
+                doomed.Submit(BlkType.Write, sector: 8);
+                doomed.WaitForAnswer();
+                doomed.Shrink(fileBytes);
+                if (fileBytes > 0) { doomed.Submit(BlkType.Write, sector: 8); } else { doomed.Session.Kick(); }
+                doomed.Session.FrontEnd.UntilClosed();
+            }
+            Use(rounds: 5, () => { });
+            UntilFree();
+            using (DoomedGuest next = new(vhost.SocketOf("loose")))
+            {
+                next.Rig.Span(DoomedGuest.DataAt, DoomedGuest.DataBytes).Clear();
+                next.Submit(BlkType.Read, sector: 8);
+                next.WaitForAnswer();
+                Assert.Equal(-1,
+                    next.Rig.Span(DoomedGuest.DataAt, DoomedGuest.DataBytes).IndexOfAnyExcept(DoomedGuest.Fill));
+            }
+            UntilFree();
+        }
+        Assert.Contains(MemoryLoss.Text, vhost.Log, StringComparison.Ordinal);
+
+        void UntilFree() => Shell.Until("the front end to be gone",
+            () => !vhost.Disk("ls", "--json").Json()[1].GetProperty("connected").GetBoolean());
     }
 }

@@ -2,6 +2,7 @@ using System;
 using System.Buffers.Binary;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Metrics;
@@ -12,7 +13,7 @@ namespace Fastblock.Roles.Vhost.Block;
 
 /// <summary>One request of a guest (virtio 1.2 §5.2.6): header, data and a status byte, at the places that the driver
 /// chose. Pooled by its ring's worker.</summary>
-internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter
+internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter, IDataSource
 {
     private const int HeaderBytes = 16;
     private const int RangeBytes = 16;
@@ -36,6 +37,7 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter
     private int _range;
     private long _arrivedNanos;
     private PooledBuffer? _copy;
+    private bool _isCopyWrong;
 
     public BlkRequest(RingWorker worker, BlkChannel port)
     {
@@ -50,6 +52,9 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter
 
     /// <summary>Budget of the piece that is in flight or waits for room.</summary>
     public long BudgetBytes => Units.RoundUp(_pieceBytes, Units.BlockBytes) + Units.BlockBytes;
+
+    /// <summary>Covers the header, too: it is read before the data.</summary>
+    bool IDataSource.IsLost => _type == BlkType.Write && (_copy is null ? !_worker.Memory.WasIntact() : _isCopyWrong);
 
     private BudgetShare Share => _type == BlkType.Read ? _port.Reads : _port.Writes;
 
@@ -100,6 +105,7 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter
         {
             _copy = PrivateCopy.Rent((int)_io.LengthBytes);
             _io.MoveDataTo(_copy);
+            _isCopyWrong = !_worker.Memory.WasIntact();
         }
         Chain.Clear();
     }
@@ -115,7 +121,11 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter
     public void OnRoom()
     {
         _io.Prepare(_type == BlkType.Read ? ImageOp.Read : ImageOp.Write, _offset + _doneBytes, _pieceBytes);
-        if (_type == BlkType.Write) { Chain.AddDataTo(_io, HeaderBytes + _doneBytes, _pieceBytes); }
+        if (_type == BlkType.Write)
+        {
+            Chain.AddDataTo(_io, HeaderBytes + _doneBytes, _pieceBytes);
+            if (_worker.Memory.MayBeLost) { _io.Source = this; }
+        }
         _port.Image.Submit(_io);
     }
 
@@ -189,7 +199,7 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter
             End(BlkStatus.Unsupported);
             return;
         }
-        if (sectors is 0 or > BlkDevice.MaxRangeSectors
+        if (!_worker.Memory.WasIntact() || sectors is 0 or > BlkDevice.MaxRangeSectors
             || sector > (ulong)(long.MaxValue / Units.SectorBytes) - sectors)
         {
             End(BlkStatus.IoError);

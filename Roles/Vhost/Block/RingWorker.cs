@@ -63,6 +63,8 @@ internal sealed class RingWorker : IPoller, IIterationHook, IRunnable
     /// <summary>Log of writes to the guest's memory.</summary>
     public DirtyLog? Log => _memory.Log;
 
+    public GuestMemory Memory => _memory;
+
     public long NowNanos => _reactor.NowNanos;
 
     public VirtRing Ring => _ring;
@@ -154,7 +156,7 @@ internal sealed class RingWorker : IPoller, IIterationHook, IRunnable
         InFlight--;
         request.IsUnderWay = false;
         if (IsStopped) { _port!.Device.AddOrphans(-1); }
-        else if (!_isBroken)
+        else if (!_isBroken && !BreakIfLost())
         {
             _ring.Give(request.Chain, writtenBytes);
             _hasGiven = true;
@@ -166,7 +168,7 @@ internal sealed class RingWorker : IPoller, IIterationHook, IRunnable
 
     public bool Poll()
     {
-        if (_isBroken || ((_isResting || _isPaused) && _ring.Recoverable == 0)) { return false; }
+        if (_isBroken || BreakIfLost() || ((_isResting || _isPaused) && _ring.Recoverable == 0)) { return false; }
         int taken = 0;
         for (int pieces = 0; taken < MostAtOnce && pieces < MostPiecesAtOnce && TryTakeOne(out int more); taken++)
         {
@@ -227,11 +229,22 @@ internal sealed class RingWorker : IPoller, IIterationHook, IRunnable
         }
         request.Chain.Clear();
         _free.Push(request);
-        if (what is RingTake.Broken)
-        {
-            _isBroken = true;
-            _reactor.Enqueue(this);
-        }
+        if (what is RingTake.Broken) { Break(); }
         return false;
+    }
+
+    /// <summary>Ends the service of a guest that has lost memory. The data of a read may not have reached it.</summary>
+    private bool BreakIfLost()
+    {
+        if (!_memory.IsLost) { return false; }
+        _ring.Refuse(MemoryLoss.Text);
+        Break();
+        return true;
+    }
+
+    private void Break()
+    {
+        if (!_isBroken) { _reactor.Enqueue(this); }
+        _isBroken = true;
     }
 }

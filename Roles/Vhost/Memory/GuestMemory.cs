@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
+using System.Threading;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Vhost.Memory;
@@ -18,9 +19,33 @@ internal sealed unsafe class GuestMemory
     private readonly List<GuestRegion> _regions = [];
     private ulong _bytes;
     private GuestRegion? _last; // the last hit, because requests often use neighbouring addresses
+    private MemoryLoss? _loss; // null as long as all files are sealed
 
     /// <summary>Log of this process's writes while the guest is migrating; otherwise null.</summary>
     public DirtyLog? Log { get; set; }
+
+    /// <summary>True if the guest has had a file whose pages may vanish.</summary>
+    public bool MayBeLost => _loss is not null;
+
+    /// <summary>True once a core has found a part of the memory gone. Zeros have taken its place.</summary>
+    public bool IsLost => _loss is { HasHappened: true };
+
+    /// <summary>Checks that all bytes that this core has read so far were the guest's. Takes a system call for a file
+    /// that may shrink unnoticed.</summary>
+    public bool WasIntact()
+    {
+        if (_loss is null) { return true; }
+        Volatile.ReadBarrier();
+        (MemoryFile file, long fileBytes) = (default, 0);
+        foreach (GuestRegion region in _regions)
+        {
+            GuestMapping mapping = region.Mapping;
+            if (!mapping.File.MayShrinkUnnoticed) { continue; }
+            if (mapping.File != file) { (file, fileBytes) = (mapping.File, mapping.ReadFileBytes()); }
+            if (fileBytes < mapping.EndBytes) { _loss.Note(); }
+        }
+        return !_loss.HasHappened;
+    }
 
     /// <returns>Null, or the reason for the failure.</returns>
     public string? TryAdd(int fd, in GuestRegionPlace place)
@@ -38,7 +63,7 @@ internal sealed unsafe class GuestMemory
                 return $"it overlaps the one at 0x{other.Place.GuestAddress:x}";
             }
         }
-        if (GuestRegion.TryMap(fd, in place, out GuestRegion? region) is string whyNot) { return whyNot; }
+        if (GuestRegion.TryMap(fd, in place, ref _loss, out GuestRegion? region) is string whyNot) { return whyNot; }
         _regions.Add(region!);
         _bytes += place.SizeBytes;
         return null;
@@ -48,6 +73,7 @@ internal sealed unsafe class GuestMemory
     /// <returns>False if there is no such region.</returns>
     public bool Remove(in GuestRegionPlace place)
     {
+        _ = WasIntact(); // requests may hold a region that later checks no longer see
         for (int i = 0; i < _regions.Count; i++)
         {
             if (_regions[i].Place with { FileOffset = place.FileOffset } != place) { continue; }
@@ -62,6 +88,7 @@ internal sealed unsafe class GuestMemory
 
     public void Clear()
     {
+        _ = WasIntact(); // as in Remove
         foreach (GuestRegion region in _regions) { region.Release(); }
         _regions.Clear();
         _bytes = 0;
@@ -73,7 +100,7 @@ internal sealed unsafe class GuestMemory
     {
         Clear();
         foreach (GuestRegion region in other._regions) { _regions.Add(region.ForThisCore()); }
-        (_bytes, Log) = (other._bytes, other.Log);
+        (_bytes, Log, _loss) = (other._bytes, other.Log, other._loss);
     }
 
     /// <summary>Finds the region with a physical address of the guest.</summary>

@@ -33,18 +33,16 @@ internal sealed unsafe class GuestRegion : IBufferOwner
 
     public GuestRegionPlace Place { get; }
 
-    /// <summary>Maps a region; the descriptor stays the caller's.</summary>
-    /// <returns>Null, or the reason for the failure.</returns>
-    public static string? TryMap(int fd, in GuestRegionPlace place, out GuestRegion? region)
+    public GuestMapping Mapping => _mapping;
+
+    /// <inheritdoc cref="GuestMapping.TryMap"/>
+    public static string? TryMap(int fd, in GuestRegionPlace place, ref MemoryLoss? loss, out GuestRegion? region)
     {
         region = null;
         Invariant.Require(place.IsSound);
-        if (GuestMapping.TryMap(fd, place.FileOffset, place.SizeBytes, out GuestMapping? mapping) is string whyNot)
-        {
-            return whyNot;
-        }
-        region = new GuestRegion(place, mapping!);
-        return null;
+        string? whyNot = GuestMapping.TryMap(fd, place.FileOffset, place.SizeBytes, ref loss, out GuestMapping? made);
+        if (made is not null) { region = new GuestRegion(place, made); }
+        return whyNot;
     }
 
     /// <summary>Returns the same memory for another core. That core makes the call while the

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Vhost.Block;
+using Fastblock.Roles.Vhost.Memory;
 using Fastblock.Roles.Vhost.Virtio;
 
 namespace Fastblock.Roles.Vhost.Session;
@@ -29,6 +30,7 @@ internal sealed partial class VhostSession
         VhostQueue queue = await QueueAsync(index);
         bool wasRunning = queue.Worker is not null;
         if (!await DrainAsync(queue, index)) { return "the last requests of its guest have not ended"; }
+        if (_home.Memory.IsLost) { return MemoryLoss.Text; }
         if (wasRunning && !IsAnyRunning && IsMoving) { await _disk.GiveBackAsync(); }
         DescribeBase(index, queue.Base);
         return await _socket.SendAsync(_reply) ? null : "the front end has gone";

@@ -66,6 +66,7 @@ internal sealed partial class VhostSession
             _log.Warn($"disk '{_device.Name}': refused to the front end: {text}");
             if (!await ReplyAsync(1)) { break; }
         }
+        if (_home.Memory.IsLost) { _problem = MemoryLoss.Text; } // any error in a ring only follows from it
         if (_problem.Length == 0) { _problem = _socket.Problem; }
         if (_problem.Length > 0)
         {
@@ -285,6 +286,7 @@ internal sealed partial class VhostSession
     {
         await OnAllAsync(view => view.Close());
         _queues.Clear();
+        if (_home.Memory.IsLost) { _inflight?.Spoil(); }
         _dirtyLog?.Unmap();
         _inflight?.Unmap();
         (_dirtyLog, _inflight) = (null, null);

@@ -11,6 +11,9 @@ internal sealed unsafe class InflightArea
 {
     private const int AlignBytes = 64;
 
+    /// <summary>Mark in the first word, which holds the features of the first queue and is otherwise 0.</summary>
+    private const ulong Spoiled = 1UL << 63;
+
     private readonly byte* _map;
     private readonly ulong _bytes;
     private readonly int _queues;
@@ -34,10 +37,19 @@ internal sealed unsafe class InflightArea
         {
             return $"{bytes} bytes are not for {queues} queues of {queueSize}";
         }
-        string? whyNot = SharedFile.TryMap(fd, offset, bytes, out byte* map);
-        if (whyNot is null) { area = new InflightArea(map, bytes, queues, queueSize); }
-        return whyNot;
+        if (SharedFile.TryMap(fd, offset, bytes, out byte* map) is string whyNot) { return whyNot; }
+        if (*(ulong*)map == Spoiled)
+        {
+            SharedFile.Unmap(map, bytes);
+            return "its guest has lost memory before, and must be started again";
+        }
+        area = new InflightArea(map, bytes, queues, queueSize);
+        return null;
     }
+
+    /// <summary>Keeps all later sessions from resuming with this area. After a loss of memory its notes may not match
+    /// the rings, and a request that has ended could be done again with other data.</summary>
+    public void Spoil() => *(ulong*)_map = Spoiled;
 
     /// <summary>Returns the part of a queue; null = the area has none for such a queue.</summary>
     public SplitInflight? ForSplit(int queue, int size) =>

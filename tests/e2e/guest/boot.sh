@@ -6,7 +6,7 @@ socket=${1:?usage: boot.sh SOCKET [SECONDS]}
 console=$(mktemp) || exit 1
 trap 'rm -f "$console"' EXIT
 timeout -s KILL "${2:-120}" qemu-system-x86_64 -machine q35 -accel tcg -m 64 -nodefaults -no-user-config -display none -no-reboot \
-    -object memory-backend-memfd,id=memory,size=64M,share=on -numa node,memdev=memory \
+    -object memory-backend-file,id=memory,size=64M,share=on,mem-path=/dev/shm -numa node,memdev=memory \
     -chardev "socket,id=disk,path=$socket" -device vhost-user-blk-pci,chardev=disk,bootindex=1 \
     -chardev "file,id=console,path=$console" -serial chardev:console -device isa-debug-exit,iobase=0xf4,iosize=4 >&2
 code=$?

@@ -48,7 +48,7 @@ public sealed class HostileFrontEndTests
         new("a memory table of too many regions", (f, _) => f.Send(5, GuestSession.Words(uint.MaxValue))),
         new("fewer descriptors than regions", (f, r) => f.Send(5, GuestSession.MemoryTable(), r.Fd)),
         new("memory of a socket", (f, _) => AddRegion(f, Good, SocketFd())),
-        new("memory of a file that can shrink", (f, _) => AddRegion(f, Good, FileFd())),
+        new("a log in a file that can shrink", (f, _) => f.Send(6, GuestSession.Words(4096, 0), FileFd())),
         new("memory behind the end of its file",
             (f, r) => AddRegion(f, Good with { FileOffset = GuestRig.Bytes }, r.Fd)),
         new("memory longer than its file", (f, r) => AddRegion(f, Good with { SizeBytes = 1UL << 40 }, r.Fd)),

@@ -413,15 +413,14 @@ public sealed unsafe class VhostSessionTests
         Assert.Equal(-1, device.Image.Data.AsSpan(0, 4096).IndexOfAnyExcept((byte)0xAB));
     }
 
-    /// <summary>Cut off under a mapping, it would end the process with a signal.</summary>
+    /// <summary>A page fault in such a file could hold up all disks of the core.</summary>
     [Fact]
-    public void Memory_that_can_shrink_is_refused()
+    public void Memory_of_another_file_system_is_refused()
     {
         using VhostRig device = new();
         using FrontEnd front = new(device.SocketPath);
         front.Send((uint)UserRequest.SetProtocolFeatures, GuestSession.Words((ulong)UserFeatures.ReplyAck));
-        int fd = Libc.memfd_create("guest", Libc.MFD_ALLOW_SEALING);
-        Assert.Equal(0, Libc.ftruncate(fd, GuestRig.Bytes));
+        int fd = Libc.open("/proc/version", Libc.O_CLOEXEC, 0);
         Assert.Equal(1ul, front.Ask(UserRequest.SetMemoryTable, GuestSession.MemoryTable(), fd, fd));
         Assert.Contains("memory-backend-memfd", device.Log, StringComparison.Ordinal);
         _ = Libc.close(fd);

@@ -53,6 +53,11 @@ public sealed class CHeaderTests
         }
         _ = c.Append(Same($"sizeof(struct stat) <= {Marshal.SizeOf<FileStatus>()}", 1))
             .Append(Same("sizeof(struct statfs)", Libc.StatfsBytes))
+            .Append(Same("sizeof(struct sigaction)", Marshal.SizeOf<SignalAction>()))
+            .Append(Same("offsetof(struct sigaction, sa_mask)", Marshal.OffsetOf<SignalAction>("Blocked")))
+            .Append(Same("offsetof(struct sigaction, sa_flags)", Marshal.OffsetOf<SignalAction>("Flags")))
+            .Append(Same("offsetof(siginfo_t, si_code)", 8))
+            .Append(Same("offsetof(siginfo_t, si_addr)", 16))
             .Append(Same("sizeof(struct flock)", Marshal.SizeOf<FileLock>()))
             .Append(Same("sizeof(struct msghdr)", Marshal.SizeOf<MessageHeader>()))
             .Append(Same($"sizeof(posix_spawnattr_t) <= {Libc.PosixSpawnOpaqueBytes}", 1));

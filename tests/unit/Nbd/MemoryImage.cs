@@ -91,6 +91,9 @@ internal sealed class MemoryImage(Reactor reactor, long sizeBytes, bool readOnly
         int at = (int)io.OffsetBytes;
         switch (io.Op)
         {
+            case ImageOp.Write when IsLost(io):
+                io.Fail(Errno.Io);
+                break;
             case ImageOp.Write:
                 foreach (ref readonly PayloadPart part in io.Data)
                 {
@@ -115,6 +118,14 @@ internal sealed class MemoryImage(Reactor reactor, long sizeBytes, bool readOnly
                 }
                 break;
         }
+    }
+
+    /// <summary>Reads the data and then asks their source, as a real image does.</summary>
+    private static bool IsLost(ImageIo io)
+    {
+        if (io.Source is null) { return false; }
+        io.CopyDataTo(new byte[io.LengthBytes]);
+        return io.Source.IsLost;
     }
 
     private void Map(ImageIo io, bool mapped)

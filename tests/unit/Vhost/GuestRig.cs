@@ -1,4 +1,5 @@
 using System;
+using System.IO;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Vhost.Memory;
 using Xunit;
@@ -18,15 +19,29 @@ internal sealed unsafe class GuestRig : IDisposable
 
     private readonly byte* _memory;
 
-    public GuestRig()
+    public GuestRig() : this(SharedFile.TryCreate("guest", Bytes)) { }
+
+    /// <param name="fd">A file of <see cref="Bytes"/> in memory, now owned by the rig.</param>
+    public GuestRig(int fd)
     {
-        Fd = SharedFile.TryCreate("guest", Bytes);
-        Assert.True(Fd >= 0);
-        Assert.Null(SharedFile.TryMap(Fd, 0, Bytes, out byte* memory));
+        Fd = fd;
+        Assert.Null(SharedFile.TryExamine(Fd, 0, Bytes, out MemoryFile file));
+        Assert.Null(SharedFile.TryMapPages(Fd, 0, Bytes, file, out byte* memory));
         _memory = memory;
     }
 
     public int Fd { get; }
+
+    /// <summary>Returns a guest whose memory is a file in /dev/shm, which may shrink.</summary>
+    public static GuestRig InFile()
+    {
+        string path = $"/dev/shm/fastblock-test-{Guid.NewGuid():N}";
+        File.WriteAllBytes(path, []);
+        int fd = Libc.open(path, Libc.O_RDWR | Libc.O_CLOEXEC, 0);
+        File.Delete(path);
+        Assert.Equal(0, Libc.ftruncate(fd, Bytes));
+        return new GuestRig(fd);
+    }
 
     public static GuestRegionPlace[] Places =>
     [

@@ -44,6 +44,10 @@ internal sealed class ImageIo(IImageIoListener listener)
     /// <summary>For the owner's use.</summary>
     public long Cookie { get; set; }
 
+    /// <summary>Set by an owner whose data may vanish. Lost data is never sent: the Write ends with Io, and may have
+    /// been done in part. <see cref="Reset"/> keeps the source.</summary>
+    public IDataSource? Source { get; set; }
+
     /// <summary>The outcome: None; NoSpace; Stale = another client has taken the image over; ReadOnly;
     /// Invalid = outside of the image or not whole sectors; Io = the stored data is damaged; NotFound =
     /// the image is gone; ShutDown; Differs = see <see cref="ImageOp.CompareAndWrite"/>.</summary>

@@ -35,6 +35,8 @@ internal sealed partial class PgRequests
             crcs = op.Io!.HasCrcs && !op.WantsBounce && op.Bounce is null
                 ? op.Io.CrcsOf(op.IoOffsetBytes, DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes))
                 : _client.Scratch.ComputeCrcs(op.OffsetBytes, op.LengthBytes, parts);
+            // Data that vanishes after this check no longer matches its checksums. The timer ends a lost write.
+            if (op.Io.Source is { IsLost: true }) { return Errno.Again; }
         }
         else if (op.Op == DataOp.CompareAndWrite) { crcs = GatherComparison(op, out parts); }
         DataRequest request = new()

@@ -178,6 +178,7 @@ internal sealed partial class PgRequests : TimerEntry
     {
         RepeatOverdue(nowNanos);
         LogLongWait(nowNanos);
+        while (_queue.First is { Io.Source.IsLost: true } lost) { Finish(lost, Errno.Io); }
         Pump();
     }
 
