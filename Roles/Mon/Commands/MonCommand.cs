@@ -98,6 +98,7 @@ internal static class MonCommand
             config.Mon.MetricsKeys with { AreKeysRequired = () => server.RequiresKeys }, log,
             new MonPages(feed).Answer);
         server.Metrics = endpoint?.Target;
+        if (endpoint is not null) { feed.KeepHistory(); }
         return process.Run(() => StartAsync(server, store),
             () =>
             {

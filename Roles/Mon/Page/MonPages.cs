@@ -36,7 +36,7 @@ internal sealed class MonPages(SightFeed feed)
         {
             if (!ReferenceEquals(sight, _shown) || ageMillis / 1000 != _shownAgeSeconds)
             {
-                _html = StatusPage.Write(sight, ageMillis, feed.Clock.WallMillis);
+                _html = StatusPage.Write(sight, ageMillis, feed.Clock.WallMillis, feed.ReadHistory());
                 (_shown, _shownAgeSeconds) = (sight, ageMillis / 1000);
             }
             return _html;

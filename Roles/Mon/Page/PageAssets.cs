@@ -6,7 +6,7 @@ internal static class PageAssets
 {
     /// <summary>Allows this style, this script and requests to the same monitor, and nothing else.</summary>
     public const string Policy = "default-src 'none'; "
-        + "style-src 'sha256-VrpHkMYcF3D70qoE7h8VzrDrP2D7J9O0s1UL2i1H2lQ='; "
+        + "style-src 'sha256-IckAmB0rNzokCB/uDT6J/WoCRcrL4ojpMYIhbjZ5+0I='; "
         + "script-src 'sha256-W4/arycl3p7EyUjiIdm9yEq9MPjm2SNS5JYUmiXN6nY='; "
         + "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -52,6 +52,17 @@ internal static class PageAssets
         b.err,td.err,span.err{color:var(--err);font-weight:700}
         .columns{display:grid;grid-template-columns:minmax(0,1fr);gap:0 .8rem}
         @media (min-width:68rem){.columns{grid-template-columns:repeat(2,minmax(0,1fr))}}
+        .charts{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(19rem,100%),1fr));gap:.8rem 1.5rem}
+        figure{margin:0}
+        figure p{font-size:.9rem}
+        figure svg{display:block;width:100%;height:6rem;margin-top:.3rem;overflow:visible;border:solid var(--line);
+        border-width:1px 0}
+        path{fill:none;stroke:currentColor;stroke-width:2;stroke-linecap:round;stroke-linejoin:round;
+        vector-effect:non-scaling-stroke}
+        figure i{display:inline-block;width:1.4rem;margin-right:.4rem;vertical-align:middle;border-top:2px solid}
+        .reads{color:var(--link)}
+        figure .writes{color:var(--text);stroke-dasharray:4 4;border-top-style:dashed}
+        .axis{display:flex;justify-content:space-between}
         table{width:100%;border-collapse:collapse}
         th,td{padding:.3rem 0 .3rem .6rem;text-align:right;white-space:nowrap;border-top:1px solid var(--line)}
         th{font-weight:400}

@@ -2,12 +2,14 @@ using System;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Reports;
 
 namespace Fastblock.Roles.Mon.Page;
 
 /// <summary>Hands the state of the cluster from the monitor's reactor to the threads that answer HTTP. The reactor is
-/// asked for one look at a time, with a pause in between, however many viewers there are.</summary>
+/// asked for one look at a time, with a pause in between, however many viewers there are. The looks also fill the
+/// history.</summary>
 /// <param name="look">Runs on the reactor.</param>
 internal sealed class SightFeed(Reactor reactor, Func<ReactorTask<ClusterSight>> look) : IRunnable
 {
@@ -20,7 +22,11 @@ internal sealed class SightFeed(Reactor reactor, Func<ReactorTask<ClusterSight>>
     /// <summary>Time after which the result of a look no longer counts as the present state.</summary>
     private const long OldNanos = 4 * Units.NanosPerSecond;
 
+    /// <summary>Interval at which the history is checked for a missing sample.</summary>
+    private const long SampleNanos = LoadHistory.StepNanos / 3;
+
     private readonly object _lock = new();
+    private readonly LoadHistory _history = new();
     private ClusterSight _sight = new() { Gap = SightGap.Busy };
     private bool _isLooking;
     private long _beganNanos;
@@ -34,12 +40,7 @@ internal sealed class SightFeed(Reactor reactor, Func<ReactorTask<ClusterSight>>
     {
         lock (_lock)
         {
-            bool isFirst = !_isLooking && Clock.NowNanos - _endedNanos >= PauseNanos;
-            if (isFirst)
-            {
-                (_isLooking, _beganNanos) = (true, Clock.NowNanos);
-                reactor.Post(this);
-            }
+            bool isFirst = TryBeginLook();
             // Viewers that can be served do not wait: the server has only a few connections.
             while (_isLooking && (isFirst || IsOld))
             {
@@ -50,9 +51,31 @@ internal sealed class SightFeed(Reactor reactor, Func<ReactorTask<ClusterSight>>
         }
     }
 
+    /// <summary>Lets the reactor fill the history, also without viewers; from any thread.</summary>
+    public void KeepHistory() => reactor.Post(new Sampler(this, reactor));
+
+    /// <inheritdoc cref="LoadHistory.Read"/>
+    public IoLoad?[] ReadHistory()
+    {
+        lock (_lock) { return _history.Read(Clock.NowNanos); }
+    }
+
     private bool IsOld => Clock.NowNanos - _endedNanos > OldNanos;
 
     void IRunnable.Run() => LookAsync().Start();
+
+    private bool TryBeginLook()
+    {
+        if (_isLooking || Clock.NowNanos - _endedNanos < PauseNanos) { return false; }
+        (_isLooking, _beganNanos) = (true, Clock.NowNanos);
+        reactor.Post(this);
+        return true;
+    }
+
+    private void Sample()
+    {
+        lock (_lock) { _ = !_history.Has(Clock.NowNanos) && TryBeginLook(); }
+    }
 
     private async ReactorTask LookAsync()
     {
@@ -61,8 +84,20 @@ internal sealed class SightFeed(Reactor reactor, Func<ReactorTask<ClusterSight>>
         {
             _sight = sight.Overview is not null ? sight
                 : sight with { Overview = _sight.Overview, MadeNanos = _sight.MadeNanos };
+            if (sight.Overview is not null) { _history.Add(Clock.NowNanos, sight.Overview); }
             (_isLooking, _endedNanos) = (false, Clock.NowNanos);
             Monitor.PulseAll(_lock);
+        }
+    }
+
+    private sealed class Sampler(SightFeed feed, Reactor reactor) : TimerEntry, IRunnable
+    {
+        public void Run() => reactor.Arm(this, reactor.NowNanos + SampleNanos);
+
+        public override void OnTimer(long nowNanos)
+        {
+            feed.Sample();
+            Run();
         }
     }
 }

@@ -25,7 +25,8 @@ internal static class StatusPage
 
     /// <param name="ageMillis">Age of the overview.</param>
     /// <param name="wallMillis">The present time.</param>
-    public static string Write(ClusterSight sight, long ageMillis, long wallMillis)
+    /// <param name="hour">Samples of the <see cref="LoadHistory"/>.</param>
+    public static string Write(ClusterSight sight, long ageMillis, long wallMillis, IoLoad?[] hour)
     {
         OverviewResult? overview = sight.Overview;
         string time = WallTime.Format(wallMillis - ageMillis), age = Duration(ageMillis / 1000);
@@ -61,7 +62,7 @@ internal static class StatusPage
         List<HealthItem> notes = Items(overview.Status.Health, HealthLevel.HealthOk);
         head += !isOld ? "<div>"
             : $"<details id=\"old\"><summary id=\"fold-old\">Last known state, {age} old ({time})</summary>";
-        head += $"{Cards("What is wrong", Problems(overview.Status.Health))}{Tiles(overview)}"
+        head += $"{Cards("What is wrong", Problems(overview.Status.Health))}{Tiles(overview)}{LoadCharts.Write(hour)}"
             + $"<div class=\"columns\"><div>{Recovery(overview.Status.Recovery)}{Room(overview)}";
         tail = $"</div><div>{Images(overview.Images)}{Mons(overview.Status)}{Cards("Notes", notes)}</div></div>"
             + $"{(isOld ? "</details>" : "</div>")}{tail}";
@@ -163,8 +164,7 @@ internal static class StatusPage
         StatusResult status = overview.Status;
         uint inQuorum = 0;
         foreach (MonStatus mon in status.Mons) { inQuorum += mon.InQuorum ? 1u : 0; }
-        IoLoad io = new();
-        foreach (OsdLoad osd in overview.Osds) { Loads.Add(io, osd.Load); }
+        IoLoad io = LoadHistory.SumOf(overview);
         long inactive = (long)status.Pgs - status.PgsActive;
         return "<dl class=\"tiles\">"
             + Share("OSDs up", status.OsdsUp, status.Osds, $"{status.OsdsIn} in")

@@ -19,6 +19,10 @@ public sealed class StatusPageTests
 {
     private static IoLoad Busy => new() { Reads = 12000, Writes = 400, ReadBytes = 5e7f, ReadWait = 3.1f };
 
+    /// <summary>The history that takes the most bytes: every other sample is missing.</summary>
+    private static IoLoad?[] Hour => [.. Enumerable.Range(0, LoadHistory.Steps).Select(i => i % 2 == 0 ? null
+        : new IoLoad { Reads = 1, Writes = 1, ReadBytes = 1, WriteBytes = 1, ReadWait = i / 2 % 2, WriteWait = 0.1f })];
+
     private static OverviewResult Cluster(int osds, int perHost, string name = "n")
     {
         OverviewResult overview = new()
@@ -63,7 +67,7 @@ public sealed class StatusPageTests
     }
 
     private static string Page(OverviewResult? overview, SightGap gap = SightGap.None, long ageMillis = 0) =>
-        StatusPage.Write(new ClusterSight { Overview = overview, Gap = gap }, ageMillis, wallMillis: 86_400_000);
+        StatusPage.Write(new ClusterSight { Overview = overview, Gap = gap }, ageMillis, wallMillis: 86_400_000, Hour);
 
     private static string Main(string page) => Regex.Match(page, "(?s)<main.*</main>").Value;
 
