@@ -34,11 +34,8 @@ internal sealed class DiskChecks(HostSurvey host, DoctorReport report)
             }
             disks.AddRange(beneath.FindAll(disk => !disks.Contains(disk)));
         }
-        foreach (string disk in disks)
-        {
-            CheckCache(disk);
-            CheckHealth(disk);
-        }
+        CheckCaches(disks);
+        disks.ForEach(CheckHealth);
         CheckLogWrites();
         List<string> strict = [.. disks, .. host.Cards()];
         if (strict.Count == 0) { report.Skip(Iommu, "neither a disk of an OSD nor a network card is in use"); }
@@ -55,15 +52,18 @@ internal sealed class DiskChecks(HostSurvey host, DoctorReport report)
         report.Skip(DiskHealth, why);
     }
 
-    private void CheckCache(string disk)
+    private void CheckCaches(List<string> disks)
     {
-        string? cache = host.Files.Line($"{disk}/queue/write_cache");
-        if (cache == "write back")
+        List<string> names = [];
+        foreach (string disk in disks)
         {
-            report.Add(DiskSync, $"{Hardware.NameOf(disk)} has a volatile write cache, which each write must pass",
-                BetterDisk);
+            string? cache = host.Files.Line($"{disk}/queue/write_cache");
+            if (cache == "write back") { names.Add(Hardware.NameOf(disk)); }
+            else if (cache != "write through") { report.Skip(DiskSync, $"{disk}/queue/write_cache cannot be read"); }
         }
-        else if (cache != "write through") { report.Skip(DiskSync, $"{disk}/queue/write_cache cannot be read"); }
+        if (names.Count == 0) { return; }
+        report.Add(DiskSync, $"{Wording.Join(names)} {(names.Count == 1 ? "has" : "have")} a volatile write cache, "
+            + "which each write must pass", BetterDisk);
     }
 
     private void CheckLogWrites()
@@ -73,16 +73,15 @@ internal sealed class DiskChecks(HostSurvey host, DoctorReport report)
         {
             report.Skip(DiskSync, "the OSDs here do not tell the time of their writes: out of reach, or older");
         }
-        foreach (Peer osd in osds)
+        if (osds.Exists(osd => osd.LogWriteMicros == 0))
         {
-            if (osd.LogWriteMicros == 0) { report.Skip(DiskSync, "an OSD has written too little since its start"); }
-            else if (osd.LogWriteMicros > LogWriteMicros)
-            {
-                report.Add(DiskSync,
-                    $"a small write to the log of {osd.Name} takes {osd.LogWriteMicros} us, more than {LogWriteMicros}",
-                    BetterDisk);
-            }
+            report.Skip(DiskSync, "an OSD has written too little since its start");
         }
+        List<Peer> slow = osds.FindAll(osd => osd.LogWriteMicros > LogWriteMicros);
+        if (slow.Count == 0) { return; }
+        report.Add(DiskSync, $"a small write to the log of {Wording.Join(slow.ConvertAll(osd => osd.Name))} takes "
+            + $"{Wording.Join(slow.ConvertAll(osd => $"{osd.LogWriteMicros}"))} us, more than {LogWriteMicros}",
+            BetterDisk);
     }
 
     private void CheckHealth(string disk)

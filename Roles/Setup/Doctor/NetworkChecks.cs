@@ -20,27 +20,33 @@ internal sealed class NetworkChecks(HostSurvey host, DoctorReport report)
         {
             foreach (string code in (string[])[Reach, PathMtu, RoundTrip]) { report.Skip(code, why); }
         }
-        HashSet<string> hosts = [];
-        foreach (Peer peer in host.Peers)
+        Wording.Groups(host.Peers.FindAll(peer => peer.Reach != Peer.Reached), peer => $"{peer.Host} {peer.Reach}")
+            .ForEach(AddUnreached);
+        foreach (List<Peer> peers in Wording.Groups(host.Peers, peer => peer.Host))
         {
-            if (peer.Reach != Peer.Reached) { AddUnreached(peer); }
-            else if (hosts.Add(peer.Host)) { CheckWay(host.Peers.FindAll(other => other.Host == peer.Host)); }
+            if (peers.Exists(peer => peer.Reach == Peer.Reached)) { CheckWay(peers); }
         }
     }
 
-    private void AddUnreached(Peer peer)
+    /// <param name="peers">The servers at one address that fail in the same way.</param>
+    private void AddUnreached(List<Peer> peers)
     {
-        string server = $"{peer.Name} at {peer.Address}", port = peer.Address[(peer.Address.LastIndexOf(':') + 1)..];
-        string open = $"open TCP port {port} in the firewalls on the way";
-        (string found, string advice) = peer.Reach switch
+        Peer first = peers[0];
+        bool isOne = peers.Count == 1;
+        string names = Wording.Join(peers.ConvertAll(peer => peer.Name));
+        string ports = Wording.Join(peers.ConvertAll(peer => peer.Address[(peer.Address.LastIndexOf(':') + 1)..]));
+        (string s, string it, string its) = isOne ? ("s", "it", "its") : ("", "them", "their");
+        string open = $"open TCP {(isOne ? "port" : "ports")} {ports} in the firewalls on the way";
+        (string found, string advice) = first.Reach switch
         {
-            Peer.Refused => ($"{server} refuses connections", peer.IsLocal ? "start it" : $"start it, or {open}"),
-            Peer.Silent => ($"{server} does not answer", $"see whether its host runs, and {open}"),
-            Peer.Mute => ($"{server} accepts connections and says nothing",
-                "see whether it hangs, and whether another program has its port"),
-            _ => ($"{server} cannot be reached ({peer.Reach})", $"check this host's route to it, and {open}"),
+            Peer.Refused => ($"refuse{s} connections", first.IsLocal ? $"start {it}" : $"start {it}, or {open}"),
+            Peer.Silent => ($"{(isOne ? "does" : "do")} not answer", $"see whether {its} host runs, and {open}"),
+            Peer.Mute => ($"accept{s} connections and say{s} nothing", isOne
+                ? "see whether it hangs, and whether another program has its port"
+                : $"see whether they hang, and whether other programs have the ports {ports}"),
+            _ => ($"cannot be reached ({first.Reach})", $"check this host's route to {it}, and {open}"),
         };
-        report.Add(Reach, found, advice);
+        report.Add(Reach, $"{names} at {(isOne ? first.Address : first.Host)} {found}", advice);
     }
 
     /// <param name="peers">All servers at one address.</param>

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Globalization;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -23,7 +24,7 @@ internal sealed class SystemChecks(HostSurvey host, DoctorReport report)
         CheckProcessor();
         CheckUring();
         if (host.Servers.Count == 0) { report.Skip(Limits, "no server runs on this host"); }
-        foreach (LocalServer server in host.Servers) { CheckLimits(server); }
+        CheckLimits();
         CheckGuestPages();
         CheckClock();
     }
@@ -74,24 +75,35 @@ internal sealed class SystemChecks(HostSurvey host, DoctorReport report)
         }
     }
 
-    private void CheckLimits(LocalServer server)
+    private void CheckLimits()
     {
-        string? limits = _files.Text($"/proc/{server.Pid}/limits");
-        if (HardLimit(limits, "Max open files") is not { } files
-            || HardLimit(limits, "Max locked memory") is not { } locked)
+        List<LocalServer> unread = [];
+        List<(LocalServer Server, string Lack)> few = [], small = [];
+        foreach (LocalServer server in host.Servers)
         {
-            report.Skip(Limits, $"/proc/{server.Pid}/limits cannot be read");
-            return;
+            string? limits = _files.Text($"/proc/{server.Pid}/limits");
+            if (HardLimit(limits, "Max open files") is not { } files
+                || HardLimit(limits, "Max locked memory") is not { } locked)
+            {
+                unread.Add(server);
+                continue;
+            }
+            if (files < OpenFiles) { few.Add((server, $"may open only {files} files, and each connection takes one")); }
+            if (locked < LockedBytes && server.Role is "osd" or "vhost" or "nvmf" && !MayLockAll(server))
+            {
+                small.Add((server, $"may lock only {SizeText.Format(locked)}, too little for the buffers"));
+            }
         }
-        if (files < OpenFiles)
+        if (unread.Count > 0) { report.Skip(Limits, $"the limits of {Wording.NamesOf(unread)} cannot be read"); }
+        AddLimits(few, $"set LimitNOFILE={OpenFiles} in the unit, or 'ulimit -n {OpenFiles}'");
+        AddLimits(small, "set LimitMEMLOCK=infinity in the unit, or 'ulimit -l unlimited'");
+    }
+
+    private void AddLimits(List<(LocalServer Server, string Lack)> found, string advice)
+    {
+        foreach (List<(LocalServer Server, string Lack)> same in Wording.Groups(found, one => one.Lack))
         {
-            report.Add(Limits, $"{server.Name} may open only {files} files, and each connection takes one",
-                $"set LimitNOFILE={OpenFiles} in its unit, or 'ulimit -n {OpenFiles}'");
-        }
-        if (locked < LockedBytes && server.Role is "osd" or "vhost" or "nvmf" && !MayLockAll(server))
-        {
-            report.Add(Limits, $"{server.Name} may lock only {SizeText.Format(locked)}, too little for its buffers",
-                "set LimitMEMLOCK=infinity in its unit, or 'ulimit -l unlimited'");
+            report.Add(Limits, $"{Wording.NamesOf(same.ConvertAll(one => one.Server))} {same[0].Lack}", advice);
         }
     }
 

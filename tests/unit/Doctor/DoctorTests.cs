@@ -60,7 +60,12 @@ public sealed class DoctorTests
         ("CORES", "/proc/730/task/731/status ~ 2 ~ 6", "vhost (pid 730) runs on core 6"),
         ("DISK_SYNC", $"{Cluster}log_write_us=25 ~ log_write_us=200", Right),
         ("DISK_SYNC", $"{Cluster}log_write_us=25 ~ log_write_us=201", "osd.0 takes 201 us"),
+        ("DISK_SYNC", $"{Cluster}log_write_us=25 ~ log_write_us=201; {Cluster}round_trip_us=45 ~ described=1 "
+            + "log_write_us=300 round_trip_us=45 local=1", "osd.0 and osd.2 takes 201 and 300 us"),
         ("DISK_SYNC", VolatileCache, "nvme0n1 has a volatile write cache"),
+        ("DISK_SYNC",
+            $"{VolatileCache}; /sys/devices/virtual/nvme-subsystem/nvme-subsys1/nvme1n1/queue/write_cache = write back",
+            "nvme0n1 and nvme1n1 have"),
         ("DISK_SYNC", $"{VolatileCache}; {OtherDevice}/dev/nvme0n1p1", "nvme0n1 has"),
         ("DISK_SYNC", $"{VolatileCache}; {OtherDevice}/var/osd.img", "nvme0n1 has"), // through device mapper
         ("DISK_SYNC", $"{VolatileCache}; {OtherDevice}osd.img; /proc/710/cwd -> /srv/my disks; /sys/dev/block/253:0",
@@ -75,6 +80,9 @@ public sealed class DoctorTests
         ("REACH", $"{Cluster}reach=yes own ~ reach=silent own", "osd.2 at 10.0.0.2:7400 does not answer"),
         ("REACH", $"{Cluster}reach=yes own ~ reach=refused own", "or open TCP port 7400"),
         ("REACH", $"{Cluster}reach=yes own ~ reach=no_route_to_host own", "(no route to host)"),
+        ("REACH", $"{Cluster}reach=yes own ~ reach=silent own; {Cluster}mon.0 10.0.0.1:7300 local=1 interface=bond0 "
+            + "mtu=9000 reach=yes ~ mon.0 10.0.0.2:7300 reach=silent",
+            "mon.0 and osd.2 at 10.0.0.2 do not answer: see whether their host runs, and open TCP ports 7300 and 7400"),
         ("PATH_MTU", $"{Cluster}segment=8948 large ~ segment=8936 large", Right),
         ("PATH_MTU", $"{Cluster}segment=8948 large ~ segment=1448 large", "1448 bytes, not 8948 (bond0 has MTU 9000)"),
         ("PATH_MTU", $"{Cluster}large=1 round_trip_us=45 ~ large=-1", "64 KiB get lost (bond0 has MTU 9000)"),
@@ -82,6 +90,8 @@ public sealed class DoctorTests
         ("ROUND_TRIP", $"{Cluster}round_trip_us=45 ~ round_trip_us=201", "'ethtool -c bond0'"),
         ("LIMITS", "/proc/700/limits ~ 524288 ~ 65536", Right),
         ("LIMITS", "/proc/700/limits ~ 524288 ~ 4096", "mon (pid 700) may open only 4096 files"),
+        ("LIMITS", "/proc/700/limits ~ 524288 ~ 4096; /proc/710/limits ~ 524288 ~ 4096; "
+            + "/proc/720/limits ~ 524288 ~ 4096", "mon (pid 700) and osd (pids 710, 720) may open only 4096 files"),
         ("LIMITS", "/proc/710/limits ~ unlimited ~ 8388608", "osd (pid 710) may lock only 8 MiB"),
         ("LIMITS", "/proc/710/limits ~ unlimited ~ 8388608; /proc/710/status = CapEff: 4000", Right),
         ("LIMITS", "/proc/710/limits ~ unlimited ~ 8388608; /proc/710/cmdline ~ --device ~ mkfs", Right), // no server
@@ -119,7 +129,7 @@ public sealed class DoctorTests
     /// <summary>The guests are slow, and have no time service, idle states or governors.</summary>
     [Theory]
     [InlineData("tuned-guest", "DISK_SYNC ROUND_TRIP CLOCK")]
-    [InlineData("troubled-guest", "CORES CORES DISK_SYNC DISK_SYNC DISK_HEALTH REACH ROUND_TRIP LIMITS LIMITS LIMITS "
+    [InlineData("troubled-guest", "CORES CORES DISK_SYNC DISK_SYNC DISK_HEALTH REACH ROUND_TRIP LIMITS "
         + "GUEST_PAGES IOMMU CLOCK CLOCK")]
     public void A_recorded_host_has_the_faults_that_it_was_given(string name, string codes)
     {
@@ -207,7 +217,7 @@ public sealed class DoctorTests
     {
         using HostRecord host = new();
         host.Change("/measured/cluster = " + string.Join(@"\n",
-            Enumerable.Range(0, 1000).Select(id => $"osd.{id} 10.0.0.2:{7400 + id} reach=silent")));
+            Enumerable.Range(0, 1000).Select(id => $"osd.{id} 10.0.{id / 100}.{id % 100}:7400 reach=silent")));
         DoctorReport report = host.Examine();
         Assert.Equal(1000, report.Findings.Count);
         Assert.Contains("REACH: 984 more", HostRecord.TextOf(report), StringComparison.Ordinal);
