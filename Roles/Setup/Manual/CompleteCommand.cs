@@ -2,8 +2,8 @@ using System;
 using System.CommandLine;
 using System.IO;
 using System.Threading;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Sessions;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
@@ -22,15 +22,15 @@ internal static class CompleteCommand
     {
         Argument<string> line = new("LINE") { Description = "The command line up to the cursor." };
         ManualCommand complete = new("complete",
-            "List the words that can end a command line, for the completion in bash, zsh and fish. Names of pools, "
-                + "images and OSDs are left out if the cluster needs more than 0.3 s, or than --timeout in the line.",
+            "List the words that can end a command line, for the completion in bash, zsh and fish. Names from the "
+                + "cluster are left out if it needs more than 0.3 s, or than --timeout in the line.",
             "fastblock complete \"fastblock image info vol/\"");
         complete.Arguments.Add(line);
         return complete.Does(parsed =>
         {
             Command root = parsed.RootCommandResult.Command;
             Completion completion = new(root, parsed.GetRequiredValue(line));
-            completion.Find(() => TryMap(root.Parse([.. completion.CommonWords, "status"])));
+            completion.Find(withClients => TryAsk(root.Parse([.. completion.CommonWords, "status"]), withClients));
             CommandOutput.Print(parsed.GetValue(CommonOptions.Json), writer =>
             {
                 writer.WriteStartObject();
@@ -52,31 +52,38 @@ internal static class CompleteCommand
     }
 
     /// <summary>Asks on a thread of its own: a name server or a key file may hang, and the terminal must not.</summary>
-    private static ClusterMap? TryMap(ParseResult parsed)
+    private static ClusterNames? TryAsk(ParseResult parsed, bool withClients)
     {
         if (parsed.Errors.Count > 0) { return null; }
         double seconds = parsed.GetResult(CommonOptions.Timeout) is { Implicit: false }
             ? parsed.GetValue(CommonOptions.Timeout) : Patience.TotalSeconds;
         if (seconds is not (> 0 and <= 86_400)) { return null; }
         TimeSpan limit = TimeSpan.FromSeconds(seconds);
-        ClusterMap? map = null;
+        ClusterNames? names = null;
         Thread asker = new(() =>
         {
             try
             {
                 _ = ClusterSession.Run(CommonOptions.ConfigOf(parsed), json: false, limit, async session =>
                 {
-                    map = await session.MapAsync();
+                    names = new ClusterNames(await session.MapAsync(), []);
+                    if (!withClients) { return ExitCode.Ok; }
+                    ControlReply reply = await session.Mon.RequestAsync(
+                        new ControlRequest { AuthList = new AuthListRequest() }, session.LeftNanos);
+                    foreach (AuthClient client in reply.AuthListResult?.Clients ?? [])
+                    {
+                        names.Clients.Add(client.Name);
+                    }
                     return ExitCode.Ok;
                 });
             }
             catch (Exception failure) when (failure is OperatorException or IOException or UnauthorizedAccessException)
             {
-                map = null; // the command itself will say what is wrong
+                names = null; // the command itself will say what is wrong
             }
         })
         { IsBackground = true };
         asker.Start();
-        return asker.Join(limit) ? map : null;
+        return asker.Join(limit) ? names : null;
     }
 }

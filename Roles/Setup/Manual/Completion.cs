@@ -1,7 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Manual;
 
@@ -13,11 +16,11 @@ internal sealed class Completion
     public const int WordsMax = 10_000;
 
     private readonly List<Option> _options = [];
+    private readonly List<string> _arguments = [];
     private readonly string _word;
     private Command _command;
     private Command? _parent;
     private Option? _open;
-    private int _arguments;
 
     /// <summary>Beginning of the word before its value, as in --device=.</summary>
     private readonly string _prefix = "";
@@ -47,23 +50,24 @@ internal sealed class Completion
     /// <summary>True if the word may be the name of a file, after <see cref="Find"/>.</summary>
     public bool TakesFiles { get; private set; }
 
-    /// <param name="map">Asks the cluster; null = no answer. Called at most once, and only for names.</param>
-    public void Find(Func<ClusterMap?> map)
+    /// <param name="ask">Asks the cluster, with true also for its clients; null = no answer. Called at most once, and
+    /// only for names.</param>
+    public void Find(Func<bool, ClusterNames?> ask)
     {
         if (_open is not null)
         {
-            OfferValues(_open.HelpName ?? "", map);
+            OfferValues(_open.HelpName ?? "", ask);
             return;
         }
         if (!_word.StartsWith('-'))
         {
             foreach (Command sub in _command.Subcommands)
             {
-                if (_arguments == 0) { Offer(sub.Name, Roff.Summary(sub.Description)); }
+                if (_arguments.Count == 0) { Offer(sub.Name, Roff.Summary(sub.Description)); }
             }
             if (NextArgument() is { } argument)
             {
-                OfferValues(argument.Name, map);
+                OfferValues(argument.Name, ask);
                 return;
             }
             if (Words.Count > 0) { return; }
@@ -97,13 +101,13 @@ internal sealed class Completion
             _open = OptionOf(parts[0]) is { Arity.MinimumNumberOfValues: > 0 } option ? option : null;
             if (_open is not null && parts.Length > 1) { TakeValue(parts[1]); }
         }
-        else if (_arguments == 0 && SubcommandOf(word) is { } sub)
+        else if (_arguments.Count == 0 && SubcommandOf(word) is { } sub)
         {
             (_parent, _command) = (_command, sub);
             _ = _options.RemoveAll(option => !option.Recursive);
             _options.InsertRange(0, sub.Options);
         }
-        else { _arguments++; }
+        else { _arguments.Add(word); }
     }
 
     private void TakeValue(string value)
@@ -132,7 +136,7 @@ internal sealed class Completion
 
     private Argument? NextArgument()
     {
-        int before = _arguments;
+        int before = _arguments.Count;
         foreach (Argument argument in _command.Arguments)
         {
             if (before < argument.Arity.MaximumNumberOfValues) { return argument; }
@@ -141,24 +145,105 @@ internal sealed class Completion
         return null;
     }
 
-    private void OfferValues(string valueName, Func<ClusterMap?> ask)
+    private void OfferValues(string valueName, Func<bool, ClusterNames?> ask)
     {
-        ClusterMap? map = null;
-        bool isAsked = false, isNew = _command.Name == "create" && _parent?.Name is ("pool" or "image");
+        ClusterNames? names = null;
+        bool isAsked = false;
         string[] kinds = valueName.Split('|');
         foreach (string kind in kinds)
         {
-            bool isOsd = kind == "ID" && _open is null && _parent?.Name == "osd";
-            if (kind is "PATH" or "FILE" or "PROGRAM" or "DIR" or "FOLDER") { TakesFiles = true; }
-            else if (kinds.Length > 1 && char.IsLower(kind[0])) { Offer(_prefix + kind); }
-            else if (isOsd || kind == "POOL/IMAGE" || (kind == "POOL" && !isNew))
+            if (kinds.Length > 1 && char.IsLower(kind[0])) { Offer(_prefix + kind); }
+            else if (OfferOwn(kind) is { } offerNames)
             {
-                if (!isAsked) { (map, isAsked) = (ask(), true); }
-                if (map is null) { continue; }
-                if (isOsd) { map.Osds.ForEach(osd => Offer($"{osd.Id.Value}", osd.Host)); }
-                else { OfferNames(map, kind == "POOL", isNew); }
+                if (!isAsked) { (names, isAsked) = (ask(kind is "NAME" or "HOST"), true); }
+                if (names is not null) { offerNames(names); }
             }
         }
+    }
+
+    /// <summary>Offers the values of a kind that need no cluster.</summary>
+    /// <returns>The step that offers the others; null = there are none.</returns>
+    private Action<ClusterNames>? OfferOwn(string kind)
+    {
+        bool isNew = _command.Name == "create" && _parent?.Name is ("pool" or "image");
+        switch (kind, _open is null ? _parent?.Name : null)
+        {
+            case ("PATH" or "FILE" or "PROGRAM" or "DIR" or "FOLDER", _):
+                TakesFiles = true;
+                return null;
+            case ("POOL/IMAGE", _):
+            case ("POOL", _) when !isNew:
+                return names => OfferNames(names.Map, kind == "POOL", isNew);
+            case ("ID", "osd"):
+                return names => OfferOsds(names, "");
+            case ("ID", "mon"):
+                return names => OfferMons(names, "");
+            case ("SERVER", _):
+                return OfferServers;
+            case ("HOST", _):
+                return names => OfferAll(names.Hosts());
+            case ("NAME", "auth") when _command.Name != "add":
+                return names => OfferAll(names.Clients);
+            case ("ROLE[.N]", _):
+                OfferAll(RunTimeSettings.Roles);
+                return _word.Contains('.', StringComparison.Ordinal) ? OfferServers : null;
+            case ("NAME", "config"):
+                OfferSettings();
+                return null;
+            case ("VALUE", "config"):
+                OfferChoices(RunTimeSettings.Find(RunTimeSettings.RoleOf(_arguments[0]), _arguments[1], out _));
+                return null;
+            case ("LEVEL", _):
+                OfferChoices(RunTimeSettings.Find("osd", "log.level", out _));
+                return null;
+            default:
+                return null;
+        }
+    }
+
+    private void OfferOsds(ClusterNames names, string role) =>
+        names.Map.Osds.ForEach(osd => Offer($"{_prefix}{role}{osd.Id.Value}", osd.Host));
+
+    private void OfferMons(ClusterNames names, string role)
+    {
+        foreach (MonInfo mon in names.Mons) { Offer($"{_prefix}{role}{mon.Id.Value}", mon.Address.ToString()); }
+    }
+
+    private void OfferServers(ClusterNames names)
+    {
+        OfferMons(names, "mon.");
+        OfferOsds(names, "osd.");
+        if (_command.Name == "ok-to-stop") { OfferAll(names.Hosts()); }
+    }
+
+    /// <summary>Offers the settings that the role in the line takes at run time.</summary>
+    private void OfferSettings()
+    {
+        string role = RunTimeSettings.RoleOf(_arguments[0]);
+        foreach (ConfigKey key in ConfigSchema.Keys)
+        {
+            if (RunTimeSettings.Find(role, key.FullName, out _) is null) { continue; }
+            bool isShort = key.Section == role && !_word.Contains('.', StringComparison.Ordinal);
+            Offer(isShort ? key.Name : key.FullName, Roff.Summary(key.Help));
+        }
+    }
+
+    /// <summary>Offers the words that a setting accepts, of those that any setting takes at run time.</summary>
+    private void OfferChoices(ConfigKey? key)
+    {
+        foreach (string name in (string[])[.. Enum.GetNames<LogLevel>(), .. Enum.GetNames<WaitStrategy>()])
+        {
+            string word = name.ToLowerInvariant();
+            if (key is not null && RunTimeSettings.TrySet(key, new FastblockConfig(), word).WhyNot is null)
+            {
+                Offer(_prefix + word);
+            }
+        }
+    }
+
+    private void OfferAll(IEnumerable<string> words)
+    {
+        foreach (string word in words) { Offer(_prefix + word); }
     }
 
     /// <summary>Offers images like files: first their pool with a slash, then the images in it.</summary>

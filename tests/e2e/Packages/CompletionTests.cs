@@ -26,6 +26,9 @@ public sealed class CompletionTests
             ("fastblock osd --device=dis\t", "fastblock osd --device=disk.img"),
             ($"{asking} pool rm v\t", $"{asking} pool rm vol"),
             ($"{asking} image info v\td\t--js\t", $"{asking} image info vol/demo --json"),
+            ($"{asking} ok-to-stop os\t", $"{asking} ok-to-stop osd.0"),
+            ($"{asking} mon rm \t", $"{asking} mon rm 0"),
+            ("fastblock config set vh\tpo\tbu\t", "fastblock config set vhost poll busy"),
             ("fastblock -c nowhere image info v\t", "fastblock -c nowhere image info v"),
         ];
         foreach (string shell in (string[])["bash", "zsh", "fish"])

@@ -2,10 +2,15 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Linq;
+using System.Net;
 using System.Text.RegularExpressions;
+using Fastblock.Native.Base;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Setup.Manual;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Tests.Unit.Client;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Packages;
@@ -58,19 +63,62 @@ public sealed class ManualTests
     [InlineData("fastblock image info 'vol/", "<cluster>")]
     [InlineData("fastblock osd out 1 ", "<cluster>")]
     [InlineData("fastblock auth add a --write ", "<cluster>")]
-    [InlineData("fastblock mon rm ", "")]
+    [InlineData("fastblock mon rm ", "<cluster>")]
+    [InlineData("fastblock auth add ", "")]
+    [InlineData("fastblock config set ", "mon osd nbd vhost nvmf")]
+    [InlineData("fastblock config set vhost ", "log.level poll")]
+    [InlineData("fastblock config unset osd.3 scrub_m", "scrub_mib_per_s")]
+    [InlineData("fastblock config set mon mon.o", "mon.out_after_s")]
+    [InlineData("fastblock config set osd poll ", "adaptive busy sleep")]
+    [InlineData("fastblock config set osd.3 log.level d", "debug")]
+    [InlineData("fastblock config set osd spin_us ", "")]
+    [InlineData("fastblock config set nothing nothing ", "")]
+    [InlineData("fastblock log level osd.3 w", "warn")]
     [InlineData("fastblock nothing --nothing = x", "")]
     public void The_words_fit_the_place_in_the_line(string line, string words)
     {
         List<string> found = [];
         Completion completion = new(Root, line);
-        completion.Find(() =>
+        completion.Find(_ =>
         {
             found.Add("<cluster>");
             return null;
         });
         if (completion.TakesFiles) { found.Add(CompleteCommand.Files); }
         Assert.Equal(words, string.Join(' ', found.Concat(completion.Words.Select(one => one.Word))));
+    }
+
+    [Theory]
+    [InlineData("fastblock ok-to-stop ", "mon.2 osd.0 osd.1 osd.2 host0 host1 host2")]
+    [InlineData("fastblock ok-to-stop osd.1 h", "host0 host1 host2")]
+    [InlineData("fastblock config show ", "mon.2 osd.0 osd.1 osd.2")]
+    [InlineData("fastblock config set osd.", "osd.0 osd.1 osd.2")]
+    [InlineData("fastblock mon rm ", "2")]
+    [InlineData("fastblock osd out ", "0 1 2")]
+    [InlineData("fastblock auth rm ", "admin host.compute")]
+    [InlineData("fastblock auth rotate a", "admin")]
+    [InlineData("fastblock token --replace ", "compute host0 host1 host2")]
+    [InlineData("fastblock token --replace=c", "--replace=compute")]
+    public void Servers_hosts_and_clients_come_from_the_cluster(string line, string words)
+    {
+        ClusterMap map = new FakeCluster().Map;
+        MonInfo mon = new(new MonId(2), new NetAddress(IPAddress.Loopback, 7300));
+        Assert.True(map.TryPut(MapKeys.Cluster, (map.Cluster! with { Mons = [mon] }).ToBytes(), new Epoch(20)));
+        Completion completion = new(Root, line);
+        completion.Find(withClients => new ClusterNames(map, withClients ? ["admin", "host.compute"] : []));
+        Assert.Equal(words, string.Join(' ', completion.Words.Select(one => one.Word)));
+    }
+
+    [Fact]
+    public void Every_setting_of_run_time_that_takes_words_has_them_offered()
+    {
+        foreach (ConfigKey key in ConfigSchema.Keys.Where(key => RunTimeSettings.Has(key.FullName)))
+        {
+            string role = key.Section == "log" ? "osd" : key.Section, value = key.Show(new FastblockConfig());
+            Completion completion = new(Root, $"fastblock config set {role} {key.FullName} ");
+            completion.Find(_ => null);
+            Assert.Equal(value.StartsWith('"'), completion.Words.Exists(one => one.Word == value.Trim('"')));
+        }
     }
 
     [Fact]
@@ -82,6 +130,6 @@ public sealed class ManualTests
     public void No_beginning_of_a_line_is_an_error()
     {
         const string Line = "fastblock -c \"a'b\" bench rw vol/x --rw=read -- --=  \\ ü\t";
-        for (int length = 0; length <= Line.Length; length++) { new Completion(Root, Line[..length]).Find(() => null); }
+        for (int length = 0; length <= Line.Length; length++) { new Completion(Root, Line[..length]).Find(_ => null); }
     }
 }
