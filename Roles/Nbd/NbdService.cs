@@ -9,7 +9,6 @@ using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
-using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Shared.Tls.Keys;
@@ -78,11 +77,13 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
             _session.ImageOptions with { IsShared = hasOthers }, reactor.Prng.Fork());
         using MetricsRegistry metrics = new();
         NbdMetrics.Register(metrics, core: 0, server, image);
-        using MetricsServer? endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, metrics, Health,
+        using ClusterWait wait = new(_session, log);
+        using MetricsServer? endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, metrics, wait.Before(Health),
             _session.Config.Nbd.MetricsKeys, log);
         // after the metrics thread has started: a thread inherits the core of the thread that creates it
         if (NbdCores.FirstOf(_options.CoreMask) is int core) { _ = CoreSet.PinThisThread(core); }
         using EndSignals signals = new(OnSignal);
+        if (!await wait.RunAsync(_ended)) { return ExitCode.Ok; }
         StreamAddress[] bound = await ListenAsync(server);
         _image = image;
         OpenAsync(image).Start();
@@ -123,7 +124,7 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
         if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
         FrontEndBuffers.LogReduced(log);
         Errno outcome;
-        using (ServiceManager.Ready([reactor, .. others.Reactors], Health)) { outcome = await _ended; }
+        using (wait.Ready([reactor, .. others.Reactors], Health)) { outcome = await _ended; }
         if (outcome == Errno.None) { log.Info("stopping"); }
         bool inTime = await WithinAsync(StopAsync(server, others, image));
         if (inTime)

@@ -58,10 +58,12 @@ internal sealed class NvmfService : IRunnable
     {
         Log log = new("nvmf", _session.Reactor.Clock, new StderrLogOutput(), _session.Config.Log.Level);
         _session.Reactor.Strategy = _options.Poll;
+        using ClusterWait wait = new(_session, log);
         using MetricsRegistry metrics = new();
         using MetricsServer? endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, metrics,
-            Health, _session.Config.Nvmf.MetricsKeys, log);
+            wait.Before(Health), _session.Config.Nvmf.MetricsKeys, log);
         using EndSignals signals = new(OnSignal);
+        if (!await wait.RunAsync(_ended)) { return ExitCode.Ok; }
         ClusterMap map = await _session.MapAsync();
         _session.ImageKeys.ServesManyImages = _options.Image is null;
         _session.ImageKeys.PatienceNanos = KeyAttempt.HungNanos; // then the health names the volume
@@ -127,7 +129,7 @@ internal sealed class NvmfService : IRunnable
             if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
             if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
             FrontEndBuffers.LogReduced(log);
-            using (ServiceManager.Ready(cores.ConvertAll(core => core.Reactor), Health)) { _ = await _ended; }
+            using (wait.Ready(cores.ConvertAll(core => core.Reactor), Health)) { _ = await _ended; }
             log.Info("stopping");
             records.Stop();
             rpc?.Close();

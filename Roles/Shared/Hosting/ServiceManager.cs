@@ -27,6 +27,7 @@ internal sealed class ServiceManager : IDisposable
     private readonly ManualResetEventSlim _end = new();
     private Thread? _thread;
     private bool _isAnnounced;
+    private bool _isHandedOver;
     private string _status = "";
 
     internal ServiceManager(Func<string, Errno> send, IEnumerable<Reactor> reactors,
@@ -50,6 +51,13 @@ internal sealed class ServiceManager : IDisposable
         manager._thread = new Thread(() => manager.Run(round ?? RoundMax)) { Name = "notify", IsBackground = true };
         manager._thread.Start();
         return manager;
+    }
+
+    /// <summary>Ends without announcing the end: another instance goes on.</summary>
+    public void HandOver()
+    {
+        _isHandedOver = true;
+        Dispose();
     }
 
     public void Dispose()
@@ -85,7 +93,7 @@ internal sealed class ServiceManager : IDisposable
     {
         do { Round(); }
         while (!_end.Wait(round));
-        _ = _send("STOPPING=1\nSTATUS=stopping\n");
+        if (!_isHandedOver) { _ = _send("STOPPING=1\nSTATUS=stopping\n"); }
     }
 
     /// <summary>A question to one reactor. It is in the reactor's mailbox at most once.</summary>

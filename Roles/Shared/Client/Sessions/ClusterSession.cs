@@ -23,8 +23,9 @@ namespace Fastblock.Roles.Shared.Client.Sessions;
 /// commands read as plain sequences.</summary>
 internal sealed class ClusterSession
 {
-    private readonly long _deadlineNanos;
+    private readonly long _timeoutNanos;
     private readonly Log _log;
+    private long _deadlineNanos;
 
     private ClusterSession(FastblockConfig config, bool json, TimeSpan timeout, Reactor reactor, TcpTransport transport,
         ClientKeys keys)
@@ -44,7 +45,8 @@ internal sealed class ClusterSession
         Json = json;
         Reactor = reactor;
         Transport = transport;
-        _deadlineNanos = reactor.NowNanos + (long)(timeout.TotalSeconds * Units.NanosPerSecond);
+        _timeoutNanos = (long)(timeout.TotalSeconds * Units.NanosPerSecond);
+        RenewTimeout();
         MonNames = new MonNames(config);
         Mon = new MonClient(reactor, transport, new MonClientOptions
         {
@@ -85,6 +87,9 @@ internal sealed class ClusterSession
 
     /// <summary>Time left of --timeout, at least 0.</summary>
     public long LeftNanos => Math.Max(0, _deadlineNanos - Reactor.Clock.NowNanos);
+
+    /// <summary>Lets --timeout count from now.</summary>
+    public void RenewTimeout() => _deadlineNanos = Reactor.NowNanos + _timeoutNanos;
 
     /// <summary>Runs one command to its end on this thread.</summary>
     public static ExitCode Run(ParseResult parsed, Func<ClusterSession, ReactorTask<ExitCode>> body) =>
