@@ -38,7 +38,8 @@ fi
 
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
-    systemctl stop fastblock-vhost.service fastblock-nvmf.service 'fastblock-osd@*.service' fastblock-mon.service || :
+    systemctl stop fastblock-vhost.service fastblock-nvmf.service 'fastblock-osd@*.service' fastblock-mon.service \
+        fastblock-connect.service || :
 fi
 
 %postun

@@ -26,8 +26,7 @@ public sealed class NewHostTests
         TryOneMachine(guest);
         BeginCluster(guest);
         MountVolume(guest);
-        guest.Reboot();
-        _ = guest.Await("[ -e /mnt/load ]");
+        BootBeforeTheCluster(guest);
         _ = guest.Run("cmp /mnt/kept /usr/bin/bash");
         AwaitHealth(guest);
         SteadyLoad load = guest.Load("/mnt/load");
@@ -98,10 +97,23 @@ public sealed class NewHostTests
             + "--reconnect-delay=1 --keep-alive-tmo=120 > /etc/nvme/discovery.conf");
         _ = guest.Await($"[ -e {disk} ] || ! nvme connect-all");
         _ = guest.Run($"mkfs.ext4 -q -b 4096 -E nodiscard,lazy_journal_init {disk} && mkdir -p /mnt "
-            + $"&& echo {disk} /mnt ext4 _netdev 0 0 > /etc/fstab "
-            + "&& systemctl enable nvmf-autoconnect remote-fs.target && mount /mnt");
+            + $"&& echo {disk} /mnt ext4 _netdev,nofail,x-systemd.device-timeout=0 0 0 > /etc/fstab "
+            + "&& systemctl enable fastblock-connect remote-fs.target && mount /mnt");
         // Not synced: the shutdown must unmount while the servers still run.
         _ = guest.Run("cp /usr/bin/bash /mnt/kept && truncate --size 1M /mnt/load");
+    }
+
+    /// <summary>The boot ends without the monitor, and the volume is mounted when that comes.</summary>
+    private static void BootBeforeTheCluster(DebianGuest guest)
+    {
+        _ = guest.Run("systemctl disable fastblock-mon");
+        guest.Reboot();
+        _ = guest.Await("systemctl is-active multi-user.target && systemctl is-active remote-fs.target");
+        _ = guest.Await("systemctl show --property=StatusText fastblock-nvmf | grep 'waiting for the cluster'");
+        _ = guest.Run("systemctl enable --now fastblock-mon");
+        _ = guest.Await("[ -e /mnt/load ]");
+        Assert.Equal("0", guest.Run("systemctl show --value --property=NRestarts fastblock-nvmf"));
+        _ = guest.Await("! systemctl is-active fastblock-connect");
     }
 
     private static void PullDisk(DebianGuest guest, SteadyLoad load)

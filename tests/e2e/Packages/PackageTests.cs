@@ -27,7 +27,8 @@ public sealed class PackageTests
         _ = Shell.Run("sh", "-c",
             "cp -a \"$1/.\" \"$2\" && cp -a /lib/systemd/system/*.target \"$2/usr/lib/systemd/system\" "
             + "&& mkdir \"$2/bin\" && cp /bin/sh /bin/chown \"$2/bin\"", "-", PackageFiles.Installed(""), root).Ok();
-        CommandResult verified = Shell.Run("systemd-analyze", ["verify", $"--root={root}", "--man=no", .. Units]).Ok();
+        CommandResult verified = Shell.Run("systemd-analyze",
+            ["verify", $"--root={root}", "--man=no", .. Units, "fastblock-connect.service"]).Ok();
         Assert.Equal("", verified.Output + verified.Error);
         _ = Shell.Run("systemd-analyze", ["security", "--offline=true", $"--root={root}", "--threshold=30", .. Units])
             .Ok();

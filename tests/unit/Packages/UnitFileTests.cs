@@ -1,0 +1,47 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Integration;
+using Fastblock.Tests.Unit.Config;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.Packages;
+
+/// <summary>The files that the package installs, as far as they can be tried without systemd.</summary>
+public sealed class UnitFileTests
+{
+    /// <summary>The stand-in for nvme has a gateway "a" that answers only after "b" has.</summary>
+    [Fact]
+    public void A_host_tries_each_gateway_until_it_has_answered_twice()
+    {
+        using TempDirectory folder = new();
+        File.WriteAllText(folder.File("conf"), "# gateways\n\n--traddr=a -l -1\n--traddr=b");
+        string fakes = $$"""
+            cd {{folder.File("")}}; : > answered; : > failed
+            sleep() { command sleep 0.01; }
+            nvme() {
+                case $2 in
+                    *a) grep -q b answered || { echo a >> failed; return 1; } ;;
+                    *b) grep -q a failed || return 1 ;;
+                esac
+                echo "$# $*" >> answered
+            }
+
+            """;
+        string script = Regex.Match(Read("units/fastblock-connect.service").Replace("\\\n", " ",
+            StringComparison.Ordinal), "ExecStart=/bin/sh -c '(.*)'").Groups[1].Value;
+        _ = Shell.Run("sh", "-c", fakes + script.Replace("$$", "$", StringComparison.Ordinal)
+            .Replace("/etc/nvme/discovery.conf", "conf", StringComparison.Ordinal)).Ok();
+        const string A = "4 connect-all --traddr=a -l -1", B = "2 connect-all --traddr=b";
+        Assert.Equal([B, B, A, A], File.ReadAllLines(folder.File("answered")).Order(StringComparer.Ordinal));
+        Assert.Equal("exec", Setting("connect", "Type"));
+    }
+
+    private static string Read(string name) =>
+        File.ReadAllText(RepositoryFiles.PathOf(["Roles", "Setup", "files", .. name.Split('/')]));
+
+    private static string Setting(string unit, string name) =>
+        Assert.Single(Regex.Matches(Read($"units/fastblock-{unit}.service"), $"(?m)^{name}=(.*)")).Groups[1].Value;
+}
