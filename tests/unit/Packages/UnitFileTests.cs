@@ -39,6 +39,16 @@ public sealed class UnitFileTests
         Assert.Equal("exec", Setting("connect", "Type"));
     }
 
+    [Theory]
+    [InlineData("vhost")]
+    [InlineData("nvmf")]
+    public void A_front_end_can_run_a_key_program_with_the_capability_of_vault_and_gains_nothing(string unit)
+    {
+        Assert.Equal("CAP_IPC_LOCK", Setting(unit, "CapabilityBoundingSet"));
+        Assert.Equal("yes", Setting(unit, "NoNewPrivileges"));
+        Assert.DoesNotContain("AmbientCapabilities", Read($"units/fastblock-{unit}.service"), StringComparison.Ordinal);
+    }
+
     private static string Read(string name) =>
         File.ReadAllText(RepositoryFiles.PathOf(["Roles", "Setup", "files", .. name.Split('/')]));
 
