@@ -131,7 +131,7 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
     }
 
     public override void HandOver(string path, bool mayWrite) =>
-        _ = Require("chown", "--no-dereference", mayWrite ? $"{User}:{User}" : $":{User}", path);
+        _ = Require("chown", "--no-dereference", mayWrite ? $"{User}:root" : $":{User}", path);
 
     /// <summary>Asked first, because enabling and disabling make systemd read all units again.</summary>
     private static bool IsEnabled(Server server) => Run("systemctl", "is-enabled", server.Unit).Code == 0;

@@ -34,6 +34,8 @@ if [ -S /run/udev/control ]; then
     udevadm control --reload || :
     # The first installation names the disks that have a label already.
     [ "$1" != 1 ] || udevadm trigger --subsystem-match=block --action=change || :
+    # An upgrade applies the new rules to the disks that have a name.
+    [ "$1" = 1 ] || [ ! -d /dev/fastblock ] || udevadm trigger --action=change /dev/fastblock/* || :
 fi
 
 %preun

@@ -134,7 +134,10 @@ public sealed class NewHostTests
         load.AwaitMore();
         _ = guest.Run("fastblock restart");
         Assert.Equal(0, OldProcesses(guest));
-        Assert.All(Show(guest, "User"), user => Assert.Equal("fastblock", user));
+        Assert.Equal(["fastblock", "fastblock", "fastblock", "fastblock", "fastblock-front"], Show(guest, "User"));
+        Assert.Equal("/etc/fastblock/host.key", guest.Run("for file in /etc/fastblock/host.key /dev/fastblock/* "
+            + "/var/lib/fastblock/mon.img; do setpriv --reuid=fastblock-front --regid=kvm --groups=fastblock "
+            + "head -c 1 $file > /dev/null 2>&1 && echo $file; done; true"));
         Assert.All(Show(guest, "StatusText"), status => Assert.Matches("^(ok|serving)$", status));
         string[] fed = Show(guest, "WatchdogTimestampMonotonic");
         Shell.Until("every watchdog to be fed", () =>

@@ -47,9 +47,10 @@ public sealed class OwnUnitsTests
         _ = guest.Run("systemctl reenable fastblock-vhost && systemctl restart fastblock-vhost");
         load.Finish();
 
-        Assert.Equal("5", guest.Run($"for pid in $(systemctl show --value --property=MainPID {NewUnits}); do "
+        Assert.Equal("4", guest.Run($"for pid in $(systemctl show --value --property=MainPID {NewUnits}); do "
             + "grep ^Uid: /proc/$pid/status; done | grep -c -w $(id -u fastblock)"));
-        Assert.Equal("kvm 770", guest.Run("stat -c '%G %a' /var/lib/fastblock/vhost/vm"));
+        Assert.Equal("600\n600", guest.Run("stat -c %a /srv/mon.img /srv/osd.img"));
+        Assert.Equal("fastblock-front kvm 770", guest.Run("stat -c '%U %G %a' /var/lib/fastblock/vhost/vm"));
         Assert.Equal("fastblock-mon.service fastblock-osd@2.service fastblock-vhost.service",
             guest.Run($"cd {Own}/multi-user.target.wants && echo *"));
     }

@@ -49,6 +49,31 @@ public sealed class UnitFileTests
         Assert.DoesNotContain("AmbientCapabilities", Read($"units/fastblock-{unit}.service"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Front_ends_share_only_a_group_with_the_servers_and_no_store_is_open_to_it()
+    {
+        foreach (string unit in (string[])["vhost", "nvmf"])
+        {
+            Assert.Equal("fastblock-front", Setting(unit, "User"));
+            Assert.Equal("fastblock", Setting(unit, "SupplementaryGroups"));
+        }
+        Assert.Matches("(?m)^u fastblock-front ", Read("sysusers.conf"));
+        Assert.Contains("OWNER=\"fastblock\", GROUP=\"disk\", MODE=\"0660\"", Read("69-fastblock.rules"),
+            StringComparison.Ordinal);
+        using TempDirectory folder = new();
+        foreach (string unit in (string[])["mon", "osd@"])
+        {
+            const UnixFileMode Own = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            string store = folder.File($"a {unit}");
+            File.WriteAllText(store, "");
+            File.SetUnixFileMode(store, Own | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+            string script = Regex.Match(Read($"units/fastblock-{unit}.service"), "ExecStartPre=-/bin/sh -c '(.*)'")
+                .Groups[1].Value.Replace("$$", "$", StringComparison.Ordinal);
+            _ = Shell.Run("env", $"FASTBLOCK_DEVICE={store}", "sh", "-c", script).Ok();
+            Assert.Equal(("fastblock", Own), (Setting(unit, "User"), File.GetUnixFileMode(store)));
+        }
+    }
+
     private static string Read(string name) =>
         File.ReadAllText(RepositoryFiles.PathOf(["Roles", "Setup", "files", .. name.Split('/')]));
 
