@@ -55,6 +55,7 @@ put "$files/completion/fastblock.zsh" share/zsh/site-functions/_fastblock
 put "$files/completion/fastblock.fish" share/fish/vendor_completions.d/fastblock.fish
 mkdir -p "$root/usr/share/fastblock"
 [ ! -d "$files/monitoring" ] || copy "$files/monitoring" share/fastblock/monitoring
+put "$files/libvirt.apparmor" share/fastblock/libvirt.apparmor
 copy "$top/docs" share/doc/fastblock/docs
 put "$top/README.md" share/doc/fastblock/README.md
 put "$top/fastblock.toml" share/doc/fastblock/fastblock.toml
@@ -86,8 +87,11 @@ make_deb() {
     mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
     rm "$root/usr/share/doc/fastblock/LICENSE"
     fill "$here/debian/changelog" | gzip -9n > "$root/usr/share/doc/fastblock/changelog.gz"
+    rule=/etc/apparmor.d/abstractions/libvirt-qemu.d/fastblock
+    install -D -m 644 "$files/libvirt.apparmor" "$root$rule"
     kib=$(du -sk --apparent-size "$root" | cut -f 1)
     mkdir "$root/DEBIAN"
+    echo "$rule" > "$root/DEBIAN/conffiles"
     fill "$here/debian/control" > "$root/DEBIAN/control"
     install -m 755 "$here/debian/postinst" "$here/debian/prerm" "$here/debian/postrm" "$root/DEBIAN"
     (cd "$root" && find usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"

@@ -56,6 +56,8 @@ public sealed class PackageTests
             Assert.All(Directory.GetFiles(RepositoryFiles.PathOf("Roles", "Setup", "files", folder)),
                 source => Assert.Contains(files, file => Path.GetFileName(file) == Path.GetFileName(source)));
         }
+        Assert.Equal(File.ReadAllText($"{tree}/usr/share/fastblock/libvirt.apparmor"),
+            File.ReadAllText($"{tree}/etc/apparmor.d/abstractions/libvirt-qemu.d/fastblock"));
         Assert.Contains("/usr/share/man/man5/fastblock.toml.5.gz", files);
         Assert.Contains("/usr/share/man/man1/fastblock-image-create.1.gz", files);
         string scripts = Shell.Run("rpm", [.. query, "--scripts"]).Ok().Output;

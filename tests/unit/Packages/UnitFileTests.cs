@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Integration;
 using Fastblock.Tests.Unit.Config;
@@ -72,6 +73,16 @@ public sealed class UnitFileTests
             _ = Shell.Run("env", $"FASTBLOCK_DEVICE={store}", "sh", "-c", script).Ok();
             Assert.Equal(("fastblock", Own), (Setting(unit, "User"), File.GetUnixFileMode(store)));
         }
+    }
+
+    [Fact]
+    public void AppArmor_lets_guests_reach_the_sockets_of_disks_and_nothing_beside_them()
+    {
+        string folder = $"/var/lib/{Setting("vhost", "StateDirectory")}";
+        Assert.Equal(new FastblockConfig().Vhost.SocketDir, folder);
+        Assert.Equal([$"{folder}/* rw,", $"deny {folder}/rpc.sock rw,", $"deny {folder}/.* rw,"],
+            Read("libvirt.apparmor").Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Where(line => !line.StartsWith('#')));
     }
 
     private static string Read(string name) =>
