@@ -23,6 +23,15 @@ case $(readelf --file-header "$executable" 2> /dev/null) in
     *) fail "$1 is no executable for x86-64 or arm64" ;;
 esac
 glibc=$(readelf --version-info "$executable" | sed -n 's/.*Name: GLIBC_\([0-9.]*\) .*/\1/p' | sort -V | tail -n 1)
+# The runtime's pack has its licence. An SDK that has not restored it has the same text.
+runtime=$(printf '%s\n' "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/microsoft.netcore.app.runtime.nativeaot.linux-*/* |
+    sort -V | tail -n 1)
+licence=$runtime/LICENSE.TXT notices=$runtime/THIRD-PARTY-NOTICES.TXT
+if [ ! -f "$notices" ]; then
+    runtime=$(dirname "$(realpath "$(command -v dotnet || echo .)")")
+    licence=$runtime/LICENSE.txt notices=$runtime/ThirdPartyNotices.txt
+fi
+[ -f "$licence" ] && [ -f "$notices" ] || fail "the licence of the .NET runtime is missing: run 'dotnet restore'"
 mkdir -p "$3"
 out=$(realpath "$3")
 shift 3
@@ -61,6 +70,7 @@ put "$top/README.md" share/doc/fastblock/README.md
 put "$top/fastblock.toml" share/doc/fastblock/fastblock.toml
 put "$here/copyright" share/doc/fastblock/copyright
 put "$top/LICENSE" share/doc/fastblock/LICENSE
+cat "$licence" "$notices" > "$root/usr/share/doc/fastblock/dotnet-notices"
 "$writer" manual "$root/usr/share/man" > /dev/null
 gzip -9nr "$root/usr/share/man"
 mkdir -p "$root/etc/fastblock" "$root/var/lib/fastblock"

@@ -58,6 +58,8 @@ public sealed class PackageTests
         }
         Assert.Equal(File.ReadAllText($"{tree}/usr/share/fastblock/libvirt.apparmor"),
             File.ReadAllText($"{tree}/etc/apparmor.d/abstractions/libvirt-qemu.d/fastblock"));
+        Assert.Matches("(?s)Permission is hereby granted.*License notice for",
+            File.ReadAllText($"{tree}/usr/share/doc/fastblock/dotnet-notices"));
         Assert.Contains("/usr/share/man/man5/fastblock.toml.5.gz", files);
         Assert.Contains("/usr/share/man/man1/fastblock-image-create.1.gz", files);
         string scripts = Shell.Run("rpm", [.. query, "--scripts"]).Ok().Output;
