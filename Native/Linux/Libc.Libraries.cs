@@ -17,4 +17,8 @@ internal static unsafe partial class Libc
     /// <summary>Text of the last failure of this thread; null = none.</summary>
     [LibraryImport("libc")]
     public static partial byte* dlerror();
+
+    /// <summary>Formats the message of a library's callback.</summary>
+    [LibraryImport("libc")]
+    public static partial int vsnprintf(byte* text, nuint bytes, byte* format, void* arguments);
 }

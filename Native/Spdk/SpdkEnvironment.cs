@@ -23,6 +23,7 @@ internal static unsafe class SpdkEnvironment
         SharedLibrary library = SpdkLibraries.Environment!;
         ((delegate* unmanaged<int, void>)SpdkLibraries.Find(library, "spdk_log_set_level"))(LogOff); // of syslog
         ((delegate* unmanaged<int, void>)SpdkLibraries.Find(library, "spdk_log_set_print_level"))(LogErrors);
+        ((delegate* unmanaged<void*, void>)SpdkLibraries.Find(library, "spdk_log_open"))(SpdkLog.Callback);
         EnvironmentOptions options = new() { Bytes = (nuint)sizeof(EnvironmentOptions) };
         ((delegate* unmanaged<void*, void>)SpdkLibraries.Find(library, "spdk_env_opts_init"))(&options);
         void* start = SpdkLibraries.Find(library, "spdk_env_init");
