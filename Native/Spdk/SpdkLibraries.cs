@@ -81,7 +81,7 @@ internal static unsafe class SpdkLibraries
     {
         string? other = FindOtherVersion($"{System.Environment.GetEnvironmentVariable("LD_LIBRARY_PATH")}:{Folders}");
         return new SpdkException(Errno.NotFound,
-            $"SPDK cannot be loaded ({what}): install SPDK 26.05 ({Driver}{DriverVersion}) and its DPDK as shared "
+            $"SPDK cannot be loaded ({what}): install SPDK 26.05 ({Driver}{DriverVersion}) and DPDK 25.11 as shared "
             + "libraries, and name their folder in /etc/ld.so.conf or LD_LIBRARY_PATH"
             + (other is null ? "" : $"; {other} is of another version"));
     }
