@@ -52,6 +52,7 @@ internal static class MonsFile
             DurableFile.Write(path, draft, text + "\n",
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
         }
+        catch (UnauthorizedAccessException) { File.WriteAllText(path, text + "\n"); } // a front end owns only the file
         finally { File.Delete(draft); }
     }
 }

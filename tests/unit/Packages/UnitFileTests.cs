@@ -1,7 +1,9 @@
 using System;
 using System.IO;
 using System.Linq;
+using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
+using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Integration;
@@ -11,7 +13,7 @@ using Xunit;
 namespace Fastblock.Tests.Unit.Packages;
 
 /// <summary>The files that the package installs, as far as they can be tried without systemd.</summary>
-public sealed class UnitFileTests
+public sealed partial class UnitFileTests
 {
     /// <summary>The stand-in for nvme has a gateway "a" that answers only after "b" has.</summary>
     [Fact]
@@ -84,6 +86,30 @@ public sealed class UnitFileTests
             Read("libvirt.apparmor").Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
                 .Where(line => !line.StartsWith('#')));
     }
+
+    [Fact]
+    public void A_front_end_keeps_the_list_of_monitors_in_a_folder_that_it_may_not_change()
+    {
+        Assert.All((string[])["vhost", "nvmf"], unit => Assert.EndsWith(
+            $"chown -fh fastblock-front {new HostPaths("/").Mons}", Setting(unit, "ExecStartPre"),
+            StringComparison.Ordinal));
+        using TempDirectory folder = new();
+        string file = folder.File("mons"), place = Path.GetDirectoryName(file)!;
+        File.WriteAllText(file, "127.0.0.1:7300\n127.0.0.2:7300\n");
+        _ = Shell.Run("sh", "-c", "chmod 666 \"$1\" && chmod 555 \"$2\"", "-", file, place).Ok();
+        int user = setfsuid(65534); // root would pass every check; for other users nothing changes
+        try { MonsFile.Write(file, ["127.0.0.3:7300"]); }
+        finally
+        {
+            _ = setfsuid(user);
+            _ = Shell.Run("chmod", "700", place);
+        }
+        Assert.Equal(["127.0.0.3:7300"], MonsFile.Read(file));
+    }
+
+    /// <summary>Changes the calling thread only.</summary>
+    [LibraryImport("libc")]
+    private static partial int setfsuid(int user);
 
     private static string Read(string name) =>
         File.ReadAllText(RepositoryFiles.PathOf(["Roles", "Setup", "files", .. name.Split('/')]));
