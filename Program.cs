@@ -36,21 +36,18 @@ internal static class Program
         if (VersionOutput.TryPrint(args)) { return (int)ExitCode.Ok; }
         ResourceLimits.RaiseOpenFiles();
         try { return Run(args); }
-        catch (OperatorException mistake)
-        {
-            Console.Error.WriteLine($"fastblock: {mistake.Message}");
-            return (int)mistake.Code;
-        }
-        catch (UnauthorizedAccessException denied)
-        {
-            Console.Error.WriteLine($"fastblock: {denied.Message}");
-            return (int)ExitCode.Permission;
-        }
+        catch (OperatorException mistake) { return Tell([mistake.Message], args, mistake.Code); }
+        catch (UnauthorizedAccessException denied) { return Tell([denied.Message], args, ExitCode.Permission); }
         catch (Exception failure) when (failure is IOException or OutOfMemoryException) // a full disk, a closed pipe
         {
-            Console.Error.WriteLine($"fastblock: {failure.Message}");
-            return (int)ExitCode.Failed;
+            return Tell([failure.Message], args, ExitCode.Failed);
         }
+    }
+
+    private static int Tell(IReadOnlyList<string> errors, string[] args, ExitCode code)
+    {
+        foreach (string error in errors) { Console.Error.WriteLine($"fastblock: {SecretWords.Hide(error, args)}"); }
+        return (int)code;
     }
 
     private static int Run(string[] args)
@@ -58,11 +55,7 @@ internal static class Program
         RootCommand root = CreateRoot();
         ParseResult parsed = root.Parse(args);
         IReadOnlyList<string> mistakes = parsed.Action is HelpAction or ManualHelp ? [] : UsageErrors.Describe(parsed);
-        if (mistakes.Count > 0)
-        {
-            foreach (string line in mistakes) { Console.Error.WriteLine($"fastblock: {line}"); }
-            return (int)ExitCode.Usage;
-        }
+        if (mistakes.Count > 0) { return Tell(mistakes, args, ExitCode.Usage); }
         return parsed.Invoke(new InvocationConfiguration
         {
             EnableDefaultExceptionHandler = false,
@@ -87,7 +80,7 @@ internal static class Program
     private static Command[] Commands() =>
     [
         InitCommand.Create(), JoinCommand.Create(), JoinCommand.CreateToken(), RestartCommand.Create(),
-        LeaveCommand.Create(),
+        LeaveCommand.Create(), HostCommand.Create(),
         VstartCommand.Create(), MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
         NbdCommand.Create(), VhostCommand.Create(), NvmfCommand.Create(), BenchCommand.Create(),
         StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),

@@ -295,7 +295,10 @@ internal sealed partial class RaftNode
     private void CountVotes(long now, Effects effects)
     {
         // This node's own vote counts like any other: once it is durable.
-        if (TakesVotes && IsHardStateDurable && Wins(preVote: false)) { BecomeLeader(now, effects); }
+        if (TakesVotes && IsHardStateDurable && (Wins(preVote: false) || _term == _forcedTerm))
+        {
+            BecomeLeader(now, effects);
+        }
     }
 
     /// <summary>True if the configuration's majority has granted its vote, this node included.</summary>

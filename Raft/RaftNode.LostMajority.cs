@@ -4,11 +4,31 @@ namespace Fastblock.Raft;
 
 // The end of an incarnation (docs/internals/lost-majority.md). A group whose majority is lost for good can no longer
 // decide anything. Its operator decides in its place, outside the group, that one replica's log counts from now on.
-// Nothing in here makes a leader: this node no longer takes part. The group continues as another incarnation, which is
-// another RaftNode.
+// A PG's node no longer takes part, and the group continues as another incarnation, which is another RaftNode. The
+// monitors have only one incarnation, so their node takes the group over.
 internal sealed partial class RaftNode
 {
     private bool _isSuspended;
+
+    /// <summary>Term in which this node needs no votes, by <see cref="TryTakeOver"/>; default = none.</summary>
+    private Term _forcedTerm;
+
+    /// <summary>True if this node leads without votes. The host must propose the configuration that has this node
+    /// alone: nothing is committed before.</summary>
+    public bool IsTakingOver => IsLeader && _term == _forcedTerm && !IsAlone;
+
+    /// <summary>Makes this node the leader without an election, in the same incarnation. Only safe if no other member
+    /// ever takes part again: this log may lack what they have committed.</summary>
+    /// <returns>False if the log or the state is incomplete.</returns>
+    public bool TryTakeOver(long now, Effects effects)
+    {
+        if (_isSuspended || _needsState || _lostLog || _voteFloor != default) { return false; }
+        if (IsLeader && IsAlone) { _forcedTerm = default; } // from now on, members may join
+        if (IsLeader || (_term == _forcedTerm && _term != default && TakesVotes)) { return true; }
+        _forcedTerm = _term.Next;
+        Campaign(transfer: false, now, effects);
+        return true;
+    }
 
     /// <summary>True if this node has left its group for ever.</summary>
     public bool IsSuspended => _isSuspended;

@@ -11,10 +11,22 @@ internal struct FileStatus
     [FieldOffset(8)] public ulong Inode;
     [FieldOffset(16)] public uint ModeArm64;
     [FieldOffset(24)] public uint ModeX64;
+    [FieldOffset(24)] public uint OwnerArm64;
+    [FieldOffset(28)] public uint OwnerX64;
+    [FieldOffset(28)] public uint GroupArm64;
+    [FieldOffset(32)] public uint GroupX64;
     [FieldOffset(48)] public long SizeBytes;
 
     /// <summary>Space that the file really takes, in units of 512 bytes.</summary>
     [FieldOffset(64)] public long Sectors;
+
+    /// <summary>Time of the last change of contents or attributes. No program can set it.</summary>
+    [FieldOffset(104)] public long ChangedSeconds;
+    [FieldOffset(112)] public long ChangedNanos;
+
+    public readonly uint Owner => Libc.IsArm64 ? OwnerArm64 : OwnerX64;
+
+    public readonly uint Group => Libc.IsArm64 ? GroupArm64 : GroupX64;
 
     public readonly uint Mode => Libc.IsArm64 ? ModeArm64 : ModeX64;
 

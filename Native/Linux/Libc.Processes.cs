@@ -47,6 +47,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", SetLastError = true)]
     public static partial int kill(int pid, int signal);
 
+    [LibraryImport("libc")]
+    public static partial uint geteuid();
+
     /// <param name="handler">0 = the default.</param>
     /// <returns>The handler before.</returns>
     [LibraryImport("libc", SetLastError = true)]

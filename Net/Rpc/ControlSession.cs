@@ -49,8 +49,18 @@ internal sealed class ControlSession(IControlService service, IConnection connec
         _unanswered--;
         if (!IsUp) { return; }
         Errno sent = ControlCodec.TrySendReply(Connection, id, reply);
+        if (sent is Errno.NoBuffers && reply.CalculateSize() > NetLimits.MaxControlBytes - HeadBytes)
+        {
+            // A closed connection would have the peer ask for ever.
+            ControlReply refusal = ControlCodec.Reply(ControlStatus.StatusFailed,
+                $"the answer has {reply.CalculateSize()} bytes, too many for one message: ask for less, or upgrade");
+            sent = ControlCodec.TrySendReply(Connection, id, refusal);
+        }
         if (sent is not Errno.None) { Connection.Close(sent); }
     }
+
+    /// <summary>Room for the id and the lengths around a reply.</summary>
+    private const int HeadBytes = 32;
 
     /// <summary>True if the peer is keeping up.</summary>
     public bool CanPush => IsUp && Connection.QueuedBytes <= RpcLimits.MaxPushQueueBytes;

@@ -59,11 +59,11 @@ internal static class MonAdminCommands
         StatusResult status = await StatusAsync(session, "mon ls");
         CommandOutput.Print(session.Json, json => WriteJson(json, status), output =>
         {
-            TextTable table = new("MON", "STATE", "QUORUM", "ROLE", "ADDRESS");
+            TextTable table = new("MON", "STATE", "QUORUM", "ROLE", "ADDRESS", "HOST");
             foreach (MonStatus mon in status.Mons)
             {
                 table.Add($"mon.{mon.Id}", StateOf(mon), mon.InQuorum ? "in" : "out", mon.Leader ? "leader" : "-",
-                    mon.Address);
+                    mon.Address, mon.Host.Length > 0 ? mon.Host : "-");
             }
             table.WriteTo(output);
         });
@@ -96,6 +96,7 @@ internal static class MonAdminCommands
             json.WriteStartObject();
             json.WriteNumber("id", mon.Id);
             json.WriteString("address", mon.Address);
+            json.WriteString("host", mon.Host);
             json.WriteString("state", StateOf(mon));
             json.WriteBoolean("leader", mon.Leader);
             json.WriteBoolean("in_quorum", mon.InQuorum);
@@ -124,6 +125,10 @@ internal static class MonAdminCommands
             json.WriteNumber("removed", id);
             json.WriteEndObject();
         }, output => output.WriteLine($"mon.{id} is no longer a monitor"));
+        if (!session.Json && session.Keys.Key is not null)
+        {
+            System.Console.Error.WriteLine("key files may still name it: 'fastblock auth refresh' renews them");
+        }
         return ExitCode.Ok;
     }
 

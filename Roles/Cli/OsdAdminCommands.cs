@@ -166,20 +166,28 @@ internal static class OsdAdminCommands
             Description = "The rack that this machine stands in; '' = not known.",
             HelpName = "NAME",
         };
+        Option<string?> deviceClass = new("--class")
+        {
+            Description = "Their device class: nvme, ssd, hdd, or a name of your own.",
+            HelpName = "NAME",
+        };
         ManualCommand move = new("move",
-            "Say on which host, and in which rack, OSDs are. Data moves where replicas would else share one.",
+            "Say on which host, in which rack, or of which device class OSDs are. Data move as the pools ask.",
             "fastblock osd move 3 4 --host store2 --rack b", "fastblock osd move 5 --rack ''");
         move.Arguments.Add(ids);
         move.Options.Add(host);
         move.Options.Add(rack);
+        move.Options.Add(deviceClass);
         return move.Does(parsed =>
         {
             string? name = parsed.GetValue(host), place = parsed.GetValue(rack);
-            if (name is "" || (name is null && place is null))
+            string kind = PoolCommand.ParseClass(parsed.GetValue(deviceClass));
+            if (name is "" || (name is null && place is null && kind.Length == 0))
             {
-                throw new OperatorException(ExitCode.Usage, "osd move: give --host NAME, --rack NAME, or both");
+                throw new OperatorException(ExitCode.Usage, "osd move: give --host NAME, --rack NAME or --class NAME");
             }
             OsdMoveRequest request = new() { Host = name ?? "", Rack = place ?? "", SetRack = place is not null };
+            request.DeviceClass = kind;
             foreach (string id in parsed.GetRequiredValue(ids)) { request.Ids.Add(ParseId(id)); }
             return ClusterSession.Run(parsed, session => MoveAsync(session, request));
         });
@@ -194,6 +202,10 @@ internal static class OsdAdminCommands
         {
             if (map.TryGetOsd(new OsdId(id), out OsdInfo? osd)) { moved.Add(osd); }
         }
+        if (request.DeviceClass.Length > 0 && moved.Exists(osd => osd.DeviceClass != request.DeviceClass))
+        {
+            throw new OperatorException(ExitCode.WrongState, "osd move: the class is not set: upgrade the monitors");
+        }
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartArray();
@@ -203,6 +215,7 @@ internal static class OsdAdminCommands
                 json.WriteNumber("osd", osd.Id.Value);
                 json.WriteString("host", osd.Host);
                 json.WriteString("rack", osd.Rack);
+                json.WriteString("class", osd.DeviceClass);
                 json.WriteEndObject();
             }
             json.WriteEndArray();
@@ -211,7 +224,8 @@ internal static class OsdAdminCommands
             foreach (OsdInfo osd in moved)
             {
                 output.WriteLine(
-                    $"osd.{osd.Id.Value} is on host {osd.Host}{(osd.Rack.Length > 0 ? $", rack {osd.Rack}" : "")}");
+                    $"osd.{osd.Id.Value} is on host {osd.Host}{(osd.Rack.Length > 0 ? $", rack {osd.Rack}" : "")}"
+                        + (request.DeviceClass.Length > 0 ? $", of class {osd.DeviceClass}" : ""));
             }
         });
         return ExitCode.Ok;

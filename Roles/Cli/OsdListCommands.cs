@@ -36,14 +36,16 @@ internal static class OsdListCommands
         ClusterMap map = await session.MapAsync();
         CommandOutput.Print(session.Json, json => WriteJson(json, map), output =>
         {
-            TextTable table = new("OSD", "UP", "IN", ">SIZE", ">WEIGHT", ">SHARDS", "HOST", "PUBLIC", "CLUSTER");
+            TextTable table = new("OSD", "UP", "IN", ">SIZE", ">WEIGHT", ">SHARDS", "HOST", "PUBLIC", "CLUSTER",
+                "CLASS", "DISK");
             foreach (OsdInfo osd in map.Osds)
             {
                 table.Add($"osd.{osd.Id.Value}", osd.Up ? "up" : "down", osd.In ? "in" : "out",
                     SizeText.Format(osd.SizeBytes),
                     osd.Weight.ToString(CultureInfo.InvariantCulture),
                     osd.Shards.ToString(CultureInfo.InvariantCulture),
-                    osd.Host, osd.PublicAddress?.ToString() ?? "-", osd.ClusterAddress?.ToString() ?? "-");
+                    osd.Host, osd.PublicAddress?.ToString() ?? "-", osd.ClusterAddress?.ToString() ?? "-",
+                    osd.DeviceClass.Length > 0 ? osd.DeviceClass : "-", osd.DiskText);
             }
             table.WriteTo(output);
         });
@@ -109,6 +111,10 @@ internal static class OsdListCommands
             json.WriteString("rack", osd.Rack);
             json.WriteString("public_address", osd.PublicAddress?.ToString() ?? "");
             json.WriteString("cluster_address", osd.ClusterAddress?.ToString() ?? "");
+            json.WriteString("class", osd.DeviceClass);
+            json.WriteString("path", osd.Disk?.Path ?? "");
+            json.WriteString("model", osd.Disk?.Model ?? "");
+            json.WriteString("serial", osd.Disk?.Serial ?? "");
             json.WriteNumber("boots", osd.Boots);
             json.WriteBoolean("auto_out", osd.AutoOut);
             json.WriteEndObject();

@@ -12,15 +12,16 @@ using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock pool create|ls|rm</c>.</summary>
+/// <summary><c>fastblock pool create|ls|set|rm</c>.</summary>
 internal static class PoolCommand
 {
     public static Command Create()
     {
-        ManualCommand pool = new("pool", "Make, list and remove pools.");
+        ManualCommand pool = new("pool", "Make, list, change and remove pools.");
         pool.Subcommands.Add(CreateCreate());
         pool.Subcommands.Add(new ManualCommand("ls", "List the pools.",
             "fastblock pool ls").Does(parsed => ClusterSession.Run(parsed, ListAsync)));
+        pool.Subcommands.Add(PoolSetCommand.Create());
         pool.Subcommands.Add(CreateRemove());
         return pool;
     }
@@ -57,6 +58,8 @@ internal static class PoolCommand
         create.Options.Add(pgs);
         create.Options.Add(objectSize);
         create.Options.Add(domain);
+        Option<string?> deviceClass = NewClassOption();
+        create.Options.Add(deviceClass);
         return create.Does(parsed =>
         {
             PoolCreateRequest request = new()
@@ -65,15 +68,8 @@ internal static class PoolCommand
                 Replicas = CheckReplicas(parsed.GetValue(replicas)),
                 PgCount = parsed.GetValue(pgs),
                 ObjectBytes = parsed.GetValue(objectSize) is string size ? ParseObjectBytes(size) : 0,
-                FailureDomain = parsed.GetValue(domain) switch
-                {
-                    "host" => FailureDomainKind.FailureDomainHost,
-                    "osd" => FailureDomainKind.FailureDomainOsd,
-                    "rack" => FailureDomainKind.FailureDomainRack,
-                    string other => throw new OperatorException(ExitCode.Usage,
-                        $"--failure-domain '{other}': must be rack, host or osd"),
-                    null => FailureDomainKind.FailureDomainHost,
-                },
+                FailureDomain = ParseDomain(parsed.GetValue(domain)),
+                DeviceClass = ParseClass(parsed.GetValue(deviceClass)),
             };
             return ClusterSession.Run(parsed, session => CreateAsync(session, request));
         });
@@ -91,7 +87,23 @@ internal static class PoolCommand
         });
     }
 
-    private static uint CheckReplicas(uint replicas) => replicas is 1 or 3 or 5 ? replicas
+    public static Option<string?> NewClassOption() => new("--class")
+    {
+        Description = "Only OSDs of this device class hold the pool, as 'fastblock osd ls' shows it; any = all do.",
+        HelpName = "nvme|ssd|hdd|any",
+    };
+
+    public static string ParseClass(string? text) => text is null or "any" ? "" : ImageSpec.ParseName(text, "class");
+
+    public static FailureDomainKind ParseDomain(string? text) => text switch
+    {
+        "host" or null => FailureDomainKind.FailureDomainHost,
+        "osd" => FailureDomainKind.FailureDomainOsd,
+        "rack" => FailureDomainKind.FailureDomainRack,
+        _ => throw new OperatorException(ExitCode.Usage, $"--failure-domain '{text}': must be rack, host or osd"),
+    };
+
+    public static uint CheckReplicas(uint replicas) => replicas is 1 or 3 or 5 ? replicas
         : throw new OperatorException(ExitCode.Usage,
             $"--replicas {replicas}: must be 1, 3 or 5. An even number tolerates no more "
             + "failures than the odd one below it and costs one more copy of every byte");
@@ -106,7 +118,8 @@ internal static class PoolCommand
 
     private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, PoolCreateRequest request)
     {
-        ControlReply reply = await session.AskAsync(new ControlRequest { PoolCreate = request },
+        ControlReply reply = await session.AskAsync(request.DeviceClass.Length > 0
+            ? new ControlRequest { PoolCreateOfClass = request } : new ControlRequest { PoolCreate = request },
             $"pool '{request.Name}' was not made");
         CommandOutput.Print(session.Json, json =>
         {
@@ -142,13 +155,15 @@ internal static class PoolCommand
 
     private static void WriteText(TextWriter output, ClusterMap map)
     {
-        TextTable table = new("POOL", ">ID", ">REPLICAS", ">PGS", ">OBJECT SIZE", "FAILURE DOMAIN", ">IMAGES");
+        TextTable table = new("POOL", ">ID", ">REPLICAS", ">PGS", ">OBJECT SIZE", "FAILURE DOMAIN", ">IMAGES",
+            "CLASS");
         foreach (PoolInfo pool in map.Pools)
         {
             table.Add(pool.Name, pool.Id.Value.ToString(CultureInfo.InvariantCulture),
                 pool.Replicas.ToString(CultureInfo.InvariantCulture),
                 pool.PgCount.ToString(CultureInfo.InvariantCulture), SizeText.Format(pool.ObjectBytes),
-                ConfigKey.Lower(pool.FailureDomain), ImagesOf(map, pool).ToString(CultureInfo.InvariantCulture));
+                ConfigKey.Lower(pool.FailureDomain), ImagesOf(map, pool).ToString(CultureInfo.InvariantCulture),
+                pool.DeviceClass.Length > 0 ? pool.DeviceClass : "any");
         }
         table.WriteTo(output);
     }
@@ -165,6 +180,7 @@ internal static class PoolCommand
             json.WriteNumber("pgs", pool.PgCount);
             json.WriteNumber("object_bytes", pool.ObjectBytes);
             json.WriteString("failure_domain", ConfigKey.Lower(pool.FailureDomain));
+            json.WriteString("class", pool.DeviceClass);
             json.WriteNumber("images", ImagesOf(map, pool));
             json.WriteEndObject();
         }

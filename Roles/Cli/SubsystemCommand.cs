@@ -63,7 +63,7 @@ internal static class SubsystemCommand
         }
         List<string> names = [];
         foreach (SubsystemInfo known in map.Fabrics.Subsystems) { names.Add(Nqns.Shorten(cluster, known.Nqn)); }
-        string hint = names.Count == 0 ? $": 'fastblock subsystem create {name}' makes it"
+        string hint = names.Count == 0 ? $": 'fastblock subsystem create {ShellText.Quote(name)}' makes it"
             : NearestName.Hint(name, names);
         throw new OperatorException(ExitCode.NotFound,
             $"there is no subsystem '{name}'{(hint.Length > 0 ? hint : ": 'fastblock subsystem ls' lists them")}"
@@ -112,11 +112,10 @@ internal static class SubsystemCommand
         ControlReply reply = await session.AskAsync(new ControlRequest { SubsystemCreate = request },
             "the subsystem was not made");
         SubsystemResult made = reply.SubsystemResult;
+        string word = ShellText.Quote(request.Subsystem);
         PrintResult(session, made, $"subsystem '{request.Subsystem}' made: {made.Nqn}, serial number {made.Serial}",
-            request.AnyHost || request.Hosts.Count > 0 ? $"add volumes: 'fastblock subsystem add {request.Subsystem} "
-                + "POOL/IMAGE'"
-            : $"no host may connect yet: 'fastblock subsystem allow {request.Subsystem} HOSTNQN', or 'any' instead of "
-                + "the NQN");
+            request.AnyHost || request.Hosts.Count > 0 ? $"add volumes: 'fastblock subsystem add {word} POOL/IMAGE'"
+            : $"no host may connect yet: 'fastblock subsystem allow {word} HOSTNQN', or 'any' instead of the NQN");
         return ExitCode.Ok;
     }
 

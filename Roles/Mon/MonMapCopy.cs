@@ -190,6 +190,17 @@ internal sealed class MonMapCopy(uint? osd)
         {
             if (!than.Fabrics.TryGetSubsystem(subsystem.Nqn, out _)) { Tell($"subsystem {subsystem.Nqn}"); }
         }
+        // An OSD could have made these up, so they are listed however many others there are.
+        foreach (ClientInfo client in of.Clients.All)
+        {
+            if (!client.IsAdmin) { continue; }
+            foreach (AuthKey key in client.Keys)
+            {
+                PublicKey known = new(key.PublicKey.Span);
+                if (than.Clients.TryFind(known, out ClientInfo? other) && other.IsAdmin) { continue; }
+                lines.Insert(0, $"ADMINISTRATOR {client.Name} with the key {known}");
+            }
+        }
         if (more > 0) { lines.Add($"and {more} more"); }
 
         void Tell(string line)

@@ -55,10 +55,37 @@ internal sealed record MonMkfs
     /// <summary>Key of a monitor that joins, with its certificate. Null = it makes one at its first start.</summary>
     public NodeKeyBlock? Key { get; init; }
 
+    /// <summary>Contents of the store; null = it begins empty.</summary>
+    public MonBackup? Backup { get; private init; }
+
     /// <summary>True to overwrite a valid label.</summary>
     public bool Force { get; init; }
 
     public long CreatedWallMillis { get; init; }
+
+    /// <summary>Returns the parameters of a monitor that takes the place of the one that gave a backup. The OSDs know
+    /// its id, store and key.</summary>
+    public static MonMkfs Of(MonBackup backup, ClusterInfo cluster, NetAddress address)
+    {
+        MonInfo self = cluster.FindMon(new MonId(backup.MonId))! with { Address = address };
+        return new MonMkfs
+        {
+            Cluster = cluster.Uuid,
+            Id = self.Id,
+            Joins = [self],
+            Shards = cluster.Shards,
+            Store = self.Store,
+            Key = backup.MonSecret.IsEmpty ? null : new NodeKeyBlock
+            {
+                Secret = backup.MonSecret.ToByteArray(),
+                Authority = cluster.Authority.IsNone ? [] : cluster.Authority.ToBytes(),
+                Sequence = 1,
+            },
+            Backup = backup,
+            Force = true,
+            CreatedWallMillis = cluster.CreatedMillis,
+        };
+    }
 
     /// <summary>Checks the parameters of a new cluster.</summary>
     /// <returns>Null if they are valid, otherwise what is wrong.</returns>
@@ -131,7 +158,11 @@ internal sealed record MonMkfs
             new RaftReplay(), kv);
         if (opened.Status is not Errno.None) { return new LabelResult(LabelStatus.Io, label, opened.Text); }
         DurableSignal stored = new();
-        Errno status = new MonDisk(kv).WriteIdentity(Identity(), stored, out ulong sequence);
+        MonDisk disk = new(kv);
+        // The identity comes last: a device without one does not start.
+        Errno status = Backup is null ? Errno.None : await FillAsync(reactor, device, disk, Backup);
+        ulong sequence = 0;
+        if (status is Errno.None) { status = disk.WriteIdentity(Identity(), stored, out sequence); }
         if (status is Errno.None)
         {
             stored.Sequence = sequence;
@@ -140,6 +171,19 @@ internal sealed record MonMkfs
         Errno closed = await opened.Log!.CloseAsync();
         status = status is Errno.None ? closed : status;
         return status is Errno.None ? made : Failed(label, status);
+    }
+
+    private async ReactorTask<Errno> FillAsync(Reactor reactor, IBlockDevice device, MonDisk disk, MonBackup backup)
+    {
+        foreach (MapEntry entry in backup.Entries) { disk.AddValue(entry.Key, entry.Value.Span, entry.Revision); }
+        disk.AddState(backup.Revision, applied: 1);
+        while (!disk.TryFlush() || !disk.IsDurable)
+        {
+            if (disk.HasFailed) { return Errno.Io; }
+            if (disk.IsStuck) { return Errno.NoSpace; }
+            await reactor.Delay(Units.NanosPerMilli);
+        }
+        return await new MonOrder(AloneState.Wanted, Address!.ToString()).WriteAsync(device, Store);
     }
 
     private static LabelResult Failed(DeviceLabel? label, Errno status) =>
@@ -154,7 +198,8 @@ internal sealed record MonMkfs
             StoreUuid = UuidBytes.ToBytes(Store),
             Shards = (uint)Shards,
             CreatedMs = CreatedWallMillis,
-            Joins = Joins.Count > 0,
+            Joins = Joins.Count > 0 && Backup is null,
+            Restored = Backup is not null,
             MembersRevision = JoinsRevision,
         };
         foreach (MonInfo mon in Joins)

@@ -191,7 +191,8 @@ internal sealed partial class MonServer
     {
         bool isNumbered = request.CommandCase is ControlRequest.CommandOneofCase.ImageAcquire
             or ControlRequest.CommandOneofCase.ImageCreate or ControlRequest.CommandOneofCase.ImageCreateEncrypted
-            or ControlRequest.CommandOneofCase.PoolCreate or ControlRequest.CommandOneofCase.OsdNew;
+            or ControlRequest.CommandOneofCase.PoolCreate or ControlRequest.CommandOneofCase.PoolCreateOfClass
+            or ControlRequest.CommandOneofCase.OsdNew;
         if (!isNumbered || _facts.OsdReports.HasAny || _reactor.NowNanos - _leadsSince >= FirstWordNanos)
         {
             return false;

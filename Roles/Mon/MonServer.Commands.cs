@@ -47,6 +47,9 @@ internal sealed partial class MonServer
             case ControlRequest.CommandOneofCase.MonJoin:
                 OnMonJoin(session, id, request.MonJoin);
                 return;
+            case ControlRequest.CommandOneofCase.MonMove:
+                session.Reply(id, OnMonMove(in session.Connection.PeerHello, request.MonMove));
+                return;
             case ControlRequest.CommandOneofCase.StoreInstall:
                 OnStoreInstall(session, id, request.StoreInstall);
                 return;
@@ -221,6 +224,7 @@ internal sealed partial class MonServer
         _facts.MonsKnowFabrics = _group!.CanAll(FabricsRecords);
         _facts.MonsKnowEncryption = _group.CanAll(DataAbilities.EncryptedImages);
         _facts.MonsKnowKeys = _group.CanAll(KeyRecords);
+        _facts.MonsKnowClasses = _group.CanAll(DeviceClasses);
         _facts.KnowsMons = _reactor.NowNanos - _leadsSince > 2 * _options.ElectionTimeoutNanos;
     }
 

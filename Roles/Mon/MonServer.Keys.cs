@@ -32,9 +32,6 @@ internal sealed partial class MonServer
     /// <summary>True if the cluster requires keys. Any thread.</summary>
     public bool RequiresKeys => _keys is { AdmitsPlain: false };
 
-    /// <summary>Administrator that the device names: see <see cref="AdminRecovery"/>.</summary>
-    private AdminKeyMark? _newAdmin;
-
     /// <summary>Features that this monitor announces. Without OpenSSL it cannot take part in a cluster with
     /// keys.</summary>
     private ulong OwnAbilities => (_keys?.Own is null ? AllAbilities & ~KeyRecords : AllAbilities)
@@ -56,7 +53,7 @@ internal sealed partial class MonServer
         await _keyStore.LoadAsync();
         Errno status = await _keyStore.EnsureAsync();
         if (status is not Errno.None) { _log.Warn($"the key cannot be written to the device: {ErrnoText.Of(status)}"); }
-        _newAdmin = await AdminKeyMark.ReadAsync(_device, label.Device);
+        await _orders!.LookAsync();
         SignOwnKey();
     }
 
@@ -121,16 +118,16 @@ internal sealed partial class MonServer
     /// <summary>Has the monitors take the administrator whom this monitor's device names.</summary>
     private void TendNewAdmin(long nowNanos)
     {
-        if (_newAdmin is not { } admin || nowNanos < _adminRetryAt || IsBehind || _store.Map.Cluster is null)
+        if (_orders!.Admin is not { } admin || nowNanos < _adminRetryAt || _store.Map.Cluster is null)
         {
             return;
         }
         _adminRetryAt = nowNanos + KeyRetryNanos;
         if (_store.Map.Clients.TryFind(admin.Key, out ClientInfo? known) && known.IsAdmin)
         {
+            // 'mon recover' may need this administrator, and then replaces all clients.
+            if (IsBehind || !_orders.TryEndAdmin()) { return; }
             _log.Warn($"{admin.Name} is an administrator with the key {admin.Key}, as this monitor's device says");
-            _newAdmin = null;
-            AdminKeyMark.WriteAsync(_device, _instance, null).Forget();
             return;
         }
         ControlRequest request = new()

@@ -3,13 +3,16 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication.Wire;
+using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Mon;
 
@@ -30,13 +33,18 @@ internal sealed partial class MonServer
     private long _seekAt;
     private bool _isSeeking;
     private bool _isRemoved;
+    private bool _isTakingOver;
+    private long _tellMoveAt;
+
+    /// <summary>Address that 'mon move' has given this monitor before its start; null = none.</summary>
+    private NetAddress? _movedTo;
 
     // ---- the leader drives ----
 
     /// <summary>Does the leader's part of every tick.</summary>
     private MonChanges? FollowGroup()
     {
-        if (_group is not { IsReady: true }) { return null; }
+        if (_group is not { IsReady: true } || _isTakingOver) { return null; }
         SetTarget();
         return MonList.Follow(_store, _group.CommittedMembers);
     }
@@ -65,6 +73,77 @@ internal sealed partial class MonServer
         return IsFit(mon) && _host!.FindLink(id) is { IsUp: true }
             && _group!.TryGetProgress(id, out LogIndex match, out _)
             && match.Value + EntriesInFlight >= _group.Commit.Value;
+    }
+
+    // ---- orders on the device (docs/decisions/monitors-without-a-majority.md) ----
+
+    /// <summary>Carries 'mon alone' out: first in the group, then in the map. Each step may be repeated.</summary>
+    private void TendAlone(long now)
+    {
+        _isTakingOver &= _orders!.Order.Alone is AloneState.Wanted;
+        if (_orders.Order.Alone is not AloneState.Wanted || _isRemoved) { return; }
+        _isTakingOver |= _group!.Members.All is [NodeId only] && only.Value == Id.Value;
+        if (!_isTakingOver)
+        {
+            // The monitors get the time of a few elections, also after a start.
+            if (now - _orders.OrderSinceNanos < 6 * _host!.ElectionTimeoutNanos) { return; }
+            if (now - _leaderSeen < 2 * _host.ElectionTimeoutNanos)
+            {
+                EndAlone(AloneState.HasMajority, "the monitors have a leader");
+                return;
+            }
+        }
+        _isTakingOver = _store.Map.Cluster?.FindMon(Id) is not null && _group.TryTakeOver();
+        if (!_isTakingOver) { EndAlone(AloneState.Incomplete, "its store is incomplete"); }
+        else if (!_group.IsReady) { return; }
+        else if (MonList.KeepOnly(_store, Id, _movedTo) is null) { EndAlone(AloneState.Done, ""); }
+        else { _queue.AddFirst(new PendingCommand { Internal = () => MonList.KeepOnly(_store, Id, _movedTo) }); }
+    }
+
+    private void EndAlone(AloneState outcome, string whyNot)
+    {
+        if (!_orders!.TryEndAlone(outcome)) { return; }
+        if (outcome is AloneState.Done) { _log.Warn($"mon.{Id.Value} is the only monitor now, as its device says"); }
+        else { _log.Warn($"this monitor does not go on alone: {whyNot}"); }
+    }
+
+    /// <summary>Tells all monitors the new address of this one, until the map has it. They may need it to elect a
+    /// leader.</summary>
+    private void TendMove(long now)
+    {
+        if (_movedTo is not { } address || now < _tellMoveAt || _isTakingOver
+            || _store.Map.Cluster?.FindMon(Id)?.Address == address)
+        {
+            return;
+        }
+        _tellMoveAt = now + Units.NanosPerSecond;
+        NoteMove(Id, address);
+        foreach (NetAddress other in Others())
+        {
+            ControlRequest request = new() { MonMove = new MonMoveRequest { Address = address.ToString() } };
+            AskPeerOnceAsync(other, request, _tellMoveAt).Forget();
+        }
+    }
+
+    private ControlReply OnMonMove(in Hello peer, MonMoveRequest request)
+    {
+        if (peer.Role is not PeerRole.Mon || !_roster.Names(new MonId(peer.NodeId), peer.Instance)
+            || !NetAddress.TryParse(request.Address, 0, out NetAddress? address) || address.Port == 0)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusPermission, "only a monitor may tell its own address");
+        }
+        NoteMove(new MonId(peer.NodeId), address);
+        return new ControlReply();
+    }
+
+    private void NoteMove(MonId id, NetAddress address)
+    {
+        if (_roster.Find(id.Value)?.Address != address)
+        {
+            Offer(_roster.Revision, MonList.Moved(_roster.Mons, id, address));
+        }
+        if (_group is not { IsReady: true } || _queue.Count >= MonLimits.QueuedCommands) { return; }
+        _queue.AddLast(new PendingCommand { Internal = () => MonList.Move(_store, id, address) });
     }
 
     // ---- who the others are ----
@@ -157,15 +236,7 @@ internal sealed partial class MonServer
     private async ReactorTask SeekAsync()
     {
         _isSeeking = true;
-        List<NetAddress> known = [];
-        foreach (MonInfo mon in _roster.Mons)
-        {
-            if (mon.Id != Id) { known.Add(mon.Address); }
-        }
-        foreach (NetAddress contact in _options.Contacts)
-        {
-            if (contact != Address && !known.Contains(contact)) { known.Add(contact); }
-        }
+        List<NetAddress> known = Others();
         int others = known.Count, refusing = 0;
         foreach (NetAddress address in known)
         {
@@ -185,6 +256,21 @@ internal sealed partial class MonServer
         // majority of them knows every monitor that was ever added.
         if (_running && !_isRemoved && 2 * refusing > others) { EndRemovedAsync().Forget(); }
         _isSeeking = false;
+    }
+
+    /// <summary>Returns all addresses at which another monitor may be.</summary>
+    private List<NetAddress> Others()
+    {
+        List<NetAddress> known = [];
+        foreach (MonInfo mon in _roster.Mons)
+        {
+            if (mon.Id != Id) { known.Add(mon.Address); }
+        }
+        foreach (NetAddress contact in _options.Contacts)
+        {
+            if (contact != Address && !known.Contains(contact)) { known.Add(contact); }
+        }
+        return known;
     }
 
     private static bool TryReadMons(MonJoinResult? result, out List<MonInfo> mons)

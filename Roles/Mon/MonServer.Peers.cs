@@ -78,7 +78,10 @@ internal sealed partial class MonServer : IControlChannelOwner
         RecallRoster(); // with the stores
         SetPeers();
         GroupConfig config = new() { Incarnation = Incarnation, Voters = [.. voters] };
-        while (_running && (status = _host!.CreateGroup(GroupId, config, this, null, out _group)) is Errno.Again)
+        _completeIndex = _disk.DurableApplied;
+        bool hasState = _identity.Restored;
+        while (_running
+            && (status = _host!.CreateGroup(GroupId, config, this, null, out _group, hasState)) is Errno.Again)
         {
             await _reactor.Delay(JoinRetryNanos);
         }

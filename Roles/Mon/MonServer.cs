@@ -51,9 +51,12 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     /// <summary>Bit of Hello.Features between monitors: sends and takes reports about versions and settings.</summary>
     private const ulong Reports = 1UL << 24;
 
+    /// <summary>Bit of Hello.Features between monitors: places pools by their device class.</summary>
+    private const ulong DeviceClasses = 1UL << 20;
+
     /// <summary>Everything that this version announces to other monitors.</summary>
     private const ulong AllAbilities =
-        RaisedRevisions | FabricsRecords | KeyRecords | Reports | DataAbilities.EncryptedImages;
+        RaisedRevisions | FabricsRecords | KeyRecords | Reports | DeviceClasses | DataAbilities.EncryptedImages;
 
     /// <summary>The monitors' group.</summary>
     private static readonly PgId GroupId = new(0);
@@ -84,6 +87,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     private Guid _cluster;
     private Guid _instance;
     private DiskLog? _diskLog;
+    private DeviceOrders? _orders;
     private RaftHost? _host;
     private RaftGroup? _group;
     private bool _running;
@@ -100,7 +104,12 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _disk = new MonDisk(_kv);
         _events = new EventLog(_store);
         _steps = new WorkSteps(reactor, options.ItemsPerStep, options.StepRestNanos, MayGoOn);
-        _facts = new MonFacts(_store, options) { Steps = _steps, ListMons = ListMons };
+        _facts = new MonFacts(_store, options)
+        {
+            Steps = _steps,
+            ListMons = ListMons,
+            Self = () => (Id.Value, _keys?.Own?.Key.Secret.ToArray() ?? []),
+        };
         _upkeep = new MonUpkeep(_facts);
         _reports = new MonReports(_facts, _upkeep);
         _commands = new MonCommands(_facts, _upkeep, _reports, reactor.Prng.Fork());
@@ -145,7 +154,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     {
         string? wrong = await OpenDeviceAsync();
         if (wrong is not null) { return wrong; }
-        NetAddress? own = _options.Listen;
+        _ = NetAddress.TryParse(_orders!.Order.Address, 0, out _movedTo);
+        NetAddress? own = _options.Listen ?? _movedTo;
         foreach (MonIdentityMember member in _identity.Members)
         {
             if (member.Id != _identity.MonId || own is not null) { continue; }
@@ -171,7 +181,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             if (wrongGroup is null) { OnStarted?.Invoke(); }
             return wrongGroup;
         }
-        bool mayHaveVoted = _disk.DurableApplied > 0 && (IsSettled || _identity.Joins);
+        bool mayHaveVoted = _disk.DurableApplied > (_identity.Restored ? 1u : 0u) && (IsSettled || _identity.Joins);
         if (mayHaveVoted || (_identity.Joins && _replay.Corruptions.Count > 0)) { return LostLogText(_identity.MonId); }
         (_identity.Joins ? JoinAsync() : FoundAsync()).Forget();
         OnStarted?.Invoke();
@@ -230,15 +240,17 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         }
         _cluster = found.Cluster;
         _instance = found.Device;
+        _orders = new DeviceOrders(_reactor, _device, found.Device, _options.OrderPollNanos);
         await OpenKeysAsync(found);
+        if (_options.OrderPollNanos > 0) { await _orders.LookAsync(); }
         RecallRoster();
         // Other monitors supply what is lost, through raft. A single monitor that continued would silently undo
         // changes.
         if (_replay.Corruptions.Count > 0 && System.Linq.Enumerable.Count(_roster.Mons, mon => mon.IsMember) == 1)
         {
             return "the log of the only monitor is damaged, and no other monitor has what it lost: do not continue "
-                + "with an older copy of this device; make a new one for the same cluster, and 'fastblock mon recover' "
-                + "takes everything over from the OSDs; docs/operations.md says how under 'The only monitor is lost'";
+                + "with an older copy of this device; make a new one with 'fastblock mon restore', or as "
+                + "docs/operate/recover.md says under 'All monitors are lost'";
         }
         return null;
     }
@@ -269,6 +281,9 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _lastTick = nowNanos;
         _reactor.Arm(_ticker, nowNanos + _options.TickNanos);
         if (_group is null) { return; }
+        _orders!.OnTick();
+        TendAlone(nowNanos);
+        TendMove(nowNanos);
         SeekWhenAlone(nowNanos);
         TendOwnKey(nowNanos);
         TendNewAdmin(nowNanos);

@@ -187,6 +187,8 @@ internal sealed class OsdHeartbeat
                 Host = _options.Host,
                 Rack = _options.Rack,
                 Machine = _options.Machine,
+                Disk = _options.Disk,
+                DeviceClass = _options.DeviceClass,
             },
         };
         ControlReply reply = await _mons.RequestAsync(request, 5 * Units.NanosPerSecond);

@@ -77,7 +77,7 @@ internal static class InitCommand
         // Other hosts get the second network that this one uses, even if only an earlier run was told about it.
         _ = ListenPlace.TryParse(ConfigReader.Load(files.Config).Osd.ClusterAddress, 0, out ListenPlace? place);
         _ = admin.Ask(setup.JoinRequest(host.EnsureKey(key), setup.Propose(place?.Network)));
-        return setup.Finish() with { Token = JoinToken.Make(admin, "") };
+        return setup.Finish() with { Token = JoinToken.Make(admin, files, "") };
     }
 
     private static void Refuse(ThisHost host)
@@ -105,7 +105,7 @@ internal static class InitCommand
         DetachedServers servers = new(files, host.State.Host);
         string store = HostPaths.DraftOf(files.MonStore), key = HostPaths.DraftOf(files.AdminKey);
         string[] mark = ["mon", "--config", files.Config, "--device", store];
-        DetachedServers.Stop(mark);
+        servers.Stop(Server.Mon, mark);
         File.Delete(store);
         File.Delete(key);
         string[] more = shards is { } count ? ["--shards", count.ToString(CultureInfo.InvariantCulture)] : [];
@@ -121,7 +121,7 @@ internal static class InitCommand
             servers.RequireAlive(Server.Mon, mark);
             throw;
         }
-        finally { DetachedServers.Stop(mark); }
+        finally { servers.Stop(Server.Mon, mark); }
         HostPaths.Complete(files.MonStore);
     }
 

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
@@ -7,6 +8,7 @@ using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -28,7 +30,7 @@ internal static class JoinCommand
         };
         ManualCommand join = new("join",
             "Add this host to a cluster: its key, configuration, OSDs, and a monitor while there are fewer than three. "
-                + "Repeat it to add disks.",
+                + "Repeat it to add disks, or when the host has got another address.",
             "fastblock join TOKEN", "fastblock join - --disks free --yes",
             "fastblock join --disks /dev/nvme3n1");
         join.Arguments.Add(token);
@@ -48,8 +50,8 @@ internal static class JoinCommand
     {
         Option<string?> replaces = new("--replace")
         {
-            Description = "Make the token for a host of the cluster that has lost its key. The old key ends when the "
-                + "token is used.",
+            Description = "Make the token for a host of the cluster that has lost its key or its monitor. A lost key "
+                + "ends when the token is used.",
             HelpName = "HOST",
         };
         Option<bool> noMonitor = new("--no-monitor")
@@ -70,7 +72,7 @@ internal static class JoinCommand
             }
             ClusterCalls cluster = new(() => ThisHost.ConfigOf(parsed, files, null), "token",
                 CommonOptions.TimeoutOf(parsed), null);
-            string text = JoinToken.Make(cluster, parsed.GetValue(replaces) ?? "", parsed.GetValue(noMonitor));
+            string text = JoinToken.Make(cluster, files, parsed.GetValue(replaces) ?? "", parsed.GetValue(noMonitor));
             CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json =>
             {
                 json.WriteStartObject();
@@ -94,11 +96,13 @@ internal static class JoinCommand
                 "join: this host belongs to another cluster: 'fastblock leave' takes it out of that one");
         }
         HostSetup setup = new(host, wishes);
-        setup.Begin(any.Cluster, () => NetworkOf(wishes, any),
+        setup.Begin(any.Cluster, () => NetworkOf(wishes, any, isMember),
             $"{(isMember ? "is in" : "joins")} cluster {any.Cluster}");
         List<string> mons = [.. any.Mons];
         if (isMember)
         {
+            // The monitor asks these addresses, too: all others may have moved.
+            if (host.GivenMons is { } given) { MonsFile.Write(files.Mons, [.. given, .. MonsFile.Read(files.Mons)]); }
             try
             {
                 setup.StartMonitor();
@@ -109,6 +113,7 @@ internal static class JoinCommand
             }
             mons = token is null && MonsFile.Read(files.Mons) is { Count: > 0 } present ? present : mons;
         }
+        mons = host.GivenMons ?? mons;
         KeyFile key = host.EnsureKey(any);
         ControlRequest request = setup.JoinRequest(key, setup.Propose(null));
         ControlReply reply = Redeem(host, token, key, mons, request, mayBeKnown: own is not null, out bool isDoubtful);
@@ -121,6 +126,7 @@ internal static class JoinCommand
             host.State.Delete();
         }
         ClusterSession.Require(reply, "join");
+        host.RenewKey(key);
         setup.Configure(reply.HostJoinResult.Settings, mons);
         ClusterCalls cluster = host.ClusterWith(key, files.HostKey, mons);
         cluster.Until("the monitors", async session =>
@@ -130,10 +136,20 @@ internal static class JoinCommand
             {
                 return "they do not know the new key yet";
             }
-            host.NoteMonitors(await cluster.MapAsync(session));
+            ClusterMap map = await cluster.MapAsync(session);
+            Guid? store = ThisHost.LabelOf(host.Servers.DeviceOf(Server.Mon))?.Device;
+            if (map.Cluster!.FindMon(mon => mon.Store == store) is { } moved && host.MonitorIn(map) != moved
+                && host.Servers.Running().Contains(Server.Mon))
+            {
+                return $"they do not know the new address of mon.{moved.Id.Value} yet";
+            }
+            host.NoteMonitors(map);
             return null;
         });
-        if (reply.HostJoinResult.MonAddress == host.State.MonAddress) { setup.AddMonitor(); }
+        if (reply.HostJoinResult.MonAddress == host.State.MonAddress)
+        {
+            setup.AddMonitor(mayAdd: !reply.HostJoinResult.NoNewMonitor);
+        }
         return setup.Finish();
     }
 
@@ -166,7 +182,7 @@ internal static class JoinCommand
         return reply;
     }
 
-    private static HostNetwork NetworkOf(HostWishes wishes, KeyFile token)
+    private static HostNetwork NetworkOf(HostWishes wishes, KeyFile token, bool isMember)
     {
         if (wishes.Network is { } named) { return HostNetwork.Named(named, "--network", ListenPlace.Own()); }
         foreach (string mon in token.Mons)
@@ -177,6 +193,7 @@ internal static class JoinCommand
                 return network;
             }
         }
+        if (isMember) { return HostNetwork.Only(ListenPlace.Own()); } // it may have the only monitor itself
         throw new OperatorException(ExitCode.NoConnection,
             $"join: this host has no route to the monitors at {string.Join(", ", token.Mons)}");
     }

@@ -221,7 +221,7 @@ internal sealed class VstartCluster : IDisposable
     {
         string path = Path.Combine(_directory.Root, "cluster.uuid");
         if (!File.Exists(path)) { VstartDirectory.Write(path, Guid.NewGuid().ToString()); }
-        return File.ReadAllText(path).Trim();
+        return SmallFile.ReadText(path, VstartDirectory.NoteBytesMax).Trim();
     }
 
     /// <summary>Creates a device under a temporary name, and renames it when it is complete. The next start
@@ -405,7 +405,7 @@ internal sealed class VstartCluster : IDisposable
         _admin.WaitForFact("the NVMe gateway", () => !FreePorts.IsFree(port));
         _settings = _settings with { NvmfPort = port };
         _settings.Save(_directory.Settings);
-        return $"nvme connect -t tcp -a 127.0.0.1 -s {port} -n {nqn}";
+        return $"nvme connect -t tcp -a 127.0.0.1 -s {port} -n {ShellText.Quote(nqn)}";
     }
 
     /// <summary>Starts a server unless it runs. It keeps its metrics port over restarts if possible.</summary>

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using System.IO;
 using System.Text;
-using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Shared.Settings.Toml;
@@ -24,7 +24,7 @@ internal static class VstartConfig
             return;
         }
         if (string.Join(',', ConfigReader.Load(path).Cluster.Mons) == string.Join(',', mons)) { return; }
-        string text = File.ReadAllText(path);
+        string text = SmallFile.ReadText(path, TomlLimits.FileBytesMax);
         VstartDirectory.Write(path, WithMons(text, list));
     }
 

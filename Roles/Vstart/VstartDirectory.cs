@@ -12,6 +12,9 @@ namespace Fastblock.Roles.Vstart;
 /// <summary>The folder of a vstart cluster: devices, logs, pid files, the configuration for the command line.</summary>
 internal sealed class VstartDirectory
 {
+    /// <summary>Limit of the small files that vstart writes for itself.</summary>
+    public const int NoteBytesMax = 4096;
+
     /// <summary>Maximum bytes of a socket's path: sun_path of unix(7) without its terminating zero.</summary>
     private const int SocketPathBytesMax = 107;
 
@@ -113,7 +116,8 @@ internal sealed class VstartDirectory
     public ProcessId ProcessOf(string server)
     {
         string path = PidFile(server);
-        return File.Exists(path) && ProcessId.TryParse(File.ReadAllText(path), out ProcessId id) ? id : default;
+        return File.Exists(path) && ProcessId.TryParse(SmallFile.ReadText(path, NoteBytesMax), out ProcessId id) ? id
+            : default;
     }
 
     public void SaveProcess(string server, ProcessId id) => File.WriteAllText(PidFile(server), id + "\n");
@@ -139,7 +143,7 @@ internal sealed class VstartDirectory
     public string LogTail(string server)
     {
         if (!File.Exists(Log(server))) { return "  (no log)"; }
-        string[] lines = File.ReadAllLines(Log(server));
+        string[] lines = SmallFile.ReadEnd(Log(server), NoteBytesMax).Split('\n');
         return "  " + string.Join("\n  ", lines[Math.Max(0, lines.Length - 5)..]);
     }
 

@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Vstart;

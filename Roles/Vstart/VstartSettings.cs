@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using System.IO;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings.Toml;
 
@@ -58,7 +58,8 @@ internal sealed record VstartSettings
 
     public static VstartSettings Load(string path)
     {
-        if (!TomlReader.TryRead(File.ReadAllBytes(path), out TomlTable? document, out TomlError? error))
+        byte[] bytes = SmallFile.ReadBytes(path, TomlLimits.FileBytesMax);
+        if (!TomlReader.TryRead(bytes, out TomlTable? document, out TomlError? error))
         {
             throw new OperatorException(ExitCode.Usage, $"{path}: {error}");
         }

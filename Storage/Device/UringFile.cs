@@ -75,11 +75,12 @@ internal sealed unsafe class UringFile : IDeviceFile
     /// <summary>Opens and locks an existing file or device. A file must already have its size.</summary>
     /// <param name="whyNot">Explanation for the operator after a failure: what, where and what to do.</param>
     /// <param name="isReadOnly">True if the kernel must refuse writes.</param>
-    public static Errno TryOpen(
-        string path, [NotNullWhen(true)] out UringFile? file, out string whyNot, bool isReadOnly = false)
+    /// <param name="isBeside">True to take no lock, for the blocks that a running server only watches.</param>
+    public static Errno TryOpen(string path, [NotNullWhen(true)] out UringFile? file, out string whyNot,
+        bool isReadOnly = false, bool isBeside = false)
     {
         file = null;
-        int fd = Open(path, isReadOnly, out bool isDirect, out bool isBlockDevice, out Errno error);
+        int fd = Open(path, isReadOnly, isBeside, out bool isDirect, out bool isBlockDevice, out Errno error);
         if (fd < 0)
         {
             whyNot = error switch
@@ -94,7 +95,7 @@ internal sealed unsafe class UringFile : IDeviceFile
             return error;
         }
         FileLock whole = new() { Type = isReadOnly ? Libc.F_RDLCK : Libc.F_WRLCK };
-        if (Libc.fcntl(fd, Libc.F_OFD_SETLK, &whole) != 0)
+        if (!isBeside && Libc.fcntl(fd, Libc.F_OFD_SETLK, &whole) != 0)
         {
             error = Libc.LastErrno is Errno.Again or Errno.AccessDenied ? Errno.Busy : Libc.LastErrno;
             _ = Libc.close(fd);
@@ -186,7 +187,8 @@ internal sealed unsafe class UringFile : IDeviceFile
         return isRefused;
     }
 
-    private static int Open(string path, bool isReadOnly, out bool isDirect, out bool isBlockDevice, out Errno error)
+    private static int Open(string path, bool isReadOnly, bool isBeside, out bool isDirect, out bool isBlockDevice,
+        out Errno error)
     {
         isDirect = true;
         isBlockDevice = false;
@@ -206,7 +208,8 @@ internal sealed unsafe class UringFile : IDeviceFile
         }
         isBlockDevice = status.IsBlockDevice;
         // O_EXCL without O_CREAT claims a block device for this process alone. On a regular file it would be undefined.
-        int flags = (isReadOnly ? Libc.O_RDONLY : Libc.O_RDWR) | Libc.O_CLOEXEC | (isBlockDevice ? Libc.O_EXCL : 0);
+        int flags = (isReadOnly ? Libc.O_RDONLY : Libc.O_RDWR) | Libc.O_CLOEXEC
+            | (isBlockDevice && !isBeside ? Libc.O_EXCL : 0);
         int fd = Libc.open(path, flags | Libc.O_DIRECT, 0);
         bool isRefused = fd < 0 && Libc.LastErrno is Errno.Invalid;
         if (fd >= 0 && !isBlockDevice && RefusesBlocks(fd))

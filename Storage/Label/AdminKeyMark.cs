@@ -7,7 +7,7 @@ using Fastblock.Storage.Device;
 namespace Fastblock.Storage.Label;
 
 /// <summary>A block beside the labels of a monitor's device that names a new administrator. 'fastblock auth recover'
-/// writes it while the monitor is stopped. Once the monitors have taken the key, it is wiped.
+/// writes it, and the monitor looks for it. Once the monitors have taken the key, it is wiped.
 /// docs/internals/on-disk-format.md "Label".</summary>
 /// <param name="Name">Name of the client.</param>
 /// <param name="Key">Its public key.</param>

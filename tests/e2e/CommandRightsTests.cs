@@ -42,6 +42,9 @@ public sealed class CommandRightsTests
         ("mon rm 99", "admin"),
         ("mon recover", "admin"),
         ("mon add --device FOLDER/mon --address 127.0.0.1:1 --size 1M", "admin"),
+        ("mon backup FOLDER/backup", "admin"),
+        ("host ls", "see admin"),
+        ("host rm nowhere", "see admin"), // who sees the hosts hears that there is no such one
         ("osd ls", Known),
         ("osd tree", Known),
         ("osd in 99", "admin"),
@@ -55,6 +58,7 @@ public sealed class CommandRightsTests
         ("cluster unset norebalance", "admin"),
         ("pool create vol", "admin"),
         ("pool ls", Known),
+        ("pool set vol --replicas 1 --check", "admin"),
         ("pool rm nowhere", "admin"),
         ("image create vol/write --size 1M", "manage admin"),
         ("image ls", Known),
@@ -108,6 +112,8 @@ public sealed class CommandRightsTests
         ("vhost disk resize", Offline), ("vhost disk rm", Offline), ("nvmf", Offline),
         ("bench ring", Offline), ("bench device", Offline), ("bench rpc", Offline), ("bench store", Offline),
         ("bench raft", Offline), ("auth show", Offline), ("auth recover", Offline),
+        ("mon alone", Offline), ("mon move", Offline), ("mon restore", Offline),
+        ("auth refresh", Offline), // it reads the list of monitors, which every key may
         ("bench compare", Offline), // it runs 'bench rw'
         ("inspect", Offline), ("manual", Offline),
         ("complete", Offline), // it offers the names that the key may see, and never fails

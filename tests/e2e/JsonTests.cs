@@ -23,6 +23,9 @@ public sealed class JsonTests
         Assert.Equal("scratch",
             Run("pool create scratch --replicas 1 --failure-domain osd --pgs 2").GetProperty("name").GetString());
         Assert.Equal(2, Run("pool ls").GetArrayLength());
+        Assert.False(Run("pool set scratch --replicas 3 --check").GetProperty("done").GetBoolean());
+        Assert.Equal("up", Run("host ls")[0].GetProperty("state").GetString());
+        Assert.True(Run($"mon backup {cluster.Root}/backup").GetProperty("bytes").GetInt32() > 0);
         Assert.Equal("scratch", Run("pool rm scratch").GetProperty("removed").GetString());
         Assert.Equal(1 << 20, Run("image create vol/a --size 1M").GetProperty("size_bytes").GetInt64());
         JsonElement resized = Run("image resize vol/a --size 2M");
@@ -49,7 +52,7 @@ public sealed class JsonTests
         // What has quotes in it is readable as it is.
         cluster.Kill("osd.2");
         Shell.Until("the OSD to be down", () => Run("status").GetProperty("osds_up").GetInt32() == 2);
-        Assert.Contains("'fastblock osd'", cluster.Cli("health", "--json").Ok().Output, StringComparison.Ordinal);
+        Assert.Contains("'fastblock osd ls'", cluster.Cli("health", "--json").Ok().Output, StringComparison.Ordinal);
 
         cluster.Stop();
         string device = Path.Combine(cluster.Root, "osd.0.img");

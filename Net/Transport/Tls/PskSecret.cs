@@ -8,6 +8,10 @@ internal sealed record PskSecret(byte[] Key, bool IsForSha384 = false)
 {
     public const int KeyBytesMax = 64;
 
+    /// <summary>A second key under the same name, which is tried if the client does not have the first; null = there is
+    /// none.</summary>
+    public byte[]? OtherKey { get; init; }
+
     /// <summary>Names no secret, so that none gets into a log.</summary>
     public override string ToString() => $"{Key.Length * 8} bits";
 }

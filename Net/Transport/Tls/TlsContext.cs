@@ -93,6 +93,8 @@ internal sealed unsafe class TlsContext : ITlsContextSource
         {
             delegate* unmanaged<void*, byte*, nuint, void**, int> find = &OnFindSession;
             delegate* unmanaged<void*, byte*, byte*, uint, uint> findOld = &OnFindKey;
+            delegate* unmanaged<void*, int*, void*, int> hello = &OnHello;
+            Streams.SSL_CTX_set_client_hello_cb(_context, hello, null);
             Streams.SSL_CTX_set_psk_find_session_callback(_context, find);
             Api.SSL_CTX_set_psk_server_callback(_context, findOld);
         }
@@ -119,8 +121,12 @@ internal sealed unsafe class TlsContext : ITlsContextSource
             isLoaded = Api.SSL_CTX_load_verify_locations(_context, path, null) == 1;
         }
         if (!isLoaded) { return WhyNot(authority); }
+        if (options.RevokedPath is { } revoked && !ClientCertificates.TryUseRevocations(_context, Text(revoked)))
+        {
+            return WhyNot(revoked);
+        }
         Api.SSL_CTX_set_verify(_context,
-            TlsFunctions.SSL_VERIFY_PEER | TlsFunctions.SSL_VERIFY_FAIL_IF_NO_PEER_CERT, null);
+            TlsFunctions.SSL_VERIFY_PEER | TlsFunctions.SSL_VERIFY_FAIL_IF_NO_PEER_CERT, ClientCertificates.Judge);
         return "";
     }
 
@@ -140,6 +146,34 @@ internal sealed unsafe class TlsContext : ITlsContextSource
     /// <summary>Called for a key with a passphrase. Otherwise OpenSSL would ask for it at the terminal.</summary>
     [UnmanagedCallersOnly]
     private static int OnPassphrase(byte* text, int bytes, int isForWriting, void* argument) => 0;
+
+    /// <summary>Called before the cipher is chosen. A secret goes with one digest, and OpenSSL would prefer SHA-256
+    /// whichever secret the client names (RFC 8446, section 4.2.11).</summary>
+    [UnmanagedCallersOnly]
+    private static int OnHello(void* ssl, int* alert, void* argument)
+    {
+        byte* data = null;
+        nuint bytes = 0;
+        _ = Streams.SSL_client_hello_get0_ext(ssl, TlsStreamFunctions.TLSEXT_TYPE_psk, &data, &bytes);
+        // Each entry is a name with its length, and a time of four bytes.
+        ReadOnlySpan<byte> entries = TakeField(new ReadOnlySpan<byte>(data, (int)bytes));
+        PskSecret? secret = null;
+        while (secret is null && TakeField(entries) is { IsEmpty: false } name && entries.Length >= name.Length + 6)
+        {
+            secret = TlsSession.Of(ssl)?.Psks?.Find(Encoding.UTF8.GetString(name));
+            entries = entries[(name.Length + 6)..];
+        }
+        fixed (byte* cipher = "TLS_AES_256_GCM_SHA384\0"u8)
+        {
+            if (secret is { IsForSha384: true }) { _ = Streams.SSL_set_ciphersuites(ssl, cipher); }
+        }
+        return TlsStreamFunctions.SSL_CLIENT_HELLO_SUCCESS;
+    }
+
+    /// <summary>Returns the field behind a length of two bytes; nothing if it is cut off.</summary>
+    private static ReadOnlySpan<byte> TakeField(ReadOnlySpan<byte> bytes) =>
+        bytes is [byte high, byte low, .. var rest] && ((high << 8) | low) <= rest.Length ? rest[..((high << 8) | low)]
+            : default;
 
     /// <summary>Called by TLS 1.3 for each secret that a client names.</summary>
     [UnmanagedCallersOnly]

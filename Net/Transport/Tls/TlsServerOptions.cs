@@ -14,6 +14,9 @@ internal sealed record TlsServerOptions
     /// secret.</summary>
     public string? AuthorityPath { get; init; }
 
+    /// <summary>Lists of the certificates that these authorities have revoked; null = none.</summary>
+    public string? RevokedPath { get; init; }
+
     public IPskSource? Psks { get; init; }
 
     /// <summary>True to refuse TLS 1.2.</summary>

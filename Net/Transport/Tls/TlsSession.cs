@@ -20,7 +20,8 @@ internal sealed unsafe class TlsSession : IDisposable
     /// <summary>Maximum bytes that one call may answer by itself: a handshake with long certificates.</summary>
     private const int OutputBytesMax = (int)(256 * Units.KiB);
 
-    private const int NameBytesMax = 256;
+    /// <summary>Longest greeting of a client that is tried with a second key.</summary>
+    private const int GreetingBytesMax = (int)(16 * Units.KiB);
 
     /// <summary>Where OpenSSL reads and writes encrypted bytes during a call.</summary>
     private struct Pipe
@@ -38,17 +39,21 @@ internal sealed unsafe class TlsSession : IDisposable
     private static readonly TlsStreamFunctions Streams = OpenSslLibrary.Api.TlsStreams;
     private static readonly nint Method = CreateMethod();
 
-    private readonly IPskSource? _psks;
     private readonly GCHandle _self;
     private void* _ssl;
     private Pipe* _pipe;
     private string _pskIdentity = "";
 
+    /// <summary>The client's bytes until this side has answered; then null.</summary>
+    private byte[]? _greeting = [];
+    private bool _hasOtherKey;
+    private bool _usesOtherKey;
+
     /// <param name="ssl">A new connection of OpenSSL, which this object owns from now on.</param>
     internal TlsSession(void* ssl, IPskSource? psks)
     {
         _ssl = ssl;
-        _psks = psks;
+        Psks = psks;
         _pipe = (Pipe*)NativeMemory.AllocZeroed((nuint)sizeof(Pipe));
         _pipe->MayGrow = 1;
         void* bio = OpenSslLibrary.Api.Tls.BIO_new((void*)Method);
@@ -64,6 +69,8 @@ internal sealed unsafe class TlsSession : IDisposable
     /// asked. Known after the handshake.</summary>
     public string PeerName { get; private set; } = "";
 
+    public IPskSource? Psks { get; }
+
     /// <summary>Reason why the session is broken.</summary>
     public string Failure { get; private set; } = "";
 
@@ -76,6 +83,21 @@ internal sealed unsafe class TlsSession : IDisposable
     /// <summary>Continues the handshake. May take a millisecond.</summary>
     /// <param name="consumed">Number of bytes used; the rest is for <see cref="Read"/>.</param>
     public TlsStep Handshake(ReadOnlySpan<byte> input, out int consumed)
+    {
+        TlsStep step = Continue(input, out consumed);
+        if (_greeting is null) { return step; }
+        byte[] greeting = [.. _greeting, .. input[..consumed]];
+        bool goesOn = step == TlsStep.NeedsInput && Output.IsEmpty && greeting.Length <= GreetingBytesMax;
+        _greeting = goesOn ? greeting : null;
+        if (step != TlsStep.Broken || !_hasOtherKey || Streams.SSL_clear(_ssl) != 1) { return step; }
+        // The greeting proves which key the client has, but OpenSSL takes only one for a name. The alert is not sent.
+        (_usesOtherKey, Failure) = (true, "");
+        ClearOutput();
+        Api.SSL_set_accept_state(_ssl);
+        return Continue(greeting, out _);
+    }
+
+    private TlsStep Continue(ReadOnlySpan<byte> input, out int consumed)
     {
         fixed (byte* from = input)
         {
@@ -146,16 +168,26 @@ internal sealed unsafe class TlsSession : IDisposable
         _self.Free();
     }
 
+    /// <summary>Returns the session of a connection for which OpenSSL calls back.</summary>
+    internal static TlsSession? Of(void* ssl) =>
+        (nint)Api.SSL_get_ex_data(ssl, 0) is not 0 and nint handle ? GCHandle.FromIntPtr(handle).Target as TlsSession
+            : null;
+
+    /// <summary>Notes why the session breaks. The first reason counts.</summary>
+    internal void NoteFailure(string reason)
+    {
+        if (Failure.Length == 0) { Failure = reason; }
+    }
+
     /// <summary>Finds the secret of a client, and remembers its name.</summary>
     /// <param name="ssl">The connection for which OpenSSL asks.</param>
     internal static PskSecret? FindSecret(void* ssl, ReadOnlySpan<byte> identity)
     {
-        nint handle = (nint)Api.SSL_get_ex_data(ssl, 0);
-        if (handle == 0 || GCHandle.FromIntPtr(handle).Target is not TlsSession session) { return null; }
+        if (Of(ssl) is not { } session) { return null; }
         string name = Encoding.UTF8.GetString(identity);
-        PskSecret? secret = session._psks?.Find(name);
-        if (secret is not null) { session._pskIdentity = name; }
-        return secret;
+        if (session.Psks?.Find(name) is not { } secret) { return null; }
+        (session._pskIdentity, session._hasOtherKey) = (name, secret.OtherKey is not null);
+        return session._usesOtherKey && secret.OtherKey is { } other ? secret with { Key = other } : secret;
     }
 
     private void SetInput(byte* input, int bytes)
@@ -171,7 +203,7 @@ internal sealed unsafe class TlsSession : IDisposable
         if (error == TlsFunctions.SSL_ERROR_WANT_READ) { return TlsStep.NeedsInput; }
         if (error == TlsFunctions.SSL_ERROR_ZERO_RETURN) { return TlsStep.Ended; }
         string reason = OpenSslLibrary.TakeError();
-        if (Failure.Length == 0) { Failure = reason.Length > 0 ? reason : "the session was ended"; }
+        NoteFailure(reason.Length > 0 ? reason : "the session was ended");
         return TlsStep.Broken;
     }
 
@@ -181,12 +213,9 @@ internal sealed unsafe class TlsSession : IDisposable
     {
         void* certificate = Api.SSL_get1_peer_certificate(_ssl);
         if (certificate is null) { return _pskIdentity; }
-        KeyFunctions keys = OpenSslLibrary.Api.Keys;
-        byte* text = stackalloc byte[NameBytesMax];
-        int length = keys.X509_NAME_get_text_by_NID(keys.X509_get_subject_name(certificate),
-            KeyFunctions.NID_commonName, text, NameBytesMax);
-        keys.X509_free(certificate);
-        return length <= 0 ? "" : Encoding.UTF8.GetString(text, Math.Min(length, NameBytesMax - 1));
+        string name = ClientCertificates.NameOf(certificate);
+        OpenSslLibrary.Api.Keys.X509_free(certificate);
+        return name;
     }
 
     private static nint CreateMethod()

@@ -11,7 +11,7 @@ internal static class AuthCommand
         ManualCommand auth = new("auth", "Keys of clients, and what each of them may do.");
         foreach (Command command in (Command[])[AuthAddCommand.Create(), AuthListCommand.Create(),
             AuthChangeCommands.CreateRights(), AuthChangeCommands.CreateRemove(), AuthRotateCommand.Create(),
-            AuthShowCommand.Create(), AuthStatusCommand.Create()])
+            AuthShowCommand.Create(), AuthRefreshCommand.Create(), AuthStatusCommand.Create()])
         {
             auth.Subcommands.Add(command);
         }

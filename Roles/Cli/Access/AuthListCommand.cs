@@ -32,8 +32,16 @@ internal static class AuthListCommand
     /// <summary>Asks for the clients that this one may see.</summary>
     public static async ReactorTask<IReadOnlyList<AuthClient>> AskAsync(ClusterSession session, string doing)
     {
-        ControlReply reply = await session.AskAsync(new ControlRequest { AuthList = new AuthListRequest() }, doing);
-        return reply.AuthListResult?.Clients ?? [];
+        List<AuthClient> clients = [];
+        AuthListResult? page;
+        do
+        {
+            AuthListRequest request = new() { Paged = true, After = clients.Count > 0 ? clients[^1].Name : "" };
+            page = (await session.AskAsync(new ControlRequest { AuthList = request }, doing)).AuthListResult;
+            clients.AddRange(page?.Clients ?? []);
+        }
+        while (page is { More: true, Clients.Count: > 0 });
+        return clients;
     }
 
     private static async ReactorTask<ExitCode> RunAsync(ClusterSession session, string? name)

@@ -43,8 +43,12 @@ internal static class MonCommand
             "fastblock mon mkfs --device /var/lib/fastblock/mon --mons 10.0.0.1:7300",
             "fastblock mon --device /var/lib/fastblock/mon");
         foreach (Option option in (Option[])[DeviceOption, ListenOption, MetricsOption]) { mon.Options.Add(option); }
-        mon.Subcommands.Add(MonMkfsCommand.Create());
-        mon.Subcommands.Add(MonAddCommand.Create());
+        foreach (Command command in (Command[])[MonMkfsCommand.Create(), MonAddCommand.Create(),
+            MonOrderCommands.CreateMove(), MonOrderCommands.CreateAlone(), MonBackupCommands.CreateBackup(),
+            MonBackupCommands.CreateRestore()])
+        {
+            mon.Subcommands.Add(command);
+        }
         return mon.Does(Run);
     }
 
@@ -64,6 +68,7 @@ internal static class MonCommand
         {
             Contacts = ContactsOf(config),
             Listen = listen.Length == 0 ? null : CommonOptions.Address(listen, MonNames.PortDefault, "listen address"),
+            OrderPollNanos = Units.NanosPerSecond,
             ClockMayStop = Machine.IsVirtual,
             Secrets = KernelSecrets.Instance,
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, config.Mon.MetricsKeys),

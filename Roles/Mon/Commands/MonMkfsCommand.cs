@@ -94,8 +94,10 @@ internal static class MonMkfsCommand
             };
             if (what.WhyNot() is { } wrong) { throw new OperatorException(ExitCode.Usage, $"mon mkfs: {wrong}"); }
             long bytes = parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : DefaultFileBytes;
-            return Run(parsed.GetRequiredValue(device), bytes, what, parsed.GetValue(force),
-                parsed.GetValue(CommonOptions.Json));
+            bool json = parsed.GetValue(CommonOptions.Json);
+            Run(parsed.GetRequiredValue(device), bytes, what, parsed.GetValue(force), json, "mon mkfs");
+            if (!json) { Console.Out.WriteLine(ShardsText(what.Shards)); }
+            return ExitCode.Ok;
         });
     }
 
@@ -128,24 +130,23 @@ internal static class MonMkfsCommand
             : throw new OperatorException(ExitCode.Usage, $"mon mkfs: --cluster '{text}' is not a uuid");
     }
 
-    private static ExitCode Run(string path, long newBytes, MonMkfs what, bool force, bool json)
+    /// <summary>Prepares the device, and says so.</summary>
+    public static void Run(string path, long newBytes, MonMkfs what, bool force, bool json, string who)
     {
         bool made = MakeFile(path, newBytes);
         LabelResult result;
-        using (UringFile opened = DeviceFile.Open(path, "mon mkfs"))
+        using (UringFile opened = DeviceFile.Open(path, who))
         {
             using ClientReactor thread = ClientReactor.Create();
             result = thread.RunToEnd(
-                () => MakeAsync(thread.Reactor, new UringDevice(thread.Reactor, opened), path, what, force));
+                () => MakeAsync(thread.Reactor, new UringDevice(thread.Reactor, opened), path, what, force, who));
         }
         if (result.Status is not LabelStatus.Ok)
         {
             if (made) { File.Delete(path); }
-            throw new OperatorException(DeviceFile.CodeOf(result.Status), $"mon mkfs: {path}: {result.Text}");
+            throw new OperatorException(DeviceFile.CodeOf(result.Status), $"{who}: {path}: {result.Text}");
         }
         Print(path, what, json);
-        if (!json) { Console.Out.WriteLine(ShardsText(what.Shards)); }
-        return ExitCode.Ok;
     }
 
     internal static string ShardsText(int shards) =>
@@ -153,9 +154,9 @@ internal static class MonMkfsCommand
         + $"--shards N makes it another number";
 
     private static async ReactorTask<LabelResult> MakeAsync(Reactor reactor, UringDevice device, string path,
-        MonMkfs what, bool force)
+        MonMkfs what, bool force, string who)
     {
-        await RefuseUsedAsync(device, path, "mon mkfs", force);
+        await RefuseUsedAsync(device, path, who, force);
         return await what.RunMarkedAsync(reactor, device);
     }
 

@@ -1,8 +1,8 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
@@ -145,20 +145,24 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
 
     /// <summary>Lists the clients. One that is no administrator sees itself.</summary>
     /// <param name="asker">Null = may see all.</param>
-    public MonVerdict List(ClientInfo? asker, long nowNanos)
+    public MonVerdict List(AuthListRequest request, ClientInfo? asker, long nowNanos)
     {
         AuthListResult result = new();
+        int bytes = 0;
         foreach (ClientInfo client in Map.Clients.All)
         {
-            if (asker is null or { IsAdmin: true } || asker.Name == client.Name)
-            {
-                result.Clients.Add(Describe(client, nowNanos));
-            }
+            bool isSeen = asker is null or { IsAdmin: true } || asker.Name == client.Name;
+            if (!isSeen || string.CompareOrdinal(client.Name, request.After) <= 0) { continue; }
+            result.More = request.Paged && bytes >= MonLimits.PushBytes;
+            if (result.More) { break; }
+            result.Clients.Add(Describe(client, nowNanos));
+            bytes += result.Clients[^1].CalculateSize();
         }
         return Answer(new ControlReply { AuthListResult = result });
     }
 
-    /// <summary>Removes the clients whose time has ended. The last lasting administrator has no end.</summary>
+    /// <summary>Removes the clients whose time has ended, and the rights to add a monitor that have. The last lasting
+    /// administrator has no end.</summary>
     /// <returns>Null if there are none.</returns>
     public async ReactorTask<MonChanges?> ExpireAsync(long wallMillis)
     {
@@ -167,6 +171,12 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         foreach (ClientInfo client in Map.Clients.All)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (changes.Entries.Count >= MonLimits.ClientsPerTransaction) { break; }
+            if (HostAccess.HasSpentMonitor(Map.Cluster!, client) && TryRead(client.Name, out AuthRecord host))
+            {
+                host.NewMon = 0;
+                changes.Put(host);
+            }
             if (client.EndsMillis == 0 || client.EndsMillis > wallMillis) { continue; }
             changes.Delete(MapKeys.Client(client.Name));
             left = left.With(client.Name, null);
@@ -175,10 +185,12 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         return changes.IsEmpty ? null : changes;
     }
 
-    /// <summary>Takes an image that is being removed, or a whole pool, out of all rights.</summary>
+    /// <summary>Takes an image that is being removed, or a whole pool, out of the rights of some clients. Those of
+    /// the others stay, and allow nothing: ids are never used again. They go with the next change of rights.</summary>
     /// <param name="image">Null = the pool and all its images.</param>
     public static void Forget(MonFacts facts, MonChanges changes, PoolId pool, ImageId? image)
     {
+        int left = MonLimits.ClientsPerTransaction;
         foreach (ClientInfo client in facts.Map.Clients.All)
         {
             bool isNamed = false;
@@ -186,7 +198,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
             {
                 isNamed |= grant.Pool == pool && (image is null || grant.Image == image);
             }
-            if (!isNamed || !TryRead(facts.Store, client.Name, out AuthRecord record)) { continue; }
+            if (!isNamed || !facts.Store.TryGetClient(client.Name, out AuthRecord record)) { continue; }
             for (int i = record.Grants.Count - 1; i >= 0; i--)
             {
                 AuthGrant grant = record.Grants[i];
@@ -195,6 +207,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
                 if (isGone) { record.Grants.RemoveAt(i); }
             }
             changes.Put(record);
+            if (--left == 0) { return; }
         }
     }
 
@@ -233,6 +246,13 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         }
         if (grants.Count > ClusterLimits.MaxGrants) { return TooManyRights(); }
         record.May |= may;
+        for (int i = record.Grants.Count - 1; i >= 0; i--)
+        {
+            AuthGrant old = record.Grants[i];
+            AccessGrant known = new(old.Level, old.AllPools ? null : new PoolId(old.Pool),
+                old.Image == 0 ? null : new ImageId(old.Image));
+            if (_names.NameOf(known) is null) { record.Grants.RemoveAt(i); }
+        }
         foreach (AuthGrantName name in grants)
         {
             if (_names.TryResolve(name, out AuthGrant grant) is { } wrong) { return wrong; }
@@ -280,15 +300,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         ? $"'{name}' is not a name of a client: {Names.Rule}"
         : NodeKeys.TryParseName(name, out _, out _) ? $"'{name}' is a name of a node" : null;
 
-    private bool TryRead(string name, out AuthRecord record) => TryRead(facts.Store, name, out record);
-
-    /// <summary>Reads a record with those of its fields that only a newer version knows.</summary>
-    public static bool TryRead(MonStore store, string name, out AuthRecord record)
-    {
-        record = new AuthRecord();
-        return store.TryGet(MapKeys.Client(name), out StoreValue value)
-            && ProtoReader.TryParse(AuthRecord.Parser, value.Bytes, out record);
-    }
+    private bool TryRead(string name, out AuthRecord record) => facts.Store.TryGetClient(name, out record);
 
     private static MonVerdict ClientExists(string name) => Refuse(ControlStatus.StatusExists,
         $"there is a client {name} already: 'fastblock auth rights {name}' changes its rights, 'fastblock auth rotate "

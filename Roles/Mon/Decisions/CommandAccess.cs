@@ -26,6 +26,11 @@ internal sealed class CommandAccess(MonFacts facts)
         client = null;
         AuthMode mode = Map.Cluster!.Auth;
         if (mode is AuthMode.AuthOff) { return null; }
+        // Such a node has greeted before its key was in the map, as during 'mon recover'. A refusal would end it.
+        if (!asker.HasKey && mode is AuthMode.AuthRequired && asker.Role is not PeerRole.Client)
+        {
+            return Refuse(ControlStatus.StatusAgain, "the keys have changed: connect again");
+        }
         if (!asker.HasKey)
         {
             return mode is AuthMode.AuthOptional ? null
@@ -55,6 +60,12 @@ internal sealed class CommandAccess(MonFacts facts)
         bool isOfNode = asker is { HasKey: true, Role: not PeerRole.Client }
             && Map.Cluster!.Auth is not AuthMode.AuthOff;
         if (isOfNode) { return WhyNotNode(request, asker); }
+        if (request.MonBackup is not null && !asker.HasKey && !Map.Cluster!.Authority.IsNone)
+        {
+            return Refuse(ControlStatus.StatusPermission,
+                "the backup has the cluster's secrets, and only a connection with a key is encrypted: give --key FILE, "
+                    + "which 'fastblock auth add NAME --may admin' makes");
+        }
         if (client is null) { return null; }
         if (client.IsToken)
         {
@@ -70,7 +81,8 @@ internal sealed class CommandAccess(MonFacts facts)
             CommandRight.SeeStatus or CommandRight.SeeServers =>
                 Needs(client, AuthRight.SeeStatus, "see the status of the cluster"),
             CommandRight.AddOsds => Needs(client, AuthRight.AddOsds, "add OSDs"),
-            CommandRight.Admin => IsQuestion(request) ? null : Needs(client, AuthRight.Admin, "change the cluster"),
+            CommandRight.Admin => IsQuestion(request) || client.IsAdmin ? null : Refuse(ControlStatus.StatusPermission,
+                $"{client.Name} may not change the cluster: {RightsAdvice.ForAdmin(client.Name)}"),
             CommandRight.Read when request.ImageOffer is { } offer =>
                 WhyNotImages(request, client, right) ?? WhyNotNqn(offer, client),
             CommandRight.Read or CommandRight.Write or CommandRight.Manage => WhyNotImages(request, client, right),

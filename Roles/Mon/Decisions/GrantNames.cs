@@ -1,6 +1,7 @@
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
@@ -44,13 +45,13 @@ internal sealed class GrantNames(MonFacts facts)
         if (!Map.TryGetPool(id, out PoolInfo? pool)) { return null; }
         name.Pool = pool.Name;
         if (grant.Image is not { } number) { return name; }
-        if (!Map.TryGetImage(number, out ImageInfo? image)) { return null; }
+        if (!Map.TryGetImage(number, out ImageInfo? image) || image.State is ImageState.Purging) { return null; }
         name.Image = image.Name;
         return name;
     }
 
     public static string OptionFor(AuthLevel level, string pool, string image) =>
-        $"--{WordFor(level)} {(pool == "*" ? "'*'" : pool)}{(image.Length > 0 ? $"/{image}" : "")}";
+        $"--{WordFor(level)} {ShellText.Quote(image.Length > 0 ? $"{pool}/{image}" : pool)}";
 
     public static string WordFor(AuthRight right) => right switch
     {

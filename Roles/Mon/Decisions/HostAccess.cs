@@ -3,11 +3,12 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
 /// <summary>The commands of administrators that a host may give, too: those that concern nothing but its own OSDs,
-/// monitor, gateway and key. None of them can be forced.</summary>
+/// monitor, gateway and key, and what a restart needs. None of them can be forced.</summary>
 internal static class HostAccess
 {
     public static bool Allows(ClusterMap map, ControlRequest request, ClientInfo client)
@@ -22,15 +23,28 @@ internal static class HostAccess
                 AreOwn(map, host, [.. request.OsdMark.Ids, .. request.OsdMark.ClearRestored]),
             ControlRequest.CommandOneofCase.OsdRemove => request.OsdRemove is { Force: false, AllowDataLoss: false }
                 && AreOwn(map, host, [request.OsdRemove.Id]),
-            ControlRequest.CommandOneofCase.MonAdd => HostClients.LacksMonitors(map.Cluster!)
+            ControlRequest.CommandOneofCase.MonAdd => client.NewMon > 0 && !HasSpentMonitor(map.Cluster!, client)
+                && HostClients.LacksMonitors(map.Cluster!)
                 && NetAddress.TryParse(request.MonAdd.Address, 0, out NetAddress? address)
                 && address.ToString() == client.MonAddress,
             ControlRequest.CommandOneofCase.MonRemove => !request.MonRemove.Force
                 && IsOwnMonitor(map, client, request.MonRemove.Id),
+            ControlRequest.CommandOneofCase.Turn or ControlRequest.CommandOneofCase.OkToStop
+                or ControlRequest.CommandOneofCase.Status or ControlRequest.CommandOneofCase.Health => true,
             ControlRequest.CommandOneofCase.GatewayForget => request.GatewayForget.Name == host,
             ControlRequest.CommandOneofCase.AuthRemove => request.AuthRemove.Name == client.Name,
             _ => false,
         };
+    }
+
+    /// <summary>True if a host's right to add a monitor has ended: its monitor has joined, or others have taken the
+    /// places. A new monitor gets all secrets of the cluster, so the right must not last.</summary>
+    public static bool HasSpentMonitor(ClusterInfo cluster, ClientInfo host)
+    {
+        if (host.NewMon == 0) { return false; }
+        MonInfo? own = cluster.FindMon(mon => mon.Address.ToString() == host.MonAddress);
+        return own is null ? MonsFile.MembersOf(cluster).Count >= HostClients.Monitors
+            : own.State is MonRecordState.MonMember && own.Id.Value >= host.NewMon;
     }
 
     /// <summary>True if the device is that of another host's OSD. An OSD that was made on a machine with the name of

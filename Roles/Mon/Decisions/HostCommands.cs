@@ -15,6 +15,7 @@ namespace Fastblock.Roles.Mon.Decisions;
 internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
 {
     private const int MinMetricsToken = 16;
+    private const int MaxSettingsBytes = 512;
 
     private ClusterMap Map => facts.Map;
 
@@ -33,6 +34,12 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         token.EndsMs = wallMillis + HostClients.TokenMillis;
         MonChanges changes = new(facts.Store);
         changes.Put(token);
+        if (IsMetricsToken(request.MetricsToken) && TryReadSettings(out HostSettingsRecord settings)
+            && settings.MetricsToken != request.MetricsToken)
+        {
+            settings.MetricsToken = request.MetricsToken;
+            changes.Put(StoreKeys.HostSettings, settings.ToByteArray());
+        }
         return auth.Done(changes);
     }
 
@@ -68,7 +75,7 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         MonChanges changes = new(facts.Store);
         AuthRecord record = RecordOf(name, request.PublicKey, wallMillis);
         bool noMonitor = token is { NoMonitor: true };
-        if (isMember) { _ = AuthCommands.TryRead(facts.Store, name, out record); }
+        if (isMember) { _ = facts.Store.TryGetClient(name, out record); }
         else
         {
             record.May = (ulong)(AuthRight.Host | AuthRight.SeeStatus);
@@ -77,14 +84,12 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         }
         if (token is not null || isAdmin)
         {
-            if (record.MonAddress.Length == 0 && !noMonitor && MayRunMonitor(wanted, isAdmin))
-            {
-                record.MonAddress = wanted;
-            }
+            if (!noMonitor) { GrantMonitor(changes, record, request.MonStore, wanted, isAdmin, replaces); }
             if (token is not null) { changes.Delete(MapKeys.Client(token.Name)); }
             changes.Put(record);
         }
         HostJoinResult result = new() { Settings = SettingsOf(changes, request), MonAddress = record.MonAddress };
+        result.NoNewMonitor = record.NewMon == 0;
         return Do(changes, new ControlReply { HostJoinResult = result });
     }
 
@@ -110,9 +115,33 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         }
         bool isSound = request.Settings is { } settings && Subnet.TryParse(settings.Network, out _)
             && (settings.ClusterNetwork.Length == 0 || Subnet.TryParse(settings.ClusterNetwork, out _))
-            && settings.MetricsToken.Length >= MinMetricsToken && settings.CalculateSize() <= 512
-            && !settings.MetricsToken.AsSpan().ContainsAnyExceptInRange('!', '~');
+            && IsMetricsToken(settings.MetricsToken) && settings.CalculateSize() <= MaxSettingsBytes;
         return isSound ? null : "the settings of a host are its networks and a token for the metrics";
+    }
+
+    private static bool IsMetricsToken(string token) =>
+        token.Length is >= MinMetricsToken and <= MaxSettingsBytes
+        && !token.AsSpan().ContainsAnyExceptInRange('!', '~');
+
+    /// <summary>Notes where a host runs its monitor, and lets it add one if the cluster or the host lacks that.
+    /// </summary>
+    /// <param name="replaces">True if the token was made for this host. Only such a one replaces a monitor.</param>
+    private void GrantMonitor(MonChanges changes, AuthRecord host, ByteString store, string wanted, bool isAdmin,
+        bool replaces)
+    {
+        ClusterInfo cluster = Map.Cluster!;
+        bool hasStore = UuidBytes.TryRead(store, out Guid uuid) && uuid != Guid.Empty
+            && cluster.FindMon(mon => mon.Store == uuid) is not null;
+        bool isListed = cluster.FindMon(mon => mon.Address.ToString() == host.MonAddress) is not null;
+        if (!isListed && MayRunMonitor(host.Name, wanted, isAdmin)) { host.MonAddress = wanted; }
+        if (hasStore || isAdmin || host.MonAddress.Length == 0
+            || !(HostClients.LacksMonitors(cluster) || (isListed && replaces)))
+        {
+            return;
+        }
+        uint next = 1;
+        foreach (MonInfo mon in cluster.Mons) { next = Math.Max(next, mon.Id.Value + 1); }
+        host.NewMon = (uint)changes.Take(StoreKeys.NextMon, next, count: 0);
     }
 
     /// <summary>True if a client or an OSD has this host's name. A host may remove its own OSDs, so a token does not
@@ -122,12 +151,12 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
 
     /// <summary>True if a host gets the right to a monitor at this address. It may remove that monitor, too, so only an
     /// administrator can name one that exists.</summary>
-    private bool MayRunMonitor(string address, bool isAdmin)
+    private bool MayRunMonitor(string host, string address, bool isAdmin)
     {
         if (address.Length == 0) { return false; }
         foreach (ClientInfo client in Map.Clients.All)
         {
-            if (client.MonAddress == address) { return false; }
+            if (client.MonAddress == address && client.Name != host) { return false; }
         }
         foreach (MonInfo mon in Map.Cluster!.Mons)
         {
@@ -139,13 +168,16 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
     /// <summary>Returns the settings that all hosts share. The first host brings them.</summary>
     private HostSettingsRecord SettingsOf(MonChanges changes, HostJoinRequest request)
     {
-        if (facts.Store.TryGet(StoreKeys.HostSettings, out StoreValue value)
-            && ProtoReader.TryParse(HostSettingsRecord.Parser, value.Bytes, out HostSettingsRecord known))
-        {
-            return known;
-        }
+        if (TryReadSettings(out HostSettingsRecord known)) { return known; }
         changes.Put(StoreKeys.HostSettings, request.Settings.ToByteArray());
         return request.Settings;
+    }
+
+    private bool TryReadSettings(out HostSettingsRecord settings)
+    {
+        settings = new HostSettingsRecord();
+        return facts.Store.TryGet(StoreKeys.HostSettings, out StoreValue value)
+            && ProtoReader.TryParse(HostSettingsRecord.Parser, value.Bytes, out settings);
     }
 
     private static AuthRecord RecordOf(string name, ByteString key, long wallMillis) => new()

@@ -5,6 +5,7 @@ using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
 namespace Fastblock.Roles.Mon.Decisions;
@@ -110,7 +111,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             string name = Nqns.Shorten(Map.Cluster!.Uuid, subsystem.Nqn);
             return Refuse(ControlStatus.StatusWrongState,
                 $"{request.Pool}/{request.Name} is volume {volume.Nsid} of subsystem {name}: first 'fastblock subsystem "
-                    + $"remove {name} {request.Pool}/{request.Name}'");
+                    + $"remove {ShellText.Quote(name)} {request.Pool}/{request.Name}'");
         }
         if (facts.ImageUsers.IsOwnerAlive(image, nowNanos))
         {

@@ -28,9 +28,11 @@ internal sealed class MonCommands
     private readonly OsdAdminCommands _osdAdmin;
     private readonly OsdRemoval _osdRemoval;
     private readonly ClusterCommands _cluster;
+    private readonly BackupCommands _backups;
     private readonly RestartCommands _restarts;
     private readonly ConfigCommands _config;
     private readonly PoolCommands _pools;
+    private readonly PoolChange _poolChange;
     private readonly LostMajority _lostMajority;
     private readonly ImageCommands _images;
     private readonly ImageKeyCommands _imageKeys;
@@ -54,9 +56,11 @@ internal sealed class MonCommands
         _osdAdmin = new OsdAdminCommands(facts, upkeep.Osds);
         _osdRemoval = new OsdRemoval(facts, upkeep.Leaderless, pgMaker);
         _cluster = new ClusterCommands(facts);
+        _backups = new BackupCommands(facts);
         _restarts = new RestartCommands(facts);
         _config = new ConfigCommands(facts);
         _pools = new PoolCommands(facts, pgMaker, ids, prng);
+        _poolChange = new PoolChange(facts, upkeep.Planner.Goals);
         _lostMajority = new LostMajority(facts, upkeep.Leaderless, pgMaker);
         _images = new ImageCommands(facts, upkeep.Images, ids);
         _imageKeys = new ImageKeyCommands(facts, _images);
@@ -173,6 +177,7 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.ClusterElection => _cluster.SetElectionTime(request.ClusterElection),
             ControlRequest.CommandOneofCase.MonAdd => _cluster.MonAdd(request.MonAdd),
             ControlRequest.CommandOneofCase.MonRemove => _cluster.MonRemove(request.MonRemove),
+            ControlRequest.CommandOneofCase.MonBackup => _backups.Page(request.MonBackup, wallMillis),
             ControlRequest.CommandOneofCase.Turn => _restarts.Turn(request.Turn, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.OkToStop => await _restarts.OkToStopAsync(request.OkToStop, nowNanos),
             ControlRequest.CommandOneofCase.Versions => Answer(
@@ -182,6 +187,9 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.ConfigSet => await _config.SetAsync(request.ConfigSet),
             ControlRequest.CommandOneofCase.ConfigList => await _config.ListAsync(request.ConfigList, nowNanos),
             ControlRequest.CommandOneofCase.PoolCreate => await _pools.CreateAsync(request.PoolCreate, wallMillis),
+            ControlRequest.CommandOneofCase.PoolCreateOfClass =>
+                await _pools.CreateAsync(request.PoolCreateOfClass, wallMillis),
+            ControlRequest.CommandOneofCase.PoolSet => await _poolChange.SetAsync(request.PoolSet),
             ControlRequest.CommandOneofCase.PoolRemove => _pools.Remove(request.PoolRemove),
             ControlRequest.CommandOneofCase.PgRecover =>
                 await _lostMajority.RecoverAsync(request.PgRecover, nowNanos, wallMillis),
@@ -218,7 +226,7 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.AuthRemove => await _auth.RemoveAsync(request.AuthRemove),
             ControlRequest.CommandOneofCase.AuthRights => await _auth.SetRightsAsync(request.AuthRights),
             ControlRequest.CommandOneofCase.AuthRotate => _auth.Rotate(request.AuthRotate, wallMillis),
-            ControlRequest.CommandOneofCase.AuthList => _auth.List(rights, nowNanos),
+            ControlRequest.CommandOneofCase.AuthList => _auth.List(request.AuthList, rights, nowNanos),
             ControlRequest.CommandOneofCase.AuthMode => _authMode.SetMode(request.AuthMode, wallMillis),
             ControlRequest.CommandOneofCase.AuthStatus => _authMode.Status(),
             _ => Refuse(ControlStatus.StatusInvalid,

@@ -59,7 +59,12 @@ internal sealed class OsdAdminCommands(MonFacts facts, OsdStates states)
 
     public MonVerdict Move(OsdMoveRequest request)
     {
-        if (request.Host.Length == 0 && !request.SetRack) { return Invalid("a host or a rack is needed"); }
+        bool isPlace = request.Host.Length > 0 || request.SetRack;
+        if (!isPlace && request.DeviceClass.Length == 0) { return Invalid("a host, a rack or a class is needed"); }
+        if (request.DeviceClass.Length > 0 && !Names.IsValid(request.DeviceClass))
+        {
+            return Invalid($"this is not a name of a class: {Names.Rule}");
+        }
         if (!IsText(request.Host) || !IsText(request.Rack))
         {
             return Invalid($"host and rack must be printable, at most {ClusterLimits.MaxTextChars} characters");
@@ -72,7 +77,8 @@ internal sealed class OsdAdminCommands(MonFacts facts, OsdStates states)
             {
                 Host = request.Host.Length > 0 ? request.Host : osd.Host,
                 Rack = request.SetRack ? request.Rack : osd.Rack,
-                PlacedOn = osd.RunsOn,
+                PlacedOn = isPlace ? osd.RunsOn : osd.PlacedOn,
+                DeviceClass = request.DeviceClass.Length > 0 ? request.DeviceClass : osd.DeviceClass,
             };
             if (moved != osd) { changes.Put(moved); }
         }

@@ -167,9 +167,11 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
                     + $"reach it by");
         }
         if (!IsText(request.Host) || !IsText(request.Rack) || !IsText(request.Machine)
+            || (request.Disk is { } disk && !(IsText(disk.Path) && IsText(disk.Model) && IsText(disk.Serial)))
+            || (request.DeviceClass.Length > 0 && !Names.IsValid(request.DeviceClass))
             || request.SizeBytes is < 0 or > ClusterLimits.MaxDeviceBytes)
         {
-            return Invalid("host, rack or size is not valid");
+            return Invalid("host, rack, disk or size is not valid");
         }
         if (await votes.WhyUnreachableAsync(osd!, publicAddress, clusterAddress, nowNanos) is { } why)
         {
@@ -184,6 +186,9 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             Host = request.Host.Length > 0 ? request.Host : osd.Host,
             Rack = request.Rack.Length > 0 ? request.Rack : osd.Rack,
             SizeBytes = request.SizeBytes > 0 ? request.SizeBytes : osd.SizeBytes,
+            Disk = request.Disk is { } told
+                ? new DiskRecord { Path = told.Path, Model = told.Model, Serial = told.Serial } : osd.Disk,
+            DeviceClass = osd.DeviceClass.Length > 0 ? osd.DeviceClass : request.DeviceClass,
             Up = true,
             DownReason = "",
             Unreachable = false,

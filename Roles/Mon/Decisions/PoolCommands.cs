@@ -38,13 +38,17 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return Invalid("the failure domain must be osd, host or rack");
         }
-        FailureDomain domain = (FailureDomain)request.FailureDomain;
-        List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, domain, replicas);
-        int domains = PlannerInput.CountDomains(osds);
-        if (domains < replicas)
+        PoolInfo pool = new()
         {
-            return Refuse(ControlStatus.StatusWrongState, TooFewDomains(replicas, domains, domain));
-        }
+            Name = request.Name,
+            Replicas = replicas,
+            ObjectBytes = (int)objectBytes,
+            FailureDomain = (FailureDomain)request.FailureDomain,
+            DeviceClass = request.DeviceClass,
+            CreatedMillis = wallMillis,
+        };
+        if (WhyNot(facts, pool) is { } refusal) { return refusal; }
+        List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
         if (request.PgCount != 0
             && (!BitOperations.IsPow2(request.PgCount) || request.PgCount > ClusterLimits.MaxPgsPerPool))
         {
@@ -59,16 +63,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return Refuse(ControlStatus.StatusFailed, $"a cluster has at most {ClusterLimits.MaxPools} pools");
         }
-        PoolInfo pool = new()
-        {
-            Id = new PoolId((uint)number),
-            Name = request.Name,
-            Replicas = replicas,
-            PgCount = pgCount,
-            ObjectBytes = (int)objectBytes,
-            FailureDomain = domain,
-            CreatedMillis = wallMillis,
-        };
+        pool = pool with { Id = new PoolId((uint)number), PgCount = pgCount };
         changes.Put(pool);
         // A PG is created on a majority of its OSDs. Those that are down get their replicas when they are back.
         List<PlacementOsd> up = osds.FindAll(osd => Map.TryGetOsd(osd.Id, out OsdInfo? info) && info.Up);
@@ -102,6 +97,25 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             if (pg is not null) { changes.Delete(MapKeys.Pg(pg.Id)); }
         }
         return Do(changes);
+    }
+
+    /// <returns>Null if the cluster has places for the replicas of such a pool, otherwise the refusal.</returns>
+    public static MonVerdict? WhyNot(MonFacts facts, PoolInfo pool)
+    {
+        if (WhyNotReplicas(pool.Replicas) is { } why) { return Invalid(why); }
+        if (pool.DeviceClass.Length > 0 && !Names.IsValid(pool.DeviceClass))
+        {
+            return Invalid($"this is not a name of a class: {Names.Rule}");
+        }
+        if (pool.DeviceClass.Length > 0 && !facts.MonsKnowClasses)
+        {
+            return Refuse(ControlStatus.StatusWrongState,
+                "a monitor of an older version would place the pool on any OSD: upgrade and start all monitors first");
+        }
+        int domains = PlannerInput.CountDomains(PlannerInput.PlaceableOsds(facts.Map, pool));
+        return domains >= pool.Replicas ? null : Refuse(ControlStatus.StatusWrongState,
+            (pool.DeviceClass.Length > 0 ? $"of class {pool.DeviceClass} ('fastblock osd ls'), " : "")
+                + TooFewDomains(pool.Replicas, domains, pool.FailureDomain));
     }
 
     /// <returns>Null if the number is valid, otherwise the reason why not.</returns>

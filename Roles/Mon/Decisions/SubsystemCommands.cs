@@ -6,6 +6,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
 using Google.Protobuf;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
@@ -177,7 +178,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             string what = request.Nsid > 0 ? $"volume {request.Nsid}" : $"volume {request.Pool}/{request.Image}";
             return Refuse(ControlStatus.StatusNotFound, $"subsystem {NameOf(subsystem.Nqn)} has no {what}: "
-                + $"'fastblock subsystem ls {NameOf(subsystem.Nqn)}' lists them");
+                + $"'fastblock subsystem ls {ShellText.Quote(NameOf(subsystem.Nqn))}' lists them");
         }
         NamespaceInfo removed = volumes[at];
         volumes.RemoveAt(at);
@@ -209,7 +210,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             return Refuse(ControlStatus.StatusWrongState, $"every host may connect to subsystem "
                 + $"{NameOf(subsystem.Nqn)}: allow those that need it, then 'fastblock subsystem deny "
-                + $"{NameOf(subsystem.Nqn)} any'");
+                + $"{ShellText.Quote(NameOf(subsystem.Nqn))} any'");
         }
         subsystem = subsystem with { Hosts = hosts };
         if (!subsystem.TryGetSecured(request.Host, out _)) { return Put(subsystem); }

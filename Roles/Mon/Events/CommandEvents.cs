@@ -20,6 +20,7 @@ internal static class CommandEvents
             if (!MapKeys.TryParseClient(key, out string name)) { continue; }
             AuthRecord? old = store.TryGet(key, out StoreValue stored) ? Read(stored.Bytes) : null, now = Read(value);
             string rank = now is not null && (now.May & (ulong)AuthRight.Admin) != 0 ? ", as an administrator" : "";
+            bool isOfAdmin = (((old?.May ?? 0) | (now?.May ?? 0)) & (ulong)AuthRight.Admin) != 0;
             if (now is null) { Add("KEY_REMOVED", isAsked ? "was removed" : "has expired"); }
             else if (old is null) { Add("KEY_ADDED", $"was added{rank}"); }
             else if (!old.Keys.Equals(now.Keys))
@@ -28,8 +29,8 @@ internal static class CommandEvents
             }
             else if (!old.Equals(now)) { Add("KEY_RIGHTS", $"has other rights{rank}"); }
 
-            void Add(string code, string text) =>
-                events.Add(new NewEvent(EventRing.Admin, code, $"client {name} {text}"));
+            void Add(string code, string text) => events.Add(
+                new NewEvent(isOfAdmin ? EventRing.Administrators : EventRing.Admin, code, $"client {name} {text}"));
         }
     }
 

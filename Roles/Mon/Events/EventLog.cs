@@ -55,10 +55,14 @@ internal sealed class EventLog(MonStore store)
         List<NewEvent> events;
         if (store.Counter(StoreKeys.Behind) > 0)
         {
-            // 'mon recover' replaces the whole map in several steps. Its records are no news.
-            if (!changes.Entries.TryGetValue(StoreKeys.Behind, out byte[]? mark) || mark is not null) { return; }
-            events = [new NewEvent(EventRing.Cluster, "MON_RECOVERED",
-                "the monitors took the map over from the OSDs; newer events are lost", HealthLevel.HealthWarn)];
+            // 'mon recover' replaces the whole map in several steps. Its records are no news, administrators aside.
+            CommandEvents.AddOfKeys(events = [], store, changes, isAsked: true);
+            _ = events.RemoveAll(one => one.Ring is not EventRing.Administrators);
+            if (changes.Entries.TryGetValue(StoreKeys.Behind, out byte[]? mark) && mark is null)
+            {
+                events.Add(new NewEvent(EventRing.Cluster, "MON_RECOVERED",
+                    "the monitors took the map over from the OSDs; newer events are lost", HealthLevel.HealthWarn));
+            }
         }
         else
         {
@@ -73,6 +77,11 @@ internal sealed class EventLog(MonStore store)
         foreach (NewEvent one in events)
         {
             EventRecord record = RecordOf(one, by, wallMillis);
+            if (one.Ring is EventRing.Administrators)
+            {
+                EventStore.Append(changes, one.Ring, record);
+                continue;
+            }
             SubjectState? subject = SubjectOf(one.Subject);
             record.LeftOut = subject?.Waiting is { } replaced ? replaced.LeftOut + 1 : 0;
             if (TryAppend(changes, one.Ring, subject, record, nowNanos)) { continue; }

@@ -15,4 +15,8 @@ internal enum EventRing
 
     /// <summary>Changes of keys, and all other commands. Only administrators see them.</summary>
     Admin = 3,
+
+    /// <summary>Changes of the keys of administrators. They have no rate, since only administrators cause them, and
+    /// only these see them.</summary>
+    Administrators = 4,
 }

@@ -15,7 +15,7 @@ namespace Fastblock.Roles.Mon.Events;
 /// oldest one.</summary>
 internal static class EventStore
 {
-    public const int Rings = 4;
+    public const int Rings = 5;
 
     /// <summary>Events that one ring keeps. Part of the format: it decides the key of an event.</summary>
     public const int Slots = 1024;
@@ -43,7 +43,7 @@ internal static class EventStore
         List<Cursor> cursors = [];
         for (int ring = 0; ring < Rings; ring++)
         {
-            if (view.SeesAll || ring != (int)EventRing.Admin) { cursors.Add(new Cursor(facts.Store, ring)); }
+            if (view.SeesAll || ring < (int)EventRing.Admin) { cursors.Add(new Cursor(facts.Store, ring)); }
         }
         uint count = request.Count is > 0 and < PageEvents ? request.Count : PageEvents;
         while (true)
@@ -56,6 +56,7 @@ internal static class EventStore
             newest.Back();
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if ((request.Before > 0 && record.Number >= request.Before) || record.AtMs < request.SinceMs
+                || (!view.SeesAll && IsSettingOfImage(record))
                 || (record.Image > 0 && !view.Sees(new PoolId(record.Pool), new ImageId(record.Image))))
             {
                 continue;
@@ -69,6 +70,10 @@ internal static class EventStore
 
     private static string KeyOf(int ring, ulong position) =>
         $"event/{ring}/{(position % Slots).ToString("x4", CultureInfo.InvariantCulture)}";
+
+    /// <summary>True for a setting of an NBD server, whose name has that of its image.</summary>
+    private static bool IsSettingOfImage(EventRecord record) =>
+        record.Code is "CONFIG_SET" or "CONFIG_UNSET" && record.Text.Contains('/', StringComparison.Ordinal);
 
     /// <summary>Reads one ring backwards.</summary>
     private sealed class Cursor

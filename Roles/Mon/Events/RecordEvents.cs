@@ -6,6 +6,7 @@ using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Settings;
 using static Fastblock.Net.Proto.HealthLevel;
 
 namespace Fastblock.Roles.Mon.Events;
@@ -73,9 +74,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         }
         foreach (MonInfo mon in now.Mons)
         {
-            MonInfo? before = FindMon(old, mon.Id);
+            MonInfo? before = old.FindMon(mon.Id);
             string name = $"mon.{mon.Id.Value} at {mon.Address}";
             if (before is null) { Add("MON_ADDED", $"{name} was added"); }
+            else if (before.Address != mon.Address) { Add("MON_MOVED", $"{name} was at {before.Address}"); }
             else if (!before.IsMember && mon.State is MonRecordState.MonMember) { Add("MON_JOINED", $"{name} votes"); }
             else if (before.State != mon.State && mon.State is MonRecordState.MonLeaving)
             {
@@ -84,18 +86,9 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         }
         foreach (MonInfo mon in old.Mons)
         {
-            if (FindMon(now, mon.Id) is not null) { continue; }
+            if (now.FindMon(mon.Id) is not null) { continue; }
             Add("MON_REMOVED", $"mon.{mon.Id.Value} at {mon.Address} was removed");
         }
-    }
-
-    private static MonInfo? FindMon(ClusterInfo cluster, MonId id)
-    {
-        foreach (MonInfo mon in cluster.Mons)
-        {
-            if (mon.Id == id) { return mon; }
-        }
-        return null;
     }
 
     private void OfOsd(OsdId id, byte[]? value)
@@ -138,6 +131,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         }
         if (old.IsRestored && !now.IsRestored) { Add("OSD_MARK_CLEARED", $"{name} is no longer marked as restored"); }
         if (old.Weight != now.Weight) { Add("OSD_REWEIGHTED", $"{name} has weight {now.Weight}, not {old.Weight}"); }
+        if (request?.OsdMove is not null && old.DeviceClass != now.DeviceClass)
+        {
+            Add("OSD_MOVED", $"{name} is now of class {now.DeviceClass}");
+        }
         if (old.Host != now.Host || old.Rack != now.Rack)
         {
             Add("OSD_MOVED", $"{subject} is now on {now.Host}{(now.Rack.Length > 0 ? $" in rack {now.Rack}" : "")}");
@@ -149,6 +146,12 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         if (map.TryGetPool(id, out PoolInfo? old))
         {
             if (value is null) { Add("POOL_REMOVED", $"pool {old.Name} was removed"); }
+            else if (request?.PoolSet is not null && PoolInfo.TryRead(value, default, out PoolInfo set))
+            {
+                Add("POOL_CHANGED", $"pool {set.Name} has {set.Replicas} replicas, the failure domain "
+                    + $"{ConfigKey.Lower(set.FailureDomain)} and "
+                    + (set.DeviceClass.Length > 0 ? $"the class {set.DeviceClass}" : "no class"));
+            }
         }
         else if (value is not null && PoolInfo.TryRead(value, default, out PoolInfo now))
         {

@@ -67,7 +67,7 @@ internal static class HostList
         StringBuilder html = new($"<details id=\"host-{osds[0].Id}\" class=\"{(isTroubled ? "troubled" : "sound")}\""
             + $"{(isTroubled || isAlone ? " open" : "")}><summary id=\"fold-{osds[0].Id}\">{line}</summary>"
             + "<table><thead><tr><th>OSD<th class=\"text\">State<th>Used<th class=\"wide\">Size<th>IOPS<th>Latency"
-            + "<tbody>");
+            + "<th class=\"text wide\">Disk<tbody>");
         int shown = Math.Min(rows.Count, HostRowsMax);
         foreach (OsdLoad osd in rows.GetRange(0, shown))
         {
@@ -78,7 +78,8 @@ internal static class HostList
                 + $"<td class=\"text{style}\">{Loads.StateText(osd)}<td>{Percent(osd.UsedBytes, osd.SizeBytes)}"
                 + $"<td class=\"wide\">{(osd.SizeBytes > 0 ? SizeText.Format(osd.SizeBytes) : "-")}"
                 + $"<td>{(osd.Load is null ? "-" : Loads.IopsText(iops))}"
-                + $"<td>{Loads.LatencyText(load.ReadWait + load.WriteWait, iops)}");
+                + $"<td>{Loads.LatencyText(load.ReadWait + load.WriteWait, iops)}"
+                + $"<td class=\"text wide\">{(osd.Disk.Length > 0 ? Html.Of(osd.Disk) : "-")}");
         }
         _ = html.Append("</table>");
         if (shown < osds.Count)

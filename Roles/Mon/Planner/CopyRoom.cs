@@ -150,7 +150,7 @@ internal sealed class CopyRoom
     {
         if (_places.TryGetValue(pool.Id.Value, out List<(OsdInfo Osd, string Domain)>? places)) { return places; }
         _places.Add(pool.Id.Value, places = []);
-        foreach (PlacementOsd place in PlannerInput.PlaceableOsds(Map, pool.FailureDomain, pool.Replicas))
+        foreach (PlacementOsd place in PlannerInput.PlaceableOsds(Map, pool))
         {
             if (Map.TryGetOsd(place.Id, out OsdInfo? osd)) { places.Add((osd, place.Domain)); }
         }

@@ -68,7 +68,8 @@ internal sealed class PgGoals(MonFacts facts)
         List<PlannedOsd> osds = [];
         foreach (OsdInfo osd in Map.Osds)
         {
-            osds.Add(new PlannedOsd(osd.Id, osd.Device, osd.In && osd.Boots > 0 ? osd.Weight : 0, osd.Host, osd.Rack));
+            ulong weight = osd.In && osd.Boots > 0 ? osd.Weight : 0;
+            osds.Add(new PlannedOsd(osd.Id, osd.Device, weight, osd.Host, osd.Rack, osd.DeviceClass));
         }
         return osds;
     }
@@ -84,9 +85,10 @@ internal sealed class PgGoals(MonFacts facts)
         foreach (uint id in removed ?? []) { _ = _plans.Remove(id); }
     }
 
-    private async ReactorTask<PoolPlan> PlanPoolAsync(PoolInfo pool)
+    /// <summary>Makes a plan for a pool, which may differ from that in the map.</summary>
+    public async ReactorTask<PoolPlan> PlanPoolAsync(PoolInfo pool)
     {
-        List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool.FailureDomain, pool.Replicas);
+        List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
         bool isCramped = PlannerInput.CountDomains(osds) < pool.Replicas;
         List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);
         if (pgs.Count != pool.PgCount) { return new PoolPlan(pool, isCramped, [], []); }

@@ -60,7 +60,7 @@ internal sealed class PgMaker(MonFacts facts)
             if (!Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool)) { continue; }
             if (!places.ContainsKey(pg.Id))
             {
-                List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool.FailureDomain, pool.Replicas);
+                List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
                 osds.RemoveAll(osd => osd.Id == without?.Id);
                 if (osds.Count == 0) { return false; }
                 List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);

@@ -52,6 +52,7 @@ internal sealed partial class PgPlanner
         if (changes.Has(MapKeys.Pg(pg.Id))) { return 0; }
         // A change that has begun is finished first, unless it is stuck.
         if (!pg.IsSettled && !IsStuck(pg, room)) { return 0; }
+        if (WouldKeepWorse(pg, next)) { return 0; }
         AddRecoveries(load, pg, pg.Members, -1);
         bool starts = MayStart(load, room, pg, next);
         AddRecoveries(load, pg, starts ? next : pg.Members, 1);
@@ -64,6 +65,28 @@ internal sealed partial class PgPlanner
             PreferredLeader = PgMembership.Contains(next, Preferred(pg)) ? pg.PreferredLeader : FirstVoter(pg, next),
         });
         return 1;
+    }
+
+    /// <summary>True if a PG with too many replicas would keep one that is down or damaged, and give up those that can
+    /// repair it.</summary>
+    private bool WouldKeepWorse(PgInfo pg, List<PgMember> next) =>
+        Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pg.Voters.Count > pool.Replicas
+        && next.Exists(member => PgMembership.Contains(pg.Voters, member) && (!facts.IsUp(member)
+            || facts.StatOf(pg, member) is not { Role: PgRole.Leader or PgRole.Follower } stat
+            || stat.DamagedBlocks > stat.Unrepairable));
+
+    /// <summary>Ends the growth of the pools whose PGs all have their new replicas.</summary>
+    private async ReactorTask EndGrowthAsync(MonChanges changes)
+    {
+        foreach (PoolInfo pool in Map.Pools)
+        {
+            if (pool.GrowsFrom == 0) { continue; }
+            if (Steps.IsDue(pool.PgCount)) { await Steps.RestAsync(); }
+            if (PlannerInput.PgsOf(Map, pool).TrueForAll(pg => pg.Voters.Count >= pool.Replicas))
+            {
+                changes.Put(pool with { GrowsFrom = 0 });
+            }
+        }
     }
 
     /// <summary>Returns the members that should hold the PG next: the goal, except for two kinds of members. A member
@@ -192,12 +215,14 @@ internal sealed partial class PgPlanner
     /// before all others.</summary>
     public bool MissesReplica(PgInfo pg)
     {
-        if (Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pg.Members.Count < pool.Replicas) { return true; }
+        int needed = !Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) ? 0
+            : pool.GrowsFrom > 0 ? pool.GrowsFrom : pool.Replicas;
+        if (pg.Members.Count < needed) { return true; }
         for (int i = 0; i < pg.Members.Count; i++)
         {
             if (IsGone(pg, pg.Members[i])) { return true; }
         }
-        return pool is not null && pg.Voters.Count < pool.Replicas; // a member without a vote has acknowledged nothing
+        return pg.Voters.Count < needed; // a member without a vote has acknowledged nothing
     }
 
     /// <summary>Counts the voters that are up or may come back.</summary>

@@ -35,6 +35,7 @@ internal sealed partial class PgPlanner(MonFacts facts)
     {
         await TakeReportsAsync(changes);
         if (changes.IsEmpty) { SettleStrangers(changes); }
+        await EndGrowthAsync(changes);
         await Goals.UpdateAsync();
         await StepTargetsAsync(changes);
         if (changes.IsEmpty) { await SpreadLeadersAsync(changes); }

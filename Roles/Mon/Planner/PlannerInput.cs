@@ -11,27 +11,21 @@ internal static class PlannerInput
 {
     /// <summary>Returns the OSDs that may get PGs of a pool. Those without a rack may be in any rack. If replicas must
     /// be in different racks, such OSDs are left out if there are enough others.</summary>
-    public static List<PlacementOsd> PlaceableOsds(ClusterMap map, FailureDomain domain, int replicas)
-    {
-        List<PlacementOsd> osds = PlaceableOsds(map, domain);
-        if (domain is not FailureDomain.Rack) { return osds; }
-        List<PlacementOsd> placed = osds.FindAll(osd => osd.Domain.Length > 0);
-        return CountDomains(placed) >= replicas ? placed : osds;
-    }
-
-    /// <summary>True if the OSD may get PGs: it is in, has a weight, and was started at least once.</summary>
-    public static bool IsPlaceable(OsdInfo osd) => osd is { In: true, Weight: > 0, Boots: > 0 };
-
-    private static List<PlacementOsd> PlaceableOsds(ClusterMap map, FailureDomain domain)
+    public static List<PlacementOsd> PlaceableOsds(ClusterMap map, PoolInfo pool)
     {
         List<PlacementOsd> osds = [];
         foreach (OsdInfo osd in map.Osds)
         {
-            if (!IsPlaceable(osd)) { continue; }
-            osds.Add(new PlacementOsd(osd.Id, osd.Weight, DomainOf(osd, domain)));
+            if (!IsPlaceable(osd) || !pool.Admits(osd)) { continue; }
+            osds.Add(new PlacementOsd(osd.Id, osd.Weight, DomainOf(osd, pool.FailureDomain)));
         }
-        return osds;
+        if (pool.FailureDomain is not FailureDomain.Rack) { return osds; }
+        List<PlacementOsd> placed = osds.FindAll(osd => osd.Domain.Length > 0);
+        return CountDomains(placed) >= pool.Replicas ? placed : osds;
     }
+
+    /// <summary>True if the OSD may get PGs: it is in, has a weight, and was started at least once.</summary>
+    public static bool IsPlaceable(OsdInfo osd) => osd is { In: true, Weight: > 0, Boots: > 0 };
 
     /// <summary>Counts the failure domains that are certainly different: "no rack" does not count if any OSD has a
     /// rack.</summary>

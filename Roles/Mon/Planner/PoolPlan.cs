@@ -36,7 +36,7 @@ internal sealed class PoolPlan
     public bool TryFollow(PoolInfo pool, ReadOnlySpan<PgInfo?> pgs)
     {
         bool isSame = pool.Replicas == _pool.Replicas && pool.FailureDomain == _pool.FailureDomain
-            && pool.PgCount == _pool.PgCount;
+            && pool.PgCount == _pool.PgCount && pool.DeviceClass == _pool.DeviceClass;
         if (!isSame || _seen.Length != pool.PgCount || pgs.Length < _seen.Length) { return false; }
         for (int n = 0; n < _seen.Length; n++)
         {

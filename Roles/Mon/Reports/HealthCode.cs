@@ -11,27 +11,40 @@ internal sealed class HealthCode
 
     public static readonly HealthCode MonDown = new("MON_DOWN", HealthLevel.HealthWarn,
         "{0} of {1} monitors do not take part",
-        "start it, or look into its log; without a majority commands stop, running clients go on; one that is lost "
-        + "for good is replaced: 'fastblock mon add', then 'fastblock mon rm'");
+        "start it ('fastblock join' on its host), or look into its log; without a majority commands stop, running "
+        + "clients go on; one that is lost for good is removed ('fastblock mon rm', or 'fastblock host rm'), and a "
+        + "host that joins with a new token gets the next");
 
     public static readonly HealthCode MonStoreOld = new("MON_STORE_OLD", HealthLevel.HealthErr,
         "the monitors' store is older than the cluster, and nothing is served from it",
         "'fastblock mon recover' takes the newest map over from the OSDs; running clients continue meanwhile");
 
     public static readonly HealthCode MonEven = new("MON_EVEN", HealthLevel.HealthWarn, "{0} monitors: an even number",
-        "one more costs nothing, and then one more may be down: 'fastblock mon add', or 'fastblock mon rm'");
+        "one more costs nothing, and then one more may be down: the third comes with the next host that joins "
+        + "('fastblock token'), others with 'fastblock mon add'");
+
+    // For information, like the next one: the cluster is as safe as it was set up to be.
+    public static readonly HealthCode MonCouldBeSafer = new("MON_COULD_BE_SAFER", HealthLevel.HealthOk,
+        "there is one monitor, although the cluster has hosts for three",
+        "repeat 'fastblock join' with a new token on two hosts, or see 'fastblock mon add'; until then keep a "
+        + "'fastblock mon backup'");
+
+    public static readonly HealthCode PoolCouldBeSafer = new("POOL_COULD_BE_SAFER", HealthLevel.HealthOk,
+        "{0} pools could be safer with the hosts that the cluster has now",
+        "each line has its command; with --check it shows how much would be copied");
 
     public static readonly HealthCode MonChanging = new("MON_CHANGING", HealthLevel.HealthWarn,
         "{0} monitors are joining or leaving",
         "takes seconds; if it stays: start the one that joins, or bring a majority of the others back");
 
     public static readonly HealthCode OsdDown = new("OSD_DOWN", HealthLevel.HealthWarn, "{0} OSDs are down",
-        "start them with 'fastblock osd', or look into their logs");
+        "look into their logs ('journalctl -u fastblock-osd@N'), and start them: 'fastblock join' on their host does "
+        + "that; 'fastblock osd ls' shows their disks");
 
     public static readonly HealthCode OsdOut = new("OSD_OUT", HealthLevel.HealthWarn,
         "{0} OSDs were silent for long and have been put out",
         "their data are made again on the others; started again they come back in, or remove them with 'fastblock "
-            + "osd rm'");
+            + "osd rm', and a lost host with 'fastblock host rm'");
 
     public static readonly HealthCode OsdUnreachable = new("OSD_UNREACHABLE", HealthLevel.HealthWarn,
         "{0} OSDs are up and are not reached by others that share PGs with them",
@@ -92,7 +105,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdDeviceReplaced = new("OSD_DEVICE_REPLACED", HealthLevel.HealthErr,
         "{0} OSDs came with a device that is not theirs",
-        "an emptied device does not become an old OSD again: make it a new one with 'fastblock osd mkfs'");
+        "an emptied device does not become an old OSD again: make it a new one with 'fastblock join --disks PATH' "
+            + "or 'fastblock osd mkfs'");
 
     public static readonly HealthCode OsdRestored = new("OSD_RESTORED", HealthLevel.HealthWarn,
         "{0} OSDs were started on an old copy of their device",
@@ -196,8 +210,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode GatewayDown = new("GATEWAY_DOWN", HealthLevel.HealthWarn,
         "{0} of {1} NVMe gateways are gone",
-        "start it with 'fastblock nvmf', or look into its log; hosts go on at the others, if any are left; one that "
-            + "does not come back is forgotten by 'fastblock subsystem forget NAME'");
+        "start it ('fastblock join' on its host), or look into its log; hosts go on at the others, if any are left; "
+            + "one that does not come back is forgotten by 'fastblock subsystem forget NAME'");
 
     public static readonly HealthCode ImageContested = new("IMAGE_CONTESTED", HealthLevel.HealthWarn,
         "{0} volumes move to and fro between gateways",

@@ -44,6 +44,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
         result.Flags.AddRange(_health.FlagNames());
         if (Map.Cluster.Has(ClusterFlag.Encrypt)) { result.Flags.Add("encrypt"); }
         result.Mons.AddRange(facts.Mons);
+        ServerList.NameHosts(facts);
         SharedRoom shared = new();
         foreach (OsdInfo osd in Map.Osds)
         {

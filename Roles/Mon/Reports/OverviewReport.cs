@@ -70,10 +70,13 @@ internal sealed class OverviewReport(MonFacts facts, MonReports reports)
         {
             if (facts.MonTargets.TryGetValue(mon.Id.Value, out MetricsTarget? target)) { result.Targets.Add(target); }
         }
+        int disks = 0;
         foreach (OsdInfo osd in Map.Osds)
         {
             if (facts.Steps.IsDue(items: 4)) { await facts.Steps.RestAsync(); }
             result.Osds.Add(reports.Load.RowOf(osd));
+            bool isWanted = osd.Disk is not null && (facts.Map.OsdCount <= MonLimits.DisksShown || !osd.Up);
+            if (isWanted && disks++ < MonLimits.DisksShown) { result.Osds[^1].Disk = osd.DiskText; }
             if (facts.TryGetReport(osd.Id, out OsdReport? report) && report!.Metrics is { } told
                 && TargetOf(told, osd.PublicAddress, osd.Id.Value, isMon: false) is { } target)
             {

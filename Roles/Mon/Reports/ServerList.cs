@@ -32,10 +32,23 @@ internal static class ServerList
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (!seesImages && RunTimeSettings.RoleOf(server.Name) == "nbd") { server.Name = "nbd"; }
             if (!seesImages && server.Name == "client") { server.Host = ""; }
-            if (!seesImages && server.Name is ("nbd" or "client")) { server.KeyName = ""; }
+            if (!view.SeesAll) { server.KeyName = ""; }
             result.Servers.Add(server);
         }
         return result;
+    }
+
+    /// <summary>Names the host of each monitor: the one that joined with its address, or else its machine.</summary>
+    public static void NameHosts(MonFacts facts)
+    {
+        foreach (MonStatus mon in facts.Mons)
+        {
+            mon.Host = facts.Servers.OfNode($"mon.{mon.Id}")?.Host ?? "";
+            foreach (ClientInfo client in facts.Map.Clients.All)
+            {
+                if (client.MonAddress == mon.Address) { mon.Host = HostClients.HostOf(client.Name) ?? mon.Host; }
+            }
+        }
     }
 
     private static async ReactorTask<List<Row>> ListAsync(MonFacts facts, bool onlyOld, long nowNanos)

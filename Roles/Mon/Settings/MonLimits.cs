@@ -62,6 +62,12 @@ internal static class MonLimits
     /// <summary>PGs per transaction when their state changes: keeps each one short.</summary>
     public const int PgsPerTransaction = 1024;
 
+    /// <summary>OSDs whose disks the status page names. In a larger cluster, these are OSDs that are down.</summary>
+    public const int DisksShown = 256;
+
+    /// <summary>Clients whose records one transaction changes by the way: each may have 4 KiB of rights.</summary>
+    public const int ClientsPerTransaction = 256;
+
     /// <summary>Minimum time between two of the leader's checks. A check covers all PGs, and its result is a new epoch
     /// for all clients and OSDs. So one check covers everything that OSDs have reported meanwhile.</summary>
     public const long TickSpacingNanos = 50 * Units.NanosPerMilli;

@@ -48,6 +48,9 @@ internal sealed record MonOptions
     /// present list of monitors.</summary>
     public long SeekNanos { get; init; } = 2 * Units.NanosPerSecond;
 
+    /// <summary>Time between two looks for orders on the device; 0 = the monitor takes none.</summary>
+    public long OrderPollNanos { get; init; }
+
     /// <summary>Addresses that the monitor asks in addition to the monitors that it remembers.</summary>
     public IReadOnlyList<NetAddress> Contacts { get; init; } = [];
 

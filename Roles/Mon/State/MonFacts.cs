@@ -45,6 +45,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Makes <see cref="Mons"/> when a decision reads it, which few do; set by the server.</summary>
     public Func<IReadOnlyList<MonStatus>> ListMons { get; set; } = () => [];
 
+    /// <summary>Returns the id of this monitor, and the secret half of its key if it has one.</summary>
+    public Func<(uint Id, byte[] Secret)> Self { get; init; } = () => (0, []);
+
     /// <summary>True if this monitor has led long enough to have heard from all running monitors; set by the
     /// server.</summary>
     public bool KnowsMons { get; set; } = true;
@@ -60,6 +63,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>True if all monitors know keys and rights; set by the server. An older one that leads would drop the
     /// fields that it does not know.</summary>
     public bool MonsKnowKeys { get; set; } = true;
+
+    /// <summary>False while a monitor would place pools without regard to their device class.</summary>
+    public bool MonsKnowClasses { get; set; } = true;
 
     public PeersSeen PeersSeen { get; } = new();
     public ServersSeen Servers { get; } = new();

@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -14,6 +16,47 @@ internal static class MonList
     /// <summary>Replaces the list in the cluster's record.</summary>
     public static void Put(MonChanges changes, ClusterInfo cluster, IReadOnlyList<MonInfo> mons) =>
         changes.Put(MapKeys.Cluster, (cluster with { Mons = mons }).ToBytes());
+
+    /// <summary>Returns a list in which one monitor has another address.</summary>
+    public static List<MonInfo> Moved(IReadOnlyList<MonInfo> mons, MonId id, NetAddress address) =>
+        new List<MonInfo>(mons).ConvertAll(mon => mon.Id == id ? mon with { Address = address } : mon);
+
+    /// <summary>Gives a monitor another address. Its host keeps the right to remove it.</summary>
+    /// <returns>Null if it has that address already, or another monitor has.</returns>
+    public static MonChanges? Move(MonStore store, MonId id, NetAddress address)
+    {
+        if (store.Map.Cluster is not { } cluster || cluster.FindMon(id) is not { } old
+            || cluster.FindMon(mon => mon.Address == address) is not null)
+        {
+            return null;
+        }
+        MonChanges changes = new(store);
+        Put(changes, cluster, Moved(cluster.Mons, id, address));
+        foreach (ClientInfo client in store.Map.Clients.All)
+        {
+            if (client.MonAddress == old.Address.ToString() && store.TryGetClient(client.Name, out AuthRecord host))
+            {
+                host.MonAddress = address.ToString();
+                changes.Put(host);
+            }
+        }
+        return changes;
+    }
+
+    /// <summary>Removes all monitors but one.</summary>
+    /// <param name="address">Its address; null = the one that it has.</param>
+    /// <returns>Null if the list is so already.</returns>
+    public static MonChanges? KeepOnly(MonStore store, MonId id, NetAddress? address)
+    {
+        if (store.Map.Cluster is not { } cluster || cluster.FindMon(id) is not { } old) { return null; }
+        MonInfo only = old with { Address = address ?? old.Address, State = MonRecordState.MonMember };
+        if (cluster.Mons is [MonInfo first] && first == only) { return null; }
+        MonChanges changes = new(store);
+        Put(changes, cluster, [only]);
+        // founders got their ids without the counter
+        foreach (MonInfo mon in cluster.Mons) { _ = changes.Take(StoreKeys.NextMon, mon.Id.Value + 1, count: 0); }
+        return changes;
+    }
 
     /// <summary>Brings the map's list in line with what the group has committed.</summary>
     /// <returns>Null if it is in line already.</returns>

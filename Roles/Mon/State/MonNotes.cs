@@ -9,5 +9,5 @@ internal static class MonNotes
     public static string CannotListen(NetAddress address, Errno status) =>
         $"cannot listen on {address}: {ErrnoText.Of(status)}{(status is Errno.AddressNotAvailable
         ? "; the others know this monitor by an address that this machine does not have: give --listen ADDR:PORT if they reach it there all the same, "
-            + "else see 'Monitors with new addresses' in docs/operations.md" : "")}";
+            + "else the new one with 'fastblock join' or 'fastblock mon move'" : "")}";
 }

@@ -61,8 +61,9 @@ internal sealed class MapView
     public static MapView Of(ClientInfo client)
     {
         if (client.IsAdmin) { return All; }
-        bool seesStatus = client.Has(AuthRight.SeeStatus);
-        MapView view = new("") { _allPools = seesStatus, SeesStatus = seesStatus };
+        bool isHost = client.Has(AuthRight.Host) && HostClients.HostOf(client.Name) is not null;
+        bool seesStatus = isHost || client.Has(AuthRight.SeeStatus);
+        MapView view = new("") { _allPools = seesStatus, SeesStatus = seesStatus, SeesGateways = isHost };
         foreach (AccessGrant grant in client.Grants)
         {
             if (grant.Level < AuthLevel.Read) { continue; }

@@ -44,6 +44,9 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
     /// <summary>True if everything that was queued is durable.</summary>
     public bool IsDurable => _queue.Count == 0 && _inFlight.Count == 0;
 
+    /// <summary>True if changes wait although none is on its way: the log has no room for them.</summary>
+    public bool IsStuck => _queue.Count > 0 && _inFlight.Count == 0;
+
     /// <summary>Loads everything into an empty store.</summary>
     /// <returns>False if a record makes no sense.</returns>
     public bool TryLoad(MonStore store, out ulong revision)

@@ -44,6 +44,14 @@ internal sealed class MonStore
 
     public bool TryGet(string key, out StoreValue value) => _values.TryGetValue(key, out value);
 
+    /// <summary>Reads the record of a client, with those of its fields that only a newer version knows.</summary>
+    public bool TryGetClient(string name, out AuthRecord record)
+    {
+        record = new AuthRecord();
+        return TryGet(MapKeys.Client(name), out StoreValue value)
+            && ProtoReader.TryParse(AuthRecord.Parser, value.Bytes, out record);
+    }
+
     /// <summary>Returns the next number of a counter; 0 if none was ever given out.</summary>
     public ulong Counter(string key) =>
         _values.TryGetValue(key, out StoreValue value) && value.Bytes.Length == 8

@@ -30,11 +30,12 @@ internal static class RecordFields
     private static readonly MessageParser<ReservationRecord> Reservations =
         ReservationRecord.Parser.WithDiscardUnknownFields(true);
 
-    /// <summary>Fields of PgRecord that are one message; all others that are messages are lists.</summary>
+    /// <summary>Fields of records that are one message; all others that are messages are lists.</summary>
     private static readonly uint[] Singles =
     [
         WireFormat.MakeTag(PgRecord.ReportedFieldNumber, WireFormat.WireType.LengthDelimited),
         WireFormat.MakeTag(PgRecord.RecoveryFieldNumber, WireFormat.WireType.LengthDelimited),
+        WireFormat.MakeTag(OsdRecord.DiskFieldNumber, WireFormat.WireType.LengthDelimited),
     ];
 
     private readonly record struct Field(uint Tag, byte[] Value);

@@ -177,7 +177,8 @@ internal sealed class NvmfService : IRunnable
 
     /// <summary>Returns the command by which a Linux host connects.</summary>
     private static string ConnectLine(PortRecord port, string nqn) =>
-        $"nvme connect -t {(port.IsRdma ? "rdma" : "tcp")} -a {port.Address.Address} -s {port.Address.Port} -n {nqn}";
+        $"nvme connect -t {(port.IsRdma ? "rdma" : "tcp")} -a {port.Address.Address} -s {port.Address.Port} "
+            + $"-n {ShellText.Quote(nqn)}";
 
     private void WarnIfInUse(ClusterMap map, SubsystemInfo only, Log log)
     {

@@ -40,10 +40,19 @@ internal sealed class TlsKeys : IPskSource
         (string host, string subsystem) = (parts[1], parts[2]);
         DigestKind kind = digest switch { "01" => DigestKind.Sha256, "02" => DigestKind.Sha384, _ => 0 };
         if (Find(host, subsystem) is not { } key || key.Kind != kind) { return null; }
-        if (isNew && parts[3] != key.MarkOf(host, subsystem)) { return null; }
         string context = isNew ? $"{digest} {parts[3]}" : identity;
-        return context.Length > MaxContextChars ? null
-            : new PskSecret(key.KeyOf(host, context), IsForSha384: kind == DigestKind.Sha384);
+        if (context.Length > MaxContextChars) { return null; }
+        // Only the mark of a key that depends on the host tells the two derivations apart.
+        List<byte[]> keys = [];
+        foreach (bool isLegacy in (bool[])[false, true])
+        {
+            if (isOld || parts[3] == key.MarkOf(host, subsystem, isLegacy))
+            {
+                keys.Add(key.KeyOf(host, context, isLegacy));
+            }
+        }
+        return keys.Count == 0 ? null
+            : new PskSecret(keys[0], kind == DigestKind.Sha384) { OtherKey = keys.Count > 1 ? keys[1] : null };
     }
 
     /// <summary>Returns the host that an accepted identity names.</summary>

@@ -106,6 +106,8 @@ internal static class OsdCommand
             ClusterLastPort = ListenPlace.Here(clusterText, 0, "cluster address").LastPort,
             Host = parsed.GetValue(HostOption) ?? "",
             Machine = HostName.Full,
+            Disk = DiskFacts.Of(device, out string deviceClass),
+            DeviceClass = deviceClass,
             Secrets = KernelSecrets.Instance,
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, osd.MetricsKeys),
             TakesNewMonitors = parsed.GetValue(NewMonitorsOption),
@@ -154,6 +156,7 @@ internal static class OsdCommand
             seat.Transport.Log = log;
             seat.Transport.UseRdma(reload.AtStart.Net.ToRdmaOptions(), log);
         }
+        options.MonNames!.OnUnwritable = why => log.Warn($"the present monitors cannot be noted: {why}");
         MetricsTarget? target = null;
         options = options with { ListWithoutRdma = lines => ListWithoutRdma(process, lines), Metrics = () => target };
         using OsdServer server = new(options, log, shards => device.SeatsOn(process.Seats, shards))

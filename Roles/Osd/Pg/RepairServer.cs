@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
+using Fastblock.Raft;
 using Fastblock.Roles.Osd.Repair;
 using Fastblock.Storage.Objects;
 
@@ -74,9 +75,19 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
             && group.Config.Incarnation == message.Incarnation && message.Block < pg.BlocksPerObject
             && pg.Aside == default // its versions may be those of another history
             && (!(group.IsRecovering || group.IsCorrupted) || Sabotage.Is(SabotageKind.RepairFromAnotherVersion));
+        if (pg is not null && !IsHolder(pg)) { return Errno.NotFound; }
         if (sound) { return Errno.None; }
         bool waits = pg?.Group is { IsRecovering: true } mine && mine.Config.Incarnation == message.Incarnation;
         return waits ? Errno.NoData : Errno.NotFound;
+    }
+
+    /// <summary>True if the peer has a replica of the PG, or should have. An OSD's key must read no other PG.</summary>
+    private bool IsHolder(PgReplica pg)
+    {
+        ref readonly Hello peer = ref connection.PeerHello;
+        NodeId id = new(peer.NodeId);
+        return (pg.Group?.Members is { } members && members.IsMember(id) && members.InstanceOf(id) == peer.Instance)
+            || pg.Info?.Has(new OsdId(peer.NodeId), peer.Instance) == true;
     }
 
     private async ReactorTask AnswerBlockAsync(RepairMessage message, PgReplica pg, PooledBuffer buffer)

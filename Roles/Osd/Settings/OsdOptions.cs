@@ -34,6 +34,12 @@ internal sealed record OsdOptions
     /// <summary>Full name of this machine; empty = not reported.</summary>
     public string Machine { get; init; } = "";
 
+    /// <summary>The physical disk; null = not known.</summary>
+    public DiskRecord? Disk { get; init; }
+
+    /// <summary>Class that the disk seems to have. It counts unless the OSD has one.</summary>
+    public string DeviceClass { get; init; } = "";
+
     /// <summary>Abilities that the OSD announces to other OSDs, and uses itself. With only some of them, it acts like
     /// an older version.</summary>
     public ulong Abilities { get; init; } = OsdAbilities.All;

@@ -17,7 +17,8 @@ internal static class HostConfig
             $"metrics_address = {Place(ports)}\nmetrics_token_file = \"{files.MetricsToken}\"";
         string cluster = between is null ? "" : $"cluster_address = \"{ListenPlace.TextOf(between, "7500-7599")}\"\n";
         return $"""
-            # The settings of this host: see 'man fastblock.toml'. No command and no upgrade changes this file.
+            # The settings of this host: see 'man fastblock.toml'. No upgrade changes this file, and 'join' only
+            # its network, if the host has moved to another one.
             # A network stands for this host's address in it, and a range of ports for the first free one.
 
             [cluster]

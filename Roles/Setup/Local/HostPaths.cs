@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Local;
@@ -31,7 +32,7 @@ internal sealed record HostPaths(string Root)
     public string HostKey => Path.Combine(Etc, KeyPlaces.HostFileName);
     public string MetricsToken => Path.Combine(Etc, "metrics.token");
     public string State => Path.Combine(Etc, "host.state");
-    public string MonStore => Path.Combine(Lib, "mon.img");
+    public string MonStore => Path.Combine(Lib, MonDevice.FileName);
     public string Mons => Path.Combine(Lib, "mons");
 
     /// <summary>Notes of a restart that has not finished. They end with a reboot, which restarts everything.</summary>
@@ -39,6 +40,9 @@ internal sealed record HostPaths(string Root)
 
     /// <summary>Returns the file with the device and the options of a server.</summary>
     public string EnvironmentOf(Server server) => Path.Combine(Etc, $"{server.Name.Replace('.', '-')}.env");
+
+    /// <summary>Returns the file with the process of a server that runs without systemd.</summary>
+    public string PidOf(Server server) => Path.Combine(Logs, $"{server.Name}.pid");
 
     /// <summary>Returns the name that a file has until it is complete.</summary>
     public static string DraftOf(string path) => path + ".new";

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using Fastblock.Native.Linux;
 
 namespace Fastblock.Roles.Setup.Local;
 
@@ -8,7 +9,11 @@ namespace Fastblock.Roles.Setup.Local;
 /// </summary>
 internal sealed class NoteFile(string path)
 {
-    private readonly List<string> _lines = File.Exists(path) ? [.. File.ReadAllLines(path)] : [];
+    private const int MaxBytes = 64 * 1024;
+
+    private readonly List<string> _lines = File.Exists(path)
+        && SmallFile.ReadText(path, MaxBytes).ReplaceLineEndings("\n").TrimEnd('\n') is { Length: > 0 } text
+        ? [.. text.Split('\n')] : [];
 
     public bool IsEmpty => _lines.Count == 0;
 

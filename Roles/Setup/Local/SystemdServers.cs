@@ -84,7 +84,8 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
             HostPaths.Delete(environment);
         }
         throw new OperatorException(ExitCode.Failed, $"{DeviceOf(osd)} does not lead to {device}, the disk of "
-            + $"{osd.Name}. udev skips a disk for which 'fastblock inspect --udev {device}' shows another use, and "
+            + $"{osd.Name}. udev skips a disk for which 'fastblock inspect --udev {ShellText.Quote(device)}' shows "
+            + "another use, and "
             + $"FASTBLOCK_DEVICE in {environment} wins over its link. Remove the cause, and repeat the command");
     }
 

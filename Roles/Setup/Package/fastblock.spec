@@ -38,6 +38,13 @@ if [ -S /run/udev/control ]; then
     [ "$1" = 1 ] || [ ! -d /dev/fastblock ] || udevadm trigger --action=change /dev/fastblock/* || :
 fi
 
+# Front ends of 0.2.0 may use keys and folders that belong to the user fastblock, so they keep that user.
+%triggerun -- fastblock < 0.3~
+for role in vhost nvmf; do
+    mkdir -p /etc/systemd/system/fastblock-$role.service.d
+    printf '[Service]\nUser=fastblock\n' > /etc/systemd/system/fastblock-$role.service.d/00-former-user.conf
+done
+
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl stop fastblock-vhost.service fastblock-nvmf.service 'fastblock-osd@*.service' fastblock-mon.service \

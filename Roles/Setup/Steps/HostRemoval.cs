@@ -86,7 +86,8 @@ internal sealed class HostRemoval(ThisHost host)
         HostServers servers = host.Servers;
         List<Server> all = [Server.Nvmf, Server.Vhost, .. servers.Osds(), Server.Mon];
         all.ForEach(servers.Stop);
-        DetachedServers.Stop(["mon", "--config", Files.Config]); // that of an init that was killed
+        // that of an init that was killed
+        new DetachedServers(Files, _name).Stop(Server.Mon, ["mon", "--config", Files.Config]);
         if (!keepsStore) { HostPaths.Delete(Files.MonStore); }
         else if (File.Exists(Files.MonStore)) { Notes.Add($"{Files.MonStore} is kept: it has the cluster's secrets."); }
         (servers as SystemdServers)?.UnnameGateway(_name);

@@ -5,6 +5,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Steps;
@@ -88,5 +89,6 @@ internal sealed record HostReport(ThisHost Host, ClusterMap Map, MonInfo? Mon, L
         }
         output.WriteLine($"\nOn the next host, within an hour:\n\n  fastblock join {Token}\n");
         output.WriteLine("A token works once. 'fastblock token' prints the next one.");
+        output.WriteLine("Keep it secret: until there are three monitors, its holder can take the whole cluster.");
     }
 }

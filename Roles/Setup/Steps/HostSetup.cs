@@ -12,6 +12,7 @@ using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
 
@@ -43,7 +44,12 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
             Name();
             State.MonAddress = new NetAddress(network().Address, MonNames.PortDefault).ToString();
         }
-        else { RefuseOther(); }
+        else
+        {
+            RefuseOther();
+            HostMove.Follow(host, Address, wishes.Network, network);
+            _ = Network();
+        }
         if (!File.Exists(Files.Config)) { Examine(); }
         _disks = DiskChoice.Of(wishes.Disks, Files.Root, cluster, Console.Error);
         List<string> fresh = _disks.FindAll(disk => disk.IsNew).ConvertAll(disk => disk.Path);
@@ -82,6 +88,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
             Host = State.Host,
             PublicKey = KeyBytes.Of(new SigningKey(key.Secret).Public),
             MonAddress = State.MonAddress,
+            MonStore = UuidBytes.ToBytes(ThisHost.LabelOf(host.Servers.DeviceOf(Server.Mon))?.Device ?? Guid.Empty),
             Settings = settings,
         },
     };
@@ -95,7 +102,8 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         {
             Network = Network().ToString(),
             ClusterNetwork = between?.ToString() ?? "",
-            MetricsToken = File.Exists(Files.MetricsToken) ? File.ReadAllText(Files.MetricsToken).Trim()
+            MetricsToken = File.Exists(Files.MetricsToken)
+                ? SmallFile.ReadText(Files.MetricsToken, MetricsAccess.FileBytesMax).Trim()
                 : Convert.ToHexStringLower(secret),
         };
     }
@@ -131,7 +139,8 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
 
     /// <summary>Gives this host a monitor if the cluster lacks one. A store gets its name only when it is complete.
     /// </summary>
-    public void AddMonitor()
+    /// <param name="mayAdd">False if the cluster has not given this host the right.</param>
+    public void AddMonitor(bool mayAdd)
     {
         for (int attempt = 1; ; attempt++)
         {
@@ -150,6 +159,13 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
                 ClusterCalls.Tell($"{store} is not the store of a monitor of this cluster, or cannot be read. For a "
                     + "new monitor, repeat the command without " + (store == Files.MonStore ? "that file"
                         : $"FASTBLOCK_DEVICE in {Files.EnvironmentOf(Server.Mon)}"));
+                return;
+            }
+            if (!mayAdd)
+            {
+                string lack = listed is null ? "the cluster lacks a monitor" : $"mon.{listed.Id.Value} has no store";
+                ClusterCalls.Tell($"{lack}. For a new one here, join with the token of 'fastblock token --replace "
+                    + $"{State.Host}'");
                 return;
             }
             if (listed is not null)
@@ -177,7 +193,9 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
     public HostReport Finish()
     {
         host.Servers.HandOver(Files.HostKey, mayWrite: false);
-        MonInfo? mon = host.MonitorIn(host.Cluster.Map());
+        ClusterMap before = host.Cluster.Map();
+        host.ForgetRemovedOsds(before);
+        MonInfo? mon = host.MonitorIn(before);
         if (mon is not null && File.Exists(Files.MonStore))
         {
             StartMonitor();
@@ -279,7 +297,6 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
             throw new OperatorException(ExitCode.WrongState,
                 $"{host.Doing}: this host has the name {State.Host} until 'fastblock leave'");
         }
-        _ = Network();
     }
 
     private OperatorException Foreign() => new(ExitCode.Exists, $"{host.Doing}: {Files.MonStore} is the store of a "

@@ -1,11 +1,14 @@
 using System;
+using System.IO;
 using System.Text;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Steps;
@@ -17,14 +20,16 @@ internal static class JoinToken
     /// <summary>Makes a token, and returns its text.</summary>
     /// <param name="replaces">As in <see cref="HostTokenRequest"/>.</param>
     /// <param name="noMonitor">Likewise.</param>
-    public static string Make(ClusterCalls cluster, string replaces, bool noMonitor = false)
+    /// <param name="files">Of this host. Its token for the metrics becomes that of the next hosts.</param>
+    public static string Make(ClusterCalls cluster, HostPaths files, string replaces, bool noMonitor = false)
     {
         if (OpenSslLibrary.WhyMissing is { } missing) { throw new OperatorException(ExitCode.Failed, missing); }
         SigningKey pair = SigningKey.Create(KernelSecrets.Instance);
         HostTokenRequest request = new() { PublicKey = KeyBytes.Of(pair.Public), Replaces = replaces };
         request.NoMonitor = noMonitor;
-        _ = cluster.Ask(new ControlRequest { HostToken = request });
         ClusterInfo info = cluster.Map().Cluster!;
+        request.MetricsToken = MetricsTokenOf(files, info.Uuid);
+        _ = cluster.Ask(new ControlRequest { HostToken = request });
         return KeyText.ToLine(new KeyFile
         {
             Name = $"token.{pair.Public}",
@@ -33,6 +38,20 @@ internal static class JoinToken
             Mons = MonsFile.MembersOf(info),
             Secret = pair.Secret.ToArray(),
         });
+    }
+
+    /// <returns>Nothing unless this is a host of that cluster, and the user may read its files.</returns>
+    private static string MetricsTokenOf(HostPaths files, Guid cluster)
+    {
+        try
+        {
+            return ThisHost.KeyIn(files.HostKey)?.Cluster != cluster ? ""
+                : SmallFile.ReadText(files.MetricsToken, MetricsAccess.FileBytesMax).Trim();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or OperatorException)
+        {
+            return "";
+        }
     }
 
     /// <summary>Reads a token. No error repeats its text.</summary>

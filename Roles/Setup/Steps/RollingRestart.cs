@@ -69,6 +69,16 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         }
         Resume();
         // They need no turn, and the cluster may need them.
+        if (stopped.Contains(Server.Mon)) { _servers.Start(Server.Mon); }
+        if (!isForced)
+        {
+            List<Server> known = _servers.Osds();
+            if (TryMap() is { } map) { host.ForgetRemovedOsds(map); }
+            List<Server> gone = known.FindAll(osd => !_servers.Osds().Contains(osd));
+            _ = running.RemoveAll(gone.Contains);
+            _ = stopped.RemoveAll(gone.Contains);
+            if (unfinished is not null && gone.Contains(unfinished)) { NoteRenewing(unfinished = null, 0); }
+        }
         stopped.ForEach(_servers.Start);
         if (unfinished is not null)
         {
@@ -90,6 +100,19 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         _notes.Delete();
         return failed.Count == 0 ? [.. stopped, .. due] : throw new OperatorException(ExitCode.Failed,
             $"restart: all is done but the start of {string.Join(", ", failed.ConvertAll(server => server.Name))}");
+    }
+
+    /// <returns>Null if the monitors do not answer soon: servers that do not run are started all the same.</returns>
+    private ClusterMap? TryMap()
+    {
+        try
+        {
+            return (Cluster with { Timeout = TimeSpan.FromSeconds(5) }).Map();
+        }
+        catch (OperatorException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Starts the server that an earlier run has not seen come back. What kept it down may hit the next one,

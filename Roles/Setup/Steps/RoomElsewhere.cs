@@ -33,7 +33,7 @@ internal static class RoomElsewhere
             HashSet<string> domains = new(StringComparer.Ordinal);
             foreach (OsdInfo osd in map.Osds)
             {
-                if (!Stays(osd, host)) { continue; }
+                if (!Stays(osd, host) || !pool.Admits(osd)) { continue; }
                 _ = domains.Add(pool.FailureDomain is FailureDomain.Host ? osd.Host
                     : pool.FailureDomain is FailureDomain.Rack ? osd.Rack : $"{osd.Id.Value}");
             }

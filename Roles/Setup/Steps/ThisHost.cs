@@ -65,6 +65,9 @@ internal sealed class ThisHost : IDisposable
     /// <summary>The cluster, reached with the host's key.</summary>
     public ClusterCalls Cluster { get; }
 
+    /// <summary>The monitors that --mon names; null = it is not given.</summary>
+    public List<string>? GivenMons => _parsed.GetValue(CommonOptions.Mon) is { } mons ? [.. mons.Split(',')] : null;
+
     public bool Json => _parsed.GetValue(CommonOptions.Json);
 
     public HostServers Servers => State.IsDetached || !Files.IsSystem || !SystemdServers.IsPresent
@@ -109,7 +112,11 @@ internal sealed class ThisHost : IDisposable
     /// <summary>Returns the host's key. Makes it, for the cluster of another key, if there is none.</summary>
     public KeyFile EnsureKey(KeyFile other)
     {
-        if (KeyIn(Files.HostKey) is { } known && known.Cluster == other.Cluster) { return known; }
+        if (KeyIn(Files.HostKey) is { } known && known.Cluster == other.Cluster)
+        {
+            // The file is renewed once the cluster has accepted the token.
+            return known with { Authority = other.Authority };
+        }
         SigningKey pair = SigningKey.Create(KernelSecrets.Instance);
         string name = HostClients.NameOf(State.Host);
         KeyFile key = other with
@@ -120,6 +127,37 @@ internal sealed class ThisHost : IDisposable
         };
         HostPaths.Write(Files.HostKey, KeyText.ToPem(key), HostPaths.ForServers);
         return key;
+    }
+
+    /// <summary>Keeps a key whose authority is that of a token. After all monitors were lost, it is another one.
+    /// </summary>
+    public void RenewKey(KeyFile key)
+    {
+        if (KeyIn(Files.HostKey)?.Authority == key.Authority) { return; }
+        HostPaths.Write(Files.HostKey, KeyText.ToPem(key), HostPaths.ForServers);
+        Servers.HandOver(Files.HostKey, mayWrite: false);
+    }
+
+    /// <summary>Forgets the OSDs that the cluster has removed, such as that of a disk that was replaced.</summary>
+    public void ForgetRemovedOsds(ClusterMap map)
+    {
+        HostServers servers = Servers;
+        foreach (Server osd in servers.Osds())
+        {
+            DeviceLabel? label = LabelOf(servers.DeviceOf(osd));
+            bool isOther = label is not null && label.Cluster != map.Cluster!.Uuid;
+            // Restored monitors lack the newest OSDs. Ids only grow, so a higher one shows that this one was known.
+            bool mayBeNewer = label?.NodeId == osd.Id && map.Osds.Find(one => one.Id.Value > osd.Id) is null;
+            if (isOther || mayBeNewer || map.TryGetOsd(new OsdId(osd.Id!.Value), out _)
+                || !File.Exists(Files.EnvironmentOf(osd)))
+            {
+                continue;
+            }
+            // Without systemd a server goes by its device, which may be that of its successor by now.
+            if (servers is SystemdServers || label is null || label.NodeId == osd.Id) { servers.Stop(osd); }
+            HostPaths.Delete(Files.EnvironmentOf(osd));
+            ClusterCalls.Tell($"{osd.Name} is forgotten: the cluster has removed it");
+        }
     }
 
     /// <summary>Writes the present monitors to the file that the configuration names, if init or join has written

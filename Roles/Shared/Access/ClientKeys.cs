@@ -60,6 +60,12 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     public string Blame => _state is { Key: { } key } ? $" (key file {key.Place}, of {key.File.Name})"
         : _state is { Missing: { } why } state ? $" (key file {state.Keys[0].Place} cannot be used: {why})" : "";
 
+    /// <summary>Text for the end of an error if the monitors are those of the key file, which may be years
+    /// old.</summary>
+    public string StaleAdvice => _places.Mons is null && _state.Key is { File.Mons.Count: > 0 } key
+        ? $"; if {key.Place} names former monitors, give a present one with --mon, and see 'fastblock auth refresh'"
+        : "";
+
     /// <summary>Is called on a thread of its own when the key has changed.</summary>
     public Action<string>? Changed { get; set; }
 

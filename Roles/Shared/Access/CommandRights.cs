@@ -32,9 +32,10 @@ internal static class CommandRights
         CommandOneofCase.ClusterElection => CommandRight.Admin,
         CommandOneofCase.MonAdd => CommandRight.Admin,
         CommandOneofCase.MonRemove => CommandRight.Admin,
+        CommandOneofCase.MonBackup => CommandRight.Admin,
         CommandOneofCase.MonRecover => CommandRight.Admin,
 
-        CommandOneofCase.Turn => CommandRight.Manage, // all pools: the key of a host
+        CommandOneofCase.Turn => CommandRight.Manage, // all pools; or a host
         CommandOneofCase.OkToStop => CommandRight.SeeServers,
         CommandOneofCase.Versions => CommandRight.SeeServers,
         CommandOneofCase.ServerReport => CommandRight.None, // about itself
@@ -42,6 +43,8 @@ internal static class CommandRights
         CommandOneofCase.ConfigList => CommandRight.Admin,
 
         CommandOneofCase.PoolCreate => CommandRight.Admin,
+        CommandOneofCase.PoolCreateOfClass => CommandRight.Admin,
+        CommandOneofCase.PoolSet => CommandRight.Admin,
         CommandOneofCase.PoolRemove => CommandRight.Admin,
         CommandOneofCase.PgRecover => CommandRight.Admin,
 
@@ -78,6 +81,7 @@ internal static class CommandRights
         CommandOneofCase.OsdMap => CommandRight.Monitor,
 
         CommandOneofCase.MonJoin => CommandRight.Monitor,
+        CommandOneofCase.MonMove => CommandRight.Monitor,
         CommandOneofCase.StoreInstall => CommandRight.Monitor,
         CommandOneofCase.Overview => CommandRight.Monitor,
         CommandOneofCase.MonMetrics => CommandRight.Monitor,

@@ -6,6 +6,12 @@ internal static class RightsAdvice
     /// <summary>Advice for a client whose key the cluster does not know, or that has none.</summary>
     public const string NewKey = "an administrator can make a key with 'fastblock auth add'";
 
+    /// <summary>Advice for a client that asks what only administrators may. A host should never become one.</summary>
+    public static string ForAdmin(string client) =>
+        (client.StartsWith("host.", System.StringComparison.Ordinal) ? "give an administrator's key with --key FILE"
+            : Grant(client, "--may admin"))
+        + "; if the last such key is lost, run 'fastblock auth recover' on a machine with a monitor";
+
     /// <summary>Names the command that gives a client one more right.</summary>
     /// <param name="client">Null = it has no key.</param>
     /// <param name="option">As in "--read vol/golden".</param>

@@ -28,6 +28,9 @@ internal sealed record ClientInfo
     /// <summary>Of a host: the address at which it may run a monitor; empty = none.</summary>
     public string MonAddress { get; init; } = "";
 
+    /// <summary>Of a host: the lowest id of the monitor that it may add; 0 = it may add none.</summary>
+    public uint NewMon { get; init; }
+
     /// <summary>Of a token: the host that it replaces; empty = it is for a new one.</summary>
     public string Replaces { get; init; } = "";
 
@@ -97,6 +100,7 @@ internal sealed record ClientInfo
             CreatedMillis = record.CreatedMs,
             EndsMillis = record.EndsMs,
             MonAddress = record.MonAddress,
+            NewMon = record.NewMon,
             Replaces = record.Replaces,
             NoMonitor = record.NoMonitor,
             Changed = changed,
@@ -107,7 +111,8 @@ internal sealed record ClientInfo
     public byte[] ToBytes()
     {
         AuthRecord record = new() { Name = Name, May = May, CreatedMs = CreatedMillis, EndsMs = EndsMillis };
-        (record.MonAddress, record.Replaces, record.NoMonitor) = (MonAddress, Replaces, NoMonitor);
+        (record.MonAddress, record.NewMon) = (MonAddress, NewMon);
+        (record.Replaces, record.NoMonitor) = (Replaces, NoMonitor);
         record.Keys.AddRange(Keys);
         foreach (AccessGrant grant in Grants)
         {

@@ -65,6 +65,17 @@ internal sealed record ClusterInfo
         return true;
     }
 
+    public MonInfo? FindMon(MonId id) => FindMon(mon => mon.Id == id);
+
+    public MonInfo? FindMon(Func<MonInfo, bool> fits)
+    {
+        foreach (MonInfo mon in Mons)
+        {
+            if (fits(mon)) { return mon; }
+        }
+        return null;
+    }
+
     public bool Has(ClusterFlag flag) => (Flags & (ulong)flag) != 0;
 
     public byte[] ToBytes()

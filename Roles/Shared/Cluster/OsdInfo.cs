@@ -33,6 +33,12 @@ internal sealed record OsdInfo
     /// <summary>Machine of the last boot; empty = unknown.</summary>
     public string RunsOn { get; init; } = "";
 
+    /// <summary>nvme, ssd, hdd, or a name of the operator's; empty = none.</summary>
+    public string DeviceClass { get; init; } = "";
+
+    /// <summary>The physical disk at the last boot, never changed; null = not known.</summary>
+    public DiskRecord? Disk { get; init; }
+
     /// <summary>Share of the data, relative to other OSDs; by default the size in MiB.</summary>
     public ulong Weight { get; init; }
 
@@ -79,6 +85,10 @@ internal sealed record OsdInfo
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
+    /// <summary>The disk for people: "/dev/nvme1n1 MODEL SERIAL", or "-".</summary>
+    public string DiskText => Disk is null ? "-"
+        : string.Join(' ', Array.FindAll([Disk.Path, Disk.Model, Disk.Serial], part => part.Length > 0));
+
     /// <returns>False if the bytes are no valid record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, Epoch changed, out OsdInfo info)
     {
@@ -101,6 +111,8 @@ internal sealed record OsdInfo
             Rack = record.Rack,
             PlacedOn = record.PlacedOn,
             RunsOn = record.RunsOn,
+            DeviceClass = record.DeviceClass,
+            Disk = record.Disk,
             Weight = record.Weight,
             Shards = (int)record.Shards,
             Up = record.Up,
@@ -130,6 +142,8 @@ internal sealed record OsdInfo
         Rack = Rack,
         PlacedOn = PlacedOn,
         RunsOn = RunsOn,
+        DeviceClass = DeviceClass,
+        Disk = Disk,
         Weight = Weight,
         Shards = (uint)Shards,
         Up = Up,

@@ -23,6 +23,14 @@ internal sealed record PoolInfo
     public int ObjectBytes { get; init; }
 
     public FailureDomain FailureDomain { get; init; }
+
+    /// <summary>Class of the OSDs that may hold the pool; empty = any.</summary>
+    public string DeviceClass { get; init; } = "";
+
+    /// <summary>Replicas before 'pool set' added some, until all PGs have them; otherwise 0. A PG that has as many is
+    /// not degraded.</summary>
+    public int GrowsFrom { get; init; }
+
     public long CreatedMillis { get; init; }
 
     /// <summary>Revision of the last change of this record.</summary>
@@ -45,11 +53,16 @@ internal sealed record PoolInfo
             PgCount = (int)record.PgCount,
             ObjectBytes = (int)record.ObjectBytes,
             FailureDomain = (FailureDomain)record.FailureDomain,
+            DeviceClass = record.DeviceClass,
+            GrowsFrom = record.GrowsFrom < record.Replicas ? (int)record.GrowsFrom : 0,
             CreatedMillis = record.CreatedMs,
             Changed = changed,
         };
         return true;
     }
+
+    /// <summary>True if the OSD has the class that this pool asks for.</summary>
+    public bool Admits(OsdInfo osd) => DeviceClass.Length == 0 || DeviceClass == osd.DeviceClass;
 
     public static bool IsValidObjectBytes(uint bytes) =>
         bytes is >= ClusterLimits.MinObjectBytes and <= ClusterLimits.MaxObjectBytes && BitOperations.IsPow2(bytes);
@@ -67,6 +80,8 @@ internal sealed record PoolInfo
         PgCount = (uint)PgCount,
         ObjectBytes = (uint)ObjectBytes,
         FailureDomain = (FailureDomainKind)FailureDomain,
+        DeviceClass = DeviceClass,
+        GrowsFrom = (uint)GrowsFrom,
         CreatedMs = CreatedMillis,
     }.ToByteArray();
 }

@@ -5,6 +5,8 @@ using System.Globalization;
 using System.IO;
 using System.Net;
 using System.Net.Sockets;
+using System.Threading;
+using Fastblock.Native.Linux;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Errors;
@@ -17,6 +19,10 @@ namespace Fastblock.Roles.Shared.CommandLine;
 internal static class CommonOptions
 {
     public const double TimeoutDefaultSeconds = 30;
+
+    private const string FileHere = "fastblock.toml";
+
+    private static bool _hasToldForeign;
 
     public static readonly Option<string?> Config = new("--config", "-c")
     {
@@ -78,12 +84,13 @@ internal static class CommonOptions
 
     /// <summary>Returns the configuration file of a command, either named or in one of the usual
     /// places; null = there is none.</summary>
-    public static string? FileOf(ParseResult parsed) => PathOf(parsed.GetValue(Config));
+    public static string? FileOf(ParseResult parsed) => PathOf(NamedFile(parsed));
 
     /// <summary>Returns the effective configuration with the given file.</summary>
     public static FastblockConfig ConfigOf(ParseResult parsed, string? path)
     {
-        FastblockConfig config = path is null ? new FastblockConfig() : ConfigReader.Load(path);
+        FastblockConfig config = path is null ? new FastblockConfig() : ConfigReader.Load(path,
+            wasFound: path == FileHere && NamedFile(parsed) is null);
         bool hasMons = !ReferenceEquals(config.Cluster.Mons, ClusterConfig.UsualMons), areGiven = false;
         if (config.Cluster.MonsFile.Length > 0 && MonsFile.Read(config.Cluster.MonsFile) is { Count: > 0 } present)
         {
@@ -115,6 +122,7 @@ internal static class CommonOptions
                 {
                     Named = key.Length > 0 ? key : null,
                     ConfigFile = path,
+                    WasConfigFound = path == FileHere && NamedFile(parsed) is null,
                     Mons = hasMons || areGiven ? config.Cluster.Mons : null,
                     AreMonsOfConfig = hasMons && !areGiven,
                     UsualMons = ClusterConfig.UsualMons,
@@ -158,17 +166,27 @@ internal static class CommonOptions
             $"{what}: '{text}' is not an address, and no host of that name is known");
     }
 
+    private static string? NamedFile(ParseResult parsed) =>
+        parsed.GetValue(Config) ?? Environment.GetEnvironmentVariable("FASTBLOCK_CONFIG");
+
     /// <summary>Returns the file to read. A file that was named and is missing is an error; a missing file in one
     /// of the usual places is not.</summary>
     private static string? PathOf(string? asked)
     {
-        asked ??= Environment.GetEnvironmentVariable("FASTBLOCK_CONFIG");
         if (asked is not null)
         {
             return File.Exists(asked) ? asked
                 : throw new OperatorException(ExitCode.Usage, $"configuration file '{asked}' does not exist");
         }
-        if (File.Exists("fastblock.toml")) { return "fastblock.toml"; }
+        if (File.Exists(FileHere))
+        {
+            if (!FileOwner.IsForeign(FileHere)) { return FileHere; }
+            if (!Interlocked.Exchange(ref _hasToldForeign, true))
+            {
+                Console.Error.WriteLine($"fastblock: ./{FileHere} belongs to another user, and is not used: "
+                    + $"--config {FileHere} uses it");
+            }
+        }
         return File.Exists("/etc/fastblock/fastblock.toml") ? "/etc/fastblock/fastblock.toml" : null;
     }
 }

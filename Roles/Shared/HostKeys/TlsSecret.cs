@@ -1,5 +1,4 @@
 using System;
-using System.Buffers.Binary;
 using System.Text;
 using Fastblock.Native.OpenSsl;
 
@@ -32,33 +31,35 @@ internal sealed class TlsSecret
     /// <summary>Derives the key for one handshake.</summary>
     /// <param name="host">NQN of the host.</param>
     /// <param name="context">What the handshake is for, at most 255 characters: see <c>TlsKeys</c>.</param>
-    public byte[] KeyOf(string host, string context) => Expand(RetainedOf(host), "nvme-tls-psk", context);
+    /// <param name="isLegacy">True for the derivation of libnvme before 1.16, which is not that of the
+    /// standard.</param>
+    public byte[] KeyOf(string host, string context, bool isLegacy = false) =>
+        Expand(RetainedOf(host, isLegacy), "nvme-tls-psk", context, isLegacy);
 
     /// <summary>Returns the text by which newer hosts say which of several keys they use.</summary>
-    public string MarkOf(string host, string subsystem)
+    public string MarkOf(string host, string subsystem, bool isLegacy = false)
     {
         byte[] mark = new byte[_secret.Length];
-        Digest.Hmac(Kind, RetainedOf(host), Encoding.ASCII.GetBytes($"{host} {subsystem} NVMe-over-Fabrics"), mark);
+        Digest.Hmac(Kind, RetainedOf(host, isLegacy), Encoding.ASCII.GetBytes($"{host} {subsystem} NVMe-over-Fabrics"),
+            mark);
         return Convert.ToBase64String(mark);
     }
 
     /// <summary>Returns the key that the host keeps.</summary>
-    public byte[] RetainedOf(string host) => _isRetained ? _secret : Expand(_secret, "HostNQN", host);
+    public byte[] RetainedOf(string host, bool isLegacy = false) =>
+        _isRetained ? _secret : Expand(_secret, "HostNQN", host, isLegacy);
 
     public override string ToString() => Prefix; // never the secret
 
-    /// <summary>HKDF-Extract without salt, then HKDF-Expand-Label (RFC 8446, section 7.1).</summary>
-    private byte[] Expand(byte[] secret, string label, string context)
+    /// <summary>HKDF-Extract without salt, then HKDF-Expand-Label (RFC 8446, section 7.1). The legacy form has
+    /// its low byte first, and no lengths before label and context.</summary>
+    private byte[] Expand(byte[] secret, string label, string context, bool isLegacy)
     {
         Span<byte> extracted = stackalloc byte[_secret.Length];
         Digest.HkdfExtract(Kind, secret, salt: default, extracted);
         byte[] name = Encoding.ASCII.GetBytes($"tls13 {label}"), end = Encoding.ASCII.GetBytes(context);
-        byte[] info = new byte[2 + 1 + name.Length + 1 + end.Length];
-        BinaryPrimitives.WriteUInt16BigEndian(info, (ushort)_secret.Length);
-        info[2] = (byte)name.Length;
-        name.CopyTo(info, 3);
-        info[3 + name.Length] = (byte)end.Length;
-        end.CopyTo(info, 4 + name.Length);
+        byte[] info = isLegacy ? [(byte)_secret.Length, 0, .. name, .. end]
+            : [0, (byte)_secret.Length, (byte)name.Length, .. name, (byte)end.Length, .. end];
         byte[] key = new byte[_secret.Length];
         Digest.HkdfExpand(Kind, extracted, info, key);
         return key;

@@ -56,6 +56,16 @@ internal static class DeviceFile
         return (UringFile)Open(path, who, new DeviceAccess());
     }
 
+    /// <summary>Opens the device of a monitor, whether that runs or not, to leave an order on it.</summary>
+    public static UringFile OpenBeside(string path, string who, out bool isRunning)
+    {
+        RefuseSpdk(path, who);
+        Errno error = UringFile.TryOpen(path, out UringFile? file, out string whyNot);
+        isRunning = error is Errno.Busy;
+        if (isRunning) { error = UringFile.TryOpen(path, out file, out whyNot, isBeside: true); }
+        return file ?? throw new OperatorException(OperatorException.CodeOf(error), $"{who}: {whyNot}");
+    }
+
     /// <summary>Opens and locks an existing device of any kind. A failure is an error for the
     /// operator that starts with <paramref name="who"/>.</summary>
     public static IDeviceFile Open(string path, string who, DeviceAccess access)

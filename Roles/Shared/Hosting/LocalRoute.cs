@@ -23,6 +23,22 @@ internal static class LocalRoute
         }
     }
 
+    /// <summary>True if a server at the address takes a connection within two seconds.</summary>
+    public static bool IsListening(NetAddress target)
+    {
+        try
+        {
+            using Socket socket = new(target.Address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            socket.SendTimeout = 2000; // Linux applies it to connect
+            socket.Connect(new IPEndPoint(target.Address, target.Port));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>True for every address of this machine. All loopback addresses are its own,
     /// whichever one it sends from.</summary>
     public static bool IsOwn(NetAddress address) =>

@@ -27,8 +27,6 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
         "DHHC-1:", "NVMeTLSkey-1:",
     ];
 
-    private static readonly char[] LineEnds = ['\n', '\r'];
-
     /// <summary>What tools print when they have no value.</summary>
     private static readonly string[] NoValues = ["null", "undefined", "None", "{}", "[]", "\"\""];
 
@@ -109,11 +107,27 @@ internal sealed record ImageSecret(ImageSecretKind Kind, byte[] Bytes, string So
     private static ImageSecret Decode(ReadOnlySpan<byte> content, string source)
     {
         if (FindKey(Encoding.ASCII.GetString(content).Split('\n'), source) is { } key) { return key; }
-        ImageSecret? edited = FindKey(LettersOf(content).Split(LineEnds, StringSplitOptions.TrimEntries), source);
+        string letters = LettersOf(content);
+        ImageSecret? edited = FindKey([LineAfter(letters, KeyFileWord), LineAfter(letters, DataKeyWord)], source);
         if (content.EndsWith("\n"u8)) { content = content[..^1]; }
         if (content.EndsWith("\r"u8)) { content = content[..^1]; }
         ImageSecret passphrase = new(ImageSecretKind.Passphrase, content.ToArray(), source);
         return edited is null ? passphrase : edited with { Literal = passphrase };
+    }
+
+    /// <summary>Returns the line of a key as fastblock has written it, from a text whose lines were indented, quoted,
+    /// broken or joined.</summary>
+    private static string LineAfter(string text, string word)
+    {
+        int at = text.IndexOf(word.TrimEnd(), StringComparison.Ordinal);
+        int digits = 2 * (word == KeyFileWord ? KeyFileBytes : DataKey.SizeBytes);
+        StringBuilder line = new(word);
+        foreach (char c in at < 0 ? "" : text.AsSpan(at + word.Length - 1))
+        {
+            if (char.IsAsciiHexDigit(c)) { _ = line.Append(c); }
+            else if (line.Length >= word.Length + digits || !(char.IsWhiteSpace(c) || c is '>' or '\u00c2')) { break; }
+        }
+        return line.ToString();
     }
 
     private static ImageSecret? FindKey(string[] lines, string source)

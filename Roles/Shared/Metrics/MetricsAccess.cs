@@ -3,6 +3,7 @@ using System.IO;
 using System.Text;
 using System.Threading;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Shared.Tls.Keys;
@@ -16,14 +17,14 @@ internal sealed class MetricsAccess
     /// <summary>Shorter tokens could be guessed.</summary>
     private const int TokenLengthMin = 16;
 
-    private const int FileBytesMax = 4096;
+    public const int FileBytesMax = 4096;
 
     private readonly Lock _lock = new();
     private readonly string _path;
     private readonly Log _log;
     private readonly Func<bool>? _isShut;
     private string? _token;
-    private long _stamp;
+    private FileStamp _stamp;
 
     /// <summary>Reads the token and the keys. Throws an <see cref="OperatorException"/> if they cannot be
     /// used.</summary>
@@ -37,7 +38,7 @@ internal sealed class MetricsAccess
             Tls = new TlsFolder(keys.TlsFolder, $"{Section}.metrics_tls_dir", asksClients: false, log);
         }
         if (!NeedsToken) { return; }
-        _stamp = Stamp();
+        _stamp = FileStamp.Of(_path);
         _token = TryRead(out string whyNot)
             ?? throw new OperatorException(ExitCode.Usage, $"{Section}.metrics_token_file = '{_path}': {whyNot}");
     }
@@ -79,7 +80,7 @@ internal sealed class MetricsAccess
     {
         lock (_lock)
         {
-            long stamp = Stamp();
+            FileStamp stamp = FileStamp.Of(_path);
             if (stamp == _stamp) { return _token!; }
             _stamp = stamp;
             if (TryRead(out string whyNot) is { } changed) { _token = changed; }
@@ -88,19 +89,12 @@ internal sealed class MetricsAccess
         }
     }
 
-    private long Stamp()
-    {
-        FileInfo file = new(_path);
-        return file.Exists ? file.LastWriteTimeUtc.Ticks : 0;
-    }
-
     private string? TryRead(out string whyNot)
     {
         whyNot = $"the file must have one line with {TokenLengthMin} or more letters and digits";
         try
         {
-            if (new FileInfo(_path).Length > FileBytesMax) { return null; }
-            string token = File.ReadAllText(_path).Trim();
+            string token = SmallFile.ReadText(_path, FileBytesMax).Trim();
             return token.Length >= TokenLengthMin && !token.AsSpan().ContainsAnyExceptInRange('!', '~') ? token : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -31,6 +31,18 @@ internal sealed partial class RaftGroup
         _host.MarkReady(this);
     }
 
+    /// <summary>Makes this replica the only member, without a majority. Call it until that is so.</summary>
+    /// <inheritdoc cref="RaftNode.TryTakeOver"/>
+    public bool TryTakeOver()
+    {
+        if (_isClosed || IsRecovering || _isCorrupted) { return false; }
+        if (!_takesPart) { return true; } // the new group is not durable yet
+        Effects effects = BeginStep();
+        bool hasBegun = _node.TryTakeOver(_host.Reactor.NowNanos, effects);
+        EndStep(effects);
+        return hasBegun;
+    }
+
     /// <summary>Commits the whole log of a suspended replica. The next turn applies it.</summary>
     /// <returns>False while the end of the log is not durable, and always if the state is incomplete.</returns>
     public bool TryCommitAll()

@@ -122,6 +122,7 @@ internal sealed partial class RaftGroup
     {
         if (!IsLeader || _host.Failure != Errno.None) { return; }
         long now = _host.Reactor.NowNanos;
+        if (_node.IsTakingOver) { ProposeMembers(new RaftMembers([(_node.Self, _host.Options.Instance)], [])); }
         if (_leaveDue)
         {
             _leaveDue = false;

@@ -63,9 +63,14 @@ internal sealed partial class RaftHost
         // Records first, then the group: at the next start, one without the other is no group.
         Errno status = Kv.Commit(_batch, listener: null, out _);
         ulong sequence = 0;
-        if (status == Errno.None) { status = DiskLog.TryAppendReset(id, config.Incarnation, 0, 0, this, out sequence); }
+        LogIndex begin = start.Commit;
+        if (status == Errno.None)
+        {
+            ulong term = begin == default ? 0 : start.Term.Value;
+            status = DiskLog.TryAppendReset(id, config.Incarnation, begin.Value, term, this, out sequence);
+        }
         if (status != Errno.None) { return status == Errno.NoSpace ? Errno.Again : status; }
-        group = new RaftGroup(this, id, config, machine, start, applied: default, savedMembers: default);
+        group = new RaftGroup(this, id, config, machine, start, applied: begin, savedMembers: default);
         Add(group);
         AddNote(new LogNote { Sequence = sequence, Kind = LogNoteKind.Created, Group = group, Waiter = done });
         return Errno.None;

@@ -136,8 +136,10 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     /// its data must never create one that was active. The replica takes part only after it is durable.</summary>
     /// <param name="done">Gets OnCommitted when the group is durable here; may be null.</param>
     /// <returns>None; Exists = already here; Again = the log is full; Invalid = bad members.</returns>
+    /// <param name="hasState">True if the machine has a state already. The log then begins behind index 1, so that
+    /// later members get that state.</param>
     public Errno CreateGroup(PgId id, GroupConfig config, IStateMachine machine, IProposalWaiter? done,
-        out RaftGroup? group)
+        out RaftGroup? group, bool hasState = false)
     {
         group = null;
         if (_groups.ContainsKey(id) || IsStored(id)) { return Errno.Exists; }
@@ -149,8 +151,13 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             _batch.TryDelete(GroupRecords.HardStateKey(id)) && _batch.TryDelete(GroupRecords.RecoveryKey(id)) &&
             _batch.TryDelete(GroupRecords.CommitKey(id));
         Invariant.Require(fits);
-        return Found(id, config, machine,
-            new RaftStart { Configs = new ConfigTrack(founders), Preferred = config.Preferred }, done, out group);
+        RaftStart start = new() { Configs = new ConfigTrack(founders), Preferred = config.Preferred };
+        if (hasState)
+        {
+            (LogIndex index, Term term) = (new LogIndex(1), new Term(1));
+            start = start with { Term = term, Log = new RaftLog(index, term), Commit = index };
+        }
+        return Found(id, config, machine, start, done, out group);
     }
 
     /// <summary>Opens a group of <see cref="Stored"/>. The state machine's Reserve gets the entries above

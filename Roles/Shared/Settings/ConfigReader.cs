@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Text;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings.Toml;
 
@@ -11,12 +12,13 @@ namespace Fastblock.Roles.Shared.Settings;
 internal static class ConfigReader
 {
     /// <summary>Reads a file. All mistakes in it are reported at once, each with its line.</summary>
-    public static FastblockConfig Load(string path)
+    /// <param name="wasFound">True for a file of the working folder that the user has not named.</param>
+    public static FastblockConfig Load(string path, bool wasFound = false)
     {
         byte[] bytes;
         try
         {
-            bytes = File.ReadAllBytes(path);
+            bytes = SmallFile.ReadBytes(path, TomlLimits.FileBytesMax, wasFound);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -10,7 +10,18 @@ namespace Fastblock.Roles.Shared.Settings;
 internal static class DurableFile
 {
     /// <param name="draft">A name in the same folder that no other process writes to.</param>
-    public static void Write(string path, string draft, string text, UnixFileMode mode)
+    public static void Write(string path, string draft, string text, UnixFileMode mode) =>
+        Write(path, draft, Encoding.UTF8.GetBytes(text), mode);
+
+    /// <inheritdoc cref="Write(string, string, string, UnixFileMode)"/>
+    public static void Write(string path, string draft, byte[] bytes, UnixFileMode mode)
+    {
+        WriteDraft(draft, bytes, mode);
+        Rename(draft, path);
+    }
+
+    /// <summary>Writes a new file durably, for <see cref="Rename"/>.</summary>
+    public static void WriteDraft(string draft, byte[] bytes, UnixFileMode mode)
     {
         File.Delete(draft);
         FileStreamOptions options = new()
@@ -20,13 +31,10 @@ internal static class DurableFile
             Share = FileShare.ReadWrite,
             UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
         };
-        using (FileStream file = new(draft, options))
-        {
-            File.SetUnixFileMode(file.SafeFileHandle, mode);
-            file.Write(Encoding.UTF8.GetBytes(text));
-            file.Flush(flushToDisk: true);
-        }
-        Rename(draft, path);
+        using FileStream file = new(draft, options);
+        File.SetUnixFileMode(file.SafeFileHandle, mode);
+        file.Write(bytes);
+        file.Flush(flushToDisk: true);
     }
 
     /// <summary>Gives a complete file its final name.</summary>

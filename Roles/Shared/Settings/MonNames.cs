@@ -1,10 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.IO;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Shared.Settings;
@@ -24,6 +26,7 @@ internal sealed class MonNames
     private const int AgainMillis = 5_000;
 
     private readonly object _lock = new();
+    private readonly Lock _writing = new();
     private readonly Func<string, IPAddress[]> _resolve;
     private readonly List<Name> _names = [];
     private readonly int _againMillis;
@@ -31,10 +34,23 @@ internal sealed class MonNames
     private long _lastMillis;
     private int _underWay;
 
+    /// <summary>The host's <see cref="MonsFile"/>; empty = none.</summary>
+    private readonly string _file = "";
+
+    /// <summary>The monitors that the file has, or is about to get.</summary>
+    private string _noted = "";
+    private NetAddress[] _ofFile = [];
+    private bool _isReadingFile;
+
     /// <summary>Looks up all names. Waits for the first address, and a moment for the others.</summary>
     /// <exception cref="OperatorException">An entry is neither an address nor a name,
     /// or no name has an address.</exception>
-    public MonNames(FastblockConfig config) : this(config.Cluster.Mons, Dns.GetHostAddresses) { }
+    public MonNames(FastblockConfig config) : this(config.Cluster.Mons, Dns.GetHostAddresses)
+    {
+        // With --mon, the cluster may be another one than that of the file.
+        _file = config.Cluster.KeyPlaces is { AreMonsOfConfig: true } ? config.Cluster.MonsFile : "";
+        _noted = _file.Length > 0 ? string.Join(',', MonsFile.Read(_file)) : "";
+    }
 
     internal MonNames(IReadOnlyList<string> texts, Func<string, IPAddress[]> resolve, int againMillis = AgainMillis)
     {
@@ -72,6 +88,42 @@ internal sealed class MonNames
                 }
                 return string.Join("; ", unknown);
             }
+        }
+    }
+
+    /// <summary>Told why the host's list of monitors cannot be written; null = a command of a user, who may well lack
+    /// the right.</summary>
+    public Action<string>? OnUnwritable { get; set; }
+
+    /// <summary>Keeps the host's list up to date, with the monitors of a map that has just arrived. Does not wait for
+    /// the file; the process does before it ends.</summary>
+    public void Note(ClusterInfo cluster)
+    {
+        if (_file.Length == 0) { return; }
+        string mons = string.Join(',', MonsFile.MembersOf(cluster));
+        if (Interlocked.Exchange(ref _noted, mons) != mons) { new Thread(WriteFile) { Name = "mons" }.Start(); }
+    }
+
+    private void WriteFile()
+    {
+        try
+        {
+            lock (_writing) { MonsFile.Write(_file, Volatile.Read(ref _noted).Split(',')); }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or OperatorException)
+        {
+            OnUnwritable?.Invoke(failure.Message);
+        }
+    }
+
+    /// <summary>Reads the host's list again: 'fastblock join --mon' may have corrected it.</summary>
+    private void ReadFile()
+    {
+        NetAddress[] mons = [.. MonsFile.Read(_file).ConvertAll(text => NameOf(text).Found[0])];
+        lock (_lock)
+        {
+            (_ofFile, _isReadingFile) = (mons, false);
+            Gather();
         }
     }
 
@@ -127,6 +179,11 @@ internal sealed class MonNames
         lock (_lock)
         {
             Volatile.Write(ref _lastMillis, Environment.TickCount64);
+            if (_file.Length > 0 && !_isReadingFile)
+            {
+                _isReadingFile = true;
+                new Thread(ReadFile) { IsBackground = true, Name = "mons" }.Start();
+            }
             foreach (Name name in _names)
             {
                 if (name.Host.Length == 0 || name.IsAsked) { continue; }
@@ -180,6 +237,7 @@ internal sealed class MonNames
     {
         List<NetAddress> addresses = [];
         foreach (Name name in _names) { addresses.AddRange(name.Found); }
+        addresses.AddRange(Array.FindAll(_ofFile, address => !addresses.Contains(address)));
         bool isSame = addresses.Count == _addresses.Count;
         foreach (NetAddress known in _addresses) { isSame &= addresses.Contains(known); }
         if (!isSame && addresses.Count > 0) { _addresses = addresses; }

@@ -7,8 +7,9 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Settings;
 
-/// <summary>The file of the setting cluster.mons_file: the addresses of the present monitors, one in each line. The
-/// host's monitor keeps it up to date, so that commands find the cluster after monitors have come and gone.</summary>
+/// <summary>The file of the setting cluster.mons_file: the addresses of the present monitors, one in each line.
+/// Whatever runs on the host keeps it up to date, so that the next start finds the cluster after monitors have come and
+/// gone.</summary>
 internal static class MonsFile
 {
     private const int MaxBytes = 4096;
@@ -52,7 +53,14 @@ internal static class MonsFile
             DurableFile.Write(path, draft, text + "\n",
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
         }
-        catch (UnauthorizedAccessException) { File.WriteAllText(path, text + "\n"); } // a front end owns only the file
+        catch (UnauthorizedAccessException)
+        {
+            // A front end owns only the file. It is cut last, so that no power cut leaves it empty.
+            using FileStream file = new(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            file.Write(Encoding.UTF8.GetBytes(text + "\n"));
+            file.SetLength(file.Position);
+            file.Flush(flushToDisk: true);
+        }
         finally { File.Delete(draft); }
     }
 }

@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Text.Json;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -14,6 +15,8 @@ namespace Fastblock.Roles.Vhost.Management;
 /// <summary>The file that lists the disks, from which they are restored after a restart.</summary>
 internal static class VhostState
 {
+    private const int MaxBytes = 16 << 20;
+
     /// <summary>Reads the file. A missing file means no disks.</summary>
     public static (List<VolumeSpec> Volumes, List<(string Name, string Volume)> Controllers) Load(string path)
     {
@@ -22,7 +25,7 @@ internal static class VhostState
         if (!File.Exists(path)) { return (volumes, controllers); }
         try
         {
-            using JsonDocument document = JsonDocument.Parse(File.ReadAllBytes(path));
+            using JsonDocument document = JsonDocument.Parse(SmallFile.ReadBytes(path, MaxBytes));
             foreach (JsonElement volume in document.RootElement.GetProperty("volumes").EnumerateArray())
             {
                 volumes.Add(new VolumeSpec(NameIn(volume, "name"), ImageSpec.Parse(

@@ -33,10 +33,12 @@ internal static class Shell
     public static void RequireMounts() =>
         RunOrSkip("unshare", "--mount", "mount", "-t", "tmpfs", "none", Path.GetTempPath());
 
-    public static CommandResult Run(string program, params string[] arguments)
+    public static CommandResult Run(string program, params string[] arguments) => Run(TimeMax, program, arguments);
+
+    public static CommandResult Run(TimeSpan limit, string program, params string[] arguments)
     {
         using Process process = Start(program, arguments);
-        return Finish(process, program, arguments);
+        return Finish(process, program, arguments, limit);
     }
 
     /// <summary>Starts without waiting; outputs are read by <see cref="Finish"/>.</summary>
@@ -48,16 +50,17 @@ internal static class Shell
             RedirectStandardInput = true,
         }) ?? throw new InvalidOperationException(program);
 
-    public static CommandResult Finish(Process process, string program, IReadOnlyList<string> arguments)
+    public static CommandResult Finish(Process process, string program, IReadOnlyList<string> arguments,
+        TimeSpan? limit = null)
     {
         string line = $"{Path.GetFileName(program)} {string.Join(' ', arguments)}";
         process.StandardInput.Close();
         System.Threading.Tasks.Task<string> output = process.StandardOutput.ReadToEndAsync(),
             error = process.StandardError.ReadToEndAsync();
-        if (!process.WaitForExit(TimeMax))
+        if (!process.WaitForExit(limit ?? TimeMax))
         {
             process.Kill(entireProcessTree: true);
-            Assert.Fail($"{line}: still running after {TimeMax}\n{output.Result}{error.Result}");
+            Assert.Fail($"{line}: still running after {limit ?? TimeMax}\n{output.Result}{error.Result}");
         }
         return new CommandResult(line, process.ExitCode, output.Result, error.Result);
     }

@@ -134,30 +134,46 @@ public sealed class RepairTests
         using OneShard world = new(26);
         world.Start();
         world.PutPool();
-        Asker asker = new();
-        Ask();
+        Assert.Equal(Errno.Stale, Ask(world, world.Self)); // it has no such object
         world.Do(shard => shard.Host.OnEntryLost(OneShard.Pg, 1));
         world.Sim.RunFor(Units.NanosPerSecond);
-        Ask();
-        Assert.Equal([Errno.Stale, Errno.NoData], asker.Answers); // at first it has no such object
+        Assert.Equal(Errno.NoData, Ask(world, world.Self));
+    }
 
-        void Ask()
+    [Fact]
+    public void Only_a_holder_of_the_PG_learns_anything_about_its_blocks()
+    {
+        using OneShard world = new(27);
+        world.Start();
+        world.PutPool();
+        Assert.Equal(Errno.Stale, Ask(world, world.Self));
+        Assert.Equal(Errno.NotFound, Ask(world, new PgMember(new OsdId(9), world.Self.Device)));
+        Assert.Equal(Errno.NotFound, Ask(world, new PgMember(world.Self.Osd, Guid.AllBitsSet)));
+    }
+
+    private static Errno Ask(OneShard world, PgMember who)
+    {
+        Asker asker = new(who);
+        world.Do(shard =>
         {
-            world.Do(shard =>
-            {
-                byte[] body = new byte[RepairMessage.SizeBytes];
-                new RepairMessage { Op = RepairOp.Block, Pg = OneShard.Pg, Incarnation = 7 }.Write(body);
-                new RepairServer(shard, asker).OnFrame(asker,
-                    new Frame { Type = FrameType.RepairRequest, Body = body });
-            });
-            world.Sim.RunFor(Units.NanosPerSecond);
-        }
+            byte[] body = new byte[RepairMessage.SizeBytes];
+            new RepairMessage { Op = RepairOp.Block, Pg = OneShard.Pg, Incarnation = 7 }.Write(body);
+            new RepairServer(shard, asker).OnFrame(asker, new Frame { Type = FrameType.RepairRequest, Body = body });
+        });
+        world.Sim.RunFor(Units.NanosPerSecond);
+        return Assert.Single(asker.Answers);
     }
 
     /// <summary>The connection of another OSD that only notes what it is answered.</summary>
-    private sealed class Asker : IConnection
+    private sealed class Asker(PgMember who) : IConnection
     {
-        private readonly Hello _peer = new() { Role = PeerRole.Osd, Features = RepairMessage.Feature };
+        private readonly Hello _peer = new()
+        {
+            Role = PeerRole.Osd,
+            NodeId = who.Osd.Value,
+            Instance = who.Device,
+            Features = RepairMessage.Feature,
+        };
 
         public List<Errno> Answers { get; } = [];
         public ref readonly Hello PeerHello => ref _peer;

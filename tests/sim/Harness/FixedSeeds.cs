@@ -50,6 +50,7 @@ internal static class FixedSeeds
             draw => draw with { Mons = 1, Osds = 3, Replicas = 3, LongOperationsPerSecond = 22 })),
         ["images"] = new Entry(45, world => new ImagesScenario(world)),
         ["rebalance"] = new Entry(14, world => new RebalanceScenario(world)),
+        ["poolset"] = new Entry(10, world => new PoolSetScenario(world)),
         ["mixed"] = new Entry(12, world => new MixedScenario(world)),
         ["latemaps"] = new Entry(6, world => new LateMapScenario(world)),
         ["lostmajority"] = new Entry(16, world => new LostMajorityScenario(world)),

@@ -45,7 +45,8 @@ public sealed class MonKeysTests
         return world;
     }
 
-    private static (SimSeat, MonClient) NewClient(MonWorld world, string name, ulong may, params AuthGrantName[] grants)
+    internal static (SimSeat, MonClient) NewClient(MonWorld world, string name, ulong may,
+        params AuthGrantName[] grants)
     {
         SigningKey key = SigningKey.Create(new PrngSecrets(world.Sim.Prng.Fork()));
         ControlReply added = world.Ask(new ControlRequest

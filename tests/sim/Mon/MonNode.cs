@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
@@ -13,6 +14,7 @@ using Fastblock.Storage.Label;
 using Fastblock.Tests.Sim.Disk;
 using Fastblock.Tests.Sim.World;
 using Fastblock.Tests.Unit.Kit;
+using Xunit;
 
 namespace Fastblock.Tests.Sim.Mon;
 
@@ -21,6 +23,7 @@ internal sealed class MonNode
 {
     private readonly MonWorld _world;
     private readonly SimDisk _disk;
+    private IBlockDevice? _device;
 
     public MonNode(MonWorld world, uint id, long diskBytes)
     {
@@ -33,7 +36,7 @@ internal sealed class MonNode
 
     public uint Id { get; private set; }
     public SimHost Host { get; }
-    public NetAddress Address { get; }
+    public NetAddress Address { get; set; }
 
     /// <summary>The running server; null while it is down.</summary>
     public MonServer? Server { get; private set; }
@@ -84,6 +87,31 @@ internal sealed class MonNode
         }
     }
 
+    /// <summary>Runs `mon restore` on a new disk.</summary>
+    public void Restore(MonBackup backup)
+    {
+        Assert.True(BackupFile.TryDecode(BackupFile.Encode(backup), out backup, out ClusterInfo? cluster, out _));
+        _disk.Replace();
+        Id = backup.MonId;
+        Make(MonMkfs.Of(backup, cluster, Address));
+        Assert.Equal("", Refusal);
+    }
+
+    /// <summary>Works on the disk as a command does: beside the monitor, or in a process of its own.</summary>
+    public T OnDevice<T>(Func<IBlockDevice, Guid, ReactorTask<T>> work)
+    {
+        SimSeat seat = Server is null ? Host.Start().Seats[0] : Host.Process!.Seats[0];
+        IBlockDevice device = Server is null ? _disk.Open(seat) : _device!;
+        List<T> result = [];
+        seat.Do(() => RunAsync().Start());
+        _world.Require(() => result.Count > 0, "the command ends");
+        if (Server is null) { Host.EndOrderly(); }
+        return result[0];
+
+        async ReactorTask RunAsync() =>
+            result.Add(await work(device, (await LabelledDevice.ReadLabelAsync(device)).Label!.Device));
+    }
+
     /// <summary>Runs `mon add` on the disk: an id from the running monitors, then the store.</summary>
     public void MakeJoining(Guid store)
     {
@@ -114,7 +142,7 @@ internal sealed class MonNode
     public void Start()
     {
         SimSeat seat = Host.Start().Seats[0];
-        IBlockDevice device = _disk.Open(seat);
+        IBlockDevice device = _device = _disk.Open(seat);
         Refusal = "";
         ISecretSource? secrets = _world.HasKeys ? new PrngSecrets(_world.Sim.Prng.Fork()) : null;
         MonServer server = new(_world.Options with { Secrets = secrets }, seat.Reactor, seat.Transport, device,

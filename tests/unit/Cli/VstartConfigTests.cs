@@ -1,6 +1,6 @@
 using System;
 using System.IO;
-using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Vstart;
 using Xunit;
@@ -39,7 +39,7 @@ public sealed class VstartConfigTests
     [Theory]
     [InlineData("/a/b-c_1.toml", "/a/b-c_1.toml")]
     [InlineData("/my disks", "'/my disks'")]
-    [InlineData("it's ü", "'it'\\''s ü'")]
+    [InlineData("it's ü", @"it\'s\ ü")]
     [InlineData("", "''")]
     public void Words_for_a_shell_are_quoted_where_they_must_be(string word, string quoted) =>
         Assert.Equal(quoted, ShellText.Quote(word));

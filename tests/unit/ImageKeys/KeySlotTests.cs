@@ -156,6 +156,24 @@ public sealed class KeySlotTests : IDisposable
         Assert.NotNull(Open(padded).Key);
     }
 
+    /// <param name="form">{0} is the comment, {1} the word, {2} and {3} are the halves of the key.</param>
+    [Theory]
+    [InlineData("{0} {1} {2}{3}")]
+    [InlineData("{0}{1} {2}{3}")]
+    [InlineData("key: |\n    {0}\n    {1} {2}{3}\n")]
+    [InlineData("\"{0}\\n{1} {2}{3}\\n\"")]
+    [InlineData("> {0}\r\n> {1}\r\n> {2}\r\n> {3}\r\n\r\nbest regards")]
+    [InlineData("{1}\u00a0{2}{3}")]
+    public void A_key_file_opens_as_people_paste_it(string form)
+    {
+        Assert.Equal(1u, Add(PathOf("made.key")));
+        string[] lines = File.ReadAllLines(PathOf("made.key")), words = lines[1].Split(' ');
+        string pasted = FileOf("pasted", string.Format(null, form, lines[0], words[0], words[1][..40], words[1][40..]));
+        Assert.Equal(1u, Open(pasted).Number);
+        File.SetUnixFileMode(pasted, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Assert.Equal(1u, Open(pasted).Number);
+    }
+
     [Theory]
     [InlineData("\ufeffwords\r\n", false, "byte order mark")]
     [InlineData("words\n", true, "UTF-16")]

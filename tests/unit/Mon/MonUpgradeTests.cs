@@ -92,7 +92,8 @@ public sealed class MonUpgradeTests
         {
             IEnumerable<string> singles = type.Fields.InFieldNumberOrder()
                 .Where(field => field.FieldType is FieldType.Message && !field.IsRepeated).Select(field => field.Name);
-            Assert.Equal(type == PgRecord.Descriptor ? ["reported", "recovery"] : [], singles);
+            Assert.Equal(type == PgRecord.Descriptor ? ["reported", "recovery"]
+                : type == OsdRecord.Descriptor ? ["disk"] : [], singles);
         }
     }
 

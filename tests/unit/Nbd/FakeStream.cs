@@ -49,6 +49,14 @@ internal sealed class FakeStream(IByteStreamHandler handler) : IByteStream
         _end += bytes.Length;
     }
 
+    /// <summary>Takes typed bytes away from the handler.</summary>
+    public byte[] TakeTyped(int most)
+    {
+        byte[] bytes = _wire[_start..Math.Min(_end, _start + most)];
+        _staged = _start += bytes.Length;
+        return bytes;
+    }
+
     public void ReceiveInto(PooledBuffer buffer, int offset, int length)
     {
         Invariant.Require(_into is null && length > 0);

@@ -33,13 +33,28 @@ public sealed partial class UnitFileTests
             }
 
             """;
+        RunConnect(fakes);
+        const string A = "4 connect-all --traddr=a -l -1", B = "2 connect-all --traddr=b";
+        Assert.Equal([B, B, A, A], File.ReadAllLines(folder.File("answered")).Order(StringComparer.Ordinal));
+        Assert.Equal("exec", Setting("connect", "Type"));
+    }
+
+    [Fact]
+    public void No_secret_of_a_host_stands_in_arguments()
+    {
+        using TempDirectory folder = new();
+        File.WriteAllText(folder.File("conf"), "--dhchap-secret=DHHC-1:00:x: --traddr=a -C DHHC-1:00:y: -l -1\n");
+        RunConnect($"cd {folder.File("")}; sleep() {{ :; }}; nvme() {{ echo \"$*\" >> asked; }}; ");
+        Assert.Equal(["discover --traddr=a -l -1", "connect-all", "connect-all"],
+            File.ReadAllLines(folder.File("asked")));
+    }
+
+    private static void RunConnect(string fakes)
+    {
         string script = Regex.Match(Read("units/fastblock-connect.service").Replace("\\\n", " ",
             StringComparison.Ordinal), "ExecStart=/bin/sh -c '(.*)'").Groups[1].Value;
         _ = Shell.Run("sh", "-c", fakes + script.Replace("$$", "$", StringComparison.Ordinal)
             .Replace("/etc/nvme/discovery.conf", "conf", StringComparison.Ordinal)).Ok();
-        const string A = "4 connect-all --traddr=a -l -1", B = "2 connect-all --traddr=b";
-        Assert.Equal([B, B, A, A], File.ReadAllLines(folder.File("answered")).Order(StringComparer.Ordinal));
-        Assert.Equal("exec", Setting("connect", "Type"));
     }
 
     [Theory]

@@ -39,6 +39,18 @@ internal sealed class TlsFiles : IDisposable
             "-copy_extensions", "copy", "-days", $"{days}", "-out", At($"{kind}-cert.pem"));
     }
 
+    /// <summary>Writes ca-crl.pem, which lists the certificate of the client.</summary>
+    /// <param name="isOutdated">True for a list whose time has ended.</param>
+    public void RevokeClient(bool isOutdated)
+    {
+        File.WriteAllText(At("index"), "");
+        File.WriteAllText(At("ca.cnf"), $"[ca]\ndefault_ca=own\n[own]\ndatabase={At("index")}\ndefault_md=sha256\n");
+        string[] authority = ["ca", "-config", At("ca.cnf"), "-cert", At("ca-cert.pem"), "-keyfile", At("ca-key.pem")];
+        Run([.. authority, "-revoke", At("client-cert.pem")]);
+        Run([.. authority, "-gencrl", "-crl_lastupdate", "20200101000000Z", "-crl_nextupdate",
+            isOutdated ? "20210101000000Z" : "20990101000000Z", "-out", At("ca-crl.pem")]);
+    }
+
     public void Dispose() => Directory.Delete(Folder, recursive: true);
 
     private static void Run(params IReadOnlyList<string> arguments)

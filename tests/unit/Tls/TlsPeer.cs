@@ -41,7 +41,13 @@ internal sealed unsafe class TlsPeer : IDisposable
                 Assert.Equal(1, Api.SSL_CTX_use_PrivateKey_file(_context, key, TlsFunctions.SSL_FILETYPE_PEM));
             }
         }
-        if (psk is { } secret)
+        if (psk is { Key.Length: 48 } longer)
+        {
+            (_pskName, _psk) = longer;
+            delegate* unmanaged<void*, void*, byte**, nuint*, void**, int> use = &OnUseSession;
+            ((delegate* unmanaged<void*, void*, void>)Ssl.Find("SSL_CTX_set_psk_use_session_callback"))(_context, use);
+        }
+        else if (psk is { } secret)
         {
             (_pskName, _psk) = secret;
             delegate* unmanaged<void*, byte*, byte*, uint, byte*, uint, uint> find = &OnFindKey;
@@ -120,6 +126,23 @@ internal sealed unsafe class TlsPeer : IDisposable
     }
 
     private static byte[] Text(string text) => Encoding.UTF8.GetBytes(text + '\0');
+
+    /// <summary>Offers a secret for SHA-384, beside all ciphers.</summary>
+    [UnmanagedCallersOnly]
+    private static int OnUseSession(void* ssl, void* digest, byte** identity, nuint* bytes, void** session)
+    {
+        TlsStreamFunctions streams = OpenSslLibrary.Api.TlsStreams;
+        *session = streams.SSL_SESSION_new();
+        fixed (byte* key = _psk, cipher = (byte[])[0x13, 2])
+        {
+            _ = streams.SSL_SESSION_set1_master_key(*session, key, (nuint)_psk!.Length);
+            _ = streams.SSL_SESSION_set_cipher(*session, streams.SSL_CIPHER_find(ssl, cipher));
+            _ = streams.SSL_SESSION_set_protocol_version(*session, TlsFunctions.TLS1_3_VERSION);
+        }
+        *identity = (byte*)Marshal.StringToCoTaskMemUTF8(_pskName);
+        *bytes = (nuint)_pskName!.Length;
+        return 1;
+    }
 
     [UnmanagedCallersOnly]
     private static uint OnFindKey(void* ssl, byte* hint, byte* identity, uint identityRoom, byte* key, uint keyRoom)

@@ -106,6 +106,7 @@ public sealed class StatusPageTests
         Assert.Contains("banner ok", Page(overview), StringComparison.Ordinal);
         Assert.Matches(@"n/0<td[^>]*>n<td>12,400<td>47\.7 MiB/s<td>0\.25 ms", Page(overview));
         (overview.Osds[5].Up, overview.Osds[5].Load) = (false, null);
+        overview.Osds[5].Disk = "/dev/sdb <model> S123";
         Raise(overview, HealthCode.PgMisplaced);
         Raise(overview, HealthCode.OsdDown, "osd.5 on 0002n");
         Raise(overview, HealthCode.PgNoQuorum);
@@ -120,7 +121,7 @@ public sealed class StatusPageTests
         Assert.Equal(["4 troubled open", "0 sound", "2 sound"],
             Regex.Matches(page, "<details id=\"host-(\\d)\" class=\"(\\w+)\"( open)?")
                 .Select(host => $"{host.Groups[1]} {host.Groups[2]}{host.Groups[3]}"));
-        Assert.Matches("1 of 2 OSDs down.*osd.5<td[^>]*>down.*osd.4<td[^>]*>up", page);
+        Assert.Matches("1 of 2 OSDs down.*osd.5<td[^>]*>down.*&#60;model&#62; S123.*osd.4<td[^>]*>up", page);
     }
 
     [Fact]

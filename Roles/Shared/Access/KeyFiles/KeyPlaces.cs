@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Net;
+using Fastblock.Native.Linux;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Errors;
 
@@ -35,6 +36,9 @@ internal sealed class KeyPlaces
 
     /// <summary>Configuration file in use; null = none.</summary>
     public string? ConfigFile { get; init; }
+
+    /// <summary>True if <see cref="ConfigFile"/> lies in the working folder, and the user has not named it.</summary>
+    public bool WasConfigFound { get; init; }
 
     /// <summary>Monitors that --mon or the configuration file names; null = neither does.</summary>
     public IReadOnlyList<string>? Mons { get; init; }
@@ -77,15 +81,16 @@ internal sealed class KeyPlaces
         List<FoundKey> found = [];
         if (ConfigFile is not null)
         {
-            Add(found, Beside(ConfigFile, FileName), AreMonsOfConfig || Mons is null ? null : Mons);
+            Add(found, Beside(ConfigFile, FileName), AreMonsOfConfig || Mons is null ? null : Mons, WasConfigFound);
         }
-        Add(found, FileName, Mons);
-        Add(found, Path.Combine("fastblock-data", FileName), Mons ?? UsualMons);
+        Add(found, FileName, Mons, isHere: true);
+        Add(found, Path.Combine("fastblock-data", FileName), Mons ?? UsualMons, isHere: true);
         foreach (string file in HomeFiles()) { Add(found, file, Mons ?? UsualMons); }
         Add(found, SystemFile, Mons);
         if (ConfigFile is not null)
         {
-            Add(found, Beside(ConfigFile, HostFileName), AreMonsOfConfig || Mons is null ? null : Mons);
+            Add(found, Beside(ConfigFile, HostFileName), AreMonsOfConfig || Mons is null ? null : Mons,
+                WasConfigFound);
         }
         return found;
     }
@@ -115,9 +120,11 @@ internal sealed class KeyPlaces
     /// <summary>Adds the key of a file if there is one for these monitors.</summary>
     /// <param name="mons">Monitors of which the key must know one; null = it belongs to the command in any
     /// case.</param>
-    private void Add(List<FoundKey> found, string path, IReadOnlyList<string>? mons)
+    /// <param name="isHere">True for a place in the working folder. The key of another user there would lead the
+    /// command to that user's cluster.</param>
+    private void Add(List<FoundKey> found, string path, IReadOnlyList<string>? mons, bool isHere = false)
     {
-        if (!File.Exists(path)) { return; }
+        if (!File.Exists(path) || (isHere && FileOwner.IsForeign(path))) { return; }
         try
         {
             KeyFile key = KeyReader.Read(path, out bool isOpen);

@@ -171,7 +171,8 @@ internal sealed partial class MonClient : IControlChannelOwner
                 default:
                     return reply;
             }
-            why = reply.Text;
+            bool isLeaderless = reply is { Status: ControlStatus.StatusNotLeader, LeaderAddress.Length: 0 };
+            why = isLeaderless ? $"{reply.Text}: {MonOutcomes.NoLeaderAdvice}" : reply.Text;
         }
         return reached
             ? ControlCodec.Reply(ControlStatus.StatusTimeout, IsConnected && why.Length > 0 ? why : TimeoutText())
@@ -228,8 +229,9 @@ internal sealed partial class MonClient : IControlChannelOwner
         IsConnected ? "the monitors did not answer in time" : NoConnectionText();
 
     /// <summary>Returns the explanation for a user who could not reach the cluster.</summary>
-    public string NoConnectionText() =>
-        _options.Names is { Unknown: { Length: > 0 } unknown } ? $"{_mons.Describe()}; {unknown}" : _mons.Describe();
+    public string NoConnectionText() => _mons.Describe()
+        + (_options.Names is { Unknown: { Length: > 0 } unknown } ? $"; {unknown}" : "")
+        + (IsMapReady || Refusal.Length > 0 ? "" : _options.Keys?.StaleAdvice);
 
     void IControlChannelOwner.OnChannelUp(ControlChannel channel)
     {
@@ -361,7 +363,9 @@ internal sealed partial class MonClient : IControlChannelOwner
     /// <summary>Takes the current monitors from the map.</summary>
     private void LearnMons()
     {
-        if (Map.Cluster is { } cluster && cluster.Mons.Count > 0) { _mons.Follow(cluster.Mons); }
+        if (Map.Cluster is not { Mons.Count: > 0 } cluster) { return; }
+        _mons.Follow(cluster.Mons);
+        _options.Names?.Note(cluster);
     }
 
     private sealed class RetryTimer(MonClient client) : TimerEntry

@@ -8,6 +8,9 @@ namespace Fastblock.Roles.Shared.Client.Monitors;
 /// the user is told about all: the last one tried may not be the one at fault.</summary>
 internal sealed class MonOutcomes
 {
+    public const string NoLeaderAdvice =
+        "start those that are down; if they are lost for good, run 'fastblock mon alone' beside one that is left";
+
     private readonly List<Mon> _mons = [];
 
     public MonOutcomes(IReadOnlyList<NetAddress> mons) => Configure(mons);
@@ -123,7 +126,7 @@ internal sealed class MonOutcomes
         string each = texts.Count > 0 ? ": " + string.Join("; ", texts) : "";
         return isUnready
             ? $"monitors answer but have no leader, for which more than half of them must run and reach each "
-                + $"other{each}"
+                + $"other{each}; {NoLeaderAdvice}"
             : $"no monitor of {string.Join(", ", names)} can be reached{each}";
     }
 

@@ -1,8 +1,8 @@
 using System;
-using System.Collections.Generic;
 using System.IO;
 using System.Threading;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Transport.Tls;
 using Fastblock.Roles.Shared.Errors;
@@ -10,21 +10,24 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Shared.Tls.Keys;
 
 /// <summary>Keys of a server in a folder. The files have the names that QEMU uses: ca-cert.pem, server-cert.pem,
-/// server-key.pem, keys.psk. They are read again before a handshake if they have changed. Safe on every
+/// server-key.pem, keys.psk, ca-crl.pem. They are read again before a handshake if they have changed. Safe on every
 /// thread.</summary>
 internal sealed class TlsFolder : ITlsContextSource
 {
     /// <summary>A certificate that ends within so many days is worth a warning.</summary>
     public const int WarnDays = 30;
 
-    private static readonly string[] Names = ["ca-cert.pem", "server-cert.pem", "server-key.pem", "keys.psk"];
+    private const int FileBytesMax = 16 << 20;
+
+    private static readonly string[] Names =
+        ["ca-cert.pem", "server-cert.pem", "server-key.pem", "keys.psk", "ca-crl.pem"];
 
     private readonly Lock _lock = new();
     private readonly string _path;
     private readonly bool _asksClients;
     private readonly Log _log;
     private TlsContext _context;
-    private (long, long)[] _stamp;
+    private FileStamp[] _stamp;
 
     /// <summary>Reads the keys. Throws an <see cref="OperatorException"/> if they cannot be used.</summary>
     /// <param name="setting">Setting that names the folder, for messages.</param>
@@ -61,7 +64,7 @@ internal sealed class TlsFolder : ITlsContextSource
     {
         lock (_lock)
         {
-            (long, long)[] stamp = StampOf();
+            FileStamp[] stamp = StampOf();
             if (stamp.AsSpan().SequenceEqual(_stamp)) { return _context; }
             _stamp = stamp;
             if (TryRead(out string whyNot) is { } changed) { _context = changed; }
@@ -70,19 +73,20 @@ internal sealed class TlsFolder : ITlsContextSource
         }
     }
 
-    private (long, long)[] StampOf()
-    {
-        List<(long, long)> stamp = [];
-        foreach (string name in Names)
-        {
-            FileInfo file = new(Path.Combine(_path, name));
-            stamp.Add(file.Exists ? (file.LastWriteTimeUtc.Ticks, file.Length) : (0, -1));
-        }
-        return [.. stamp];
-    }
+    private FileStamp[] StampOf() => Array.ConvertAll(Names, name => FileStamp.Of(Path.Combine(_path, name)));
 
     private TlsContext? TryRead(out string whyNot)
     {
+        foreach (string name in Names)
+        {
+            // OpenSSL reads a file to its end.
+            string path = Path.Combine(_path, name);
+            if (Libc.stat(path, out FileStatus file) == 0 && (!file.IsRegularFile || file.SizeBytes > FileBytesMax))
+            {
+                whyNot = $"{path} must be a file of at most {FileBytesMax >> 20} MiB";
+                return null;
+            }
+        }
         string? authority = Find(Names[0]), certificate = Find(Names[1]);
         string? key = Find(Names[2]), secrets = Find(Names[3]);
         PskTable? psks = null;
@@ -105,6 +109,7 @@ internal sealed class TlsFolder : ITlsContextSource
             CertificatePath = certificate,
             KeyPath = key,
             AuthorityPath = _asksClients && certificate is not null ? authority : null,
+            RevokedPath = Find(Names[4]),
             Psks = psks,
         };
         return TlsContext.TryCreate(options, out whyNot);
@@ -114,7 +119,7 @@ internal sealed class TlsFolder : ITlsContextSource
     {
         try
         {
-            PskTable? table = PskTable.TryParse(File.ReadAllText(path), out whyNot);
+            PskTable? table = PskTable.TryParse(SmallFile.ReadText(path, FileBytesMax), out whyNot);
             whyNot = $"{path}: {whyNot}";
             return table;
         }

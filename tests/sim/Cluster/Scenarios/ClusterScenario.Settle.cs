@@ -12,6 +12,8 @@ namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 
 internal partial class ClusterScenario
 {
+    protected virtual int ReplicasAtEnd => (int)Draw.Replicas;
+
     private bool _stopped;
 
     /// <summary>Nothing is broken any more: every I/O must end, everything acknowledged must be readable, and the
@@ -149,7 +151,7 @@ internal partial class ClusterScenario
         if (found.Count != Draw.PgCount) { return $"{found.Count} of {Draw.PgCount} PGs found"; }
         foreach ((PgId pg, List<ReplicaContents> replicas) in found)
         {
-            if (replicas.Count < Draw.Replicas - without) { return $"pg {pg} has {replicas.Count} replicas"; }
+            if (replicas.Count < ReplicasAtEnd - without) { return $"pg {pg} has {replicas.Count} replicas"; }
             foreach (ReplicaContents replica in replicas)
             {
                 string difference = replica.Compare(replicas[0]);

@@ -46,7 +46,12 @@ internal class RebalanceScenario : ClusterScenario
     /// <summary>Its operator does something to OSDs.</summary>
     protected virtual bool ChangesOsds => true;
 
-    private int LeastIn => Math.Max(3, (int)Draw.Replicas);
+    protected virtual bool MayLoseDevices => Draw.Replicas > 1;
+
+    protected virtual int LeastIn => Math.Max(3, (int)Draw.Replicas);
+
+    /// <summary>Returns a command that the operator gives instead of changing an OSD; null = none.</summary>
+    protected virtual ControlRequest? NextCommand(ClusterMap map) => null;
 
     public override string Describe() => $"{base.Describe()};{_done}";
 
@@ -99,6 +104,11 @@ internal class RebalanceScenario : ClusterScenario
             await seat.Reactor.Delay(
                 prng.Between(100, 3000) * Units.NanosPerMilli * (World.TroubleSeconds > 0 ? 4 : 1));
             if (_workEnds || !_mon.IsMapReady || !ChangesOsds) { continue; }
+            if (NextCommand(_mon.Map) is { } command)
+            {
+                await SayAsync($"{command}", command);
+                continue;
+            }
             switch (prng.Below(6))
             {
                 case 0 when _spares.Count > 0: Add(); break;
@@ -106,7 +116,7 @@ internal class RebalanceScenario : ClusterScenario
                 case 1: await OutAsync(); break;
                 case 2: await InAsync(); break;
                 case 3: await ReweightAsync(); break;
-                case 4 when Draw.Replicas > 1 && KeepsItsWord && !HoldsAny(_swapped): await SwapAsync(seat); break;
+                case 4 when MayLoseDevices && KeepsItsWord && !HoldsAny(_swapped): await SwapAsync(seat); break;
                 case 5 when _removed == null && KeepsItsWord: await RemoveAsync(); break;
                 default: break;
             }

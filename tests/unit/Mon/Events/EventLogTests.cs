@@ -274,6 +274,7 @@ public sealed class EventLogTests
             one => Assert.EndsWith("(by root)", EventsCommand.LineOf(one), StringComparison.Ordinal));
         Assert.DoesNotContain(Secret[10..20], Encoding.Latin1.GetString(all.ToByteArray()), StringComparison.Ordinal);
 
+        Do(new() { ConfigSet = new() { Target = "nbd.vol/theirs", Name = "log.level", Value = "debug" } });
         As("eye", 2);
         Assert.Equal([("poll of osd was set to busy", ""), ("image vol/mine was made, with 1 GiB", "")],
             List(new() { After = _seen }).Events.Select(one => (one.Text, one.By)));

@@ -5,6 +5,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Kit;
 using Google.Protobuf;
@@ -193,6 +194,88 @@ public sealed class MonHostTests
         Assert.Equal(StatusPermission, Ask(5, MonAdd(5)).Status);
         Assert.Equal("10.0.0.5:7300", Ask(Token(), Join("late", 5)).HostJoinResult.MonAddress);
         Assert.Equal(StatusOk, Ask(5, MonAdd(5)).Status);
+    }
+
+    /// <summary>Lets the monitors that are joining vote, and those that are leaving go.</summary>
+    private void SettleMonitors()
+    {
+        MonChanges changes = new(_mon.Store);
+        MonList.Put(changes, _mon.Map.Cluster!, [.. _mon.Map.Cluster!.Mons
+            .Where(mon => mon.State is not MonRecordState.MonLeaving)
+            .Select(mon => mon with { State = MonRecordState.MonMember })]);
+        _mon.Apply(changes);
+        if (_mon.Commands.ExpireAsync(_mon.WallMillis).TakeResult() is { } ended) { _mon.Apply(ended); }
+    }
+
+    private void RemoveMonitor(uint id)
+    {
+        Assert.Equal(StatusOk, Ask(Admin, new() { MonRemove = new() { Id = id, Force = true } }).Status);
+        SettleMonitors();
+    }
+
+    [Fact]
+    public void The_right_to_a_monitor_ends_when_it_has_joined_or_three_others_have()
+    {
+        foreach (byte key in (byte[])[2, 3, 4]) { Assert.Equal(StatusOk, Ask(Token(), Join($"n{key}", key)).Status); }
+        uint second = Ask(2, MonAdd(2)).MonAddResult.Id;
+        SettleMonitors();
+        Assert.Equal(StatusOk, Ask(3, MonAdd(3)).Status);
+        SettleMonitors();
+        RemoveMonitor(second);
+        Assert.True(Ask(2, Join("n2", 2)).HostJoinResult.NoNewMonitor);
+        Assert.Equal(StatusPermission, Ask(2, MonAdd(2)).Status);
+        Assert.Equal(StatusPermission, Ask(4, MonAdd(4)).Status);
+        Assert.False(Ask(Token(), Join("n2", 2)).HostJoinResult.NoNewMonitor);
+        Assert.Equal(StatusOk, Ask(2, MonAdd(2)).Status);
+    }
+
+    [Fact]
+    public void Only_a_token_for_its_host_replaces_a_monitor_whose_store_is_lost()
+    {
+        foreach (byte key in (byte[])[2, 3]) { Assert.Equal(StatusOk, Ask(Token(), Join($"n{key}", key)).Status); }
+        ControlRequest add = MonAdd(2), withStore = Join("n2", 2);
+        withStore.HostJoin.MonStore = add.MonAdd.StoreUuid;
+        uint second = Ask(2, add).MonAddResult.Id;
+        Assert.Equal(StatusOk, Ask(3, MonAdd(3)).Status);
+        SettleMonitors();
+        Assert.True(Ask(Token(), Join("n2", 2)).HostJoinResult.NoNewMonitor);
+        Assert.True(Ask(Token("n2"), withStore).HostJoinResult.NoNewMonitor);
+        Assert.False(Ask(Token("n2"), Join("n2", 2)).HostJoinResult.NoNewMonitor);
+        SettleMonitors();
+        RemoveMonitor(second);
+        Assert.Equal(StatusOk, Ask(2, MonAdd(2)).Status);
+    }
+
+    [Fact]
+    public void The_right_of_a_host_alone_is_enough_for_a_restart()
+    {
+        Assert.Equal(StatusOk, Ask(Token(), Join("a", 2)).Status);
+        AuthRightsRequest narrow = new() { Name = "host.a", May = (ulong)AuthRight.Host };
+        Assert.Equal(StatusOk, Ask(Admin, new() { AuthRights = narrow }).Status);
+        TurnRequest turn = new() { Holder = UuidBytes.ToBytes(Guid.NewGuid()), Host = "a" };
+        Assert.All((ControlRequest[])[new() { Turn = turn }, new() { OkToStop = new() { Osds = { 0u } } },
+            new() { Health = new() }, new() { Status = new() }],
+            request => Assert.NotEqual(StatusPermission, Ask(2, request).Status));
+        ControlReply refused = Ask(2, new() { PoolRemove = new() { Name = "vol" } });
+        Assert.Contains("fastblock auth recover", refused.Text, StringComparison.Ordinal);
+        Assert.Equal(StatusPermission, Ask(2, new() { ImageCreate = new() { Pool = "vol", Name = "x" } }).Status);
+    }
+
+    [Fact]
+    public void New_hosts_get_the_token_for_metrics_that_the_administrator_has_now()
+    {
+        Assert.Equal(StatusOk, Ask(Token(), Join("a", 2)).Status);
+        HostTokenRequest token = new() { PublicKey = Key(50), MetricsToken = "another-token-for-metrics" };
+        Assert.Equal(StatusOk, Ask(Admin, new() { HostToken = token }).Status);
+        Assert.Equal(token.MetricsToken, Ask(50, Join("b", 3)).HostJoinResult.Settings.MetricsToken);
+    }
+
+    /// <summary>It has greeted a new monitor, which 'mon recover' has told about the keys only since.</summary>
+    [Fact]
+    public void An_osd_that_came_before_its_key_was_known_is_not_refused_for_good()
+    {
+        _mon.Asker = new Asker(PeerRole.Osd, 0, "", default, MonFixture.Device(0), false);
+        Assert.Equal(StatusAgain, _mon.Do(new() { OsdBoot = MonFixture.BootOf(0) }).Status);
     }
 
     [Fact]

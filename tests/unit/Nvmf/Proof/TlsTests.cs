@@ -36,17 +36,25 @@ public sealed class TlsTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_host_uses_its_volume_by_tls(bool isNew)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public void A_host_uses_its_volume_by_tls(bool isNew, bool isLegacy)
     {
-        HostController host = HostController.Connect(() => Connect(Key, isNew), Host, TargetBench.Nqn,
+        HostController host = HostController.Connect(() => Connect(Key, isNew, isLegacy), Host, TargetBench.Nqn,
             keepAliveMillis: 0);
         byte[] data = Bytes.Random(3, 1 << 18);
         _ = host.Queues[0].Run(NvmeCommand.Write(1, 5, 512), data).Ok();
         Assert.Equal(data, host.Queues[0].Run(NvmeCommand.Read(1, 5, 512)).Ok().Received);
         _bench.AssertAtRest();
     }
+
+    /// <summary>The mark is the one that the tests of libnvme expect for this key.</summary>
+    [Fact]
+    public void The_legacy_derivation_is_that_of_libnvme() =>
+        Assert.Equal("66GuqV08TsAGII39teWUfwQwizjv06Jy8jOcX3NAAzM=",
+            Read(Key).MarkOf("nqn.psk-test-host", "nqn.psk-test-subsys", isLegacy: true));
 
     [Fact]
     public void Another_key_ends_the_handshake()
@@ -81,12 +89,12 @@ public sealed class TlsTests
         _bench.AssertAtRest();
     }
 
-    private TlsWire Connect(string key, bool isNew)
+    private TlsWire Connect(string key, bool isNew, bool isLegacy = false)
     {
         TlsSecret secret = Read(key);
-        string mark = secret.MarkOf(Host.Nqn, TargetBench.Nqn), names = $"{Host.Nqn} {TargetBench.Nqn}";
+        string mark = secret.MarkOf(Host.Nqn, TargetBench.Nqn, isLegacy), names = $"{Host.Nqn} {TargetBench.Nqn}";
         string identity = isNew ? $"NVMe1R01 {names} {mark}" : $"NVMe0R01 {names}";
-        return _bench.ConnectByTls(identity, secret.KeyOf(Host.Nqn, isNew ? $"01 {mark}" : identity));
+        return _bench.ConnectByTls(identity, secret.KeyOf(Host.Nqn, isNew ? $"01 {mark}" : identity, isLegacy));
     }
 
     private static TlsSecret Read(string key)

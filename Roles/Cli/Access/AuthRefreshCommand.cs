@@ -1,0 +1,76 @@
+using System;
+using System.Collections.Generic;
+using System.CommandLine;
+using System.IO;
+using Fastblock.Native.Linux;
+using Fastblock.Roles.Shared.Access.KeyFiles;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
+
+namespace Fastblock.Roles.Cli.Access;
+
+/// <summary><c>fastblock auth refresh</c>: writes the cluster's present monitors and authority into key files. The keys
+/// themselves stay.</summary>
+internal static class AuthRefreshCommand
+{
+    public static Command Create()
+    {
+        Argument<string[]> files = new("FILE") { Description = "Key files.", Arity = ArgumentArity.OneOrMore };
+        ManualCommand refresh = new("refresh",
+            "Write the present monitors into key files, and the cluster's authority if all monitors were lost.",
+            "fastblock auth refresh /srv/safe/*.key", "fastblock auth refresh vm1.key --key vm1.key --mon 10.0.0.4");
+        refresh.Arguments.Add(files);
+        return refresh.Does(parsed => ClusterSession.Run(parsed, async session =>
+        {
+            ClusterInfo cluster = (await session.MapAsync()).Cluster!;
+            List<(string Path, KeyFile Key)> keys = [];
+            foreach (string path in parsed.GetRequiredValue(files))
+            {
+                KeyFile key = KeyReader.Read(path, out _);
+                keys.Add(key.Cluster == cluster.Uuid ? (path, key) : throw new OperatorException(ExitCode.WrongState,
+                    $"auth refresh: {path} is for cluster {key.Cluster}, not for {cluster.Uuid}: no file is changed"));
+            }
+            // Only monitors that have proved who they are may name the authority.
+            bool isProved = session.Keys.Key is not null && !cluster.Authority.IsNone;
+            List<string> mons = MonsFile.MembersOf(cluster);
+            foreach ((string path, KeyFile key) in keys)
+            {
+                Rewrite(path, key with { Mons = mons, Authority = isProved ? cluster.Authority : key.Authority });
+            }
+            CommandOutput.Print(session.Json, json =>
+            {
+                json.WriteStartObject();
+                json.WriteStartArray("mons");
+                mons.ForEach(json.WriteStringValue);
+                json.WriteEndArray();
+                json.WriteEndObject();
+            }, output => keys.ForEach(one => output.WriteLine($"{one.Path} names {string.Join(", ", mons)}")));
+            return ExitCode.Ok;
+        }));
+    }
+
+    /// <summary>Replaces the file behind a name, with its owner and mode.</summary>
+    private static void Rewrite(string name, KeyFile key)
+    {
+        string path = new FileInfo(name).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? name;
+        string draft = $"{path}.{Environment.ProcessId}";
+        if (Libc.stat(path, out FileStatus old) != 0 || !old.IsRegularFile)
+        {
+            throw new OperatorException(ExitCode.Usage, $"auth refresh: {name} is no file that can be replaced");
+        }
+        try
+        {
+            DurableFile.WriteDraft(draft, System.Text.Encoding.UTF8.GetBytes(KeyText.ToPem(key)),
+                File.GetUnixFileMode(path));
+            if (Libc.lchown(draft, old.Owner, old.Group) != 0)
+            {
+                throw OperatorException.FromErrno(Libc.LastErrno, $"auth refresh: {name} cannot keep its owner");
+            }
+            DurableFile.Rename(draft, path);
+        }
+        finally { _ = Libc.unlink(draft); }
+    }
+}

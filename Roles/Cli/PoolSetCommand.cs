@@ -1,0 +1,71 @@
+using System.CommandLine;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli;
+
+/// <summary><c>fastblock pool set</c>: changes the replicas, the failure domain or the device class of a pool.
+/// </summary>
+internal static class PoolSetCommand
+{
+    public static Command Create()
+    {
+        Argument<string> name = new("POOL") { Description = "Name of the pool." };
+        Option<uint?> replicas = new("--replicas") { Description = "Copies of everything: 1, 3 or 5.", HelpName = "N" };
+        Option<string?> domain = new("--failure-domain")
+        {
+            Description = "What may fail as a whole: rack, host or osd.",
+            HelpName = "rack|host|osd",
+        };
+        Option<string?> deviceClass = PoolCommand.NewClassOption();
+        Option<bool> lessSafety = new("--allow-less-safety")
+        {
+            Description = "Confirm fewer replicas, or a narrower failure domain.",
+        };
+        Option<bool> check = new("--check") { Description = "Only show how much would be copied." };
+        ManualCommand set = new("set", "Change a pool while it is in use. Its data move as needed.",
+            "fastblock pool set vol --replicas 3 --failure-domain host", "fastblock pool set vol --class nvme --check");
+        set.Arguments.Add(name);
+        foreach (Option option in (Option[])[replicas, domain, deviceClass, lessSafety, check])
+        {
+            set.Options.Add(option);
+        }
+        return set.Does(parsed =>
+        {
+            PoolSetRequest request = new()
+            {
+                Name = ImageSpec.ParseName(parsed.GetRequiredValue(name), "pool"),
+                Replicas = parsed.GetValue(replicas) is { } count ? PoolCommand.CheckReplicas(count) : 0,
+                SetDomain = parsed.GetValue(domain) is not null,
+                FailureDomain = PoolCommand.ParseDomain(parsed.GetValue(domain)),
+                SetClass = parsed.GetValue(deviceClass) is not null,
+                DeviceClass = PoolCommand.ParseClass(parsed.GetValue(deviceClass)),
+                AllowLessSafety = parsed.GetValue(lessSafety),
+                CheckOnly = parsed.GetValue(check),
+            };
+            if (request is { Replicas: 0, SetDomain: false, SetClass: false })
+            {
+                throw new OperatorException(ExitCode.Usage, "pool set: give --replicas, --failure-domain or --class");
+            }
+            return ClusterSession.Run(parsed, async session =>
+            {
+                long bytes = (await session.AskAsync(new ControlRequest { PoolSet = request },
+                    $"pool '{request.Name}' was not changed")).PoolSetResult.CopyBytes;
+                CommandOutput.Print(session.Json, json =>
+                {
+                    json.WriteStartObject();
+                    json.WriteString("name", request.Name);
+                    json.WriteBoolean("done", !request.CheckOnly);
+                    json.WriteNumber("copy_bytes", bytes);
+                    json.WriteEndObject();
+                }, output => output.WriteLine(request.CheckOnly
+                    ? $"{SizeText.Format(bytes)} would be copied; nothing was changed"
+                    : $"pool '{request.Name}' is set; {SizeText.Format(bytes)} will be copied, as 'fastblock status' "
+                        + "shows"));
+                return ExitCode.Ok;
+            });
+        });
+    }
+}

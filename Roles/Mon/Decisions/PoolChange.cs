@@ -1,0 +1,99 @@
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Planner;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides 'pool set'. Only the pool's record changes: the planner then moves its PGs like any others.
+/// </summary>
+internal sealed class PoolChange(MonFacts facts, PgGoals goals)
+{
+    private ClusterMap Map => facts.Map;
+
+    public async ReactorTask<MonVerdict> SetAsync(PoolSetRequest request)
+    {
+        if (!Map.TryGetPool(request.Name, out PoolInfo? old)) { return NoSuchPool(request.Name); }
+        if (request.SetDomain && !PoolInfo.IsValid(request.FailureDomain))
+        {
+            return Invalid("the failure domain must be osd, host or rack");
+        }
+        PoolInfo pool = old with
+        {
+            Replicas = request.Replicas == 0 ? old.Replicas : (int)uint.Min(request.Replicas, 1000),
+            FailureDomain = request.SetDomain ? (FailureDomain)request.FailureDomain : old.FailureDomain,
+            DeviceClass = request.SetClass ? request.DeviceClass : old.DeviceClass,
+        };
+        if (pool == old) { return Answer(new ControlReply { PoolSetResult = new PoolSetResult() }); }
+        if (PoolCommands.WhyNot(facts, pool) is { } refusal) { return refusal; }
+        if (!request.AllowLessSafety && LessSafety(old, pool) is { } loss)
+        {
+            return Refuse(ControlStatus.StatusWrongState, $"{loss}: confirm that with --allow-less-safety");
+        }
+        if (pool.Replicas < old.Replicas && !facts.MonsKnowClasses)
+        {
+            return Refuse(ControlStatus.StatusWrongState,
+                "a monitor of an older version could keep a damaged replica: upgrade and start all monitors first");
+        }
+        if (!new RoomForecast(facts).IsPossible)
+        {
+            return Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their room yet");
+        }
+        (long bytes, OsdId? cramped) = await WeighAsync(pool);
+        if (cramped is { } osd)
+        {
+            return Refuse(ControlStatus.StatusWrongState, $"{SizeText.Format(bytes)} would be copied, and "
+                + $"osd.{osd.Value} would be nearly full before: add OSDs, or remove images");
+        }
+        int least = old.GrowsFrom > 0 ? old.GrowsFrom : old.Replicas;
+        MonChanges changes = new(facts.Store);
+        if (!request.CheckOnly) { changes.Put(pool with { GrowsFrom = least < pool.Replicas ? least : 0 }); }
+        return Do(changes, new ControlReply { PoolSetResult = new PoolSetResult { CopyBytes = bytes } });
+    }
+
+    private static string? LessSafety(PoolInfo old, PoolInfo now) =>
+        now.Replicas < old.Replicas ? $"pool {old.Name} would lose {old.Replicas - now.Replicas} of its replicas"
+        : now.Replicas > 1 && Width(now.FailureDomain) < Width(old.FailureDomain)
+            ? $"all replicas of a PG could lie in one {(old.FailureDomain is FailureDomain.Rack ? "rack" : "host")}"
+        : null;
+
+    private static int Width(FailureDomain domain) =>
+        domain is FailureDomain.Rack ? 2 : domain is FailureDomain.Host ? 1 : 0;
+
+    /// <summary>Tries the placement that the changed pool would get.</summary>
+    /// <returns>The bytes to copy, and an OSD that lacks the room for its part.</returns>
+    private async ReactorTask<(long Bytes, OsdId? Cramped)> WeighAsync(PoolInfo pool)
+    {
+        PoolPlan plan = await goals.PlanPoolAsync(pool);
+        CopyRoom room = await CopyRoom.CountAsync(facts);
+        List<(PgInfo Pg, PgMember Member)> newcomers = [];
+        foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (plan.MoveOf(pg.Id.Number) is not { } goal) { continue; }
+            foreach (PgMember member in pg.Members)
+            {
+                if (!PgMembership.Contains(goal, member)) { room.Book(pg, member.Osd, -facts.BytesOf(pg)); }
+            }
+            foreach (PgMember member in goal)
+            {
+                if (!pg.IsTarget(member)) { newcomers.Add((pg, member)); }
+            }
+        }
+        (long bytes, OsdId? cramped) = (0, null);
+        foreach ((PgInfo pg, PgMember member) in newcomers)
+        {
+            if (facts.Steps.IsDue(room.TakeWork())) { await facts.Steps.RestAsync(); }
+            if (room.Lacks(pg, member, [])) { cramped ??= member.Osd; }
+            room.Book(pg, member.Osd, facts.BytesOf(pg));
+            bytes = Units.SaturatingAdd(bytes, facts.BytesOf(pg));
+        }
+        return (bytes, cramped);
+    }
+}

@@ -1,0 +1,56 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Roles.Mon.Planner;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.Reports;
+
+/// <summary>Finds what a cluster that has grown could do more safely than it was set up to.</summary>
+internal static class SafetyNotes
+{
+    private const int Usual = 3;
+
+    /// <summary>Returns the details of <see cref="HealthCode.PoolCouldBeSafer"/>, each with its command.</summary>
+    public static List<string> OfPools(ClusterMap map)
+    {
+        List<string> notes = [];
+        Dictionary<(string Class, FailureDomain Domain), int> counted = []; // looked up only
+        foreach (PoolInfo pool in map.Pools)
+        {
+            int replicas = Math.Max(Usual, pool.Replicas);
+            string more = pool.Replicas < Usual ? $" --replicas {Usual}" : "";
+            string wider = pool.FailureDomain is FailureDomain.Osd ? " --failure-domain host" : "";
+            if (more + wider != "" && Count(pool, FailureDomain.Host) >= replicas)
+            {
+                bool lacksRacks = pool.FailureDomain is FailureDomain.Rack && Count(pool, FailureDomain.Rack) < Usual;
+                wider = lacksRacks ? " --failure-domain host --allow-less-safety" : wider;
+                notes.Add($"pool {pool.Name} does not survive the loss of a host: fastblock pool set {pool.Name}{more}"
+                    + wider);
+            }
+            else if (pool.FailureDomain is FailureDomain.Host && Count(pool, FailureDomain.Rack) >= replicas)
+            {
+                notes.Add($"pool {pool.Name} may not survive the loss of a rack: fastblock pool set {pool.Name} "
+                    + "--failure-domain rack");
+            }
+        }
+        return notes;
+
+        int Count(PoolInfo pool, FailureDomain domain) =>
+            counted.TryGetValue((pool.DeviceClass, domain), out int count) ? count
+            : counted[(pool.DeviceClass, domain)] =
+                PlannerInput.CountDomains(PlannerInput.PlaceableOsds(map, pool with { FailureDomain = domain }));
+    }
+
+    /// <summary>Returns the details of <see cref="HealthCode.MonCouldBeSafer"/>. Two monitors have a code of their
+    /// own.</summary>
+    public static List<string> OfMonitors(ClusterMap map)
+    {
+        if (map.Cluster!.Mons is not [MonInfo only]) { return []; }
+        SortedSet<string> machines = new(StringComparer.Ordinal);
+        foreach (OsdInfo osd in map.Osds)
+        {
+            if (PlannerInput.IsPlaceable(osd)) { _ = machines.Add(osd.PublicAddress?.Address.ToString() ?? ""); }
+        }
+        return machines.Count < Usual ? [] : [$"mon.{only.Id.Value} at {only.Address}"];
+    }
+}

@@ -1,0 +1,119 @@
+using System;
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Net.Transport.Tls;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Tls.Keys;
+using Fastblock.Tests.Unit.Kit;
+using Fastblock.Tests.Unit.Nbd;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.Tls;
+
+/// <summary>Goal: a server admits exactly the clients that its files name now, however people keep these.</summary>
+public sealed class TlsKeyFileTests : IDisposable, ILogOutput, IPskSource
+{
+    private readonly TlsFiles _files = new();
+    private PskSecret? _secret;
+
+    public void Dispose() => _files.Dispose();
+
+    void ILogOutput.Write(string line)
+    {
+    }
+
+    PskSecret? IPskSource.Find(string identity) => _secret;
+
+    [Fact]
+    public void Secrets_behind_links_are_read_again()
+    {
+        foreach (string version in (string[])["1", "2"])
+        {
+            _ = Directory.CreateDirectory(_files.At($"..{version}"));
+            string file = _files.At($"..{version}/keys.psk");
+            File.WriteAllText(file, $"vm{version}:{Convert.ToHexStringLower(TlsFiles.Psk)}\n");
+            File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch);
+        }
+        File.Delete(_files.At("keys.psk"));
+        _ = File.CreateSymbolicLink(_files.At("..data"), "..1");
+        _ = File.CreateSymbolicLink(_files.At("keys.psk"), "..data/keys.psk");
+        TlsFolder keys = Open();
+        Assert.Equal("vm1", Meet(keys.Take(), null, ("vm1", TlsFiles.Psk)));
+        File.Delete(_files.At("..data"));
+        _ = File.CreateSymbolicLink(_files.At("..data"), "..2");
+        Assert.StartsWith("refused", Meet(keys.Take(), null, ("vm1", TlsFiles.Psk)), StringComparison.Ordinal);
+        Assert.Equal("vm2", Meet(keys.Take(), null, ("vm2", TlsFiles.Psk)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_revoked_certificate_is_refused_and_no_other(bool isOutdated)
+    {
+        TlsFolder keys = Open();
+        Assert.Equal("vm1", Meet(keys.Take(), _files));
+        _files.RevokeClient(isOutdated);
+        Assert.Equal("refused: the certificate of 'vm1' is not accepted: certificate revoked",
+            Meet(keys.Take(), _files));
+        _files.Make("client", "vm3", 30);
+        Assert.Equal("vm3", Meet(keys.Take(), _files));
+    }
+
+    [Fact]
+    public void A_refusal_names_client_and_reason()
+    {
+        using TlsFiles other = new("stranger\u001b");
+        Assert.Equal("refused: the certificate of 'stranger?' is not accepted: unable to get local issuer certificate",
+            Meet(Open().Take(), other));
+    }
+
+    [Theory]
+    [InlineData("ca-crl.pem")]
+    [InlineData("ca-cert.pem")]
+    [InlineData("keys.psk")]
+    public void A_file_without_an_end_is_refused(string name)
+    {
+        File.Delete(_files.At(name));
+        _ = File.CreateSymbolicLink(_files.At(name), "/dev/zero");
+        Assert.Contains(name, Assert.Throws<OperatorException>(Open).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(32, 1, true)]
+    [InlineData(32, 2, true)]
+    [InlineData(32, 3, false)]
+    [InlineData(48, 1, true)]
+    [InlineData(48, 2, true)]
+    [InlineData(48, 3, false)]
+    public void Either_key_of_a_name_gets_its_cipher(int bytes, byte shown, bool isAdmitted)
+    {
+        _secret = new PskSecret(KeyOf(1), IsForSha384: bytes == 48) { OtherKey = KeyOf(2) };
+        TlsContext server = TlsContext.TryCreate(new TlsServerOptions { Psks = this, OnlyTls13 = true }, out _)!;
+        Assert.Equal(isAdmitted, Meet(server, null, ("host", KeyOf(shown))) == "host");
+
+        byte[] KeyOf(byte first) => [first, .. new byte[bytes - 1]];
+    }
+
+    private TlsFolder Open() =>
+        new(_files.Folder, "nbd.tls_dir", asksClients: true, new Log("nbd", new ManualClock(), this));
+
+    /// <summary>Makes a handshake, whose bytes reach the server in small parts.</summary>
+    /// <returns>The name that the client has proved, or "refused: " and the reason.</returns>
+    private static string Meet(TlsContext context, TlsFiles? certificate, (string, byte[])? psk = null)
+    {
+        FakeStream wire = new(null!); // never pumped
+        using TlsSession server = context.Accept();
+        using TlsPeer client = new(wire, certificate, psk);
+        TlsStep step = TlsStep.NeedsInput;
+        while (step == TlsStep.NeedsInput)
+        {
+            byte[] part = wire.TakeTyped(50);
+            Assert.NotEmpty(part);
+            step = server.Handshake(part, out _);
+            wire.Sent.AddRange(server.Output.ToArray());
+            server.ClearOutput();
+            client.Receive();
+        }
+        return step == TlsStep.Done ? server.PeerName : $"refused: {server.Failure}";
+    }
+}
