@@ -28,11 +28,13 @@ CODES = {"OSD_HUNG", "OSD_SLOW", "OSD_LAGGING", "OSD_FLAPPING", "OSD_SHUNNED", "
 
 
 class Lab(Cluster):
-    """Each OSD is a host of its own. With slow disks, their files are seen through slowfs.py."""
+    """Each OSD is a host of its own. With slow disks, its file is seen through slowfs.py.
+
+    Each disk has a process of its own: in a shared one the requests of the sound disks wait for those of the slow."""
 
     def __init__(self, slow_disks: bool, network: bool = True) -> None:
         self.slow_disks = slow_disks
-        self.slowfs: subprocess.Popen[bytes] | None = None
+        self.slowfs: dict[str, subprocess.Popen[bytes]] = {}  # by mount point
         self.is_over = threading.Event()
         self.harms: list[threading.Thread] = []
         super().__init__(mons=1, osds=3, size="2G", extra=["nbd", "nvmf"], network=network)
@@ -44,11 +46,11 @@ class Lab(Cluster):
         device = self.path(name + ".img")
         self.cli("osd", "mkfs", "--device", device, "--size", size, "--host", name.replace("osd.", "host"))
         if self.slow_disks:
-            if self.slowfs is None:
-                os.mkdir(self.path("slow"))
-                self.slowfs = subprocess.Popen([sys.executable, f"{HERE}/slowfs.py", self.folder, self.path("slow")])
-            device = self.path(f"slow/{name}.img")
-            self.until(lambda: os.path.exists(device), "the slow disks")
+            mount = self.path(name + ".slow")
+            os.mkdir(mount)
+            self.slowfs[mount] = subprocess.Popen([sys.executable, f"{HERE}/slowfs.py", self.folder, mount])
+            device = f"{mount}/{name}.img"
+            self.until(lambda: os.path.exists(device), "the slow disk")
         self.start(name, "osd", "--device", device, "--public-address", f"{self.address(name)}:0")
 
     def delay(self, millis: int, osds: tuple[str, ...] = (VICTIM,)) -> None:
@@ -92,10 +94,10 @@ class Lab(Cluster):
         for name in self.osds:
             if name in self.processes and self.processes[name].poll() is None:
                 self.kill(name)
-        if self.slowfs:
-            subprocess.run(["umount", "--lazy", self.path("slow")], check=False)
-            self.slowfs.kill()
-            self.slowfs.wait()
+        for mount, process in self.slowfs.items():
+            subprocess.run(["umount", "--lazy", mount], check=False)
+            process.kill()
+            process.wait()
         super().close(keep)
 
 
