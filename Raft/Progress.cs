@@ -7,14 +7,18 @@ namespace Fastblock.Raft;
 internal sealed class Progress
 {
     private readonly RingQueue<(LogIndex Last, int Bytes)> _inflight;
-    private readonly int _windowEntries;
+    private readonly int _maxWindowEntries;
     private readonly int _windowBytes;
+
+    /// <summary>Entries that may be in flight. A member without room drops whatever is on its way. So the window then
+    /// begins again at one, and grows by each entry that is acknowledged, like TCP's slow start.</summary>
+    private int _windowEntries;
 
     public Progress(NodeId id, bool isVoter, RaftConfig config)
     {
         Id = id;
         IsVoter = isVoter;
-        _windowEntries = config.WindowEntries;
+        _windowEntries = _maxWindowEntries = config.WindowEntries;
         _windowBytes = config.WindowBytes;
         _inflight = new(8, RaftLimits.MaxInflightMessages);
     }
@@ -79,6 +83,9 @@ internal sealed class Progress
     /// <summary>True if the member reported that it has no room. It is tried again at <see cref="RetryAt"/>.</summary>
     public bool HasNoRoom { get; private set; }
 
+    /// <summary>Time at which the member last reported that it has no room, or long.MinValue.</summary>
+    public long RefusedAt { get; private set; }
+
     /// <summary>True if the member reported that its state is incomplete. It can neither
     /// lead nor be fed from the log.</summary>
     public bool NeedsState { get; set; }
@@ -116,10 +123,12 @@ internal sealed class Progress
         ProbeOut = false;
         RetryAt = now;
         HasNoRoom = false;
+        RefusedAt = long.MinValue;
         NeedsState = false;
         AgreesAtMost = default;
         SnapshotAskedAt = long.MinValue;
         StateTransferTurnAt = long.MinValue;
+        _windowEntries = _maxWindowEntries;
         ClearInflight();
     }
 
@@ -181,6 +190,7 @@ internal sealed class Progress
         bool moved = match > Match;
         if (moved)
         {
+            _windowEntries += (int)ulong.Min(match - Match, (ulong)(_maxWindowEntries - _windowEntries));
             Match = match;
             LastAdvance = now;
             MovedAt = now;
@@ -211,7 +221,9 @@ internal sealed class Progress
     public void OnNoRoom(long now, long retryNanos)
     {
         BecomeProbe(Match.Next, now);
+        _windowEntries = 1;
         HasNoRoom = true;
+        RefusedAt = now;
         ProbeOut = true;
         RetryAt = now + retryNanos;
     }

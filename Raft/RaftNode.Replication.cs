@@ -572,7 +572,10 @@ internal sealed partial class RaftNode
         bool silent = !covered && peer.LastSent <= now - _config.HeartbeatNanos;
         bool retry = peer.State == ProgressState.Probe && peer.RetryAt <= now;
         peer.NeedsRound |= behind || silent || retry || !_reads.IsEmpty;
-        effects.SendDue |= peer.NeedsRound;
+        // The host may have held entries back, and no answer is under way that would bring them up again.
+        bool isHeldBack = peer.State == ProgressState.Replicate && peer.InflightMessages == 0
+            && peer.Next <= _log.LastIndex;
+        effects.SendDue |= peer.NeedsRound || isHeldBack;
         return !covered || behind || peer.InflightMessages > 0 || peer.State != ProgressState.Replicate;
     }
 }

@@ -13,6 +13,11 @@ internal sealed partial class RaftGroup
     /// <summary>Bytes counted for an entry beside its payload.</summary>
     private const int EntryOverheadBytes = 64;
 
+    /// <summary>Time for which a slow peer gets no entries after it has refused one. Clients do not wait for its log,
+    /// so that log stays full. Every group would read its next entries back and send them in vain, many times a
+    /// second.</summary>
+    private const long SlowPeerPauseNanos = 500 * Units.NanosPerMilli;
+
     private bool _sendDue;
 
     internal bool IsBlockedOn(PeerLink link)
@@ -67,6 +72,12 @@ internal sealed partial class RaftGroup
         PeerLink link = peer.Link;
         long now = _host.Reactor.NowNanos;
         peer.IsBlocked = false;
+        bool isPaused = link.Condition.IsSlow && _node.Peers[at].RefusedAt > now - SlowPeerPauseNanos;
+        if (isPaused)
+        {
+            Reached.Mark("replication: slow peer without room gets a pause");
+            ReturnReader(peer);
+        }
         while (_node.TryPrepareAppend(at, now, out RaftMessage message))
         {
             // Followers serve reads, too. A read on this leader must never miss what a follower has already shown.
@@ -74,8 +85,8 @@ internal sealed partial class RaftGroup
             {
                 message.Commit = LogIndex.Min(message.Commit, _applied);
             }
-            bool hasRoom = link.HasRoom();
-            peer.IsBlocked = !hasRoom;
+            bool hasRoom = !isPaused && link.HasRoom();
+            peer.IsBlocked = !isPaused && !hasRoom;
             if (!hasRoom && !_node.Peers[at].NeedsRound) { return; }
             if (!link.Writer.TryBegin(Id, Config.Incarnation, in message))
             {

@@ -39,6 +39,7 @@ internal static class CoverageMarks
         "replication: read served by a follower",
         "replication: read under the lease",
         "replication: reads on a follower given up",
+        "replication: slow peer without room gets a pause",
         "log: a known gap met again",
         "log: damaged batch restored from a later one",
         "log: entry copied by the cleaner",

@@ -52,6 +52,11 @@ internal sealed class RaftPeer
     /// <summary>Refuses appends.</summary>
     public bool IsFull { get; set; }
 
+    /// <summary>Length of the log at which entries are refused.</summary>
+    public int LogLimit { get; set; } = int.MaxValue;
+
+    public int EntriesReceived { get; private set; }
+
     public List<ReadOutcome> Reads { get; } = [];
     public List<NodeId> StateTransfers { get; } = [];
     public int PendingWrites => _writes.Count;
@@ -116,6 +121,7 @@ internal sealed class RaftPeer
     public void Receive(RaftLetter letter)
     {
         if (!IsUp) { return; }
+        EntriesReceived += letter.Entries.Length;
         Span<EntryMeta> metas = stackalloc EntryMeta[letter.Entries.Length];
         for (int i = 0; i < metas.Length; i++)
         {
@@ -130,7 +136,7 @@ internal sealed class RaftPeer
             int first = (int)(_effects.AppendFrom - letter.Message.Index) - 1;
             for (int i = first; i < letter.Entries.Length; i++)
             {
-                if (IsFull)
+                if (IsFull || Log.Count >= LogLimit)
                 {
                     Node.OnAppendRefused(letter.Message.Index + (ulong)i + 1, Now, _effects);
                     break;
