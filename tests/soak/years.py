@@ -241,6 +241,7 @@ class Years:
         heir, *others = self.hosts[4:]
         self.admin(f"{manual('monitors', 'mon backup')} {heir.path('monitors.backup')}")
         self.admin("image create vol/later --size 1M")
+        self.admin("auth add deputy --may admin")
         heir.ok(f"join {heir.disks('later')} --yes")
         time.sleep(12)  # OSDs store the map
         heir.lose_monitor()
@@ -250,7 +251,7 @@ class Years:
         heir.ok(manual("recover", "mon restore monitors.backup"))
         heir.run("restart")  # fails: the store is old
         preview = self.admin(manual("recover", "mon recover --force --check"))
-        require("vol/later" in preview, preview)
+        require("vol/later" in preview and "ADMINISTRATOR deputy" in preview, preview)
         self.admin(manual("recover", "mon recover --force"))
         self.admin("image info vol/later")
         heir.ok("join --disks none --yes")

@@ -65,9 +65,30 @@ public sealed class PackageTests
         string scripts = Shell.Run("rpm", [.. query, "--scripts"]).Ok().Output;
         Assert.Contains("systemd-sysusers", scripts, StringComparison.Ordinal);
         Assert.DoesNotMatch("systemctl.*start", scripts);
+        Assert.Matches(@"(?s)triggerun .* fastblock < 0\.3~.*User=fastblock.*00-former-user\.conf",
+            Shell.Run("rpm", [.. query, "--triggers"]).Ok().Output);
         Assert.Matches(@"GLIBC_2\.\d+", Shell.Run("rpm", [.. query, "--requires"]).Ok().Output);
         Assert.Contains("COPY fastblock_7.8.9~rc1_", File.ReadAllText(PackageFiles.PathOf("Containerfile")),
             StringComparison.Ordinal);
+    }
+
+    [NeedsTheory("dpkg", "dpkg-deb", "systemd-sysusers", "readelf")]
+    [InlineData("", false)]
+    [InlineData("0.2.0", true)]
+    [InlineData("0.3.0~rc1", false)]
+    [InlineData("0.3.0", false)]
+    public void Front_ends_keep_their_user_after_an_upgrade_from_before_they_had_their_own(string former, bool keeps)
+    {
+        string root = TestPackages.NewFolder(), scripts = TestPackages.NewFolder();
+        _ = Shell.Run("dpkg-deb", "--control", PackageFiles.PathOf(PackageFiles.DebName), scripts).Ok();
+        _ = Shell.Run("cp", "-a", PackageFiles.Installed("/."), root).Ok();
+        _ = Shell.Run("env", $"DPKG_ROOT={root}", $"{scripts}/postinst", "configure", former).Ok();
+        string[] dropIns = [.. ((string[])["vhost", "nvmf"])
+            .Select(role => $"{root}/etc/systemd/system/fastblock-{role}.service.d/00-former-user.conf")];
+        Assert.All(dropIns, path => Assert.Equal(keeps ? "[Service]\nUser=fastblock\n" : null,
+            File.Exists(path) ? File.ReadAllText(path) : null));
+        _ = Shell.Run("env", $"DPKG_ROOT={root}", $"{scripts}/postrm", "purge").Ok();
+        Assert.DoesNotContain(dropIns, File.Exists);
     }
 
     [NeedsTheory("readelf")]
