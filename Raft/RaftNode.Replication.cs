@@ -537,6 +537,22 @@ internal sealed partial class RaftNode
     public bool IsPeerAlive(int peerIndex, long now) =>
         _role == RaftRole.Leader && StampOf(_peers[peerIndex]) > now - _electionTimeout;
 
+    /// <summary>True if the other members are a majority that is alive and has all that is committed. New entries are
+    /// then committed without this peer.</summary>
+    public bool CanCommitWithout(int peerIndex, long now)
+    {
+        ReadOnlySpan<NodeId> all = _members.All;
+        Span<long> values = stackalloc long[all.Length];
+        int at = 0;
+        for (int i = 0; i < all.Length; i++)
+        {
+            bool isSelf = all[i] == _self;
+            values[i] = isSelf || (at != peerIndex && _peers[at].Match >= _commit && IsPeerAlive(at, now)) ? 1 : 0;
+            at += isSelf ? 0 : 1;
+        }
+        return Quorum.Of(_members, values) == 1;
+    }
+
     private void OnLeaderTimer(long now, Effects effects)
     {
         long quorum = Math.Max(QuorumStamp(), _leaderSince);
@@ -576,6 +592,6 @@ internal sealed partial class RaftNode
         bool isHeldBack = peer.State == ProgressState.Replicate && peer.InflightMessages == 0
             && peer.Next <= _log.LastIndex;
         effects.SendDue |= peer.NeedsRound || isHeldBack;
-        return !covered || behind || peer.InflightMessages > 0 || peer.State != ProgressState.Replicate;
+        return !covered || behind || isHeldBack || peer.InflightMessages > 0 || peer.State != ProgressState.Replicate;
     }
 }

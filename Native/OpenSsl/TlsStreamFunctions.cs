@@ -18,6 +18,7 @@ internal sealed unsafe class TlsStreamFunctions(SharedLibrary crypto, SharedLibr
     public const int X509_V_ERR_UNABLE_TO_GET_CRL = 3;
     public const int X509_V_ERR_CRL_NOT_YET_VALID = 11;
     public const int X509_V_ERR_CRL_HAS_EXPIRED = 12;
+    public const int X509_V_ERR_KEYUSAGE_NO_CRL_SIGN = 35;
     public const ulong SSL_OP_CIPHER_SERVER_PREFERENCE = 1UL << 22;
 
     // ---- a BIO of one's own ----

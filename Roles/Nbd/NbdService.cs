@@ -83,8 +83,14 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
         // after the metrics thread has started: a thread inherits the core of the thread that creates it
         if (NbdCores.FirstOf(_options.CoreMask) is int core) { _ = CoreSet.PinThisThread(core); }
         using EndSignals signals = new(OnSignal);
-        if (!await wait.RunAsync(_ended)) { return ExitCode.Ok; }
+        // Before the wait, which may report the server as started: clients that follow it must find the socket.
         StreamAddress[] bound = await ListenAsync(server);
+        if (!await wait.RunAsync(_ended))
+        {
+            await server.QuiesceAsync();
+            await server.EndAsync();
+            return ExitCode.Ok;
+        }
         _image = image;
         OpenAsync(image).Start();
         ImageOpenResult opened = await _opened;

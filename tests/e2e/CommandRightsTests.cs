@@ -176,6 +176,9 @@ public sealed class CommandRightsTests
             }
             Assert.True(wrong.Count == 0, string.Join("\n", wrong));
             FollowAdvice(config, keys, folder.FullName);
+            string[] versions = ["versions", "--json", "--config", config, "--key"];
+            Assert.Matches("key_name\": ?\"[a-z]", Shell.Fastblock([.. versions, keys["admin"]]).Ok().Output);
+            Assert.DoesNotMatch("key_name\": ?\"[a-z]", Shell.Fastblock([.. versions, keys["see"]]).Ok().Output);
         }
         finally
         {

@@ -72,7 +72,19 @@ public sealed class VhostGuestTests
     /// <summary>The BIOS has a driver of its own, which polls its ring and asks for no interrupts. The memory
     /// of this machine is a file.</summary>
     [Needs("qemu-system-x86_64", "nbdcopy")]
-    public async Task A_machine_starts_from_its_disk()
+    public Task A_machine_starts_from_its_disk() => BootAsync("memory-backend-file,mem-path=/dev/shm");
+
+    [Needs("qemu-system-x86_64", "nbdcopy")]
+    public async Task A_machine_with_huge_pages_starts_from_its_disk()
+    {
+        // 32 free pages of 2 MiB, and their file system.
+        Shell.RunOrSkip("sh", "-c", "[ $(cat /sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages) -ge 32 ] "
+            + "&& mountpoint /dev/hugepages && [ -w /dev/hugepages ] || ! echo no huge pages are reserved >&2");
+        await BootAsync("memory-backend-file,mem-path=/dev/hugepages");
+        await BootAsync("memory-backend-memfd,hugetlb=on");
+    }
+
+    private static async Task BootAsync(string memory)
     {
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4");
         cluster.Cli("image", "create", "vol/boot", "--size", "1M").Ok();
@@ -86,7 +98,7 @@ public sealed class VhostGuestTests
         using VhostProcess vhost = new(cluster);
         vhost.Disk("create", "boot", "vol/boot").Ok();
         CommandResult result = Shell.Run("bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "boot.sh"),
-            vhost.SocketOf("boot"));
+            vhost.SocketOf("boot"), "120", memory);
         Assert.True(result.Code == 33 && result.Output.Contains("fastblock boots", StringComparison.Ordinal),
             $"{result.Code}\n{result.Output}\n{result.Error}\n{vhost.Log}");
         using HttpClient client = new();

@@ -44,9 +44,10 @@ internal static unsafe class ClientCertificates
     {
         if (isGood == 1) { return 1; }
         int error = Streams.X509_STORE_CTX_get_error(check);
-        // An old list still names revoked certificates, and an authority without a list has revoked none.
+        // An old list still names revoked certificates, and an authority without a list has revoked none. An
+        // authority made by QEMU's guide is not marked as one that signs lists. The signature is checked all the same.
         if (error is TlsStreamFunctions.X509_V_ERR_UNABLE_TO_GET_CRL or TlsStreamFunctions.X509_V_ERR_CRL_NOT_YET_VALID
-            or TlsStreamFunctions.X509_V_ERR_CRL_HAS_EXPIRED)
+            or TlsStreamFunctions.X509_V_ERR_CRL_HAS_EXPIRED or TlsStreamFunctions.X509_V_ERR_KEYUSAGE_NO_CRL_SIGN)
         {
             return 1;
         }

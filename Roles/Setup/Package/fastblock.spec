@@ -41,9 +41,13 @@ fi
 # Front ends of 0.2.0 may use keys and folders that belong to the user fastblock, so they keep that user.
 %triggerun -- fastblock < 0.3~
 for role in vhost nvmf; do
-    mkdir -p /etc/systemd/system/fastblock-$role.service.d
-    printf '[Service]\nUser=fastblock\n' > /etc/systemd/system/fastblock-$role.service.d/00-former-user.conf
+    unit=/etc/systemd/system/fastblock-$role.service
+    [ ! -f $unit ] || continue # a drop-in would override the operator's own unit
+    mkdir -p $unit.d
+    printf '%%s\n' '[Service]' User=fastblock 'ExecStartPre=-+/bin/chown -fh fastblock /var/lib/fastblock/mons' \
+        > $unit.d/00-former-user.conf
 done
+if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
@@ -66,5 +70,10 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || :
 /usr/share/fish/vendor_completions.d/*
 /usr/share/zsh/site-functions/*
 /usr/share/fastblock
-%doc /usr/share/doc/fastblock
+%dir /usr/share/doc/fastblock
+%license /usr/share/doc/fastblock/LICENSE
+%license /usr/share/doc/fastblock/copyright
+%doc /usr/share/doc/fastblock/README.md
+%doc /usr/share/doc/fastblock/fastblock.toml
+%doc /usr/share/doc/fastblock/docs
 %doc /usr/share/man/man?/*

@@ -68,9 +68,9 @@ put "$files/libvirt.apparmor" share/fastblock/libvirt.apparmor
 copy "$top/docs" share/doc/fastblock/docs
 put "$top/README.md" share/doc/fastblock/README.md
 put "$top/fastblock.toml" share/doc/fastblock/fastblock.toml
-put "$here/copyright" share/doc/fastblock/copyright
 put "$top/LICENSE" share/doc/fastblock/LICENSE
-cat "$licence" "$notices" > "$root/usr/share/doc/fastblock/dotnet-notices"
+# Slim images keep only the file of this name.
+cat "$here/copyright" "$licence" "$notices" > "$root/usr/share/doc/fastblock/copyright"
 "$writer" manual "$root/usr/share/man" > /dev/null
 gzip -9nr "$root/usr/share/man"
 mkdir -p "$root/etc/fastblock" "$root/var/lib/fastblock"

@@ -72,7 +72,8 @@ internal sealed partial class RaftGroup
         PeerLink link = peer.Link;
         long now = _host.Reactor.NowNanos;
         peer.IsBlocked = false;
-        bool isPaused = link.Condition.IsSlow && _node.Peers[at].RefusedAt > now - SlowPeerPauseNanos;
+        bool isPaused = link.Condition.IsSlow && _node.Peers[at].RefusedAt > now - SlowPeerPauseNanos
+            && _node.CanCommitWithout(at, now);
         if (isPaused)
         {
             Reached.Mark("replication: slow peer without room gets a pause");

@@ -48,11 +48,13 @@ public sealed class ClusterWaitTests
     {
         string path = Path.Combine(TestPackages.NewFolder(), "notify");
         using Socket manager = Listen(path);
-        using Process server = Shell.Start("env", [$"NOTIFY_SOCKET={path}", Binary.Path, role, "vol/demo",
+        string[] export = role == "nbd" ? ["--socket", $"{path}.nbd"] : [];
+        using Process server = Shell.Start("env", [$"NOTIFY_SOCKET={path}", Binary.Path, role, "vol/demo", .. export,
             "--mon", $"127.0.0.1:{TestPorts.Next()}", "--timeout", "0.1"]);
         try
         {
             Assert.Equal(Waiting, Receive(manager));
+            Assert.Equal(role == "nbd", File.Exists($"{path}.nbd"));
             _ = Shell.Run("sh", "-c", $"kill {server.Id}").Ok();
             Assert.True(server.WaitForExit(TimeSpan.FromMinutes(2)));
             Assert.Equal(0, server.ExitCode);

@@ -58,14 +58,16 @@ public sealed class PackageTests
         }
         Assert.Equal(File.ReadAllText($"{tree}/usr/share/fastblock/libvirt.apparmor"),
             File.ReadAllText($"{tree}/etc/apparmor.d/abstractions/libvirt-qemu.d/fastblock"));
-        Assert.Matches("(?s)Permission is hereby granted.*License notice for",
-            File.ReadAllText($"{tree}/usr/share/doc/fastblock/dotnet-notices"));
+        Assert.Matches("(?s)Tomlyn.*== The .NET runtime ==.*Permission is hereby granted.*License notice for",
+            File.ReadAllText($"{tree}/usr/share/doc/fastblock/copyright"));
         Assert.Contains("/usr/share/man/man5/fastblock.toml.5.gz", files);
         Assert.Contains("/usr/share/man/man1/fastblock-image-create.1.gz", files);
         string scripts = Shell.Run("rpm", [.. query, "--scripts"]).Ok().Output;
         Assert.Contains("systemd-sysusers", scripts, StringComparison.Ordinal);
         Assert.DoesNotMatch("systemctl.*start", scripts);
-        Assert.Matches(@"(?s)triggerun .* fastblock < 0\.3~.*User=fastblock.*00-former-user\.conf",
+        Assert.Contains("/copyright", Shell.Run("rpm", [.. query, "--licensefiles"]).Ok().Output,
+            StringComparison.Ordinal);
+        Assert.Matches(@"(?s)triggerun .* fastblock < 0\.3~.*'%s\\n'.*User=fastblock.*00-former-user\.conf.*reload",
             Shell.Run("rpm", [.. query, "--triggers"]).Ok().Output);
         Assert.Matches(@"GLIBC_2\.\d+", Shell.Run("rpm", [.. query, "--requires"]).Ok().Output);
         Assert.Contains("COPY fastblock_7.8.9~rc1_", File.ReadAllText(PackageFiles.PathOf("Containerfile")),
@@ -82,13 +84,15 @@ public sealed class PackageTests
         string root = TestPackages.NewFolder(), scripts = TestPackages.NewFolder();
         _ = Shell.Run("dpkg-deb", "--control", PackageFiles.PathOf(PackageFiles.DebName), scripts).Ok();
         _ = Shell.Run("cp", "-a", PackageFiles.Installed("/."), root).Ok();
+        string units = Directory.CreateDirectory($"{root}/etc/systemd/system").FullName;
+        File.WriteAllText($"{units}/fastblock-vhost.service", "[Service]\nUser=mine\n");
         _ = Shell.Run("env", $"DPKG_ROOT={root}", $"{scripts}/postinst", "configure", former).Ok();
-        string[] dropIns = [.. ((string[])["vhost", "nvmf"])
-            .Select(role => $"{root}/etc/systemd/system/fastblock-{role}.service.d/00-former-user.conf")];
-        Assert.All(dropIns, path => Assert.Equal(keeps ? "[Service]\nUser=fastblock\n" : null,
-            File.Exists(path) ? File.ReadAllText(path) : null));
+        Assert.False(Directory.Exists($"{units}/fastblock-vhost.service.d"));
+        string dropIn = $"{units}/fastblock-nvmf.service.d/00-former-user.conf";
+        Assert.Equal(keeps, File.Exists(dropIn));
+        if (keeps) { Assert.Matches("\nUser=fastblock\n.*chown -fh fastblock .*/mons\n", File.ReadAllText(dropIn)); }
         _ = Shell.Run("env", $"DPKG_ROOT={root}", $"{scripts}/postrm", "purge").Ok();
-        Assert.DoesNotContain(dropIns, File.Exists);
+        Assert.False(File.Exists(dropIn));
     }
 
     [NeedsTheory("readelf")]

@@ -45,7 +45,7 @@ public sealed partial class UnitFileTests
         using TempDirectory folder = new();
         File.WriteAllText(folder.File("conf"), "--dhchap-secret=DHHC-1:00:x: --traddr=a -C DHHC-1:00:y: -l -1\n");
         RunConnect($"cd {folder.File("")}; sleep() {{ :; }}; nvme() {{ echo \"$*\" >> asked; }}; ");
-        Assert.Equal(["discover --traddr=a -l -1", "connect-all", "connect-all"],
+        Assert.Equal(["connect-all --traddr=a -l -1", "connect-all --traddr=a -l -1"],
             File.ReadAllLines(folder.File("asked")));
     }
 

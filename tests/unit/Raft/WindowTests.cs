@@ -40,6 +40,19 @@ public sealed class WindowTests
         Assert.Equal((ulong)net.WindowEntries, progress.Next - progress.Match - 1);
     }
 
+    [Fact]
+    public void A_follower_can_be_spared_only_while_the_others_are_a_majority()
+    {
+        (RaftNet net, RaftPeer leader, RaftPeer slow) = Behind();
+        RaftPeer sound = net.Peers.Single(peer => peer != leader && peer != slow);
+        Assert.True(leader.Node.CanCommitWithout(leader.Node.PeerIndex(slow.Id), leader.Now));
+        Assert.False(leader.Node.CanCommitWithout(leader.Node.PeerIndex(sound.Id), leader.Now));
+        sound.Crash(0);
+        net.Run(200);
+        Assert.True(leader.Node.IsLeader);
+        Assert.False(leader.Node.CanCommitWithout(leader.Node.PeerIndex(slow.Id), leader.Now));
+    }
+
     private static (RaftNet Net, RaftPeer Leader, RaftPeer Slow) Behind()
     {
         RaftNet net = new(1, 3);

@@ -15,6 +15,7 @@ internal sealed class TlsFiles : IDisposable
     public TlsFiles(string clientName = "vm1", int serverDays = 365)
     {
         Run("req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=authority",
+            "-addext", "keyUsage=keyCertSign", // as in QEMU's guide: without cRLSign
             "-days", "3650", "-keyout", At("ca-key.pem"), "-out", At("ca-cert.pem"));
         Make("server", "localhost", serverDays);
         Make("client", clientName, 365);
