@@ -17,6 +17,7 @@ internal sealed unsafe class TlsFunctions(SharedLibrary crypto, SharedLibrary ss
     public const int SSL_TLSEXT_ERR_OK = 0;
     public const int SSL_TLSEXT_ERR_ALERT_FATAL = 2;
     public const int SSL_FILETYPE_PEM = 1;
+    public const int SSL_FILETYPE_ASN1 = 2;
     public const ulong SSL_OP_NO_RENEGOTIATION = 1UL << 30;
     public const ulong SSL_OP_NO_TICKET = 1UL << 14;
 

@@ -1,3 +1,4 @@
+using System;
 using System.CommandLine;
 using System.Globalization;
 using System.IO;
@@ -20,6 +21,14 @@ internal static class DfCommand
     private static async ReactorTask<ExitCode> RunAsync(ClusterSession session)
     {
         ControlReply reply = await session.AskAsync(new ControlRequest { Df = new DfRequest() }, "df");
+        if (reply.DfResult.Osds.Count == 0 && (await session.MapAsync()).Osds.Count > 0)
+        {
+            Console.Error.WriteLine("fastblock: this key sees only pools to which it has a right as a whole, and no "
+                + $"totals: {session.Mon.Advice("--may see-status")}");
+            CommandOutput.Print(session.Json, json => WriteJson(json, reply.DfResult),
+                output => WritePools(output, reply.DfResult));
+            return ExitCode.Ok;
+        }
         CommandOutput.Print(session.Json, json => WriteJson(json, reply.DfResult),
             output => WriteText(output, reply.DfResult));
         return ExitCode.Ok;
@@ -30,14 +39,7 @@ internal static class DfCommand
         output.WriteLine($"{SizeText.Format(df.SizeBytes)} in all, {SizeText.Format(df.UsedBytes)} used, "
             + $"{SizeText.Format(df.SizeBytes - df.UsedBytes)} free ({Percent(df.UsedBytes, df.SizeBytes)} used)");
         output.WriteLine();
-        TextTable pools = new("POOL", ">ID", ">IMAGES", ">PROVISIONED", ">STORED", ">USED", ">MAX AVAIL");
-        foreach (PoolUsage pool in df.Pools)
-        {
-            pools.Add(pool.Name, Text(pool.Id), Text(pool.Images), SizeText.Format(pool.ProvisionedBytes),
-                SizeText.Format(pool.StoredBytes), SizeText.Format(pool.UsedBytes),
-                SizeText.Format(pool.AvailableBytes));
-        }
-        pools.WriteTo(output);
+        WritePools(output, df);
         output.WriteLine();
         TextTable osds = new("OSD", ">SIZE", ">USED", ">FREE", ">%USE", ">PGS", ">LEADING",
             df.Osds.Any(osd => osd.Uncounted) ? "NOTE" : "");
@@ -48,6 +50,18 @@ internal static class DfCommand
                 Text(osd.Pgs), Text(osd.PgsLeading), osd.Uncounted ? "down and out, not counted" : "");
         }
         osds.WriteTo(output);
+    }
+
+    private static void WritePools(TextWriter output, DfResult df)
+    {
+        TextTable pools = new("POOL", ">ID", ">IMAGES", ">PROVISIONED", ">STORED", ">USED", ">MAX AVAIL");
+        foreach (PoolUsage pool in df.Pools)
+        {
+            pools.Add(pool.Name, Text(pool.Id), Text(pool.Images), SizeText.Format(pool.ProvisionedBytes),
+                SizeText.Format(pool.StoredBytes), SizeText.Format(pool.UsedBytes),
+                SizeText.Format(pool.AvailableBytes));
+        }
+        pools.WriteTo(output);
     }
 
     private static void WriteJson(Utf8JsonWriter json, DfResult df)

@@ -139,7 +139,17 @@ internal static class ImageShowCommands
             ? $"    owner:       {image.OwnerDescription}, since {Time(image.AcquiredMillis)} (generation "
                 + $"{image.OwnerGeneration})"
             : $"    owner:       none (generation {image.OwnerGeneration})");
+        if (KeptAway(image) is { } who)
+        {
+            output.WriteLine($"    fence:       keeps {who} away until {Time(image.BannedUntilMillis)}; "
+                + $"'fastblock image fence {pool.Name}/{image.Name} --for 0' ends that");
+        }
     }
+
+    /// <returns>Null unless a fence is in force.</returns>
+    private static string? KeptAway(ImageInfo image) =>
+        image.BannedUntilMillis <= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() ? null
+        : image.BannedHost.Length > 0 ? $"host {image.BannedHost}" : $"client {image.BannedInstance}";
 
     private static void WriteJson(Utf8JsonWriter json, ImageInfo image, PoolInfo pool)
     {
@@ -156,6 +166,7 @@ internal static class ImageShowCommands
         json.WriteBoolean("owned", image.Owned);
         json.WriteString("owner", image.Owned ? image.OwnerDescription : "");
         json.WriteNumber("owner_generation", image.OwnerGeneration);
+        json.WriteString("kept_away", KeptAway(image));
         json.WriteEndObject();
     }
 

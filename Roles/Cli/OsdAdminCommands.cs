@@ -242,11 +242,16 @@ internal static class OsdAdminCommands
         {
             Description = "With --force: even if it has the last replica of something; what is lost is listed.",
         };
+        Option<bool> running = new("--running")
+        {
+            Description = "Although it runs, as on a stolen host. It must be out, and hold nothing.",
+        };
         ManualCommand remove = new("rm", "Remove an OSD that is down from the cluster, forever.", "fastblock osd rm 3",
             "fastblock osd rm 3 --force --allow-data-loss");
         remove.Arguments.Add(id);
         remove.Options.Add(force);
         remove.Options.Add(loss);
+        remove.Options.Add(running);
         return remove.Does(parsed =>
         {
             OsdRemoveRequest request = new()
@@ -254,6 +259,7 @@ internal static class OsdAdminCommands
                 Id = ParseId(parsed.GetRequiredValue(id)),
                 Force = parsed.GetValue(force),
                 AllowDataLoss = parsed.GetValue(loss),
+                Running = parsed.GetValue(running),
             };
             if (request.AllowDataLoss && !request.Force)
             {

@@ -94,6 +94,10 @@ internal sealed partial class MonServer
                 _reactor.Clock.WallMillis);
         command.Reply = verdict.Reply;
         if (verdict.Reply.Status is not ControlStatus.StatusOk) { Counters.Refusals++; }
+        else if (command.Request?.MonBackup is { Revision: 0 })
+        {
+            _events.NoteBackup(command.Asker, _reactor.Clock.WallMillis);
+        }
         return verdict.Changes;
     }
 

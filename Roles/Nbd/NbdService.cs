@@ -226,5 +226,6 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
     /// <summary>Returns the answer to /health.</summary>
     public (bool IsHealthy, string Text) Health() =>
         _ended.IsSet ? (false, "ending")
-            : (true, $"serving {_options.Image}{(_tls?.Keys.Warning is string warning ? $"; {warning}" : "")}");
+            : (true, $"serving {_options.Image}"
+                + ((_tls?.Keys.Trouble ?? _tls?.Keys.Warning) is string warning ? $"; {warning}" : ""));
 }

@@ -117,8 +117,8 @@ class Host:
 class Years:
     """The operator works at a desk, which is no host of the cluster. The client runs there, too."""
 
-    def __init__(self, desk: Host, hosts: list[Host]) -> None:
-        self.desk, self.hosts = desk, hosts
+    def __init__(self, desk: Host, stolen: Host, hosts: list[Host]) -> None:
+        self.desk, self.stolen, self.hosts = desk, stolen, hosts
 
     def admin(self, command: str) -> str:
         return self.desk.ok(f"{command} --key admin.key")
@@ -146,8 +146,8 @@ class Years:
         until(f"HEALTH_OK after: {step}", lambda: self.health().startswith("HEALTH_OK"))
         say(step)
 
-    def remove_host(self, host: Host) -> None:
-        command = f"{manual('deploy', 'host rm')} {host.name} --key admin.key"
+    def remove_host(self, host: Host, options: str = "") -> None:
+        command = f"{manual('deploy', 'host rm')} {host.name} {options} --key admin.key"
         until(f"the removal of {host.name}", lambda: self.desk.run(command)[0] != WRONG_STATE)
         require(all(one["name"] != host.name for one in self.ask("host ls")), self.admin("host ls"))
 
@@ -214,6 +214,26 @@ class Years:
         for host in self.hosts[4:]:
             self.join(host, "a")
         self.settle("six hosts", 3)
+
+    def remove_stolen_host(self) -> None:
+        host, token = self.stolen, "a-new-token-for-the-metrics"
+        for other in self.hosts[:1] + self.hosts[2:]:
+            with open(other.path("etc/fastblock/metrics.token"), "w", encoding="ascii") as file:
+                file.write(token)
+        host.ok(f"join {self.admin('token')} --host {host.name} {host.disks('a')} --serve nvmf --yes")
+        with open(host.path("etc/fastblock/metrics.token"), encoding="ascii") as file:
+            require(file.read().strip() == token, "the replaced token for the metrics has come back")
+        for command in "image create vol/db --size 1M", "subsystem create db", "subsystem add db vol/db":
+            self.admin(command)
+        self.admin("pool create other --pgs 1")
+        said = self.desk.run(f"auth rights host.{host.name} --may host --write other --key admin.key")[2]
+        require("may not write to all volumes" in said, said)
+        host.ok("host ls")
+        self.admin("subsystem rm db")
+        require(self.desk.run(f"host rm {host.name} --force --key admin.key")[0] == WRONG_STATE, "removed, though up")
+        self.remove_host(host, manual("access", "--running"))
+        self.settle("a stolen host is removed while it runs", 3)
+        host.burn()
 
     def lose_first_host(self) -> None:
         first, other = self.hosts[0], self.hosts[2]
@@ -296,8 +316,8 @@ class Years:
     def live(self) -> None:
         load = self.found()
         for step in (self.add_replicas, self.lose_one_of_two_monitors, self.spread_over_hosts, self.replace_disk,
-                     self.change_address, self.grow, self.lose_first_host, self.replace_first_hosts,
-                     self.restore_monitors, self.make_monitors_anew):
+                     self.change_address, self.grow, self.remove_stolen_host, self.lose_first_host,
+                     self.replace_first_hosts, self.restore_monitors, self.make_monitors_anew):
             step()
             require(not any(worker.failure for worker in load.workers), str([one.failure for one in load.workers]))
         wait = load.finish()
@@ -306,12 +326,12 @@ class Years:
 
 
 def main() -> None:
-    names = [f"host{number}" for number in range(1, 8)] + ["desk"]
+    names = [f"host{number}" for number in range(1, 8)] + ["stolen", "desk"]
     folder = tempfile.mkdtemp(prefix="fb")
     lab = subprocess.check_output(["sh", NETLAB, "up", str(os.getpid()), *names], text=True).strip()
     try:
-        *hosts, desk = (Host(name, number, folder, lab) for number, name in enumerate(names, 1))
-        Years(desk, hosts).live()
+        *hosts, stolen, desk = (Host(name, number, folder, lab) for number, name in enumerate(names, 1))
+        Years(desk, stolen, hosts).live()
     except BaseException:
         print(f"the hosts' files and logs stay in {folder}")
         raise

@@ -23,7 +23,9 @@ internal static unsafe class ClientCertificates
         void* lookup = Streams.X509_STORE_add_lookup(store, Streams.X509_LOOKUP_file());
         fixed (byte* name = path)
         {
-            return lookup is not null && Streams.X509_load_crl_file(lookup, name, TlsFunctions.SSL_FILETYPE_PEM) > 0
+            return lookup is not null
+                && (Streams.X509_load_crl_file(lookup, name, TlsFunctions.SSL_FILETYPE_PEM) > 0
+                    || Streams.X509_load_crl_file(lookup, name, TlsFunctions.SSL_FILETYPE_ASN1) > 0)
                 && Streams.X509_STORE_set_flags(store,
                     TlsStreamFunctions.X509_V_FLAG_CRL_CHECK | TlsStreamFunctions.X509_V_FLAG_CRL_CHECK_ALL) == 1;
         }

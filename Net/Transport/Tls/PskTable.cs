@@ -10,9 +10,15 @@ internal sealed class PskTable : IPskSource
 
     private PskTable(Dictionary<string, PskSecret> secrets) => _secrets = secrets;
 
-    /// <returns>Null if a line is wrong.</returns>
-    public static PskTable? TryParse(string text, out string whyNot)
+    /// <returns>Null if a line is wrong, or there is none.</returns>
+    public static PskTable? TryParse(string text, out string whyNot) =>
+        Parse(text, out whyNot) is var table && whyNot.Length == 0 ? table : null;
+
+    /// <summary>Takes the lines that are right.</summary>
+    /// <param name="whyNot">What is wrong with the text; empty = nothing.</param>
+    public static PskTable Parse(string text, out string whyNot)
     {
+        whyNot = "";
         Dictionary<string, PskSecret> secrets = [];
         string[] lines = text.Split('\n');
         for (int i = 0; i < lines.Length; i++)
@@ -21,16 +27,15 @@ internal sealed class PskTable : IPskSource
             if (line.Length == 0) { continue; }
             int colon = line.LastIndexOf(':');
             byte[]? key = colon > 0 ? TryReadKey(line.AsSpan(colon + 1)) : null;
-            if (key is null || !secrets.TryAdd(line[..colon], new PskSecret(key)))
+            if ((key is null || !secrets.TryAdd(line[..colon], new PskSecret(key))) && whyNot.Length == 0)
             {
                 // the line itself may hold a secret
                 whyNot = $"line {i + 1} must be NAME:KEY, with a new name and a key of 16 to "
                     + $"{PskSecret.KeyBytesMax} bytes in hexadecimal digits";
-                return null;
             }
         }
-        whyNot = secrets.Count == 0 ? "there is no key in it" : "";
-        return secrets.Count == 0 ? null : new PskTable(secrets);
+        if (secrets.Count == 0 && whyNot.Length == 0) { whyNot = "there is no key in it"; }
+        return new PskTable(secrets);
     }
 
     public PskSecret? Find(string identity) => _secrets.GetValueOrDefault(identity);

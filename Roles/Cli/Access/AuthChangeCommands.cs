@@ -1,5 +1,7 @@
+using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -33,9 +35,32 @@ internal static class AuthChangeCommands
             request.Grants.AddRange(grants);
             request.Add = parsed.GetValue(add);
             string done = $"{request.Name} may now{(request.Add ? " also" : "")}: {RightsOptions.Show(may, grants)}";
-            return ClusterSession.Run(parsed, session =>
-                ChangeAsync(session, new ControlRequest { AuthRights = request }, "auth rights", done));
+            return ClusterSession.Run(parsed, async session =>
+            {
+                ExitCode code = await ChangeAsync(session, new() { AuthRights = request }, "auth rights", done);
+                if (request.Add || (may & (ulong)AuthRight.Admin) != 0 || session.Mon.IsRefused) { return code; }
+                foreach (string note in GatewayLosses(await session.MapAsync(), request.Name, grants))
+                {
+                    Console.Error.WriteLine($"fastblock: {note}");
+                }
+                return code;
+            });
         });
+    }
+
+    /// <summary>Names the subsystems that the gateways of a client cannot serve with these rights.</summary>
+    private static IEnumerable<string> GatewayLosses(ClusterMap map, string client, List<AuthGrantName> grants)
+    {
+        bool MayWrite(NamespaceInfo volume) => !map.TryGetImage(volume.Image, out ImageInfo? image)
+            || !map.TryGetPool(image.Pool, out PoolInfo? pool)
+            || grants.Exists(grant => grant.Level >= AuthLevel.Write && (grant.Pool == "*" || grant.Pool == pool.Name)
+                && (grant.Image.Length == 0 || grant.Image == image.Name));
+        return from gateway in map.Fabrics.Gateways
+               where gateway.Client == client
+               from subsystem in map.Fabrics.Subsystems
+               where !subsystem.Namespaces.All(MayWrite)
+               select $"gateway {gateway.Name} has this key, which may not write to all volumes of {subsystem.Nqn}: "
+                   + "their hosts need another gateway";
     }
 
     public static Command CreateRemove()

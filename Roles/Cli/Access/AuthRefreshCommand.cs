@@ -21,9 +21,10 @@ internal static class AuthRefreshCommand
         Argument<string[]> files = new("FILE") { Description = "Key files.", Arity = ArgumentArity.OneOrMore };
         ManualCommand refresh = new("refresh",
             "Write the present monitors into key files, and the cluster's authority if all monitors were lost.",
-            "fastblock auth refresh /srv/safe/*.key", "fastblock auth refresh vm1.key --key vm1.key --mon 10.0.0.4");
+            "fastblock auth refresh /srv/safe/*.key", "fastblock auth refresh vm1.key --mon 10.0.0.4");
         refresh.Arguments.Add(files);
-        return refresh.Does(parsed => ClusterSession.Run(parsed, async session =>
+        return refresh.Does(parsed => ClusterSession.Run(ConfigOf(parsed, parsed.GetRequiredValue(files)[0]),
+            parsed.GetValue(CommonOptions.Json), CommonOptions.TimeoutOf(parsed), async session =>
         {
             ClusterInfo cluster = (await session.MapAsync()).Cluster!;
             List<(string Path, KeyFile Key)> keys = [];
@@ -50,6 +51,15 @@ internal static class AuthRefreshCommand
             }, output => keys.ForEach(one => output.WriteLine($"{one.Path} names {string.Join(", ", mons)}")));
             return ExitCode.Ok;
         }));
+    }
+
+    /// <summary>A machine without any other key uses that of the first file.</summary>
+    private static FastblockConfig ConfigOf(ParseResult parsed, string first)
+    {
+        FastblockConfig config = CommonOptions.ConfigOf(parsed);
+        if (config.Cluster.KeyPlaces is not { Named: null, Keys.Count: 0 } places) { return config; }
+        KeyPlaces own = new() { Named = first, Mons = places.Mons, AreMonsOfConfig = places.AreMonsOfConfig };
+        return config with { Cluster = config.Cluster with { KeyPlaces = own } };
     }
 
     /// <summary>Replaces the file behind a name, with its owner and mode.</summary>

@@ -28,13 +28,18 @@ internal static class HostCommand
         {
             Description = "Remove its OSDs before their data are made again, as long as every PG keeps a majority.",
         };
+        Option<bool> running = new("--running")
+        {
+            Description = "Although its servers run, as on a stolen host. Its front ends lose their key at once.",
+        };
         ManualCommand remove = new("rm",
             "Remove a host that is lost for good: its monitor, gateway, key and OSDs. One that runs does 'fastblock "
                 + "leave'.", "fastblock host rm store3");
         remove.Arguments.Add(name);
         remove.Options.Add(force);
-        host.Subcommands.Add(remove.Does(parsed => ClusterSession.Run(parsed,
-            session => RemoveAsync(session, parsed.GetRequiredValue(name), parsed.GetValue(force)))));
+        remove.Options.Add(running);
+        host.Subcommands.Add(remove.Does(parsed => ClusterSession.Run(parsed, session =>
+            RemoveAsync(session, parsed.GetRequiredValue(name), parsed.GetValue(force), parsed.GetValue(running)))));
         return host;
     }
 
@@ -105,23 +110,26 @@ internal static class HostCommand
 
     /// <summary>Each step may be repeated. The monitor goes before the key, by which it is known as this host's.
     /// </summary>
-    private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, string name, bool force)
+    private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, string name, bool force,
+        bool mayRun)
     {
         List<Host> hosts = await FindAsync(session, "host rm");
         Host host = hosts.Find(one => one.Name == name) ?? throw new OperatorException(ExitCode.NotFound,
             $"host rm: there is no host '{name}'{NearestName.Hint(name, hosts.ConvertAll(one => one.Name))}");
-        if (host.Servers().Find(server => server.IsUp) is { Name: { } running })
+        if (!mayRun && host.Servers().Find(server => server.IsUp) is { Name: { } running })
         {
             throw new OperatorException(ExitCode.WrongState,
-                $"host rm: {running} of {name} runs: 'fastblock leave' takes a working host out, on that host");
+                $"host rm: {running} of {name} runs: 'fastblock leave' takes a working host out, on that host. "
+                    + "If it is in other hands, give --running");
         }
         foreach (MonStatus mon in host.Mons) { await AskAsync(new() { MonRemove = new() { Id = mon.Id } }); }
-        if (host.Gateway is not null) { await AskAsync(new() { GatewayForget = new() { Name = name } }); }
+        if (host.Gateway is { IsAlive: false }) { await ForgetGatewayAsync(session, name); }
         if (host.HasKey) { await AskAsync(new() { AuthRemove = new() { Name = HostClients.NameOf(name) } }); }
         await AskAsync(new() { OsdMark = new() { Ids = { host.Osds.Select(osd => osd.Id.Value) } } });
+        if (host.Gateway is { IsAlive: true }) { await ForgetGatewayAsync(session, name); }
         foreach (OsdInfo osd in host.Osds)
         {
-            ControlRequest request = new() { OsdRemove = new() { Id = osd.Id.Value, Force = force } };
+            ControlRequest request = new() { OsdRemove = new() { Id = osd.Id.Value, Force = force, Running = mayRun } };
             ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
             if (reply.Status is ControlStatus.StatusWrongState && !force)
             {
@@ -140,6 +148,22 @@ internal static class HostCommand
         return ExitCode.Ok;
 
         async ReactorTask AskAsync(ControlRequest request) => _ = await session.AskAsync(request, "host rm");
+    }
+
+    /// <summary>A gateway that has lost its key counts as running until the monitors miss it.</summary>
+    private static async ReactorTask ForgetGatewayAsync(ClusterSession session, string name)
+    {
+        while (true)
+        {
+            ControlRequest request = new() { GatewayForget = new() { Name = name } };
+            ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
+            if (reply.Status is not ControlStatus.StatusWrongState || session.LeftNanos < 2 * Units.NanosPerSecond)
+            {
+                ClusterSession.Require(reply, "host rm");
+                return;
+            }
+            await session.Reactor.Delay(Units.NanosPerSecond);
+        }
     }
 
     private sealed class Host(string name)

@@ -30,7 +30,13 @@ internal static class MonBackupCommands
         return backup.Does(parsed =>
         {
             string path = parsed.GetRequiredValue(file);
-            RefuseOtherFile(path);
+            string target = new FileInfo(path) is { LinkTarget: not null } link
+                ? link.ResolveLinkTarget(returnFinalTarget: true)!.FullName : Path.GetFullPath(path);
+            if (!Directory.Exists(Path.GetDirectoryName(target) ?? target))
+            {
+                throw new OperatorException(ExitCode.NotFound, $"mon backup: the folder of {target} does not exist");
+            }
+            RefuseOtherFile(target);
             MonBackup whole = new();
             _ = ClusterSession.Run(parsed, async session =>
             {
@@ -38,8 +44,8 @@ internal static class MonBackupCommands
                 return ExitCode.Ok;
             });
             byte[] bytes = BackupFile.Encode(whole);
-            string draft = $"{path}.{Environment.ProcessId}";
-            try { DurableFile.Write(path, draft, bytes, UnixFileMode.UserRead | UnixFileMode.UserWrite); }
+            string draft = $"{target}.{Environment.ProcessId}";
+            try { DurableFile.Write(target, draft, bytes, UnixFileMode.UserRead | UnixFileMode.UserWrite); }
             finally { _ = Libc.unlink(draft); }
             CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json =>
             {

@@ -72,6 +72,7 @@ internal static class MonCommand
             ClockMayStop = Machine.IsVirtual,
             Secrets = KernelSecrets.Instance,
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, config.Mon.MetricsKeys),
+            MetricsToken = () => MetricsAccess.TryRead(config.Mon.MetricsKeys.TokenFile, out _) ?? "",
         }.With(config.Mon);
         using UringFile opened = DeviceFile.Open(device, "mon ('fastblock mon mkfs' prepares a device)");
         using ServerProcess process = new(new ServerProcessOptions { Name = "mon" });

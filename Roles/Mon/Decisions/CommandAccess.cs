@@ -82,7 +82,9 @@ internal sealed class CommandAccess(MonFacts facts)
                 Needs(client, AuthRight.SeeStatus, "see the status of the cluster"),
             CommandRight.AddOsds => Needs(client, AuthRight.AddOsds, "add OSDs"),
             CommandRight.Admin => IsQuestion(request) || client.IsAdmin ? null : Refuse(ControlStatus.StatusPermission,
-                $"{client.Name} may not change the cluster: {RightsAdvice.ForAdmin(client.Name)}"),
+                $"{client.Name} may not do this, being no administrator: {RightsAdvice.ForAdmin(client.Name)}"),
+            CommandRight.Manage when request.Turn is not null && HostClients.HostOf(client.Name) is not null
+                && WhyNotImages(request, client, right) is not null => Refusal(client, "restart hosts", "--may host"),
             CommandRight.Read when request.ImageOffer is { } offer =>
                 WhyNotImages(request, client, right) ?? WhyNotNqn(offer, client),
             CommandRight.Read or CommandRight.Write or CommandRight.Manage => WhyNotImages(request, client, right),
@@ -127,14 +129,15 @@ internal sealed class CommandAccess(MonFacts facts)
             if (level is AuthLevel.Manage && target.Subsystem is { } subsystem
                 && !targets.Exists(one => one.Subsystem is not null && IsAllowed(client, AuthLevel.Read, one)))
             {
-                CommandTarget none = CommandTargets.NoVolumes(target.Doing);
+                CommandTarget none = CommandTargets.NoVolumes;
                 return IsAllowed(client, level, none) ? SubsystemCommands.NoSuchSubsystem(subsystem)
-                    : Refusal(client, $"{none.Doing} {none.Name}", GrantNames.OptionFor(level, none.Name, ""));
+                    : Refusal(client, none.Doing, GrantNames.OptionFor(level, none.Name, ""));
             }
             bool isSecret = target.IsById && !IsAllowed(client, AuthLevel.Read, target);
             string name = isSecret ? $"image {target.Image!.Value.Value}" : target.Name;
             string[] parts = target.Name.Split('/');
-            return Refusal(client, $"{target.Doing} {name}", isSecret ? GrantNames.OptionFor(level, "POOL", "IMAGE")
+            string doing = target.Pool is null ? target.Doing : $"{target.Doing} {name}";
+            return Refusal(client, doing, isSecret ? GrantNames.OptionFor(level, "POOL", "IMAGE")
                 : GrantNames.OptionFor(level, parts[0], parts.Length > 1 && target.Image is not null ? parts[1] : ""));
         }
         return null;

@@ -32,18 +32,18 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.ImageOffer => Image("serve", request.ImageOffer.Image),
         CommandOneofCase.HostView => Image("serve", request.HostView.Image),
         CommandOneofCase.Reservation => Image("write to", request.Reservation.Image),
-        CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway without writing to", null, null, "POOL")],
+        CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway", null, null, "POOL")],
         CommandOneofCase.Turn => [new CommandTarget("restart hosts without managing", NoPool, null, "*")],
-        CommandOneofCase.SubsystemCreate => [new CommandTarget("make subsystems without", null, null, "POOL")],
+        CommandOneofCase.SubsystemCreate => [new CommandTarget("make subsystems", null, null, "POOL")],
         CommandOneofCase.SubsystemRemove => Volumes("remove a subsystem with", request.SubsystemRemove.Subsystem),
-        CommandOneofCase.SubsystemHost => Volumes("show hosts", request.SubsystemHost.Subsystem),
+        CommandOneofCase.SubsystemHost => Volumes("let hosts use", request.SubsystemHost.Subsystem),
         CommandOneofCase.HostSecret => Volumes("change the hosts of", request.HostSecret.Subsystem),
-        CommandOneofCase.HostSecrets => Volumes("serve", request.HostSecrets.Subsystem) is [{ Pool: null } none]
-            ? [none with { Pool = NoPool, Name = "*" }] : Volumes("serve", request.HostSecrets.Subsystem),
+        CommandOneofCase.HostSecrets => Volumes("serve", request.HostSecrets.Subsystem) is [{ Pool: null }]
+            ? [new CommandTarget("serve", NoPool, null, "*")] : Volumes("serve", request.HostSecrets.Subsystem),
         CommandOneofCase.NamespaceRemove => Volumes("change a subsystem with", request.NamespaceRemove.Subsystem),
         CommandOneofCase.NamespaceAdd =>
         [
-            Image("show hosts", request.NamespaceAdd.Pool, request.NamespaceAdd.Image),
+            Image("let hosts use", request.NamespaceAdd.Pool, request.NamespaceAdd.Image),
             .. Volumes("change a subsystem with", request.NamespaceAdd.Subsystem),
         ],
         _ => [new CommandTarget("use this command on", NoPool, null, "*")],
@@ -79,9 +79,9 @@ internal sealed class CommandTargets(MonFacts facts)
         {
             volumes.AddRange(Image(doing, volume.Image.Value));
         }
-        return volumes.Count > 0 ? volumes.ConvertAll(one => one with { Subsystem = name }) : [NoVolumes(doing)];
+        return volumes.Count > 0 ? volumes.ConvertAll(one => one with { Subsystem = name }) : [NoVolumes];
     }
 
-    /// <summary>Returns the target of a subsystem that is empty, or does not exist.</summary>
-    public static CommandTarget NoVolumes(string doing) => new(doing, null, null, "POOL");
+    /// <summary>The target of a subsystem that is empty, or does not exist.</summary>
+    public static CommandTarget NoVolumes { get; } = new("change subsystems", null, null, "POOL");
 }

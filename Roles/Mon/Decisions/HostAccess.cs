@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Settings;
 
@@ -29,11 +30,10 @@ internal static class HostAccess
                 && address.ToString() == client.MonAddress,
             ControlRequest.CommandOneofCase.MonRemove => !request.MonRemove.Force
                 && IsOwnMonitor(map, client, request.MonRemove.Id),
-            ControlRequest.CommandOneofCase.Turn or ControlRequest.CommandOneofCase.OkToStop
-                or ControlRequest.CommandOneofCase.Status or ControlRequest.CommandOneofCase.Health => true,
+            ControlRequest.CommandOneofCase.Turn => true,
             ControlRequest.CommandOneofCase.GatewayForget => request.GatewayForget.Name == host,
             ControlRequest.CommandOneofCase.AuthRemove => request.AuthRemove.Name == client.Name,
-            _ => false,
+            _ => CommandRights.Of(request.CommandCase) is CommandRight.SeeStatus or CommandRight.SeeServers,
         };
     }
 

@@ -34,10 +34,12 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         token.EndsMs = wallMillis + HostClients.TokenMillis;
         MonChanges changes = new(facts.Store);
         changes.Put(token);
-        if (IsMetricsToken(request.MetricsToken) && TryReadSettings(out HostSettingsRecord settings)
-            && settings.MetricsToken != request.MetricsToken)
+        // A command that runs on no host knows none. The stored one may have been replaced since.
+        string present = request.MetricsToken.Length > 0 ? request.MetricsToken : facts.Options.MetricsToken();
+        if (IsMetricsToken(present) && TryReadSettings(out HostSettingsRecord settings)
+            && settings.MetricsToken != present)
         {
-            settings.MetricsToken = request.MetricsToken;
+            settings.MetricsToken = present;
             changes.Put(StoreKeys.HostSettings, settings.ToByteArray());
         }
         return auth.Done(changes);

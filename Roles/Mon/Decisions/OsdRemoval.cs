@@ -27,12 +27,21 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
     public async ReactorTask<MonVerdict> RemoveAsync(OsdRemoveRequest request, long nowNanos, long wallMillis)
     {
         if (!Map.TryGetOsd(new OsdId(request.Id), out OsdInfo? osd)) { return NoSuchOsd(request.Id); }
-        if (osd.Up) { return Refuse(ControlStatus.StatusWrongState, $"osd.{request.Id} is running: stop it first"); }
+        if (osd.Up && (!request.Running || osd.In))
+        {
+            return Refuse(ControlStatus.StatusWrongState,
+                $"osd.{request.Id} is running: stop it first. If you cannot, put it out and give --running");
+        }
         List<PgInfo> held = [];
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (DataHolders.Contain(pg, osd.Id)) { held.Add(pg); }
+        }
+        if (held.Count > 0 && osd.Up)
+        {
+            return Refuse(ControlStatus.StatusWrongState,
+                $"{held.Count} PGs have replicas on osd.{request.Id}, which runs: wait until they are elsewhere");
         }
         if (held.Count > 0 && !request.Force)
         {

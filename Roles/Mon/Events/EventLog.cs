@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text.Unicode;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
@@ -47,6 +48,9 @@ internal sealed class EventLog(MonStore store)
     /// <summary>The subjects again, in an order that is the same in every run.</summary>
     private readonly List<SubjectState> _order = [];
 
+    /// <summary>The backups since the last review.</summary>
+    private readonly List<EventRecord> _backups = [];
+
     /// <summary>Adds the events of a transaction to it.</summary>
     /// <param name="request">The command, and its sender; null for the leader's own work.</param>
     public void Note(MonChanges changes, ControlRequest? request, Asker? asker, MonId leader, long nowNanos,
@@ -90,12 +94,23 @@ internal sealed class EventLog(MonStore store)
         }
     }
 
+    /// <summary>Notes that the store was handed out. That changes nothing, so the event waits for the next
+    /// review.</summary>
+    public void NoteBackup(Asker? asker, long wallMillis) => _backups.Add(RecordOf(
+        new NewEvent(EventRing.Admin, "MON_BACKUP", "the store was saved, with the cluster's secrets"),
+        asker?.Name ?? "", wallMillis));
+
     /// <summary>Returns the events that belong to no other change: those of health, and those that have
     /// waited.</summary>
     /// <returns>Null if there are none.</returns>
     public MonChanges? Review(HealthResult health, long nowNanos, long wallMillis)
     {
         MonChanges changes = new(store);
+        foreach (EventRecord backup in _backups.DistinctBy(one => one.By).Take(SubjectBurst))
+        {
+            EventStore.Append(changes, EventRing.Admin, backup);
+        }
+        _backups.Clear();
         foreach (SubjectState subject in _order)
         {
             if (subject.Waiting is { } waiting) { _ = TryAppend(changes, subject.Ring, subject, waiting, nowNanos); }

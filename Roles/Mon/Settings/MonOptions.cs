@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
@@ -74,6 +75,9 @@ internal sealed record MonOptions
 
     /// <summary>True if everybody who reaches this monitor can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
+
+    /// <summary>Returns the present token of this monitor's metrics; empty = none.</summary>
+    public Func<string> MetricsToken { get; init; } = () => "";
 
     /// <summary>Election timeout of the monitors' own group.</summary>
     public long ElectionTimeoutNanos { get; init; } = 500 * Units.NanosPerMilli;

@@ -143,6 +143,7 @@ internal sealed class NvmfService : IRunnable
     }
 
     private (bool IsHealthy, string Text) Health() => _ended.IsSet ? (false, "ending")
+        : _registration?.WhyNot is { Length: > 0 } why ? (false, $"not registered: {why}")
         : _gateway?.Trouble is { Length: > 0 } trouble ? (false, trouble) : (true, "serving");
 
     private void AddUnavailable(ServerReport report)

@@ -32,6 +32,10 @@ internal sealed class Registration(ClusterSession session, string name, IReadOnl
 
     private int _number; // 0 = not known yet
 
+    /// <summary>Why the monitors have not registered the gateway yet; empty = they have, or were not asked. From any
+    /// thread.</summary>
+    public string WhyNot => _number == 0 ? _last : "";
+
     /// <summary>Registers the gateway, however long the monitors need, and goes on renewing. Ends early after
     /// <see cref="GiveUp"/>.</summary>
     public async ReactorTask StartAsync()

@@ -30,10 +30,10 @@ internal sealed partial class OsdShard
         }
         string? who = connection.PeerHello.Identity?.Name;
         // The client may not learn the name of an image that it has given by its number.
-        string option = message.Request.ImageUsage is null ? "--may admin" : "--read POOL/IMAGE";
+        string advice = message.Request.ImageUsage is null && who is not null ? RightsAdvice.ForAdmin(who)
+            : RightsAdvice.Grant(who, "--read POOL/IMAGE");
         _ = ControlCodec.TrySendReply(connection, message.Id, ControlCodec.Reply(ControlStatus.StatusPermission,
-            $"{who ?? "a client without a key"} has no right to ask osd.{Identity.Id.Value} that: "
-                + RightsAdvice.Grant(who, option)));
+            $"{who ?? "a client without a key"} has no right to ask osd.{Identity.Id.Value} that: {advice}"));
     }
 
     private async ReactorTask AnswerAsync(IConnection connection, ulong id, ControlRequest request)

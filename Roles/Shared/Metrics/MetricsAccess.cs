@@ -39,7 +39,7 @@ internal sealed class MetricsAccess
         }
         if (!NeedsToken) { return; }
         _stamp = FileStamp.Of(_path);
-        _token = TryRead(out string whyNot)
+        _token = TryRead(_path, out string whyNot)
             ?? throw new OperatorException(ExitCode.Usage, $"{Section}.metrics_token_file = '{_path}': {whyNot}");
     }
 
@@ -83,18 +83,19 @@ internal sealed class MetricsAccess
             FileStamp stamp = FileStamp.Of(_path);
             if (stamp == _stamp) { return _token!; }
             _stamp = stamp;
-            if (TryRead(out string whyNot) is { } changed) { _token = changed; }
+            if (TryRead(_path, out string whyNot) is { } changed) { _token = changed; }
             else { _log.Warn($"the token for metrics has changed and cannot be used, so the old one stays: {whyNot}"); }
             return _token!;
         }
     }
 
-    private string? TryRead(out string whyNot)
+    /// <summary>Reads a token from its file.</summary>
+    public static string? TryRead(string path, out string whyNot)
     {
         whyNot = $"the file must have one line with {TokenLengthMin} or more letters and digits";
         try
         {
-            string token = SmallFile.ReadText(_path, FileBytesMax).Trim();
+            string token = path.Length == 0 ? "" : SmallFile.ReadText(path, FileBytesMax).Trim();
             return token.Length >= TokenLengthMin && !token.AsSpan().ContainsAnyExceptInRange('!', '~') ? token : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

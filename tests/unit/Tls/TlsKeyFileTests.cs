@@ -59,6 +59,36 @@ public sealed class TlsKeyFileTests : IDisposable, ILogOutput, IPskSource
         Assert.Equal("vm3", Meet(keys.Take(), _files));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("a line without a key\n")]
+    [InlineData(null)]
+    public void A_removed_client_is_refused_whatever_is_left_of_the_file(string? rest)
+    {
+        TlsFolder keys = Open();
+        (string, byte[]) client = (TlsFiles.PskName, TlsFiles.Psk);
+        Assert.Equal(TlsFiles.PskName, Meet(keys.Take(), null, client));
+        string line = File.ReadAllText(_files.At("keys.psk"));
+        if (rest is null) { File.Delete(_files.At("keys.psk")); }
+        else { File.WriteAllText(_files.At("keys.psk"), rest); }
+        Assert.StartsWith("refused", Meet(keys.Take(), null, client), StringComparison.Ordinal);
+        File.WriteAllText(_files.At("keys.psk"), rest + line);
+        Assert.Equal(TlsFiles.PskName, Meet(keys.Take(), null, client));
+    }
+
+    [Fact]
+    public void A_list_of_revoked_clients_may_be_in_DER_and_a_spoilt_one_is_reported()
+    {
+        TlsFolder keys = Open();
+        _files.RevokeClient(isOutdated: false);
+        string pem = File.ReadAllText(_files.At("ca-crl.pem"));
+        File.WriteAllText(_files.At("ca-crl.pem"), pem[40..]);
+        Assert.NotNull(keys.Trouble);
+        File.WriteAllBytes(_files.At("ca-crl.pem"), Convert.FromBase64String(pem.Split("-----")[2]));
+        Assert.Null(keys.Trouble);
+        Assert.EndsWith("certificate revoked", Meet(keys.Take(), _files), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_refusal_names_client_and_reason()
     {

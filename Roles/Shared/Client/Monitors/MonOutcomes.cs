@@ -123,6 +123,10 @@ internal sealed class MonOutcomes
             if (mon.Text.Length > 0) { texts.Add($"{mon.Address}: {mon.Text}"); }
             isUnready |= mon.IsUnready;
         }
+        if (_mons.Count > 0 && _mons.TrueForAll(mon => mon.IsRefusing && mon.Text == _mons[0].Text))
+        {
+            return $"no monitor of {string.Join(", ", names)} serves this client: {_mons[0].Text}";
+        }
         string each = texts.Count > 0 ? ": " + string.Join("; ", texts) : "";
         return isUnready
             ? $"monitors answer but have no leader, for which more than half of them must run and reach each "

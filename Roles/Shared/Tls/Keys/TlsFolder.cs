@@ -28,6 +28,8 @@ internal sealed class TlsFolder : ITlsContextSource
     private readonly Log _log;
     private TlsContext _context;
     private FileStamp[] _stamp;
+    private bool _hasHadSecrets;
+    private string? _trouble;
 
     /// <summary>Reads the keys. Throws an <see cref="OperatorException"/> if they cannot be used.</summary>
     /// <param name="setting">Setting that names the folder, for messages.</param>
@@ -43,6 +45,16 @@ internal sealed class TlsFolder : ITlsContextSource
         _stamp = StampOf();
         _context = TryRead(out string whyNot)
             ?? throw new OperatorException(ExitCode.Usage, $"{setting} = '{path}': {whyNot}");
+    }
+
+    /// <summary>Text for people while changed files cannot be used; else null.</summary>
+    public string? Trouble
+    {
+        get
+        {
+            _ = Take();
+            return _trouble;
+        }
     }
 
     /// <summary>Text for people if the server's certificate ends soon; else null.</summary>
@@ -67,8 +79,12 @@ internal sealed class TlsFolder : ITlsContextSource
             FileStamp[] stamp = StampOf();
             if (stamp.AsSpan().SequenceEqual(_stamp)) { return _context; }
             _stamp = stamp;
-            if (TryRead(out string whyNot) is { } changed) { _context = changed; }
-            else { _log.Warn($"the keys in {_path} have changed and cannot be used, so the old ones stay: {whyNot}"); }
+            if (TryRead(out string whyNot) is { } changed) { (_context, _trouble) = (changed, null); }
+            else
+            {
+                _trouble = $"the changed keys in {_path} cannot be used";
+                _log.Warn($"the keys in {_path} have changed and cannot be used, so the old ones stay: {whyNot}");
+            }
             return _context;
         }
     }
@@ -90,10 +106,13 @@ internal sealed class TlsFolder : ITlsContextSource
         string? authority = Find(Names[0]), certificate = Find(Names[1]);
         string? key = Find(Names[2]), secrets = Find(Names[3]);
         PskTable? psks = null;
-        if (_asksClients && secrets is not null)
+        if (_asksClients && (secrets is not null || _hasHadSecrets))
         {
-            psks = TryReadSecrets(secrets, out whyNot);
-            if (psks is null) { return null; }
+            psks = ReadSecrets(Path.Combine(_path, Names[3]), out whyNot);
+            if (whyNot.Length > 0 && !_hasHadSecrets) { return null; }
+            // The old secrets must not stay: a client may have been removed.
+            if (whyNot.Length > 0) { _log.Warn($"clients without a sound line of keys.psk are refused: {whyNot}"); }
+            _hasHadSecrets = true;
         }
         bool isIncomplete = certificate is null != key is null || (_asksClients && certificate is not null
             && authority is null);
@@ -115,18 +134,18 @@ internal sealed class TlsFolder : ITlsContextSource
         return TlsContext.TryCreate(options, out whyNot);
     }
 
-    private static PskTable? TryReadSecrets(string path, out string whyNot)
+    private static PskTable ReadSecrets(string path, out string whyNot)
     {
         try
         {
-            PskTable? table = PskTable.TryParse(SmallFile.ReadText(path, FileBytesMax), out whyNot);
-            whyNot = $"{path}: {whyNot}";
+            PskTable table = PskTable.Parse(SmallFile.ReadText(path, FileBytesMax), out whyNot);
+            if (whyNot.Length > 0) { whyNot = $"{path}: {whyNot}"; }
             return table;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             whyNot = $"{path} cannot be read: {failure.Message}";
-            return null;
+            return PskTable.Parse("", out _);
         }
     }
 

@@ -1,0 +1,55 @@
+using System;
+using System.IO;
+using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.E2e.Packages;
+using Xunit;
+
+namespace Fastblock.Tests.E2e;
+
+/// <summary>Goal: what "A key is stolen" in access.md says can be seen and undone, and limited keys get no false
+/// answers.</summary>
+[Collection(E2eCollection.Name)]
+public sealed class StolenKeyTests
+{
+    [Fact]
+    public void Fences_backups_and_osds_of_a_thief_are_seen_and_undone()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "4", "--size", "256M", "--pgs", "4");
+        string folder = TestPackages.NewFolder();
+        _ = cluster.Cli("image", "create", "vol/vm", "--size", "1M").Ok();
+
+        _ = cluster.Cli("image", "fence", "vol/vm", "--for", "30d", "--host", "rightful").Ok();
+        Assert.Matches("keeps host rightful away .* --for 0", cluster.Cli("image", "info", "vol/vm").Ok().Output);
+        _ = cluster.Cli("image", "fence", "vol/vm", "--for", "0").Ok();
+        Assert.Null(cluster.Cli("image", "info", "vol/vm", "--json").Json().GetProperty("kept_away").GetString());
+
+        _ = File.CreateSymbolicLink($"{folder}/link", $"{folder}/safe");
+        _ = cluster.Cli("mon", "backup", $"{folder}/link").Ok();
+        Assert.NotEmpty(File.ReadAllBytes($"{folder}/safe"));
+        cluster.Cli("mon", "backup", $"{folder}/no/file").Refused(3, "does not exist");
+        Shell.Until("the event", () =>
+            cluster.Cli("events").Ok().Output.Contains("MON_BACKUP", StringComparison.Ordinal));
+
+        cluster.Cli("osd", "rm", "3", "--running").Refused(5, "put it out");
+        _ = cluster.Cli("osd", "out", "3").Ok();
+        cluster.Cli("osd", "rm", "3", "--force").Refused(5, "is running");
+        Shell.Until("the removal", () => cluster.Cli("osd", "rm", "3", "--running").Code == 0);
+        Assert.Equal(3, cluster.Cli("osd", "ls", "--json").Json().GetArrayLength());
+        _ = cluster.Cli("bench", "rw", "vol/vm", "--rw", "randwrite", "--verify", "--time", "0.3").Ok();
+    }
+
+    [Fact]
+    public void A_key_for_one_image_refreshes_itself_and_is_shown_no_false_totals()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "256M", "--pgs", "1");
+        string folder = TestPackages.NewFolder(), key = $"{folder}/vm.key";
+        _ = cluster.Cli("image", "create", "vol/vm", "--size", "1M").Ok();
+        _ = cluster.Cli("auth", "add", "vm", "--write", "vol/vm", "--out", key).Ok();
+        string[] alone = [$"--chdir={folder}", $"HOME={folder}", Binary.Path];
+
+        _ = Shell.Run("env", [.. alone, "auth", "refresh", key]).Ok();
+        CommandResult usage = Shell.Run("env", [.. alone, "df", "--key", key]).Ok();
+        Assert.DoesNotMatch("in all", usage.Output);
+        Assert.Matches("--may see-status", usage.Error);
+    }
+}
