@@ -155,17 +155,26 @@ internal sealed unsafe class TlsContext : ITlsContextSource
         byte* data = null;
         nuint bytes = 0;
         _ = Streams.SSL_client_hello_get0_ext(ssl, TlsStreamFunctions.TLSEXT_TYPE_psk, &data, &bytes);
-        // Each entry is a name with its length, and a time of four bytes.
-        ReadOnlySpan<byte> entries = TakeField(new ReadOnlySpan<byte>(data, (int)bytes));
+        // Each entry is a name with its length, and a time of four bytes. A second list has a proof for each name.
+        ReadOnlySpan<byte> lists = new(data, (int)bytes), entries = TakeField(lists);
+        ReadOnlySpan<byte> proofs = entries.IsEmpty ? default : TakeField(lists[(entries.Length + 2)..]);
+        TlsSession? session = TlsSession.Of(ssl);
         PskSecret? secret = null;
+        int proofBytes = 0;
         while (secret is null && TakeField(entries) is { IsEmpty: false } name && entries.Length >= name.Length + 6)
         {
-            secret = TlsSession.Of(ssl)?.Psks?.Find(Encoding.UTF8.GetString(name));
+            secret = session?.Psks?.Find(Encoding.UTF8.GetString(name));
             entries = entries[(name.Length + 6)..];
+            proofBytes = proofs.IsEmpty ? 0 : proofs[0];
+            proofs = proofs[Math.Min(proofs.Length, proofBytes + 1)..];
         }
-        fixed (byte* cipher = "TLS_AES_256_GCM_SHA384\0"u8)
+        if (session is not null && secret is { IsForSha384: true })
         {
-            if (secret is { IsForSha384: true }) { _ = Streams.SSL_set_ciphersuites(ssl, cipher); }
+            session.ProvesBySha256 = proofBytes == (int)DigestKind.Sha256;
+            fixed (byte* cipher = "TLS_AES_256_GCM_SHA384\0"u8)
+            {
+                if (!session.ProvesBySha256) { _ = Streams.SSL_set_ciphersuites(ssl, cipher); }
+            }
         }
         return TlsStreamFunctions.SSL_CLIENT_HELLO_SUCCESS;
     }

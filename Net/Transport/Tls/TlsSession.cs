@@ -71,6 +71,10 @@ internal sealed unsafe class TlsSession : IDisposable
 
     public IPskSource? Psks { get; }
 
+    /// <summary>True if the client proves a secret for SHA-384 by SHA-256. Clients of GnuTLS do so unless they ask it
+    /// for another digest, and tlshd 1.0 does not ask. The cipher must then be one of SHA-256, too.</summary>
+    internal bool ProvesBySha256 { get; set; }
+
     /// <summary>Reason why the session is broken.</summary>
     public string Failure { get; private set; } = "";
 
@@ -187,6 +191,7 @@ internal sealed unsafe class TlsSession : IDisposable
         string name = Encoding.UTF8.GetString(identity);
         if (session.Psks?.Find(name) is not { } secret) { return null; }
         (session._pskIdentity, session._hasOtherKey) = (name, secret.OtherKey is not null);
+        if (session.ProvesBySha256) { secret = secret with { IsForSha384 = false }; }
         return session._usesOtherKey && secret.OtherKey is { } other ? secret with { Key = other } : secret;
     }
 

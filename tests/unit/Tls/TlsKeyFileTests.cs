@@ -124,16 +124,30 @@ public sealed class TlsKeyFileTests : IDisposable, ILogOutput, IPskSource
         byte[] KeyOf(byte first) => [first, .. new byte[bytes - 1]];
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public void A_key_for_SHA_384_may_be_proved_by_SHA_256(byte shown, bool isAdmitted)
+    {
+        _secret = new PskSecret(KeyOf(1), IsForSha384: true) { OtherKey = KeyOf(2) };
+        TlsContext server = TlsContext.TryCreate(new TlsServerOptions { Psks = this, OnlyTls13 = true }, out _)!;
+        Assert.Equal(isAdmitted, Meet(server, null, ("host", KeyOf(shown)), likeTlshd: true) == "host");
+
+        static byte[] KeyOf(byte first) => [first, .. new byte[47]];
+    }
+
     private TlsFolder Open() =>
         new(_files.Folder, "nbd.tls_dir", asksClients: true, new Log("nbd", new ManualClock(), this));
 
     /// <summary>Makes a handshake, whose bytes reach the server in small parts.</summary>
     /// <returns>The name that the client has proved, or "refused: " and the reason.</returns>
-    private static string Meet(TlsContext context, TlsFiles? certificate, (string, byte[])? psk = null)
+    private static string Meet(TlsContext context, TlsFiles? certificate, (string, byte[])? psk = null,
+        bool likeTlshd = false)
     {
         FakeStream wire = new(null!); // never pumped
         using TlsSession server = context.Accept();
-        using TlsPeer client = new(wire, certificate, psk);
+        using TlsPeer client = new(wire, certificate, psk, likeTlshd: likeTlshd);
         TlsStep step = TlsStep.NeedsInput;
         while (step == TlsStep.NeedsInput)
         {

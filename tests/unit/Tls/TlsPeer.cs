@@ -26,7 +26,9 @@ internal sealed unsafe class TlsPeer : IDisposable
 
     /// <param name="files">Folder with the certificate to show; null = none.</param>
     /// <param name="psk">A shared secret and its name.</param>
-    public TlsPeer(FakeStream stream, TlsFiles? files, (string Name, byte[] Key)? psk = null, bool old = false)
+    /// <param name="likeTlshd">True to prove a key of 48 bytes by SHA-256, and to offer no AES-128.</param>
+    public TlsPeer(FakeStream stream, TlsFiles? files, (string Name, byte[] Key)? psk = null, bool old = false,
+        bool likeTlshd = false)
     {
         _stream = stream;
         _seen = stream.Sent.Count;
@@ -41,7 +43,11 @@ internal sealed unsafe class TlsPeer : IDisposable
                 Assert.Equal(1, Api.SSL_CTX_use_PrivateKey_file(_context, key, TlsFunctions.SSL_FILETYPE_PEM));
             }
         }
-        if (psk is { Key.Length: 48 } longer)
+        fixed (byte* ciphers = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256\0"u8)
+        {
+            if (likeTlshd) { Assert.Equal(1, Api.SSL_CTX_set_ciphersuites(_context, ciphers)); }
+        }
+        if (!likeTlshd && psk is { Key.Length: 48 } longer)
         {
             (_pskName, _psk) = longer;
             delegate* unmanaged<void*, void*, byte**, nuint*, void**, int> use = &OnUseSession;
