@@ -136,6 +136,9 @@ internal sealed partial class MonServer
         return new ControlReply();
     }
 
+    /// <summary>The addresses that monitors have asked for, and when. Looked up only.</summary>
+    private readonly Dictionary<MonId, (NetAddress To, long At)> _moves = [];
+
     private void NoteMove(MonId id, NetAddress address)
     {
         if (_roster.Find(id.Value)?.Address != address)
@@ -143,7 +146,12 @@ internal sealed partial class MonServer
             Offer(_roster.Revision, MonList.Moved(_roster.Mons, id, address));
         }
         if (_group is not { IsReady: true } || _queue.Count >= MonLimits.QueuedCommands) { return; }
-        _queue.AddLast(new PendingCommand { Internal = () => MonList.Move(_store, id, address) });
+        _moves[id] = (address, _reactor.NowNanos);
+        _queue.AddLast(new PendingCommand { Internal = () => MonList.Move(_store, id, WishOf) });
+
+        // A monitor repeats its wish each second.
+        NetAddress? WishOf(MonId mon) => _moves.TryGetValue(mon, out (NetAddress To, long At) wish)
+            && (mon == id || wish.At > _reactor.NowNanos - (3 * Units.NanosPerSecond)) ? wish.To : null;
     }
 
     // ---- who the others are ----

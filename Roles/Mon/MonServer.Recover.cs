@@ -82,6 +82,15 @@ internal sealed partial class MonServer
                 "no OSD that answers has the map that the monitors lack: start all OSDs, and try again; "
                 + "--force continues from the map of the monitors, should there be no other");
         }
+        if (newest is null && _refusedOsds.Count == 0 && _store.Map.Osds.Count > 0
+            && _store.Map.Cluster!.Auth is not AuthMode.AuthOff)
+        {
+            // Without any OSD there is nothing to go on with, and their maps would be given up unseen.
+            return ControlCodec.Reply(ControlStatus.StatusWrongState,
+                "no OSD has come to these monitors: start the OSDs. If they run, they do not believe a monitor that "
+                + "is new, or that the cluster had removed: restart them once with --new-monitors ('fastblock restart "
+                + "--force --new-monitors' on their hosts)");
+        }
         if (newest is null)
         {
             string unknown = await FindUnknownAsync();

@@ -171,7 +171,10 @@ internal static class JoinCommand
         ControlReply reply = host.ClusterWith(key, host.Files.HostKey, mons).TryKey(request, out isDoubtful);
         if (reply.Status is ControlStatus.StatusPermission)
         {
-            reply.Text = token is null ? $"the cluster does not know this host's key {host.Files.HostKey}: give a token"
+            reply.Text = token is null
+                ? $"the cluster does not know this host's key {host.Files.HostKey}: give a token, that of 'fastblock "
+                    + $"token --replace {host.State.Host}' if 'host ls' still lists it. 'fastblock leave --force' "
+                    + "stops the servers of a host that was removed"
                 : "the cluster does not take this token: it has been used, is older than an hour, or is for another "
                     + "cluster. 'fastblock token' prints a new one";
         }

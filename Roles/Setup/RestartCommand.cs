@@ -19,18 +19,25 @@ internal static class RestartCommand
         {
             Description = "Confirm that no other host restarts now. Needed while a monitor of 0.1.0 leads.",
         };
+        Option<bool> newMonitors = new("--new-monitors")
+        {
+            Description = "Start the OSDs with that option, this once: after all monitors were lost.",
+        };
         ManualCommand restart = new("restart",
             "Restart this host's monitor, OSDs and front ends, one at a time, when the cluster can spare them. Hosts "
                 + "take turns. Waits as long as that takes, unless --timeout is given.",
             "fastblock restart", "fastblock restart --timeout 600");
         restart.Options.Add(alone);
         restart.Options.Add(force);
+        restart.Options.Add(newMonitors);
         restart.Options.Add(ThisHost.RootOption);
         return restart.Does(parsed =>
         {
             using ThisHost host = new(parsed, patience: null);
             RollingRestart rolling = new(host, parsed.GetValue(alone));
-            List<string> names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name);
+            List<string> names = [];
+            host.Servers.WithNewMonitors(parsed.GetValue(newMonitors) ? host.Servers.Osds() : [],
+                () => names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name));
             CommandOutput.Print(host.Json, json =>
             {
                 json.WriteStartObject();

@@ -27,6 +27,7 @@ public sealed class NvmfSecretGuestTests
 
         Steps steps = new(cluster, gateway, guest);
         steps.ProveOneWay();
+        steps.ProveAtBoot();
         steps.ProveBothWays();
         steps.ChangeSecret();
         steps.UseTls(hmac: 1);
@@ -57,6 +58,20 @@ public sealed class NvmfSecretGuestTests
             Disconnect();
             AssertRefused($"--dhchap-secret {NewSecret()}", "it has another secret");
             AssertRefused("", "has it a secret?");
+        }
+
+        /// <summary>The command of fastblock-connect.service, which has no secret in its arguments.</summary>
+        public void ProveAtBoot()
+        {
+            BecomeNewHost();
+            string secret = NewSecret();
+            Allow("--secret-file", Keep(secret));
+            string hosts = $$"""[{"hostnqn": "{{_host}}", "hostid": "{{_host[^36..]}}", "dhchap_key": "{{secret}}"}]""";
+            _ = guest.Run($"echo '{hosts}' > /etc/nvme/config.json");
+            _ = guest.UntilRuns($"nvme connect-all -t tcp -a 127.0.0.1 -s {gateway.Port} --keep-alive-tmo=120 && "
+                + $"grep {_subsystem} /sys/class/nvme/*/subsysnqn");
+            MoveData();
+            _ = guest.Run("nvme disconnect-all && rm /etc/nvme/config.json");
         }
 
         public void ProveBothWays()

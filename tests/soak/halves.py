@@ -122,6 +122,13 @@ def cut_owner_off(lab: Lab) -> None:
     lab.harms[-1].start()
 
 
+def cut_osd_off(lab: Lab) -> None:
+    lab.cut(VICTIM, lab.mons)
+    lab.until(lambda: "OSD_DOWN" in lab.codes(), "the OSD to be down")
+    lab.cli("image", "create", "vol/new", "--size", "64M")
+    lab.cli("bench", "rw", "vol/new", "--rw", "randwrite", "--time", "0.1", "--timeout", "5")
+
+
 def serve_without_key(lab: Lab, program_hangs: bool) -> None:
     """Gives a gateway a volume whose key it lacks, or whose key program hangs."""
     os.makedirs(lab.path("keys/vol"))
@@ -154,6 +161,7 @@ ROWS = [
     Row("that link loses 10 %", "CLIENT_CUT_OFF", lambda lab: lab.drop(["nbd"], "numgen random mod 100 < 10")),
     Row("host drops large packets", "LARGE_PACKETS_LOST", lambda lab: lab.drop(others(lab), LARGE)),
     Row("host loses 10 %", "OSD_LAGGING", lambda lab: lab.drop(others(lab), "numgen random mod 100 < 10")),
+    Row("OSD reaches no monitor", "OSD_DOWN", cut_osd_off),
     Row("owner reaches no monitor", "OWNER_CUT_OFF", cut_owner_off),
     Row("gateway lacks a key", "VOLUME_UNAVAILABLE", lambda lab: serve_without_key(lab, program_hangs=False)),
     Row("key program hangs", "KEY_PROGRAM_HUNG", lambda lab: serve_without_key(lab, program_hangs=True)),
@@ -173,7 +181,7 @@ def try_row(row: Row, writer_mib: float) -> bool:
         row.begin(lab)
         seen: dict[str, float] = {}
         while time.monotonic() < began + 30:
-            for code in lab.codes() & CODES:
+            for code in lab.codes() & (CODES | {row.code}):
                 seen.setdefault(code, time.monotonic() - began)
             time.sleep(1)
         time.sleep(10)

@@ -97,16 +97,20 @@ class Host:
         return list(map(int, subprocess.check_output(["ip", "netns", "pids", self.space], text=True).split()))
 
     def burn(self) -> None:
-        for pid in self.pids():
-            os.kill(pid, signal.SIGKILL)
+        self.power_off()
         shutil.rmtree(self.folder)
 
     def ip(self, line: str) -> None:
         subprocess.run(["ip", "-n", self.space, *line.split()], check=True)
 
-    def move(self) -> None:
+    def power_off(self) -> None:
+        for pid in self.pids():
+            os.kill(pid, signal.SIGKILL)
+        until("the servers to end", lambda: not self.pids())
+
+    def move(self, address: str = "") -> None:
         self.ip(f"address del {self.address}/24 dev eth0")
-        self.address = f"10.77.0.{int(self.address.split('.')[3]) + 100}"
+        self.address = address or f"10.77.0.{int(self.address.split('.')[3]) + 100}"
         self.ip(f"address add {self.address}/24 dev eth0")
 
     def lose_monitor(self) -> None:
@@ -117,8 +121,8 @@ class Host:
 class Years:
     """The operator works at a desk, which is no host of the cluster. The client runs there, too."""
 
-    def __init__(self, desk: Host, stolen: Host, hosts: list[Host]) -> None:
-        self.desk, self.stolen, self.hosts = desk, stolen, hosts
+    def __init__(self, desk: Host, stolen: Host, sleeper: Host, hosts: list[Host]) -> None:
+        self.desk, self.stolen, self.sleeper, self.hosts = desk, stolen, sleeper, hosts
 
     def admin(self, command: str) -> str:
         return self.desk.ok(f"{command} --key admin.key")
@@ -194,7 +198,8 @@ class Years:
         old = next(osd["id"] for osd in self.ask("osd ls") if osd["path"] == host.path("a"))
         host.kill(f"osd.{old}")
         os.remove(host.path("a"))
-        host.ok(f"join {host.disks('b')} --yes")
+        said = host.ok(f"join {host.disks('a')} --yes")
+        require(said.count("osd.") == 1, said)
         self.admin(f"{manual('osds', 'osd out')} {old}")
         until("the removal of the old OSD", lambda: self.desk.run(f"osd rm {old} --key admin.key")[0] == 0)
         self.admin("auth rights host." + host.name + " --may host")
@@ -234,6 +239,17 @@ class Years:
         self.remove_host(host, manual("access", "--running"))
         self.settle("a stolen host is removed while it runs", 3)
         host.burn()
+
+    def switch_host_off(self) -> None:
+        self.join(self.sleeper, "a")
+        self.admin(f"osd out {next(osd['id'] for osd in self.ask('osd ls') if osd['host'] == self.sleeper.name)}")
+        self.settle("a host is emptied", 3)
+        self.sleeper.power_off()
+
+    def switch_host_on(self) -> None:
+        self.sleeper.ok(f"{manual('monitors', 'join --mon')} {self.hosts[4].address} --disks none --yes --timeout 60")
+        self.sleeper.ok("leave --yes")
+        self.settle("a host was off while all monitors changed", 3)
 
     def lose_first_host(self) -> None:
         first, other = self.hosts[0], self.hosts[2]
@@ -287,11 +303,7 @@ class Years:
         store = heir.path("var/lib/fastblock/mon.img")
         heir.ok(f"{manual('recover', 'mon mkfs')} --device {store} --cluster {cluster} --mons {heir.address}:7300")
         for host in self.hosts[4:]:
-            for name in os.listdir(host.path("etc/fastblock")):
-                if name.startswith("osd-"):
-                    with open(host.path(f"etc/fastblock/{name}"), "a", encoding="ascii") as file:
-                        file.write("FASTBLOCK_OPTIONS=--new-monitors\n")
-            host.ok(manual("recover", "restart --force"))
+            host.ok(manual("recover", "restart --force --new-monitors"))
         heir.ok(manual("recover", "mon recover --key none --force"))
         os.remove(self.desk.path("admin.key"))
         heir.ok(f"auth recover --out {self.desk.path('admin.key')}")
@@ -313,25 +325,39 @@ class Years:
         self.refresh(hosts[0])
         self.settle("all hosts have new addresses", 3)
 
+    def swap_addresses(self) -> None:
+        hosts = self.hosts[5:]
+        for host, address in zip(hosts, [host.address for host in reversed(hosts)]):
+            host.power_off()
+            host.move(address)
+        for host in self.desk, self.hosts[4]:
+            host.ip("neighbour flush all")
+        for join in [host.start("join --disks none --yes", subprocess.STDOUT) for host in hosts]:
+            said = join.communicate()[0]
+            require(join.returncode == 0, said)
+        self.settle("two hosts have swapped their addresses", 3)
+
     def live(self) -> None:
         load = self.found()
         for step in (self.add_replicas, self.lose_one_of_two_monitors, self.spread_over_hosts, self.replace_disk,
-                     self.change_address, self.grow, self.remove_stolen_host, self.lose_first_host,
-                     self.replace_first_hosts, self.restore_monitors, self.make_monitors_anew):
+                     self.change_address, self.grow, self.remove_stolen_host, self.switch_host_off,
+                     self.lose_first_host, self.replace_first_hosts, self.switch_host_on, self.restore_monitors,
+                     self.make_monitors_anew):
             step()
             require(not any(worker.failure for worker in load.workers), str([one.failure for one in load.workers]))
         wait = load.finish()
         self.move_all()
+        self.swap_addresses()
         say(f"no write is lost; the longest wait was {wait:.1f} s")
 
 
 def main() -> None:
-    names = [f"host{number}" for number in range(1, 8)] + ["stolen", "desk"]
+    names = [f"host{number}" for number in range(1, 8)] + ["stolen", "sleeper", "desk"]
     folder = tempfile.mkdtemp(prefix="fb")
     lab = subprocess.check_output(["sh", NETLAB, "up", str(os.getpid()), *names], text=True).strip()
     try:
-        *hosts, stolen, desk = (Host(name, number, folder, lab) for number, name in enumerate(names, 1))
-        Years(desk, stolen, hosts).live()
+        *hosts, stolen, sleeper, desk = (Host(name, number, folder, lab) for number, name in enumerate(names, 1))
+        Years(desk, stolen, sleeper, hosts).live()
     except BaseException:
         print(f"the hosts' files and logs stay in {folder}")
         raise

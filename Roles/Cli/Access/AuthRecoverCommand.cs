@@ -60,6 +60,11 @@ internal static class AuthRecoverCommand
                 bool isTaken = isRunning && await WaitAsync(thread.Reactor, store);
                 bool asJson = parsed.GetValue(CommonOptions.Json);
                 AuthAddCommand.Print(asJson, key, "fastblock auth ls");
+                if (!asJson)
+                {
+                    System.Console.Error.WriteLine($"an earlier key of {admin} ends. Those of other administrators "
+                        + "stay valid: 'fastblock auth rm' ends the one that is lost");
+                }
                 if (asJson || isTaken) { return ExitCode.Ok; }
                 System.Console.Error.WriteLine(!isRunning ? "start the monitor: it makes the key known"
                     : "the monitor makes the key known once it has a leader; one of version 0.2.0 needs a restart");

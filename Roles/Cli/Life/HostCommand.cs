@@ -134,8 +134,11 @@ internal static class HostCommand
             if (reply.Status is ControlStatus.StatusWrongState && !force)
             {
                 reply.Text = $"the data of osd.{osd.Id.Value} are not all made again on other hosts yet: repeat the "
-                    + "command when 'fastblock health' no longer says PG_DEGRADED, or give --force";
+                    + "command when 'fastblock health' no longer says PG_DEGRADED. That needs enough other hosts for "
+                    + "all replicas: let one join, or give --force";
             }
+            reply.Text = reply.Text.Replace("with --force --allow-data-loss",
+                $"with 'fastblock osd rm {osd.Id.Value} --force --allow-data-loss'", StringComparison.Ordinal);
             ClusterSession.Require(reply, $"host rm: only OSDs of {name} are left");
         }
         CommandOutput.Print(session.Json, json =>

@@ -116,8 +116,7 @@ internal static class MonBackupCommands
             MonMkfsCommand.Run(store, MonMkfsCommand.DefaultFileBytes, what, force: false, asJson, "mon restore");
             if (asJson) { return ExitCode.Ok; }
             Console.Out.WriteLine($"It has the store of {WallTime.Format(backup.CreatedMs)}. Start it; 'fastblock mon "
-                + "recover --force' then takes the newer map over from the OSDs. If mon."
-                + $"{backup.MonId} was removed after the backup, restart the OSDs with --new-monitors first.");
+                + "recover --force' then takes the newer map over from the OSDs.");
             return ExitCode.Ok;
         });
     }

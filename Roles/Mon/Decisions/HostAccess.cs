@@ -22,7 +22,8 @@ internal static class HostAccess
                 && !IsOthers(map, host, request.OsdNew),
             ControlRequest.CommandOneofCase.OsdMark =>
                 AreOwn(map, host, [.. request.OsdMark.Ids, .. request.OsdMark.ClearRestored]),
-            ControlRequest.CommandOneofCase.OsdRemove => request.OsdRemove is { Force: false, AllowDataLoss: false }
+            ControlRequest.CommandOneofCase.OsdRemove =>
+                request.OsdRemove is { Force: false, AllowDataLoss: false, Running: false }
                 && AreOwn(map, host, [request.OsdRemove.Id]),
             ControlRequest.CommandOneofCase.MonAdd => client.NewMon > 0 && !HasSpentMonitor(map.Cluster!, client)
                 && HostClients.LacksMonitors(map.Cluster!)

@@ -112,6 +112,11 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             return Refuse(ControlStatus.StatusWrongState,
                 "a monitor of an older version would place the pool on any OSD: upgrade and start all monitors first");
         }
+        if (pool.DeviceClass.Length > 0 && !facts.Map.Osds.Exists(osd => osd.DeviceClass == pool.DeviceClass))
+        {
+            return Refuse(ControlStatus.StatusWrongState,
+                $"there is no OSD of class {pool.DeviceClass}: 'fastblock osd ls' shows the classes");
+        }
         int domains = PlannerInput.CountDomains(PlannerInput.PlaceableOsds(facts.Map, pool));
         return domains >= pool.Replicas ? null : Refuse(ControlStatus.StatusWrongState,
             (pool.DeviceClass.Length > 0 ? $"of class {pool.DeviceClass} ('fastblock osd ls'), " : "")

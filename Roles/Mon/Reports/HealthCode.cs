@@ -190,8 +190,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode PoolTooFewDomains = new("POOL_TOO_FEW_DOMAINS", HealthLevel.HealthWarn,
         "{0} pools have fewer failure domains with OSDs that are in than replicas",
-        "add OSDs on other hosts (or racks), or bring those back that are out: what has no other place stays where "
-            + "it is");
+        "add OSDs of the pool's class on other hosts (or racks), or bring those back that are out: what has no other "
+            + "place stays where it is");
 
     public static readonly HealthCode OsdFull = new("OSD_FULL", HealthLevel.HealthErr,
         "{0} OSDs are full: writes of new blocks to their PGs fail; overwrites, reads and trims go on",

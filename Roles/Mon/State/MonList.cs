@@ -21,25 +21,38 @@ internal static class MonList
     public static List<MonInfo> Moved(IReadOnlyList<MonInfo> mons, MonId id, NetAddress address) =>
         new List<MonInfo>(mons).ConvertAll(mon => mon.Id == id ? mon with { Address = address } : mon);
 
-    /// <summary>Gives a monitor another address. Its host keeps the right to remove it.</summary>
-    /// <returns>Null if it has that address already, or another monitor has.</returns>
-    public static MonChanges? Move(MonStore store, MonId id, NetAddress address)
+    /// <summary>Gives a monitor another address. Its host keeps the right to remove it. If another monitor has that
+    /// address, both move at once, as when two hosts have swapped theirs.</summary>
+    /// <param name="wishOf">Returns the address that a monitor asks for at present; null = none.</param>
+    /// <returns>Null if it has that address already, or another monitor keeps it.</returns>
+    public static MonChanges? Move(MonStore store, MonId id, Func<MonId, NetAddress?> wishOf)
     {
-        if (store.Map.Cluster is not { } cluster || cluster.FindMon(id) is not { } old
-            || cluster.FindMon(mon => mon.Address == address) is not null)
+        if (store.Map.Cluster is not { } cluster || cluster.FindMon(id) is not { } first) { return null; }
+        List<(MonInfo Mon, NetAddress To)> moves = [];
+        for (MonInfo? mon = first; mon is not null && (moves.Count == 0 || mon != first);)
         {
-            return null;
+            if (wishOf(mon.Id) is not { } to || to == mon.Address || moves.Exists(move => move.To == to))
+            {
+                return null;
+            }
+            moves.Add((mon, to));
+            mon = cluster.FindMon(other => other.Address == to);
         }
         MonChanges changes = new(store);
-        Put(changes, cluster, Moved(cluster.Mons, id, address));
-        foreach (ClientInfo client in store.Map.Clients.All)
+        IReadOnlyList<MonInfo> mons = cluster.Mons;
+        foreach ((MonInfo mon, NetAddress to) in moves)
         {
-            if (client.MonAddress == old.Address.ToString() && store.TryGetClient(client.Name, out AuthRecord host))
+            mons = Moved(mons, mon.Id, to);
+            foreach (ClientInfo client in store.Map.Clients.All)
             {
-                host.MonAddress = address.ToString();
-                changes.Put(host);
+                if (client.MonAddress == mon.Address.ToString() && store.TryGetClient(client.Name, out AuthRecord host))
+                {
+                    host.MonAddress = to.ToString();
+                    changes.Put(host);
+                }
             }
         }
+        Put(changes, cluster, [.. mons]);
         return changes;
     }
 

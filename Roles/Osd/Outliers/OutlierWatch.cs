@@ -42,6 +42,7 @@ internal sealed class OutlierWatch
     private OsdTrouble _cause;
     private string _finding = "";
     private bool _isEnding;
+    private bool _isMissed;
 
     public OutlierWatch(PgShard shard, DeviceMeter meter, Log log)
     {
@@ -167,6 +168,7 @@ internal sealed class OutlierWatch
         {
             bool isKnown = _shard.Map.TryGetOsd(new OsdId(peer.Link.Id.Value), out OsdInfo? osd);
             peer.Host = isKnown && osd!.Host != own ? osd.Host : "";
+            peer.OnMap(isDown: isKnown && !osd!.Up);
             if (peer.IsFresh) { _figures.Add(peer.Host, peer.TripNanos); }
         }
         long lagNanos = _figures.TakeMajority() is { } usual && FloorNanos > 0
@@ -197,12 +199,20 @@ internal sealed class OutlierWatch
     private void Decide(long now)
     {
         OsdTrouble trouble = FindTrouble(now);
+        // Such a shard gets no maps. As a leader it would serve no new image, and report no PG.
+        bool isMissed = MostSay(VitalFlags.ReceiverIsDown);
+        if (trouble == Trouble && isMissed == _isMissed) { return; }
+        SabotageKind defect = _probation.IsRecent(now) ? SabotageKind.OutlierLeads : SabotageKind.FlappingOsdLeads;
+        Host.SetShunned(isMissed || (trouble is not OsdTrouble.None && !Sabotage.Is(defect)));
+        int shard = Host.Options.Shard;
+        if (isMissed && !_isMissed)
+        {
+            _log.Warn($"shard {shard} leads only where no other OSD can: the monitors count this OSD as down");
+        }
+        _isMissed = isMissed;
         if (trouble == Trouble) { return; }
         Trouble = trouble;
-        SabotageKind defect = _probation.IsRecent(now) ? SabotageKind.OutlierLeads : SabotageKind.FlappingOsdLeads;
-        Host.SetShunned(trouble is not OsdTrouble.None && !Sabotage.Is(defect));
         _shard.ReportSoon();
-        int shard = Host.Options.Shard;
         if (trouble is OsdTrouble.None) { _log.Info($"shard {shard} has been well for a while, and may lead again"); }
         else if (trouble is not OsdTrouble.Probation)
         {

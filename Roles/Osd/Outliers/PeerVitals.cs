@@ -41,6 +41,7 @@ internal sealed class PeerVitals(PeerLink link)
     private int _unpaddedLooks;
     private int _lossLooks;
     private int _lagScore;
+    private int _downLooks;
 
     public PeerLink Link { get; } = link;
 
@@ -79,7 +80,11 @@ internal sealed class PeerVitals(PeerLink link)
     public VitalFlags Opinion(long nowNanos) => (Lags ? VitalFlags.ReceiverLags : VitalFlags.None)
         | (_flapping.IsRecent(nowNanos) ? VitalFlags.ReceiverFlaps : VitalFlags.None)
         | (nowNanos - _crashedAt < Probation.FirstNanos ? VitalFlags.ReceiverCrashed : VitalFlags.None)
-        | (_flapping.IsOn(nowNanos) ? VitalFlags.ReceiverOnProbation : VitalFlags.None);
+        | (_flapping.IsOn(nowNanos) ? VitalFlags.ReceiverOnProbation : VitalFlags.None)
+        | (_downLooks == StaleLooks ? VitalFlags.ReceiverIsDown : VitalFlags.None);
+
+    /// <summary>Notes at each look what the map says. A peer that has just started is down for a moment.</summary>
+    public void OnMap(bool isDown) => _downLooks = isDown && IsFresh ? Math.Min(_downLooks + 1, StaleLooks) : 0;
 
     public void OnPaddedQuestion() => (_connection, _unprovedLooks, _unpaddedLooks) = (Link.DownSince, 0, 0);
 

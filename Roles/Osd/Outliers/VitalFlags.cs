@@ -34,4 +34,7 @@ internal enum VitalFlags : ulong
 
     /// <summary>The receiver has recently restarted without announcing its end.</summary>
     ReceiverCrashed = 256,
+
+    /// <summary>The receiver answers the sender, whose map has had it as down for seconds.</summary>
+    ReceiverIsDown = 512,
 }

@@ -209,7 +209,12 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         {
             string device = host.Servers.DeviceOf(osd);
             if (ThisHost.LabelOf(device) is not { } label || WhyNotHere(map, label) is not null) { continue; }
-            host.Servers.StartOsd(osd, device);
+            bool isThere = map.TryGetOsd(new OsdId(label.NodeId), out OsdInfo? info) && info.Up;
+            // The operator has named monitors, and they have proved who they are. The OSD's map may know none of them.
+            bool isStale = host.GivenMons is not null && !isThere && !_disks.Exists(disk => disk.Path == device);
+            if (isStale) { host.Servers.Stop(osd); }
+            host.Servers.WithNewMonitors(isStale ? [osd] : [], () => host.Servers.StartOsd(osd, device));
+            if (info is { In: false }) { ClusterCalls.Tell($"{osd.Name} is out until 'fastblock osd in {osd.Id}'"); }
             osds.Add((label.NodeId,
                 new FileInfo(device).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? device));
         }
@@ -243,7 +248,15 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
                 : throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: {disk.Path} {why}"));
             return;
         }
-        host.Servers.StartOsd(Server.Osd(label!.NodeId), disk.Path);
+        Server added = Server.Osd(label!.NodeId);
+        foreach (Server former in host.Servers.Osds())
+        {
+            // A new disk in the place of a dead one, whose OSD the cluster may still list.
+            if (former == added || host.Servers.DeviceOf(former) != disk.Path) { continue; }
+            if (host.Servers is SystemdServers) { host.Servers.Stop(former); }
+            HostPaths.Delete(Files.EnvironmentOf(former));
+        }
+        host.Servers.StartOsd(added, disk.Path);
         ClusterCalls.Tell($"osd.{label.NodeId} is on {disk.Path}");
     }
 

@@ -70,10 +70,11 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         Resume();
         // They need no turn, and the cluster may need them.
         if (stopped.Contains(Server.Mon)) { _servers.Start(Server.Mon); }
+        ClusterMap? map = isForced ? null : TryMap();
         if (!isForced)
         {
             List<Server> known = _servers.Osds();
-            if (TryMap() is { } map) { host.ForgetRemovedOsds(map); }
+            if (map is not null) { host.ForgetRemovedOsds(map); }
             List<Server> gone = known.FindAll(osd => !_servers.Osds().Contains(osd));
             _ = running.RemoveAll(gone.Contains);
             _ = stopped.RemoveAll(gone.Contains);
@@ -88,7 +89,8 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         }
         List<Server> due = running.FindAll(server => Array.IndexOf(_notes.WordsOf("DONE"), server.Name) < 0);
         due.Sort(Server.Compare);
-        List<Server> failed = isForced ? [] : stopped.FindAll(server => !HasStarted(server));
+        List<Server> failed = isForced ? []
+            : stopped.FindAll(server => !HasStarted(server, server == unfinished ? null : map));
         if (isForced) { due.ForEach(server => Renew(server, 0)); }
         else
         {
@@ -141,11 +143,12 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
     }
 
     /// <summary>Waits for a server that did not run. A dead disk must not prevent the upgrade of the others.</summary>
-    private bool HasStarted(Server server)
+    /// <param name="before">The map before the start. An OSD that has just died is still up in it.</param>
+    private bool HasStarted(Server server, ClusterMap? before)
     {
         try
         {
-            Await(server, 0);
+            Await(server, server.IsOsd ? before?.Osds.Find(osd => osd.Id.Value == server.Id)?.Boots ?? 0 : 0);
         }
         catch (OperatorException failure) when (failure.Code is ExitCode.Failed)
         {

@@ -27,7 +27,12 @@ internal static class ServerWaits
             return mon.State is MonRecordState.MonJoining ? "it has not caught up; the others must reach its port"
                 : !mon.InQuorum || !Listens(host, mon.Address) ? "it does not take part yet" : null;
         }
-        return "the cluster does not know it";
+        // Monitors on an old store, to which no OSD reports, may never have heard of it.
+        if (reply.StatusResult.PgsActive == 0) { return "the cluster does not know it"; }
+        // With another one that was removed, it would elect a leader and keep a second map.
+        host.Servers.Stop(Server.Mon);
+        throw new OperatorException(ExitCode.Failed, $"the cluster does not have mon.{id}, which is stopped now. If "
+            + $"it was removed, delete {host.Servers.DeviceOf(Server.Mon)}");
     });
 
     /// <param name="bootsBefore">The count of the OSD's boots that the new process exceeds.</param>
@@ -37,7 +42,7 @@ internal static class ServerWaits
             host.Servers.RequireAlive(server);
             ClusterMap map = await host.Cluster.MapAsync(session);
             return map.TryGetOsd(new OsdId(id), out OsdInfo? osd) && osd.Up && osd.Boots > bootsBefore ? null
-                : "it is not up yet";
+                : "it is not up yet; if all monitors have changed while it was off, run 'fastblock join --mon ADDRESS'";
         });
 
     /// <summary>Waits for the management socket, which a front end opens last. systemd has waited already.</summary>

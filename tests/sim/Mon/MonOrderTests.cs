@@ -6,6 +6,8 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Commands;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
@@ -161,6 +163,17 @@ public sealed class MonOrderTests
         world.Mons.ForEach(mon => mon.Kill());
         world.Mons.ForEach(mon => mon.Start());
         Assert.Equal(2u, world.Ask(MonWorld.NewOsdRequest(2), asker: world.NewClient("late", null)).OsdNewResult.Id);
+    }
+
+    [Fact]
+    public void Two_monitors_swap_their_addresses()
+    {
+        using MonWorld world = Make(1, 3);
+        MonNode one = world.Mons[1], other = world.Mons[2];
+        (NetAddress first, NetAddress second) = (one.Address, other.Address);
+        MonStore store = world.Leader!.Server!.Store;
+        Assert.Null(MonList.Move(store, new MonId(one.Id), id => id.Value == one.Id ? second : null));
+        Assert.NotNull(MonList.Move(store, new MonId(one.Id), id => id.Value == one.Id ? second : first));
     }
 
     [Fact]

@@ -35,6 +35,19 @@ public sealed class ShunningTests
         Assert.Equal(OsdTrouble.Slow, ShardOf(trio.Victim).Outliers.Trouble);
     });
 
+    /// <summary>It gets no maps, so it would serve no new image.</summary>
+    [Fact]
+    public void An_OSD_that_reaches_no_monitor_leads_nothing_until_it_does() => Run(trio =>
+    {
+        trio.StartClients();
+        trio.Sim.Network.CutBoth(trio.Victim.Host, trio.Mons[0].Host);
+        trio.Sim.RunFor(15 * Second);
+        Assert.Empty(LedBy(trio.Victim));
+        trio.Sim.Network.HealAll();
+        trio.Sim.RunFor(60 * Second);
+        Assert.NotEmpty(LedBy(trio.Victim));
+    });
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -4,7 +4,7 @@ using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.E2e.Packages;
 using Xunit;
 
-namespace Fastblock.Tests.E2e;
+namespace Fastblock.Tests.E2e.Life;
 
 /// <summary>Goal: what "A key is stolen" in access.md says can be seen and undone, and limited keys get no false
 /// answers.</summary>
