@@ -234,7 +234,7 @@ class Years:
         said = self.desk.run(f"auth rights host.{host.name} --may host --write other --key admin.key")[2]
         require("may not write to all volumes" in said, said)
         host.ok("host ls")
-        self.admin("subsystem rm db")
+        self.admin("subsystem rm db --force")
         require(self.desk.run(f"host rm {host.name} --force --key admin.key")[0] == WRONG_STATE, "removed, though up")
         self.remove_host(host, manual("access", "--running"))
         self.settle("a stolen host is removed while it runs", 3)
