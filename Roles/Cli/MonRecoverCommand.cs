@@ -20,19 +20,28 @@ internal static class MonRecoverCommand
         {
             Description = "Although other monitors are missing, or no OSD has a newer map: those are lost for good.",
         };
+        Option<bool> withoutOsds = new("--without-osds")
+        {
+            Description = "Although most OSDs have not come: those are lost for good.",
+        };
         ManualCommand recover = new("recover",
             "Let monitors that were started on an old copy of their device take the newest map over from the OSDs, "
                 + "and go on.",
             "fastblock mon recover --check", "fastblock mon recover");
         recover.Options.Add(check);
         recover.Options.Add(force);
-        return recover.Does(parsed =>
-            ClusterSession.Run(parsed, session => RunAsync(session, parsed.GetValue(check), parsed.GetValue(force))));
+        recover.Options.Add(withoutOsds);
+        return recover.Does(parsed => ClusterSession.Run(parsed, session => RunAsync(session, new MonRecoverRequest
+        {
+            CheckOnly = parsed.GetValue(check),
+            Force = parsed.GetValue(force),
+            WithoutOsds = parsed.GetValue(withoutOsds),
+        })));
     }
 
-    private static async ReactorTask<ExitCode> RunAsync(ClusterSession session, bool check, bool force)
+    private static async ReactorTask<ExitCode> RunAsync(ClusterSession session, MonRecoverRequest wish)
     {
-        ControlRequest request = new() { MonRecover = new MonRecoverRequest { CheckOnly = check, Force = force } };
+        ControlRequest request = new() { MonRecover = wish };
         MonRecoverResult result = (await session.AskAsync(request, "mon recover")).MonRecoverResult;
         CommandOutput.Print(session.Json, json => WriteJson(json, result), output => WriteText(output, result));
         return ExitCode.Ok;

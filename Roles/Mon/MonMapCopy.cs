@@ -71,6 +71,8 @@ internal sealed class MonMapCopy(uint? osd)
 
     public bool IsOf(Guid cluster) => _map.Cluster?.Uuid == cluster;
 
+    public bool HasIn(OsdId osd) => _map.TryGetOsd(osd, out OsdInfo? info) && info.In;
+
     /// <summary>Lists the monitors that the store does not know; empty if there are none.</summary>
     public string OtherMons(ClusterMap store)
     {

@@ -128,6 +128,13 @@ internal sealed partial class MonServer
     {
         bool isRepeated = _recovered is { } last && last.Client == request.ClientInstance
             && last.Sequence == request.ClientSequence;
+        // Only OSDs can tell a restored monitor that it is behind.
+        if (!isRepeated && _recovered is null && request.MonRecover is { Force: true, WithoutOsds: false }
+            && !_facts.OsdReports.HasAny && AreMostOsdsAway(null))
+        {
+            session.Reply(id, ControlCodec.Reply(ControlStatus.StatusWrongState, OsdsAwayText));
+            return;
+        }
         session.Reply(id, isRepeated ? _recovered!.Value.Reply
             : new ControlReply
             {

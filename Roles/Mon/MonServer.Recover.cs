@@ -39,6 +39,11 @@ internal sealed partial class MonServer
     private const int RecoverBytes = (int)Units.MiB;
 
     private const long HearOsdsNanos = 1500 * Units.NanosPerMilli;
+
+    private const string OsdsAwayText = "most OSDs have not come to these monitors: start them. If they run, they do "
+        + "not believe a monitor that is new, or that the cluster had removed: restart them once with --new-monitors "
+        + "('fastblock restart --force --new-monitors' on their hosts). If they are lost for good, give --without-osds";
+
     private bool _isRecovering;
 
     /// <summary>The command that recovered the map, and its answer: the command may be repeated.</summary>
@@ -74,6 +79,10 @@ internal sealed partial class MonServer
         {
             await _reactor.Delay(100 * Units.NanosPerMilli);
         }
+        while (!request.WithoutOsds && AreMostOsdsAway(null) && _reactor.NowNanos < deadline + HearOsdsNanos)
+        {
+            await _reactor.Delay(100 * Units.NanosPerMilli);
+        }
         MonMapCopy? newest = await FindCopyAsync();
         if (!_running || _group is not { IsReady: true }) { return Redirect(); }
         if (newest is null && !request.Force)
@@ -82,14 +91,9 @@ internal sealed partial class MonServer
                 "no OSD that answers has the map that the monitors lack: start all OSDs, and try again; "
                 + "--force continues from the map of the monitors, should there be no other");
         }
-        if (newest is null && _refusedOsds.Count == 0 && _store.Map.Osds.Count > 0
-            && _store.Map.Cluster!.Auth is not AuthMode.AuthOff)
+        if (!request.WithoutOsds && AreMostOsdsAway(newest))
         {
-            // Without any OSD there is nothing to go on with, and their maps would be given up unseen.
-            return ControlCodec.Reply(ControlStatus.StatusWrongState,
-                "no OSD has come to these monitors: start the OSDs. If they run, they do not believe a monitor that "
-                + "is new, or that the cluster had removed: restart them once with --new-monitors ('fastblock restart "
-                + "--force --new-monitors' on their hosts)");
+            return ControlCodec.Reply(ControlStatus.StatusWrongState, OsdsAwayText);
         }
         if (newest is null)
         {
@@ -128,6 +132,16 @@ internal sealed partial class MonServer
         ControlReply reply = new() { Revision = _store.Revision, MonRecoverResult = result };
         if (!request.CheckOnly) { EnqueueMap(newest); }
         return reply;
+    }
+
+    /// <summary>True if fewer than half of the OSDs have come that the store and the copy both have. With keys, OSDs
+    /// that run may stay away because they do not believe this monitor. Theirs would be the newest maps.</summary>
+    private bool AreMostOsdsAway(MonMapCopy? newest)
+    {
+        if (_store.Map.Cluster!.Auth is AuthMode.AuthOff) { return false; }
+        List<OsdInfo> known = _store.Map.Osds.FindAll(osd => osd is { In: true, Boots: > 0 }
+            && newest?.HasIn(osd.Id) != false);
+        return 2 * known.FindAll(osd => _refusedOsds.ContainsKey(osd.Id.Value)).Count < known.Count;
     }
 
     private ulong NewestRefused()

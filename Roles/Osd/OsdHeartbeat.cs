@@ -262,7 +262,12 @@ internal sealed class OsdHeartbeat
         ControlReply reply = await _mons.RequestAsync(new ControlRequest { OsdHeartbeat = beat },
             2 * Units.NanosPerSecond);
         OsdHeartbeatResult? result = reply.Status is ControlStatus.StatusOk ? reply.OsdHeartbeatResult : null;
-        if (result is { WantBoot: false }) { Witness?.OnAnswer(result.Positions, _latest); }
+        if (result is { WantBoot: false })
+        {
+            Witness?.OnAnswer(result.Positions, _latest);
+            long due = _reactor.NowNanos + (3 * _options.HeartbeatNanos);
+            foreach (OsdShard shard in _shards) { shard.Outliers.OnHeartbeat(due); }
+        }
         if (result is { WantFull: false })
         {
             _isBooted &= !result.WantBoot;

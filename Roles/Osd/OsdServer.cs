@@ -134,7 +134,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         foreach (ShardContext seat in _seats) { AddAcceptor(seat.Transport); }
         string? busy = Listen();
         if (busy is not null) { return busy; }
-        if (_options.TakesNewMonitors)
+        if (_options.TakesNewMonitorsOnce(Identity.Id.Value) || _options.TakesNewMonitors)
         {
             _log.Warn("any monitor is believed until one has sent a new map, as --new-monitors says");
             Keys?.TakeNewMonitors();

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.CommandLine;
+using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -34,10 +35,9 @@ internal static class RestartCommand
         return restart.Does(parsed =>
         {
             using ThisHost host = new(parsed, patience: null);
+            if (parsed.GetValue(newMonitors)) { AllowNewMonitors(host); }
             RollingRestart rolling = new(host, parsed.GetValue(alone));
-            List<string> names = [];
-            host.Servers.WithNewMonitors(parsed.GetValue(newMonitors) ? host.Servers.Osds() : [],
-                () => names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name));
+            List<string> names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name);
             CommandOutput.Print(host.Json, json =>
             {
                 json.WriteStartObject();
@@ -50,5 +50,18 @@ internal static class RestartCommand
                 $"{rolling.Name} has restarted {(names.Count > 0 ? string.Join(", ", names) : "its servers")}."));
             return ExitCode.Ok;
         });
+    }
+
+    private static void AllowNewMonitors(ThisHost host)
+    {
+        if (!host.State.Exists)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                "restart: this host was set up by hand: give --new-monitors to each 'fastblock osd'");
+        }
+        host.Servers.Osds().ForEach(host.Servers.AllowNewMonitors);
+        // What an earlier run has restarted needs the option, too.
+        NoteFile notes = new(host.Files.Restart) { ["DONE"] = "" };
+        if (!notes.IsEmpty) { notes.Save(); }
     }
 }

@@ -247,7 +247,8 @@ class Years:
         self.sleeper.power_off()
 
     def switch_host_on(self) -> None:
-        self.sleeper.ok(f"{manual('monitors', 'join --mon')} {self.hosts[4].address} --disks none --yes --timeout 60")
+        self.sleeper.ok(f"{manual('monitors', 'join --mon')} {self.hosts[4].address} --yes --timeout 60 "
+                        f"--disks {self.sleeper.path('a')}")
         self.sleeper.ok("leave --yes")
         self.settle("a host was off while all monitors changed", 3)
 

@@ -126,12 +126,15 @@ internal static class HostCommand
         if (host.Gateway is { IsAlive: false }) { await ForgetGatewayAsync(session, name); }
         if (host.HasKey) { await AskAsync(new() { AuthRemove = new() { Name = HostClients.NameOf(name) } }); }
         await AskAsync(new() { OsdMark = new() { Ids = { host.Osds.Select(osd => osd.Id.Value) } } });
-        if (host.Gateway is { IsAlive: true }) { await ForgetGatewayAsync(session, name); }
+        if (host.Gateway is { IsAlive: true } gateway && gateway.Client == HostClients.NameOf(name))
+        {
+            await ForgetGatewayAsync(session, name);
+        }
         foreach (OsdInfo osd in host.Osds)
         {
             ControlRequest request = new() { OsdRemove = new() { Id = osd.Id.Value, Force = force, Running = mayRun } };
             ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
-            if (reply.Status is ControlStatus.StatusWrongState && !force)
+            if (reply.Status is ControlStatus.StatusWrongState && !force && !osd.Up)
             {
                 reply.Text = $"the data of osd.{osd.Id.Value} are not all made again on other hosts yet: repeat the "
                     + "command when 'fastblock health' no longer says PG_DEGRADED. That needs enough other hosts for "

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using Fastblock.Native.Base;
@@ -72,7 +73,10 @@ internal static class MonCommand
             ClockMayStop = Machine.IsVirtual,
             Secrets = KernelSecrets.Instance,
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, config.Mon.MetricsKeys),
-            MetricsToken = () => MetricsAccess.TryRead(config.Mon.MetricsKeys.TokenFile, out _) ?? "",
+            // A token of another file is this monitor's own, and none for new hosts.
+            MetricsToken = () => config.Mon.MetricsKeys.TokenFile is var file
+                && file.EndsWith("/fastblock/metrics.token", StringComparison.Ordinal)
+                    ? MetricsAccess.TryRead(file, out _) ?? "" : "",
         }.With(config.Mon);
         using UringFile opened = DeviceFile.Open(device, "mon ('fastblock mon mkfs' prepares a device)");
         using ServerProcess process = new(new ServerProcessOptions { Name = "mon" });

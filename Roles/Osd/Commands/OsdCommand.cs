@@ -7,6 +7,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -111,6 +112,7 @@ internal static class OsdCommand
             Secrets = KernelSecrets.Instance,
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, osd.MetricsKeys),
             TakesNewMonitors = parsed.GetValue(NewMonitorsOption),
+            TakesNewMonitorsOnce = id => NewMonitorsMark.TryTake(config.Cluster.MonsFile, id),
             GreetFirstNanos = Units.NanosPerSecond,
             Lease = osd.Lease != LeaseMode.Off,
             ClockMayStop = osd.Lease == LeaseMode.Auto && Machine.IsVirtual,

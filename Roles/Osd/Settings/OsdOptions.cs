@@ -51,6 +51,9 @@ internal sealed record OsdOptions
     /// one.</summary>
     public bool TakesNewMonitors { get; init; }
 
+    /// <summary>Tells by the OSD's id whether this one start is like one with <see cref="TakesNewMonitors"/>.</summary>
+    public Func<uint, bool> TakesNewMonitorsOnce { get; init; } = _ => false;
+
     /// <summary>True if everybody who reaches this OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
 

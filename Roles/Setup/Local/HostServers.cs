@@ -1,6 +1,6 @@
-using System;
 using System.Collections.Generic;
 using System.IO;
+using Fastblock.Roles.Shared.Access;
 
 namespace Fastblock.Roles.Setup.Local;
 
@@ -54,28 +54,9 @@ internal abstract class HostServers(HostPaths files)
         return osds;
     }
 
-    /// <summary>Lets the OSDs that are started meanwhile believe monitors which their maps do not have. What a killed
-    /// command has left of that goes, too.</summary>
-    public void WithNewMonitors(List<Server> osds, Action start)
-    {
-        try
-        {
-            Osds().ForEach(osd => NoteNewMonitors(osd, osds.Contains(osd)));
-            start();
-        }
-        finally { Osds().ForEach(osd => NoteNewMonitors(osd, false)); }
-    }
-
-    private void NoteNewMonitors(Server osd, bool isOn)
-    {
-        const string Options = "FASTBLOCK_OPTIONS", Word = "--new-monitors=true"; // not as an operator spells it
-        NoteFile environment = new(Files.EnvironmentOf(osd));
-        string before = environment[Options];
-        if (before.Contains(Word, StringComparison.Ordinal) == isOn) { return; }
-        if (isOn && before.Contains("--new-monitors", StringComparison.Ordinal)) { return; }
-        environment[Options] = (isOn ? $"{before} {Word}" : before.Replace(Word, "", StringComparison.Ordinal)).Trim();
-        if (environment.IsEmpty) { environment.Delete(); } else { environment.Save(); }
-    }
+    /// <summary>Lets an OSD believe, at its next start, monitors which its map does not have.</summary>
+    public void AllowNewMonitors(Server osd) =>
+        HostPaths.Write(NewMonitorsMark.PathOf(Files.Mons, osd.Id!.Value), "", HostPaths.ForAll);
 
     /// <summary>Names the device of an OSD in its environment file.</summary>
     protected void NoteDevice(Server osd, string device)

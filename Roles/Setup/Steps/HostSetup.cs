@@ -202,6 +202,13 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
             ServerWaits.ForMonitor(host, mon.Id.Value);
             ClusterCalls.Tell($"mon.{mon.Id.Value} runs at {mon.Address}");
         }
+        // The operator has named monitors, and they have proved who they are. An OSD's map may know none of them.
+        foreach (Server osd in host.GivenMons is null ? [] : host.Servers.Osds())
+        {
+            if (!before.Osds.Exists(one => one.Id.Value == osd.Id && one is { Up: false, Boots: > 0 })) { continue; }
+            host.Servers.Stop(osd);
+            host.Servers.AllowNewMonitors(osd);
+        }
         foreach (Disk disk in _disks) { AddOsd(disk); }
         ClusterMap map = host.Cluster.Map();
         List<(uint Id, string Device)> osds = [];
@@ -209,12 +216,11 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         {
             string device = host.Servers.DeviceOf(osd);
             if (ThisHost.LabelOf(device) is not { } label || WhyNotHere(map, label) is not null) { continue; }
-            bool isThere = map.TryGetOsd(new OsdId(label.NodeId), out OsdInfo? info) && info.Up;
-            // The operator has named monitors, and they have proved who they are. The OSD's map may know none of them.
-            bool isStale = host.GivenMons is not null && !isThere && !_disks.Exists(disk => disk.Path == device);
-            if (isStale) { host.Servers.Stop(osd); }
-            host.Servers.WithNewMonitors(isStale ? [osd] : [], () => host.Servers.StartOsd(osd, device));
-            if (info is { In: false }) { ClusterCalls.Tell($"{osd.Name} is out until 'fastblock osd in {osd.Id}'"); }
+            host.Servers.StartOsd(osd, device);
+            if (map.TryGetOsd(new OsdId(label.NodeId), out OsdInfo? info) && !info.In)
+            {
+                ClusterCalls.Tell($"{osd.Name} is out, and holds nothing until 'fastblock osd in {osd.Id}'");
+            }
             osds.Add((label.NodeId,
                 new FileInfo(device).ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? device));
         }
@@ -237,6 +243,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
         {
             string rack = wishes.Rack.Length > 0 ? wishes.Rack
                 : map.Osds.Find(osd => osd.Host == State.Host)?.Rack ?? "";
+            ForgetFormerOsds(disk);
             host.Run("osd", "mkfs", "--device", disk.Path, "--host", State.Host, "--rack", rack,
                 "--key", Files.HostKey);
             map = host.Cluster.Map();
@@ -248,16 +255,25 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
                 : throw new OperatorException(ExitCode.WrongState, $"{host.Doing}: {disk.Path} {why}"));
             return;
         }
-        Server added = Server.Osd(label!.NodeId);
+        host.Servers.StartOsd(Server.Osd(label!.NodeId), disk.Path);
+        ClusterCalls.Tell($"osd.{label.NodeId} is on {disk.Path}");
+    }
+
+    /// <summary>Forgets a dead OSD in whose place an empty disk has come. The cluster may still list it.</summary>
+    private void ForgetFormerOsds(Disk empty)
+    {
         foreach (Server former in host.Servers.Osds())
         {
-            // A new disk in the place of a dead one, whose OSD the cluster may still list.
-            if (former == added || host.Servers.DeviceOf(former) != disk.Path) { continue; }
-            if (host.Servers is SystemdServers) { host.Servers.Stop(former); }
+            // Disks may also have swapped their names.
+            if (host.Servers.DeviceOf(former) != empty.Path
+                || _disks.Exists(disk => ThisHost.LabelOf(disk.Path)?.NodeId == former.Id))
+            {
+                continue;
+            }
+            host.Servers.Stop(former);
             HostPaths.Delete(Files.EnvironmentOf(former));
+            ClusterCalls.Tell($"{former.Name} is forgotten here: {empty.Path} is another disk now");
         }
-        host.Servers.StartOsd(added, disk.Path);
-        ClusterCalls.Tell($"osd.{label.NodeId} is on {disk.Path}");
     }
 
     /// <returns>Null if this host may run the OSD with a label, otherwise the reason. Two hosts may see one disk.

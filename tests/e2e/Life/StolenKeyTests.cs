@@ -1,8 +1,9 @@
 using System;
+using System.Diagnostics;
 using System.IO;
+using Xunit;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.E2e.Packages;
-using Xunit;
 
 namespace Fastblock.Tests.E2e.Life;
 
@@ -36,6 +37,24 @@ public sealed class StolenKeyTests
         Shell.Until("the removal", () => cluster.Cli("osd", "rm", "3", "--running").Code == 0);
         Assert.Equal(3, cluster.Cli("osd", "ls", "--json").Json().GetArrayLength());
         _ = cluster.Cli("bench", "rw", "vol/vm", "--rw", "randwrite", "--verify", "--time", "0.3").Ok();
+    }
+
+    /// <summary>OSDs that do not believe the restored monitor stay away just like these.</summary>
+    [Fact]
+    public void A_backup_with_revoked_keys_is_not_taken_for_current_while_no_OSD_has_come()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "256M", "--pgs", "1");
+        string folder = TestPackages.NewFolder(), backup = $"{folder}/backup", store = $"{folder}/mon.img";
+        _ = cluster.Cli("mon", "backup", backup).Ok();
+        cluster.Stop();
+        _ = cluster.Cli("mon", "restore", backup, "--device", store).Ok();
+        using Process monitor = Shell.Start(Binary.Path, ["mon", "--device", store]);
+        try
+        {
+            cluster.Cli("mon", "recover", "--force").Refused(5, "--new-monitors");
+            _ = cluster.Cli("mon", "recover", "--force", "--without-osds").Ok();
+        }
+        finally { monitor.Kill(); }
     }
 
     [Fact]

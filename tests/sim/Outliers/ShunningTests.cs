@@ -48,6 +48,17 @@ public sealed class ShunningTests
         Assert.NotEmpty(LedBy(trio.Victim));
     });
 
+    [Fact]
+    public void The_old_maps_of_its_peers_do_not_shun_an_OSD_that_has_monitors() => Run(trio =>
+    {
+        trio.Victim.Host.Kill();
+        trio.Sim.RunFor(10 * Second);
+        foreach (OsdNode other in trio.Osds.Skip(1)) { trio.Sim.Network.CutBoth(other.Host, trio.Mons[0].Host); }
+        trio.Victim.Start();
+        trio.Sim.RunFor(15 * Second);
+        Assert.False(ShardOf(trio.Victim).Host.IsShunned);
+    });
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -109,7 +109,7 @@ internal sealed class TlsFolder : ITlsContextSource
         if (_asksClients && (secrets is not null || _hasHadSecrets))
         {
             psks = ReadSecrets(Path.Combine(_path, Names[3]), out whyNot);
-            if (whyNot.Length > 0 && !_hasHadSecrets) { return null; }
+            if (psks is null || (whyNot.Length > 0 && !_hasHadSecrets)) { return null; }
             // The old secrets must not stay: a client may have been removed.
             if (whyNot.Length > 0) { _log.Warn($"clients without a sound line of keys.psk are refused: {whyNot}"); }
             _hasHadSecrets = true;
@@ -134,7 +134,8 @@ internal sealed class TlsFolder : ITlsContextSource
         return TlsContext.TryCreate(options, out whyNot);
     }
 
-    private static PskTable ReadSecrets(string path, out string whyNot)
+    /// <returns>Null if the file is there, but cannot be read.</returns>
+    private static PskTable? ReadSecrets(string path, out string whyNot)
     {
         try
         {
@@ -145,7 +146,7 @@ internal sealed class TlsFolder : ITlsContextSource
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             whyNot = $"{path} cannot be read: {failure.Message}";
-            return PskTable.Parse("", out _);
+            return failure is FileNotFoundException ? PskTable.Parse("", out _) : null;
         }
     }
 
