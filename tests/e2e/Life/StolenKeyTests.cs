@@ -19,6 +19,7 @@ public sealed class StolenKeyTests
         string folder = TestPackages.NewFolder();
         _ = cluster.Cli("image", "create", "vol/vm", "--size", "1M").Ok();
 
+        _ = cluster.Cli("bench", "rw", "vol/vm", "--rw", "randwrite", "--time", "0.1").Ok(); // it has had an owner
         _ = cluster.Cli("image", "fence", "vol/vm", "--for", "30d", "--host", "rightful").Ok();
         Assert.Matches("keeps host rightful away .* --for 0", cluster.Cli("image", "info", "vol/vm").Ok().Output);
         _ = cluster.Cli("image", "fence", "vol/vm", "--for", "0").Ok();

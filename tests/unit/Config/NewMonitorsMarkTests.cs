@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using Fastblock.Roles.Shared.Access;
+using Fastblock.Tests.Integration;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Config;
