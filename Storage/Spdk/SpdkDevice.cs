@@ -87,6 +87,7 @@ internal sealed unsafe class SpdkDevice : IBlockDevice, IPoller, IRunnable
         if (InFlight == 0 || _queue.Pair is null) { return false; }
         if (!_disk.IsLost && _disk.Api.spdk_nvme_qpair_process_completions(_queue.Pair, 0) < 0)
         {
+            _disk.Check(); // first: a removal is the better reason
             _disk.Lose("the disk's controller has failed");
         }
         if (_disk.IsLost)

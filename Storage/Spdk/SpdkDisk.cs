@@ -93,7 +93,9 @@ internal sealed unsafe class SpdkDisk : IDisposable
             if (_controller is null || _isLost) { return; }
             uint status = Api.spdk_pci_device_is_removed(Api.spdk_nvme_ctrlr_get_pci_device(_controller)) != 0
                 ? uint.MaxValue : Api.spdk_nvme_ctrlr_get_regs_csts(_controller);
-            if (status == uint.MaxValue || (status & (NvmeFunctions.CSTS_READY | NvmeFunctions.CSTS_FATAL)) == 0)
+            // The kernel begins a removal by forbidding transfers. The disk may then report a failure until it is gone.
+            if (status == uint.MaxValue || (status & (NvmeFunctions.CSTS_READY | NvmeFunctions.CSTS_FATAL)) == 0
+                || !MayTransfer())
             {
                 Lose("the disk was removed or reset");
             }
@@ -138,6 +140,15 @@ internal sealed unsafe class SpdkDisk : IDisposable
             if (!_isLost) { _ = Api.spdk_nvme_detach(_controller); }
             _controller = null;
         }
+    }
+
+    /// <summary>True if the kernel still has the disk, and lets it reach memory.</summary>
+    private bool MayTransfer()
+    {
+        void* device = Api.spdk_nvme_ctrlr_get_pci_device(_controller);
+        ushort command;
+        return Api.spdk_pci_device_cfg_read16(device, &command, PciCommandRegister) == 0
+            && (command & PciBusMaster) != 0;
     }
 
     private void OpenNamespace(uint number)

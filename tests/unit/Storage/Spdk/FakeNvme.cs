@@ -46,7 +46,8 @@ internal sealed unsafe class FakeNvme
     public int PollResult { get; set; }
     public int RegisterResult { get; set; }
     public bool Translates { get; set; } = true;
-    public ushort PciCommand { get; private set; } = 0x406;
+    public ushort PciCommand { get; set; } = 0x406;
+    public int PciReadResult { get; set; }
     public int Polls { get; private set; }
 
     /// <summary>Number of controllers, queues and pieces of memory that were not given back.</summary>
@@ -221,7 +222,11 @@ internal sealed unsafe class FakeNvme
     private static int Release(void* handle) => --Now.Held & 0;
 
     [UnmanagedCallersOnly]
-    private static int ReadPci(void* device, ushort* value, uint offset) => (*value = Now.PciCommand) & 0;
+    private static int ReadPci(void* device, ushort* value, uint offset)
+    {
+        *value = Now.PciCommand;
+        return Now.PciReadResult;
+    }
 
     [UnmanagedCallersOnly]
     private static int WritePci(void* device, ushort value, uint offset)

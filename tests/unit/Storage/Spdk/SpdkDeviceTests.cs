@@ -249,6 +249,25 @@ public sealed unsafe class SpdkDeviceTests : IDisposable
         Assert.Equal(SpdkQueue.Depth, _nvme.Sent.Count);
     }
 
+    /// <summary>The kernel first forbids transfers, then forgets the disk. The disk's registers still answer.</summary>
+    [Theory]
+    [InlineData(0x402, 0, 1u, 0)]
+    [InlineData(0x402, 0, 2u, 0)]
+    [InlineData(0x402, 0, 1u, -6)]
+    [InlineData(0x406, -1, 2u, 0)]
+    public void A_removal_that_has_only_begun_is_named(ushort command, int readResult, uint status, int pollResult)
+    {
+        Open();
+        _nvme.Choose = null;
+        Request request = Start(IoKind.Write, 0);
+        (_nvme.PciCommand, _nvme.PciReadResult) = (command, readResult);
+        (_nvme.ControllerStatus, _nvme.PollResult) = (status, pollResult);
+        Pass(1);
+        Settle();
+        Assert.Equal(["the disk was removed or reset"], _losses);
+        Assert.Equal([Errno.Io], request.Outcomes);
+    }
+
     [Fact]
     public void A_closed_disk_is_left_alone()
     {
