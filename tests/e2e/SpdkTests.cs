@@ -14,12 +14,13 @@ public sealed class SpdkTests
     private const int NotPossibleHere = 77;
 
     /// <summary>Goal: what was acknowledged survives a kill, and a change between SPDK and the kernel's driver, on a
-    /// whole disk and on a blob. A removed disk ends its OSD. Method: see spdk-steps.sh.</summary>
+    /// whole disk with and without an IOMMU, and on a blob. A removed disk ends its OSD. Method: see spdk-steps.sh.
+    /// </summary>
     [Needs("qemu-system-x86_64", "busybox", "cpio", "mkfs.ext4", "dmsetup")]
     public void OSDs_work_through_SPDK_in_a_guest()
     {
-        CommandResult result =
-            Shell.Run("bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "spdk.sh"), Binary.Path);
+        CommandResult result = Shell.Run(TimeSpan.FromMinutes(16), // longer than the script's own limit
+            "bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "spdk.sh"), Binary.Path);
         if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
         Assert.Contains("guest: all passed", result.Ok().Output, StringComparison.Ordinal);
     }
