@@ -266,7 +266,7 @@ internal sealed class OsdHeartbeat
         {
             Witness?.OnAnswer(result.Positions, _latest);
             long due = _reactor.NowNanos + (3 * _options.HeartbeatNanos);
-            foreach (OsdShard shard in _shards) { shard.Outliers.OnHeartbeat(due); }
+            foreach (OsdShard shard in _shards) { shard.OnHeartbeat(due); }
         }
         if (result is { WantFull: false })
         {

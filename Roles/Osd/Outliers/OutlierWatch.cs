@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -44,7 +43,6 @@ internal sealed class OutlierWatch
     private string _finding = "";
     private bool _isEnding;
     private bool _isMissed;
-    private long _hasMonitorsUntil = long.MinValue;
 
     public OutlierWatch(PgShard shard, DeviceMeter meter, Log log)
     {
@@ -94,9 +92,6 @@ internal sealed class OutlierWatch
         _shard.Reactor.Disarm(_timer);
         _device.EndTrial();
     }
-
-    /// <summary>Notes that the monitors have taken a heartbeat; from any thread.</summary>
-    public void OnHeartbeat(long nextDueNanos) => Volatile.Write(ref _hasMonitorsUntil, nextDueNanos);
 
     /// <summary>Tells the peers that this OSD was asked to stop.</summary>
     public void AnnounceEnd()
@@ -206,7 +201,7 @@ internal sealed class OutlierWatch
         OsdTrouble trouble = FindTrouble(now);
         // Such a shard gets no maps. As a leader it would serve no new image, and report no PG.
         // While the monitors take this OSD's heartbeats, it is the peers whose maps are old.
-        bool isMissed = MostSay(VitalFlags.ReceiverIsDown) && now > Volatile.Read(ref _hasMonitorsUntil);
+        bool isMissed = MostSay(VitalFlags.ReceiverIsDown) && !_shard.HasMonitors(now);
         if (trouble == Trouble && isMissed == _isMissed) { return; }
         SabotageKind defect = _probation.IsRecent(now) ? SabotageKind.OutlierLeads : SabotageKind.FlappingOsdLeads;
         Host.SetShunned(isMissed || (trouble is not OsdTrouble.None && !Sabotage.Is(defect)));

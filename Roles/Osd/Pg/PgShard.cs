@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
@@ -11,10 +12,10 @@ using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Kv;
+using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
-using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd.Pg;
 
@@ -194,6 +195,14 @@ internal abstract class PgShard
 
     /// <summary>Undoes <see cref="TakesBeyondRoom"/> for an entry that the log did not take.</summary>
     public abstract void GiveBackBeyondRoom(int bytes);
+
+    private long _hasMonitorsUntil = long.MinValue;
+
+    /// <summary>Notes that the monitors have taken a heartbeat; from any thread.</summary>
+    public void OnHeartbeat(long nextDueNanos) => Volatile.Write(ref _hasMonitorsUntil, nextDueNanos);
+
+    /// <summary>True while the monitors take this OSD's heartbeats.</summary>
+    public bool HasMonitors(long nowNanos) => nowNanos <= Volatile.Read(ref _hasMonitorsUntil);
 
     /// <summary>Reports to the monitors before the next regular time.</summary>
     public abstract void ReportSoon();
