@@ -214,6 +214,9 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
     private void RequireThatNothingMoves()
     {
         Dictionary<PgId, ulong> before = Terms();
+        // These go to their preferred leaders in any case, up to 10 s after an attempt that came too early.
+        HashSet<PgId> away = [.. Osds.SelectMany(ReplicasOf).Where(pg => pg.Group!.IsLeader
+            && pg.Group.Config.Preferred != pg.Group.LeaderHint).Select(pg => pg.Id)];
         long nanos = 30 * Milli << Prng.Below(6);
         _waits.IsBounded = false;
         foreach (OsdNode osd in Osds)
@@ -225,7 +228,8 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
         HealthResult health = Health();
         Require(!health.Items.Any(item => item.Code.StartsWith("OSD_", StringComparison.Ordinal)),
             $"an OSD is blamed: {health}");
-        Require(Terms().All(pg => pg.Value == before[pg.Key]), $"a leadership has moved{State()}");
+        Require(Terms().All(pg => pg.Value - before[pg.Key] <= (away.Contains(pg.Key) ? 1ul : 0)),
+            $"a leadership has moved{State()}");
         if (_fault == HalfFault.AllSlow && Prng.Below(2) == 0) { RequireElections(); }
         _isIdle = true; // the devices do not all finish their last slow requests at one moment
         World.RunFor(4 * nanos);
