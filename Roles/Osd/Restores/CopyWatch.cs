@@ -250,22 +250,27 @@ internal sealed class CopyWatch : ILinkGate
     /// <returns>False if the log has no room now.</returns>
     private bool TryGiveWay(Peer peer)
     {
-        SortedSet<uint> ofAside = [], ofOthers = [];
+        SortedSet<uint> unshared = [], ofOthers = [];
         foreach (PgReplica pg in _shard.Pgs)
         {
             bool isShared = pg.Group!.Members.IsMember(peer.Link.Id);
             if (isShared && !Sabotage.Is(SabotageKind.OverruledReplicaVotes)) { Aside.SetDiverged(pg); }
-            foreach (NodeId id in pg.Group.Members.All) { _ = (isShared ? ofAside : ofOthers).Add(id.Value); }
+            foreach (NodeId id in pg.Group.Members.All) { _ = (isShared ? unshared : ofOthers).Add(id.Value); }
         }
         if (!Aside.TrySave()) { return false; }
         _remembered.Remember(peer.Link.Id, default);
         peer.Judged = WordVerdict.Disputed;
         // Words that guard no replica any more. Overruled later, they would hit those that the operator has chosen.
-        ofAside.ExceptWith(ofOthers);
-        foreach (uint id in ofAside)
+        // Some are on former peers, whose PGs have moved away and may come back.
+        foreach (OsdInfo osd in _shard.Map.Osds)
+        {
+            if (!_remembered.Of(new NodeId(osd.Id.Value)).IsNone) { _ = unshared.Add(osd.Id.Value); }
+        }
+        unshared.ExceptWith(ofOthers);
+        foreach (uint id in unshared)
         {
             NodeId other = new(id);
-            if (other == peer.Link.Id || Host.FindLink(other) is not { IsUp: false }) { continue; }
+            if (other == peer.Link.Id || Host.FindLink(other) is { IsUp: true }) { continue; }
             _remembered.Remember(other, default);
             if (_peers.TryGetValue(other, out Peer? state)) { Send(state); }
         }
