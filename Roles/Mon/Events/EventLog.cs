@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using System.Text.Unicode;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
@@ -48,7 +47,7 @@ internal sealed class EventLog(MonStore store)
     /// <summary>The subjects again, in an order that is the same in every run.</summary>
     private readonly List<SubjectState> _order = [];
 
-    /// <summary>The backups since the last review.</summary>
+    /// <summary>The backups since the last review, one for each client.</summary>
     private readonly List<EventRecord> _backups = [];
 
     /// <summary>Adds the events of a transaction to it.</summary>
@@ -96,9 +95,13 @@ internal sealed class EventLog(MonStore store)
 
     /// <summary>Notes that the store was handed out. That changes nothing, so the event waits for the next
     /// review.</summary>
-    public void NoteBackup(Asker? asker, long wallMillis) => _backups.Add(RecordOf(
-        new NewEvent(EventRing.Admin, "MON_BACKUP", "the store was saved, with the cluster's secrets"),
-        asker?.Name ?? "", wallMillis));
+    public void NoteBackup(Asker? asker, long wallMillis)
+    {
+        string by = asker?.Name ?? "";
+        if (_backups.Count == SubjectBurst || _backups.Exists(one => one.By == by)) { return; }
+        NewEvent backup = new(EventRing.Admin, "MON_BACKUP", "the store was saved, with the cluster's secrets");
+        _backups.Add(RecordOf(backup, by, wallMillis));
+    }
 
     /// <summary>Returns the events that belong to no other change: those of health, and those that have
     /// waited.</summary>
@@ -106,10 +109,7 @@ internal sealed class EventLog(MonStore store)
     public MonChanges? Review(HealthResult health, long nowNanos, long wallMillis)
     {
         MonChanges changes = new(store);
-        foreach (EventRecord backup in _backups.DistinctBy(one => one.By).Take(SubjectBurst))
-        {
-            EventStore.Append(changes, EventRing.Admin, backup);
-        }
+        foreach (EventRecord backup in _backups) { EventStore.Append(changes, EventRing.Admin, backup); }
         _backups.Clear();
         foreach (SubjectState subject in _order)
         {
