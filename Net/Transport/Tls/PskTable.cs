@@ -10,10 +10,6 @@ internal sealed class PskTable : IPskSource
 
     private PskTable(Dictionary<string, PskSecret> secrets) => _secrets = secrets;
 
-    /// <returns>Null if a line is wrong, or there is none.</returns>
-    public static PskTable? TryParse(string text, out string whyNot) =>
-        Parse(text, out whyNot) is var table && whyNot.Length == 0 ? table : null;
-
     /// <summary>Takes the lines that are right.</summary>
     /// <param name="whyNot">What is wrong with the text; empty = nothing.</param>
     public static PskTable Parse(string text, out string whyNot)

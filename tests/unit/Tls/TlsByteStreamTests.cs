@@ -29,7 +29,7 @@ public sealed class TlsByteStreamTests : IClassFixture<TlsByteStreamTests.OneFol
             CertificatePath = _shared.Files.At("server-cert.pem"),
             KeyPath = _shared.Files.At("server-key.pem"),
             AuthorityPath = _shared.Files.At("ca-cert.pem"),
-            Psks = PskTable.TryParse($"{TlsFiles.PskName}:{Convert.ToHexString(TlsFiles.Psk)}", out _),
+            Psks = PskTable.Parse($"{TlsFiles.PskName}:{Convert.ToHexString(TlsFiles.Psk)}", out _),
         };
         TlsContext? context = TlsContext.TryCreate(options, out string whyNot);
         Assert.True(context is not null, whyNot);
