@@ -54,18 +54,20 @@ internal sealed class RestoreOperator
             + string.Concat(_cluster.Osds.Select(osd => $"\n  {osd.Host.Name}: {osd.Describe()}")));
     }
 
-    /// <summary>Lets each PG without a leader continue from its longest log. A PG that lists a replica of
-    /// <paramref name="from"/> continues from that one.</summary>
+    /// <summary>Lets each PG without a leader continue from its longest complete log. A PG that lists a complete
+    /// replica of <paramref name="from"/> continues from that one. A copy can hold a replica that was still being
+    /// filled, and the command does not offer that.</summary>
     public void Recover(OsdNode? from = null)
     {
         foreach (PgInfo pg in Pgs())
         {
-            bool isListed = pg.Diverged.Any(replica => replica.Member.Osd.Value == from?.Id);
+            IEnumerable<PgReplica> Whole(OsdNode osd) => ReplicasOf(osd).Where(one => one.Id == pg.Id && one.IsWhole);
+            bool isListed = pg.Diverged.Any(replica => replica.Member.Osd.Value == from?.Id) && Whole(from!).Any();
             if (!isListed && _cluster.Osds.SelectMany(ReplicasOf).Any(one => one.Id == pg.Id && one.Group!.IsLeader))
             {
                 continue;
             }
-            OsdNode best = isListed ? from! : _cluster.Osds.MaxBy(osd => ReplicasOf(osd).Where(one => one.Id == pg.Id)
+            OsdNode best = isListed ? from! : _cluster.Osds.MaxBy(osd => Whole(osd)
                 .Select(one => (one.Group!.LastTerm.Value, one.Group.LastIndex.Value)).FirstOrDefault())!;
             _ = _admin.Command("pg recover",
                 new ControlRequest { PgRecover = new PgRecoverRequest { Pg = pg.Id.Value, From = best.Id!.Value } });
