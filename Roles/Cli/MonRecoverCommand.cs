@@ -64,7 +64,7 @@ internal static class MonRecoverCommand
             return;
         }
         output.WriteLine(
-            $"the monitors' store ended at epoch {result.Epoch}, the cluster at {result.KnownEpoch}; "
+            $"the monitors' store lacks the cluster's map of epoch {result.KnownEpoch}; "
                 + $"osd.{result.Osd} has the map of epoch {result.OsdEpoch}");
         if (result.OsdEpoch < result.KnownEpoch)
         {

@@ -59,6 +59,17 @@ public sealed class BadInputTests
     }
 
     [Fact]
+    public void A_secret_in_the_place_of_a_file_is_not_shown()
+    {
+        string path = Path.GetTempFileName(), secret = new('s', 44);
+        File.WriteAllText(path,
+            $"[cluster]\nkey = \"DHHC-1:00:{secret}:\"\n[client]\nimage_keys = \"fastblock-key-1:{secret}\"\n");
+        CommandResult result = Shell.Fastblock("config", "show", "--config", path).Ok();
+        File.Delete(path);
+        Assert.DoesNotContain(secret, result.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_file_that_is_no_TOML_is_told_with_its_line()
     {
         string path = Path.GetTempFileName();

@@ -58,7 +58,7 @@ internal static class ConfigShowCommand
                 : value != key.Show(file);
             string source = isGiven ? RunTimeSettings.Option
                 : config.IsInFile(key) ? RunTimeSettings.File : RunTimeSettings.Default;
-            settings.Add(new Setting { Name = key.FullName, Value = value, Source = source });
+            settings.Add(new Setting { Name = key.FullName, Value = SecretWords.Hide(value, []), Source = source });
         }
         CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json => WriteJson(json, settings), output =>
         {

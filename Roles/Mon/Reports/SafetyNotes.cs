@@ -27,6 +27,11 @@ internal static class SafetyNotes
                 notes.Add($"pool {pool.Name} does not survive the loss of a host: fastblock pool set {pool.Name}{more}"
                     + wider);
             }
+            else if (more + wider != "" && Count(pool with { DeviceClass = "" }, FailureDomain.Host) >= replicas)
+            {
+                notes.Add($"pool {pool.Name} does not survive the loss of a host: it needs OSDs of class "
+                    + $"{pool.DeviceClass} on {replicas} hosts, or fastblock pool set {pool.Name} --class any");
+            }
             else if (pool.FailureDomain is FailureDomain.Host && Count(pool, FailureDomain.Rack) >= replicas)
             {
                 notes.Add($"pool {pool.Name} may not survive the loss of a rack: fastblock pool set {pool.Name} "

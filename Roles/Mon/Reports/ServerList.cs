@@ -1,7 +1,9 @@
 using System.Collections.Generic;
+using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -38,17 +40,26 @@ internal static class ServerList
         return result;
     }
 
-    /// <summary>Names the host of each monitor: the one that joined with its address, or else its machine.</summary>
     public static void NameHosts(MonFacts facts)
     {
-        foreach (MonStatus mon in facts.Mons)
+        foreach (MonStatus mon in facts.Mons) { mon.Host = HostOf(facts, mon) ?? ""; }
+    }
+
+    /// <summary>Returns the host that joined with the monitor's address, or that has an OSD there, or else the
+    /// monitor's machine. A restored monitor has not joined.</summary>
+    private static string? HostOf(MonFacts facts, MonStatus mon)
+    {
+        HashSet<string> joined = []; // looked up only
+        foreach (ClientInfo client in facts.Map.Clients.All)
         {
-            mon.Host = facts.Servers.OfNode($"mon.{mon.Id}")?.Host ?? "";
-            foreach (ClientInfo client in facts.Map.Clients.All)
-            {
-                if (client.MonAddress == mon.Address) { mon.Host = HostClients.HostOf(client.Name) ?? mon.Host; }
-            }
+            if (HostClients.HostOf(client.Name) is not { } host) { continue; }
+            if (client.MonAddress == mon.Address) { return host; }
+            _ = joined.Add(host);
         }
+        IPAddress? address = NetAddress.TryParse(mon.Address, 0, out NetAddress? own) ? own.Address : null;
+        OsdInfo? beside = facts.Map.Osds.Find(
+            osd => joined.Contains(osd.Host) && osd.PublicAddress?.Address.Equals(address) is true);
+        return beside?.Host ?? facts.Servers.OfNode($"mon.{mon.Id}")?.Host;
     }
 
     private static async ReactorTask<List<Row>> ListAsync(MonFacts facts, bool onlyOld, long nowNanos)
@@ -108,7 +119,7 @@ internal static class ServerList
         bool isRunning = mon.InQuorum || mon.UpToDate;
         ServerReport? report = isRunning && mon.Reports ? facts.Servers.OfNode(name) : null;
         string version = isRunning && !mon.Reports ? ProductVersion.Unreported : report?.Version ?? "";
-        return new Seen(name, report?.Host ?? mon.Address, version, isRunning, report);
+        return new Seen(name, HostOf(facts, mon) ?? mon.Address, version, isRunning, report);
     }
 
     private static Seen Of(MonFacts facts, OsdInfo osd)

@@ -14,6 +14,9 @@ internal sealed class NetworkChecks(HostSurvey host, DoctorReport report)
     /// <summary>Segment size from which the receiver's first window may be its limit, and not an MTU.</summary>
     private const long HugeSegmentBytes = 16_384;
 
+    /// <summary>One server of each host whose round trip is too long.</summary>
+    private readonly List<Peer> _slow = [];
+
     public void Run()
     {
         if (host.WhyNoCluster is { } why)
@@ -26,6 +29,7 @@ internal sealed class NetworkChecks(HostSurvey host, DoctorReport report)
         {
             if (peers.Exists(peer => peer.Reach == Peer.Reached)) { CheckWay(peers); }
         }
+        Wording.Groups(_slow, peer => peer.IsLocal ? "" : peer.Interface).ForEach(AddSlow);
     }
 
     /// <param name="peers">The servers at one address that fail in the same way.</param>
@@ -75,13 +79,17 @@ internal sealed class NetworkChecks(HostSurvey host, DoctorReport report)
         {
             report.Skip(RoundTrip, peer.Large < 0 ? "a path loses large packets" : "a monitor is too old to be timed");
         }
-        else if (peer.RoundTripMicros > RoundTripMicros)
-        {
-            report.Add(RoundTrip,
-                $"a request to {peer.Name} at {peer.Host} takes {peer.RoundTripMicros} us, more than {RoundTripMicros}",
-                peer.IsLocal ? "see whether this host is overloaded, or its cores sleep deeply"
-                    : $"check interrupt coalescing ('ethtool -c {peer.Interface}'), the switches, and idle states and "
-                        + "load at both ends");
-        }
+        else if (peer.RoundTripMicros > RoundTripMicros) { _slow.Add(peer); }
+    }
+
+    /// <param name="peers">The slow servers on this host, or behind one interface.</param>
+    private void AddSlow(List<Peer> peers)
+    {
+        string names = Wording.Join(peers.ConvertAll(peer => $"{peer.Name} at {peer.Host}"));
+        string times = Wording.Join(peers.ConvertAll(peer => $"{peer.RoundTripMicros}"));
+        report.Add(RoundTrip, $"a request to {names} takes {times} us, more than {RoundTripMicros}",
+            peers[0].IsLocal ? "see whether this host is overloaded, or its cores sleep deeply"
+                : $"check interrupt coalescing ('ethtool -c {peers[0].Interface}'), the switches, and idle states and "
+                    + "load at both ends");
     }
 }

@@ -56,7 +56,7 @@ internal sealed class Completion
     {
         if (_open is not null)
         {
-            OfferValues(_open.HelpName ?? "", ask);
+            OfferValues(_open.Name == "--host" ? "HOST" : _open.HelpName ?? "", ask);
             return;
         }
         if (!_word.StartsWith('-'))

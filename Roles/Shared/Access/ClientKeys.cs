@@ -60,10 +60,12 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     public string Blame => _state is { Key: { } key } ? $" (key file {key.Place}, of {key.File.Name})"
         : _state is { Missing: { } why } state ? $" (key file {state.Keys[0].Place} cannot be used: {why})" : "";
 
-    /// <summary>Text for the end of an error if the monitors are those of the key file, which may be years
-    /// old.</summary>
-    public string StaleAdvice => _places.Mons is null && _state.Key is { File.Mons.Count: > 0 } key
+    /// <summary>Advice for the end of the error that no monitor answers. Those of a key file may be years old. A host
+    /// knows the present ones.</summary>
+    public string NoMonitorAdvice => _places.Mons is null && _state.Key is { File.Mons.Count: > 0 } key
         ? $"; if {key.Place} names former monitors, give a present one with --mon, and see 'fastblock auth refresh'"
+        : _state.Key is { } own && HostClients.HostOf(own.File.Name) is not null
+            ? "; 'fastblock join' on a monitor's host starts it, and 'fastblock mon restore' replaces lost ones"
         : "";
 
     /// <summary>Is called on a thread of its own when the key has changed.</summary>

@@ -94,13 +94,19 @@ internal static class UsageErrors
     /// and classes of the program.</summary>
     private static string LineOf(ParseError error, Command command)
     {
-        if (error.SymbolResult is OptionResult { Tokens: [Token value, ..], Option: Option option }
+        (string? name, Type? type) = error.SymbolResult switch
+        {
+            OptionResult { Option: var option } => (option.Name, option.ValueType),
+            ArgumentResult { Argument: var argument } => (argument.Name, argument.ValueType),
+            _ => (null, null),
+        };
+        if (type is not null && error.SymbolResult!.Tokens is [Token value, ..]
             && error.Message.Contains("System.", StringComparison.Ordinal))
         {
-            Type type = Nullable.GetUnderlyingType(option.ValueType) ?? option.ValueType;
+            type = Nullable.GetUnderlyingType(type) ?? type;
             string what = type == typeof(bool) ? "true or false"
                 : type == typeof(double) ? "a number" : "a whole number that is not too large";
-            return $"{option.Name} '{value.Value}': must be {what}";
+            return $"{name} '{value.Value}': must be {what}";
         }
         if (error.SymbolResult is CommandResult && command.Subcommands.Count > 0)
         {

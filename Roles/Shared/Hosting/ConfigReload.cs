@@ -251,6 +251,7 @@ internal sealed class ConfigReload : IDisposable
                 : _options.TryGetValue(name, out given) ? (given, RunTimeSettings.Option)
                 : FromCluster(key) is { } setting ? (key.Show(config), $"{RunTimeSettings.Cluster} {setting.Source}")
                 : (key.Show(config), config.IsInFile(key) ? RunTimeSettings.File : RunTimeSettings.Default);
+            value = SecretWords.Hide(value, []);
             value = value.Length > ReportedChars ? $"{value[..ReportedChars]}..." : value;
             _used.Add(new Setting { Name = name, Value = value, Source = source });
         }

@@ -49,5 +49,7 @@ public sealed class SharedMachineTests
         Assert.DoesNotMatch("no_such_setting", Said("0"));
         Assert.Matches("no_such_setting", Said("54321"));
         Assert.Matches("no_such_setting", Said("0", "--config", file));
+        File.Move(file, $"{folder}/fastblock.key");
+        Assert.Matches("fastblock.key belongs to another user", Said("0"));
     }
 }

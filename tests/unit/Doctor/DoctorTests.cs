@@ -88,6 +88,8 @@ public sealed class DoctorTests
         ("PATH_MTU", $"{Cluster}large=1 round_trip_us=45 ~ large=-1", "64 KiB get lost (bond0 has MTU 9000)"),
         ("ROUND_TRIP", $"{Cluster}round_trip_us=45 ~ round_trip_us=200", Right),
         ("ROUND_TRIP", $"{Cluster}round_trip_us=45 ~ round_trip_us=201", "'ethtool -c bond0'"),
+        ("ROUND_TRIP", $"{Cluster}round_trip_us=45 ~ round_trip_us=201\nosd.3 10.0.0.3:7400 interface=bond0 reach=yes "
+            + "large=1 round_trip_us=300", "osd.2 at 10.0.0.2 and osd.3 at 10.0.0.3 takes 201 and 300 us"),
         ("LIMITS", "/proc/700/limits ~ 524288 ~ 65536", Right),
         ("LIMITS", "/proc/700/limits ~ 524288 ~ 4096", "mon (pid 700) may open only 4096 files"),
         ("LIMITS", "/proc/700/limits ~ 524288 ~ 4096; /proc/710/limits ~ 524288 ~ 4096; "

@@ -98,6 +98,7 @@ public sealed class ManualTests
     [InlineData("fastblock auth rm ", "admin host.compute")]
     [InlineData("fastblock auth rotate a", "admin")]
     [InlineData("fastblock token --replace ", "compute host0 host1 host2")]
+    [InlineData("fastblock osd move 1 --host h", "host0 host1 host2")]
     [InlineData("fastblock token --replace=c", "--replace=compute")]
     public void Servers_hosts_and_clients_come_from_the_cluster(string line, string words)
     {

@@ -89,6 +89,18 @@ public sealed class TlsKeyFileTests : IDisposable, ILogOutput, IPskSource
         Assert.EndsWith("certificate revoked", Meet(keys.Take(), _files), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("ca-cert.pem")]
+    [InlineData("server-key.pem")]
+    [InlineData("ca-crl.pem")]
+    public void An_indented_file_is_named_as_such(string name)
+    {
+        _files.RevokeClient(isOutdated: false);
+        File.WriteAllText(_files.At(name), "  " + File.ReadAllText(_files.At(name)).ReplaceLineEndings("\n  "));
+        Assert.Contains($"{name} is indented", Assert.Throws<OperatorException>(Open).Message,
+            StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_refusal_names_client_and_reason()
     {

@@ -56,6 +56,9 @@ internal sealed class KeyPlaces
     /// <summary>A file that every user of the machine can read, or empty.</summary>
     public string Open { get; private set; } = "";
 
+    /// <summary>A key file of another user that was passed over, or empty.</summary>
+    public string Foreign { get; private set; } = "";
+
     /// <summary>Keys for this command, best first. The first call reads the files, and others return the
     /// same.</summary>
     public IReadOnlyList<FoundKey> Keys => _first ??= Find();
@@ -124,7 +127,12 @@ internal sealed class KeyPlaces
     /// command to that user's cluster.</param>
     private void Add(List<FoundKey> found, string path, IReadOnlyList<string>? mons, bool isHere = false)
     {
-        if (!File.Exists(path) || (isHere && FileOwner.IsForeign(path))) { return; }
+        if (!File.Exists(path)) { return; }
+        if (isHere && FileOwner.IsForeign(path))
+        {
+            Foreign = path;
+            return;
+        }
         try
         {
             KeyFile key = KeyReader.Read(path, out bool isOpen);

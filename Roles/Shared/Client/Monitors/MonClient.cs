@@ -231,7 +231,7 @@ internal sealed partial class MonClient : IControlChannelOwner
     /// <summary>Returns the explanation for a user who could not reach the cluster.</summary>
     public string NoConnectionText() => _mons.Describe()
         + (_options.Names is { Unknown: { Length: > 0 } unknown } ? $"; {unknown}" : "")
-        + (IsMapReady || Refusal.Length > 0 ? "" : _options.Keys?.StaleAdvice);
+        + (IsMapReady || Refusal.Length > 0 ? "" : _options.Keys?.NoMonitorAdvice);
 
     void IControlChannelOwner.OnChannelUp(ControlChannel channel)
     {

@@ -111,6 +111,11 @@ internal sealed class ClusterSession
             Console.Error.WriteLine($"fastblock: every user of this machine can read the key in {places.Open}: "
                 + $"chmod 600 {ShellText.Quote(places.Open)}");
         }
+        if (places is { Keys.Count: 0, Foreign.Length: > 0 })
+        {
+            Console.Error.WriteLine($"fastblock: {places.Foreign} belongs to another user, and is not used: "
+                + $"--key {ShellText.Quote(places.Foreign)} uses it");
+        }
         using ClientReactor thread = ClientReactor.Create(classes: bufferClasses);
         ClusterSession session = new(config, json, timeout, thread.Reactor, thread.Transport, keys);
         session.Mon.Start();

@@ -131,7 +131,26 @@ internal sealed class TlsFolder : ITlsContextSource
             RevokedPath = Find(Names[4]),
             Psks = psks,
         };
-        return TlsContext.TryCreate(options, out whyNot);
+        if (TlsContext.TryCreate(options, out whyNot) is { } context) { return context; }
+        foreach (string? path in (string?[])[authority, certificate, key, options.RevokedPath])
+        {
+            if (path is null || !whyNot.StartsWith(path, StringComparison.Ordinal) || !IsIndented(path)) { continue; }
+            whyNot = $"{path} is indented, and OpenSSL reads no such file: remove the blanks before its lines";
+        }
+        return null;
+    }
+
+    private static bool IsIndented(string path)
+    {
+        try
+        {
+            return SmallFile.ReadText(path, FileBytesMax).Replace('\t', ' ')
+                .Contains(" -----BEGIN", StringComparison.Ordinal);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     /// <returns>Null if the file is there, but cannot be read.</returns>

@@ -1,9 +1,11 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -276,6 +278,19 @@ public sealed class MonHostTests
     {
         _mon.Asker = new Asker(PeerRole.Osd, 0, "", default, MonFixture.Device(0), false);
         Assert.Equal(StatusAgain, _mon.Do(new() { OsdBoot = MonFixture.BootOf(0) }).Status);
+    }
+
+    /// <summary>A restored monitor has not joined.</summary>
+    [Fact]
+    public void A_monitor_is_listed_under_the_host_that_has_its_address()
+    {
+        Assert.Equal(StatusOk, Ask(Token(), Join("a", 2)).Status);
+        Assert.Equal(StatusOk, Ask(Admin, Join("h1", 3)).Status);
+        NetAddress beside = new(_mon.Map.Osds[1].PublicAddress!.Address, 7301);
+        List<MonStatus> mons = [new() { Address = "10.0.0.2:7300" }, new() { Id = 1, Address = beside.ToString() }];
+        _mon.Facts.Mons = mons;
+        ServerList.NameHosts(_mon.Facts);
+        Assert.Equal(["a", "h1"], mons.Select(mon => mon.Host));
     }
 
     [Fact]

@@ -58,6 +58,16 @@ public sealed class PoolSetTests
     }
 
     [Fact]
+    public void A_pool_whose_class_is_on_one_host_is_noted()
+    {
+        RoomWorld world = new([.. Enumerable.Repeat(1000L, 9)], perHost: 3, isByHost: false) { PgSize = _ => 1 };
+        OsdMoveRequest move = new() { Ids = { 0, 1, 2 }, DeviceClass = "nvme" };
+        Assert.Equal(StatusOk, world.Mon.Do(new() { OsdMove = move }).Status);
+        Assert.Equal(StatusOk, Set(world, new() { SetClass = true, DeviceClass = "nvme" }).Status);
+        Assert.Contains("OSDs of class nvme on 3 hosts", Assert.Single(world.Details(Safer)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_pool_that_grows_is_not_degraded_until_it_has_grown()
     {
         RoomWorld world = WithOneReplica([1000, 1000, 1000], pgSize: 10);
