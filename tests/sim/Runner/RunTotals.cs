@@ -66,6 +66,7 @@ internal sealed class RunTotals(RunnerOptions options)
         _events += run.Events;
         _residentBytes = Math.Max(_residentBytes, run.ResidentBytes);
         foreach ((string mark, long count) in run.Marks) { _marks[mark] = _marks.GetValueOrDefault(mark) + count; }
+        if (options.HashPath is { } path) { File.AppendAllText(path, $"{run.Scenario} {run.Seed} {run.TraceHash}\n"); }
         if (run.Failure == null) { return; }
         _failed.Add($"{run.Scenario} {run.Seed}");
         Console.WriteLine(run.Report);

@@ -21,6 +21,7 @@ internal sealed record RunnerOptions
           --sabotage KIND       with this deliberate defect; seeds that notice it are then no failures
           --seed-minutes N      a seed that takes longer in real time has failed (default: 10)
           --log FILE            reports of failed seeds are added to it (default: fastblock-sim-failures.log in the temporary directory)
+          --hashes FILE         the hash of each seed's trace is added to it; the text of log lines does not count
           --trace               every event of each seed goes to a file; for few seeds
 
         Ends with 0 when every seed held, 1 when one failed,
@@ -49,6 +50,7 @@ internal sealed record RunnerOptions
     public SabotageKind Sabotage { get; private init; }
     public double SeedMinutes { get; private init; } = 10;
     public string LogPath { get; private init; } = Path.Combine(Path.GetTempPath(), "fastblock-sim-failures.log");
+    public string? HashPath { get; private init; }
     public bool IsTraced { get; private init; }
 
     /// <summary>Its seeds are clusters that live long.</summary>
@@ -96,6 +98,7 @@ internal sealed record RunnerOptions
         "--sabotage" when Enum.TryParse(value, out SabotageKind kind) => this with { Sabotage = kind },
         "--seed-minutes" when TryNumber(value, out double minutes) => this with { SeedMinutes = minutes },
         "--log" => this with { LogPath = value },
+        "--hashes" => this with { HashPath = value },
         "--trace" => this with { IsTraced = true },
         "--worker" => this with { IsWorker = true },
         _ => null,

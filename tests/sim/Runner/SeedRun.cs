@@ -13,6 +13,7 @@ internal sealed record SeedRun
     public string Report { get; init; } = "";
     public string Drawn { get; init; } = "";
     public long VirtualNanos { get; init; }
+    public ulong TraceHash { get; init; }
 
     /// <summary>Of a processor, whoever else runs on the machine.</summary>
     public double CpuSeconds { get; init; }

@@ -49,6 +49,7 @@ internal static class SeedWorker
             Report = result.Report,
             Drawn = result.Drawn,
             VirtualNanos = result.VirtualNanos,
+            TraceHash = result.TraceHash,
             CpuSeconds = seconds,
             Events = result.Events,
             Operations = result.Operations,
