@@ -7,6 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;

@@ -6,6 +6,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;

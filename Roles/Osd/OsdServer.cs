@@ -9,7 +9,6 @@ using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Restores;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Client.Sessions;

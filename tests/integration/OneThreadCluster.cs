@@ -14,6 +14,7 @@ using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Osd;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Device;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Xunit;
 
 namespace Fastblock.Tests.Integration;

@@ -1,6 +1,7 @@
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 
 namespace Fastblock.Roles.Nvmf.Paths;
 

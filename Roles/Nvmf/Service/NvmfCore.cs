@@ -8,6 +8,7 @@ using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 
 namespace Fastblock.Roles.Nvmf.Service;

@@ -11,7 +11,7 @@ using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Rdma;
 using Fastblock.Roles.Nvmf.Target;
-using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;

@@ -1,6 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Roles.Nvmf.Proof;
+using Fastblock.Roles.Nvmf.Auth;
 
 namespace Fastblock.Roles.Nvmf.Target;
 

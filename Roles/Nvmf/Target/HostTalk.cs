@@ -2,7 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
-using Fastblock.Roles.Nvmf.Proof;
+using Fastblock.Roles.Nvmf.Auth;
 using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.HostKeys;
 

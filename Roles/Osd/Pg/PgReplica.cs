@@ -1,6 +1,8 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Scrub;
+using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;

@@ -1,7 +1,7 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
-using Fastblock.Roles.Osd.Repair;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Osd.Pg;

@@ -4,7 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Raft;
-using Fastblock.Roles.Osd.Repair;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;

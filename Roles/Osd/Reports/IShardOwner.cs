@@ -1,6 +1,5 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Storage.Device;
 

@@ -3,6 +3,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Vhost.Block;
 

@@ -9,6 +9,7 @@ using Fastblock.Roles.Bench;
 using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;

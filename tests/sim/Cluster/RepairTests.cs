@@ -5,7 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Repair;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Log.Records;

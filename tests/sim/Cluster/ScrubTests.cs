@@ -1,6 +1,6 @@
 using System.Linq;
 using Fastblock.Native.Base;
-using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Storage.Log.Records;
 using Xunit;

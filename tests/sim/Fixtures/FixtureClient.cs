@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;

@@ -7,7 +7,6 @@ using Fastblock.Roles.Osd;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Osd.StateTransfer;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Device;

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster;

@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Roles.Cli;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Xunit;

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Client;

@@ -7,6 +7,7 @@ using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Tests.Unit.Client;

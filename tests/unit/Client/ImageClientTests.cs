@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;
 

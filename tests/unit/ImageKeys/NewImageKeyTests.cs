@@ -6,7 +6,7 @@ using System.Threading.Tasks;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Cli;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Settings;

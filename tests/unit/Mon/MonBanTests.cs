@@ -1,7 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Cli;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;

@@ -1,8 +1,8 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Sessions;
-using Fastblock.Roles.Osd.StateTransfer;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Osd;

@@ -1,6 +1,6 @@
 using System;
 using Fastblock.Native.Base;
-using Fastblock.Roles.Osd.StateTransfer;
+using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Osd;

@@ -2,7 +2,8 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
-using Fastblock.Roles.Osd.Repair;
+using Fastblock.Roles.Osd.Pg.Repair;
+using Fastblock.Roles.Osd.Pg.Scrub;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Osd;

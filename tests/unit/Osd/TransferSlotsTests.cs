@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
-using Fastblock.Roles.Osd.StateTransfer;
+using Fastblock.Roles.Osd.Reports;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Osd;

@@ -1,3 +1,5 @@
+using Fastblock.Roles.Shared.Client.Images.Ownership;
+
 namespace Fastblock.Roles.Shared.Client.Images;
 
 /// <summary>Listener for changes of the map that an <see cref="IImageAuthority"/> keeps.</summary>

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.ImageKeys;
 

@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 

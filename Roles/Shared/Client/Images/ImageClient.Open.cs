@@ -3,6 +3,8 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Metrics;
 

@@ -1,4 +1,5 @@
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 

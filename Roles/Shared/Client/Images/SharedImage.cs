@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Metrics;
 

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Hosting;
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Shared.Client.Sessions;

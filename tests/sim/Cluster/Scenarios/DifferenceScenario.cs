@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Repair;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Storage.Objects;

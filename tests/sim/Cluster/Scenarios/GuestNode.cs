@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Tests.Sim.World;
 

@@ -1,7 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using Fastblock.Native.OpenSsl;
-using Fastblock.Roles.Nvmf.Proof;
+using Fastblock.Roles.Nvmf.Auth;
 using Fastblock.Roles.Shared.HostKeys;
 using Xunit;
 

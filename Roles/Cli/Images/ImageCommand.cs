@@ -1,0 +1,220 @@
+using System;
+using System.CommandLine;
+using System.Text.Json;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Images;
+
+/// <summary><c>fastblock image ...</c>: the commands that change images; <see cref="ImageShowCommands"/> has those that
+/// only show them.</summary>
+internal static class ImageCommand
+{
+    public static Command Create()
+    {
+        ManualCommand image = new("image", "Make, list, inspect, resize, rename and remove images (volumes).");
+        image.Subcommands.Add(CreateCreate());
+        foreach (Command show in ImageShowCommands.Create()) { image.Subcommands.Add(show); }
+        foreach (Command owner in ImageOwnerCommands.Create()) { image.Subcommands.Add(owner); }
+        image.Subcommands.Add(ImageKeyCommands.Create());
+        image.Subcommands.Add(CreateResize());
+        image.Subcommands.Add(CreateRename());
+        image.Subcommands.Add(CreateRemove());
+        return image;
+    }
+
+    internal static Argument<string> SpecArgument() =>
+        new("POOL/IMAGE") { Description = "The image, for example vol/demo." };
+
+    /// <summary>Makes a command whose only argument is an image.</summary>
+    internal static ManualCommand OnImage(ManualCommand command,
+        Func<ClusterSession, ImageSpec, ReactorTask<ExitCode>> run)
+    {
+        Argument<string> spec = SpecArgument();
+        command.Arguments.Add(spec);
+        return command.Does(parsed =>
+        {
+            ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
+            return ClusterSession.Run(parsed, session => run(session, image));
+        });
+    }
+
+    private static Option<string> SizeOption() => new("--size", "-s")
+    {
+        Description = "Size with K, M, G or T; a multiple of 512 bytes.",
+        HelpName = "SIZE",
+        Required = true,
+    };
+
+    private static ManualCommand CreateCreate()
+    {
+        Argument<string> spec = SpecArgument();
+        Option<string> size = SizeOption();
+        Option<bool> encrypt = new("--encrypt")
+        {
+            Description = "Clients encrypt the image, with a key that --image-key opens.",
+        };
+        ManualCommand create = new("create", "Make an image. It is thin: room is taken when it is written.",
+            "fastblock image create vol/demo --size 10G",
+            "fastblock image create vol/secret --size 10G --encrypt --image-key secret.key");
+        create.Arguments.Add(spec);
+        foreach (Option option in (Option[])[size, encrypt, CommonOptions.ImageKey]) { create.Options.Add(option); }
+        return create.Does(parsed =>
+        {
+            ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
+            long bytes = ParseImageSize(parsed.GetRequiredValue(size));
+            if (!parsed.GetValue(encrypt) && parsed.GetValue(CommonOptions.ImageKey) is not null)
+            {
+                throw new OperatorException(ExitCode.Usage, "--image-key is for images made with --encrypt");
+            }
+            return ClusterSession.Run(parsed, session => parsed.GetValue(encrypt)
+                ? ImageKeyCommands.CreateImageAsync(session, image, bytes) : CreateAsync(session, image, bytes));
+        });
+    }
+
+    private static ManualCommand CreateResize()
+    {
+        Argument<string> spec = SpecArgument();
+        Option<string> size = SizeOption();
+        Option<bool> shrink = new("--allow-shrink")
+        {
+            Description = "The size may be smaller than it is; what lies beyond is lost.",
+        };
+        ManualCommand resize = new("resize",
+            "Let an image grow, or shrink. NBD clients see the new size when they connect again.",
+            "fastblock image resize vol/demo --size 20G", "fastblock image resize vol/demo --size 5G --allow-shrink");
+        resize.Arguments.Add(spec);
+        resize.Options.Add(size);
+        resize.Options.Add(shrink);
+        return resize.Does(parsed =>
+        {
+            ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
+            long bytes = ParseImageSize(parsed.GetRequiredValue(size));
+            return ClusterSession.Run(parsed, session => ChangeAsync(session, image, "resized", new ControlRequest
+            {
+                ImageResize = new ImageResizeRequest
+                {
+                    Pool = image.Pool,
+                    Name = image.Image,
+                    SizeBytes = bytes,
+                    AllowShrink = parsed.GetValue(shrink),
+                },
+            }, json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}"));
+        });
+    }
+
+    private static ManualCommand CreateRename()
+    {
+        Argument<string> spec = SpecArgument();
+        Argument<string> target = new("NAME")
+        {
+            Description = "The new name, with or without the pool, which stays the same.",
+        };
+        ManualCommand rename = new("rename", "Rename an image inside its pool.",
+            "fastblock image rename vol/demo vol/prod");
+        rename.Aliases.Add("mv");
+        rename.Arguments.Add(spec);
+        rename.Arguments.Add(target);
+        return rename.Does(parsed =>
+        {
+            ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
+            string text = parsed.GetRequiredValue(target);
+            ImageSpec renamed = ImageSpec.Parse(text.Contains('/', StringComparison.Ordinal) ? text
+                : $"{image.Pool}/{text}");
+            if (renamed.Pool != image.Pool)
+            {
+                throw new OperatorException(ExitCode.Usage,
+                    $"an image cannot change its pool: '{image}' stays in '{image.Pool}'");
+            }
+            return ClusterSession.Run(parsed, session => RenameAsync(session, image, renamed));
+        });
+    }
+
+    private static async ReactorTask<ExitCode> RenameAsync(ClusterSession session, ImageSpec image, ImageSpec renamed)
+    {
+        ClusterMap map = await session.MapAsync();
+        bool isEncrypted = map.TryGetImage(image.Pool, image.Image, out ImageInfo? info) && info.Encryption is not null;
+        ExitCode code = await ChangeAsync(session, image, "renamed", new ControlRequest
+        {
+            ImageRename = new ImageRenameRequest { Pool = image.Pool, Name = image.Image, NewName = renamed.Image },
+        }, json => json.WriteString("image", renamed.ToString()), $"image '{image}' is now '{renamed}'");
+        if (isEncrypted)
+        {
+            Console.Error.WriteLine($"fastblock: the image is encrypted: in folders of keys, rename {image} to "
+                + $"{renamed}; a key program is now asked for {renamed}");
+        }
+        return code;
+    }
+
+    private static ManualCommand CreateRemove() => OnImage(new ManualCommand("rm",
+        "Remove an image and everything in it. The name is free at once; the room is given back soon after.",
+        "fastblock image rm vol/demo"), RemoveAsync);
+
+    /// <summary>Parses the size of an image. Each mistake has its own message.</summary>
+    internal static long ParseImageSize(string text)
+    {
+        long bytes = SizeText.ParseVolume(text, "--size");
+        string? whyNot = bytes == 0 ? "must be more than 0"
+            : bytes % Units.SectorBytes != 0 ? "must be a multiple of 512 bytes"
+            : bytes > ClusterLimits.MaxImageBytes ? $"must be at most {SizeText.Format(ClusterLimits.MaxImageBytes)}"
+                : null;
+        return whyNot is null ? bytes : throw new OperatorException(ExitCode.Usage, $"--size {text}: {whyNot}");
+    }
+
+    private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, ImageSpec image, long bytes)
+    {
+        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest
+        {
+            ImageCreate = new ImageCreateRequest { Pool = image.Pool, Name = image.Image, SizeBytes = bytes },
+        }, session.LeftNanos);
+        ClusterSession.Require(reply, reply.Status is ControlStatus.StatusTimeout
+            ? $"it is unknown whether image '{image}' was made" : $"image '{image}' was not made");
+        CommandOutput.Print(session.Json, json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("image", image.ToString());
+            json.WriteNumber("id", reply.ImageCreateResult.Id);
+            json.WriteNumber("size_bytes", bytes);
+            json.WriteEndObject();
+        }, output => output.WriteLine($"image '{image}' made, {SizeText.Format(bytes)}"));
+        return ExitCode.Ok;
+    }
+
+    private static async ReactorTask<ExitCode> ChangeAsync(
+        ClusterSession session, ImageSpec image, string verb, ControlRequest request, Action<Utf8JsonWriter> now,
+        string done)
+    {
+        ControlReply reply = await session.AskAsync(request, $"image '{image}' was not {verb}");
+        CommandOutput.Print(session.Json, json =>
+        {
+            json.WriteStartObject();
+            json.WriteString(verb, image.ToString());
+            now(json);
+            if (reply.Text.Length > 0) { json.WriteString("pending", reply.Text); }
+            json.WriteEndObject();
+        }, output => output.WriteLine(reply.Text.Length > 0 ? $"{done}: {reply.Text}" : done));
+        return ExitCode.Ok;
+    }
+
+    private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, ImageSpec image)
+    {
+        ControlReply reply = await session.AskAsync(new ControlRequest
+        {
+            ImageRemove = new ImageRemoveRequest { Pool = image.Pool, Name = image.Image },
+        }, $"image '{image}' was not removed");
+        bool isPending = reply.Text.Length > 0;
+        CommandOutput.Print(session.Json, json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("removed", image.ToString());
+            json.WriteString("pending", reply.Text);
+            json.WriteEndObject();
+        }, output => output.WriteLine($"image '{image}' removed{(isPending ? ": " + reply.Text : "")}"));
+        return ExitCode.Ok;
+    }
+}

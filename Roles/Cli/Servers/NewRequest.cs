@@ -1,0 +1,25 @@
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Servers;
+
+/// <summary>Asks the monitors something that the first release does not know.</summary>
+internal static class NewRequest
+{
+    /// <summary>As <see cref="ClusterSession.AskAsync"/>; an old leading monitor is named as such.</summary>
+    public static async ReactorTask<ControlReply> AskAsync(ClusterSession session, ControlRequest request, string doing)
+    {
+        ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
+        if (ClusterSession.IsUnknown(reply))
+        {
+            throw new OperatorException(ExitCode.Permission,
+                $"{doing}: the leading monitor runs {ProductVersion.Unreported}, this command {ThisAssembly.Version}: "
+                    + "restart the monitors with the new version, one at a time, and wait for HEALTH_OK after each");
+        }
+        ClusterSession.Require(reply, doing);
+        return reply;
+    }
+}

@@ -1,0 +1,208 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Raft;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Storage.Objects;
+
+namespace Fastblock.Roles.Osd.Pg.Repair;
+
+// How the right contents are found: another replica answers from a state at least as new as the asker's, and names the
+// object's version. The asker waits until it has applied as much, and checks that its own block is still where it was.
+// If so, nothing has changed the block between the two states, and the answer holds the contents that the damaged copy
+// should have. An asker that cannot be sure asks again. The contents must also match the checksum that this replica has
+// kept, if it has one.
+internal sealed partial class BlockRepair : IChecksumSource
+{
+    /// <summary>Number of milliseconds to wait until the entries that another replica has
+    /// applied are applied here.</summary>
+    private const int AppliedTries = 200;
+
+    /// <summary>Stands for a checksum that no replica knows any more. The zeros in place of
+    /// such a block do not match it.</summary>
+    private const uint LostCrc = 0;
+
+    private readonly SortedDictionary<uint, RepairLink> _links = [];
+
+    /// <summary>Gets a block's contents from another replica.</summary>
+    /// <param name="place">Place of the damaged copy.</param>
+    /// <param name="crc">Checksum that the block should have, if that is known.</param>
+    /// <param name="found">Result of the read that found the damage. BadMessage = <paramref name="into"/> holds what
+    /// the device has there.</param>
+    /// <returns>None and the checksum. It differs from the expected one if two sources agree on it, among the other
+    /// replicas and the contents on the device: then the checksum kept here is what is damaged. Stale = the block has
+    /// changed meanwhile: check again. BadMessage = every other replica's copy is damaged too, or differs; the checksum
+    /// is what the block should have. NoData = the same, but some replicas are still being filled, and may turn out to
+    /// have the block. NotConnected = at least one could not be asked. Canceled = this replica is gone.</returns>
+    public async ReactorTask<(Errno Status, uint Crc)> FetchBlockAsync(
+        PgReplica pg, ObjectId obj, int block, BlockSource place, uint? crc, Errno found, PooledBuffer into, int offset)
+    {
+        uint? own = found is Errno.BadMessage ? Crc32C.Compute(into.Span(offset, Units.BlockBytes)) : null;
+        // devices may also return zeros for data that they have lost
+        if (own == _shard.Objects.ZeroBlockCrc) { own = null; }
+        bool isComplete = pg.Info is not null; // after a restart it takes a moment to know the others
+        bool isBeingFilled = false;
+        uint? contradicted = null;
+        foreach (OsdId peer in PeersOf(pg))
+        {
+            (Errno status, RepairCall call) = await AskAsync(pg, peer, RepairOp.Block, obj, block);
+            if (status is Errno.None) { status = await CatchUpAsync(pg, call.Version); }
+            if (IsGone(pg)) { status = Errno.Canceled; }
+            else if (!Sabotage.Is(SabotageKind.RepairFromAnotherVersion))
+            {
+                if (_shard.Objects.Locate(pg.Id, obj, block) != place) { status = Errno.Stale; }
+                else if (status is Errno.None && crc is { } wanted && wanted != LostCrc && wanted != call.Crc
+                    && own != call.Crc && contradicted != call.Crc)
+                {
+                    contradicted ??= call.Crc;
+                    status = Errno.BadMessage;
+                }
+            }
+            if (status is Errno.None)
+            {
+                Reached.Mark("osd: block taken from another replica");
+                call.Payload!.Span(0, Units.BlockBytes).CopyTo(into.Span(offset, Units.BlockBytes));
+                if (Crc32C.Compute(into.Span(offset, Units.BlockBytes)) != call.Crc) { status = Errno.Again; }
+            }
+            call.Release();
+            if (status is Errno.None or Errno.Canceled) { return (status, call.Crc); }
+            if (status is Errno.Stale && !IsGone(pg) && _shard.Objects.Locate(pg.Id, obj, block) != place)
+            {
+                return (status, 0);
+            }
+            isComplete &= status is Errno.BadMessage or Errno.Io or Errno.NoData;
+            isBeingFilled |= status is Errno.NoData;
+        }
+        return (!isComplete ? Errno.NotConnected : isBeingFilled ? Errno.NoData : Errno.BadMessage, crc ?? LostCrc);
+    }
+
+    /// <summary>Reads the copy of a block at one replica, which may be this one. That replica has applied at least as
+    /// much as this one.</summary>
+    /// <returns>None and the block's checksum; anything else = the replica cannot say.</returns>
+    public async ReactorTask<(Errno Status, uint Crc)> ReadFromAsync(PgReplica pg, OsdId osd, ObjectId obj,
+        int block, PooledBuffer into)
+    {
+        if (osd == _shard.Identity.Id)
+        {
+            AwaitedRead read = new(_shard.Objects);
+            Errno own = await read.RunAsync(pg.Id, obj, block, 1, into);
+            return (own, read.Crcs[0]);
+        }
+        (Errno status, RepairCall call) = await AskAsync(pg, osd, RepairOp.Block, obj, block);
+        uint crc = call.Crc;
+        if (status is Errno.None)
+        {
+            call.Payload!.Span(0, Units.BlockBytes).CopyTo(into.Span(0, Units.BlockBytes));
+            if (Crc32C.Compute(into.Span(0, Units.BlockBytes)) != crc) { status = Errno.Again; }
+        }
+        else if (status is Errno.Stale)
+        {
+            into.Span(0, Units.BlockBytes).Clear(); // the replica has no such object
+            (status, crc) = (Errno.None, _shard.Objects.ZeroBlockCrc);
+        }
+        call.Release();
+        return (status, crc);
+    }
+
+    /// <inheritdoc/>
+    public async ReactorTask<ulong> FetchChecksumsAsync(PgId group, ObjectId obj, uint[] page)
+    {
+        if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return 0; }
+        foreach (OsdId peer in PeersOf(pg))
+        {
+            // A leader's state is consistent at any time. A follower that has just received its state may have blocks
+            // that are newer than it says. Its leader has applied all of them, so only the leader may ask it.
+            if (!pg.Group.IsLeader && pg.Group.LeaderHint != new NodeId(peer.Value)) { continue; }
+            (Errno status, RepairCall call) = await AskAsync(pg, peer, RepairOp.Checksums, obj, 0);
+            if (status is Errno.None) { status = await CatchUpAsync(pg, call.Version); }
+            if (status is Errno.None)
+            {
+                MemoryMarshal.Cast<byte, uint>(call.Payload!.Span(0, Units.BlockBytes)).CopyTo(page);
+                // A page with lost checksums was made when this replica's page could not be read. That page may become
+                // readable again.
+                if (page.AsSpan(0, pg.BlocksPerObject).Contains(LostCrc)) { status = Errno.BadMessage; }
+            }
+            call.Release();
+            if (IsGone(pg)) { return 0; }
+            if (status is Errno.None) { return call.Version; }
+        }
+        return 0;
+    }
+
+    /// <summary>Copies the checksums of all blocks of an object here.</summary>
+    /// <returns>None and the version of the object, 0 = no such object; anything else = its
+    /// checksum page cannot be read.</returns>
+    public async ReactorTask<(Errno Status, ulong Version)> CopyChecksumsAsync(PgId group, ObjectId obj,
+        PooledBuffer into)
+    {
+        AwaitedRead? read = null;
+        while (true)
+        {
+            Span<uint> crcs = MemoryMarshal.Cast<byte, uint>(into.Span(0, Units.BlockBytes));
+            if (_shard.Objects.TryCopyCrcs(group, obj, crcs, out ulong version, out int wanted))
+            {
+                return (Errno.None, version);
+            }
+            // Reading any block loads the page. If that block is damaged, it is noted, but the page may still be good.
+            read ??= new AwaitedRead(_shard.Objects);
+            Errno status = await read.RunAsync(group, obj, wanted, 1, into);
+            if (status is not Errno.None) { Add(group, obj, wanted); }
+            if (!read.KnowsCrcs) { return (status, 0); }
+        }
+    }
+
+    /// <summary>Returns the other replicas: the leader first, then those that are up.</summary>
+    public List<OsdId> PeersOf(PgReplica pg)
+    {
+        List<OsdId> peers = [];
+        if (pg.Info is null || pg.Group is null) { return peers; }
+        NodeId leader = pg.Group.LeaderHint;
+        for (int pass = 0; pass < 3; pass++)
+        {
+            foreach (PgMember member in pg.Info.Holders)
+            {
+                if (member.Osd == _shard.Identity.Id) { continue; }
+                bool leads = new NodeId(member.Osd.Value) == leader;
+                bool isUp = _shard.Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Up;
+                if (pass == (leads ? 0 : isUp ? 1 : 2)) { peers.Add(member.Osd); }
+            }
+        }
+        return peers;
+    }
+
+    /// <summary>Asks a replica.</summary>
+    /// <param name="applied">Index that the replica must have applied: by default what is
+    /// applied here, or a scrub's mark.</param>
+    public ReactorTask<(Errno Status, RepairCall Call)> AskAsync(
+        PgReplica pg, OsdId peer, RepairOp op, ObjectId obj, int block, ulong applied = 0)
+    {
+        if (!_links.TryGetValue(peer.Value, out RepairLink? link))
+        {
+            link = new RepairLink(_shard, peer);
+            _links.Add(peer.Value, link);
+        }
+        return link.AskAsync(new RepairMessage
+        {
+            Op = op,
+            Pg = pg.Id,
+            Incarnation = pg.Group!.Config.Incarnation,
+            Object = obj,
+            Block = block,
+            Applied = applied > 0 ? applied : pg.Group.Applied.Value,
+        });
+    }
+
+    private async ReactorTask<Errno> CatchUpAsync(PgReplica pg, ulong version)
+    {
+        for (int i = 0; i < AppliedTries && !IsGone(pg); i++)
+        {
+            if (pg.Group!.Applied.Value >= version) { return Errno.None; }
+            await _shard.Reactor.Delay(Units.NanosPerMilli);
+        }
+        return Errno.Again;
+    }
+
+    private bool IsGone(PgReplica pg) => !_shard.TryGetPg(pg.Id, out PgReplica? now) || now != pg;
+}

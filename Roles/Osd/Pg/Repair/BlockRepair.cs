@@ -1,0 +1,256 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Storage.Log.Records;
+using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
+
+namespace Fastblock.Roles.Osd.Pg.Repair;
+
+// A block that does not match its checksum, or that the device cannot read, is noted here. It may be found by a
+// client's read, a merge, a state transfer, a move home, another replica's question or a scrub. One task goes through
+// the list:
+//
+//   read it again, alone -> done if it is good now (overwritten, discarded)
+//   checksum page lost   -> the checksums from another replica, a new page
+//   in the log           -> the object moves home as it is; the log is never written over
+//   at home              -> the contents from another replica (BlockRepair.Fetch.cs), rewritten in place, read again
+//
+// A block that no replica has stays in the list and is retried from time to time: another replica may come back, or the
+// block may be overwritten. So does a block that the device does not keep, although other replicas have it. No client
+// waits for a repair: its answer comes directly from another replica.
+
+/// <summary>The known damaged blocks of a shard, and their repair in the background.</summary>
+internal sealed partial class BlockRepair : IObjectDamageSink
+{
+    /// <summary>Maximum number of noted blocks. A scrub finds the others again once the list is shorter.</summary>
+    private const int MaxKnown = 4096;
+
+    /// <summary>Rounds of one repair before another one has its turn.</summary>
+    private const int MaxRounds = 64;
+
+    /// <summary>Maximum number of rewrites: a medium that does not keep what is written
+    /// to it is beyond repair.</summary>
+    private const int MaxRewrites = 3;
+
+    private const long RetryNanos = Units.NanosPerSecond;
+    private const long HopelessRetryNanos = 60 * Units.NanosPerSecond;
+
+    /// <summary>Outcome of a repair: the device does not keep what is written to the block.</summary>
+    private const Errno NotKept = Errno.NoDevice;
+
+    private sealed class State
+    {
+        public long DueNanos { get; set; }
+        public bool IsHopeless { get; set; }
+
+        /// <summary>True if the device did not keep what was written to the block.</summary>
+        public bool IsNotKept { get; set; }
+    }
+
+    private readonly PgShard _shard;
+    private readonly Log _log;
+    private readonly SortedDictionary<DamagedBlock, State> _known = [];
+    private readonly WakeTimer _timer;
+    private bool _running;
+
+    public BlockRepair(PgShard shard, Log log)
+    {
+        (_shard, _log) = (shard, log);
+        _timer = new WakeTimer(this);
+    }
+
+    /// <summary>Number of blocks known to be damaged and not repaired yet.</summary>
+    public int Known => _known.Count;
+
+    /// <summary>Number of those blocks of which no replica has a good copy.</summary>
+    public int Hopeless { get; private set; }
+
+    /// <summary>Counts the known damage of one PG's replica.</summary>
+    public (ulong Damaged, ulong Hopeless) CountOf(PgId pg)
+    {
+        (ulong damaged, ulong hopeless) = (0UL, 0UL);
+        if (_known.Count == 0) { return (0, 0); }
+        foreach ((DamagedBlock block, State state) in _known)
+        {
+            if (block.Pg != pg) { continue; }
+            damaged++;
+            hopeless += state.IsHopeless ? 1UL : 0;
+        }
+        return (damaged, hopeless);
+    }
+
+    /// <summary>Notes a damaged block; repeated calls count once.</summary>
+    public void Add(PgId pg, ObjectId obj, int block)
+    {
+        if (_shard.Objects.IsLost(pg, obj, block)) { return; } // known, and no replica has it
+        DamagedBlock damaged = new(pg, obj, block);
+        if (_known.Count >= MaxKnown || _known.ContainsKey(damaged)) { return; }
+        _shard.Counters.ReadErrors++;
+        _log.Error(
+            $"{damaged}: the device does not give back what was written there; it is taken from another replica");
+        // Repaired later: the caller has more to do, and often meets the same damage repeatedly.
+        _known.Add(damaged, new State { DueNanos = _shard.Reactor.NowNanos });
+        if (_known.Count == MaxKnown)
+        {
+            _log.Error($"{MaxKnown} damaged blocks are known: others are noted when some of these are repaired");
+        }
+        Wake(_shard.Reactor.NowNanos);
+    }
+
+    void IObjectDamageSink.OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
+        Add(group, obj, Math.Max(0, block));
+
+    public void Stop() => _shard.Reactor.Disarm(_timer);
+
+    private void Wake(long atNanos)
+    {
+        if (_running || (_timer.IsArmed && _timer.DueNanos <= atNanos)) { return; }
+        _shard.Reactor.Arm(_timer, atNanos);
+    }
+
+    private async ReactorTask RunAsync()
+    {
+        _running = true;
+        State? state;
+        while (TryPick(out DamagedBlock block, out state))
+        {
+            Errno status = await RepairAsync(block);
+            if (status is Errno.None or Errno.Canceled) { Forget(block, state!); }
+            else { Postpone(block, state!, status); }
+        }
+        _running = false;
+        if (state is not null) { Wake(state.DueNanos); }
+    }
+
+    /// <summary>Picks the block that has waited for the longest time. Blocks that cannot be repaired must
+    /// not keep the others waiting.</summary>
+    /// <param name="state">Null if no block is known.</param>
+    /// <returns>False if the block is not due yet.</returns>
+    private bool TryPick(out DamagedBlock block, out State? state)
+    {
+        (block, state) = (default, null);
+        foreach ((DamagedBlock known, State its) in _known)
+        {
+            if (state is null || its.DueNanos < state.DueNanos) { (block, state) = (known, its); }
+        }
+        return state is not null && state.DueNanos <= _shard.Reactor.NowNanos;
+    }
+
+    private void Forget(DamagedBlock block, State state)
+    {
+        _ = _known.Remove(block);
+        if (state.IsHopeless) { Hopeless--; }
+    }
+
+    private void Postpone(DamagedBlock block, State state, Errno status)
+    {
+        bool hopeless = status is Errno.BadMessage;
+        if (hopeless && !state.IsHopeless)
+        {
+            Reached.Mark("osd: block without a good copy");
+            Hopeless++;
+            _log.Error($"{block}: no replica has a good copy of it");
+        }
+        else if (!hopeless && state.IsHopeless) { Hopeless--; }
+        state.IsHopeless = hopeless;
+        if (status is NotKept && !state.IsNotKept)
+        {
+            Reached.Mark("osd: device does not keep a block");
+            state.IsNotKept = true;
+            _log.Error($"{block}: the device does not keep what is written there; it is read from other replicas");
+        }
+        bool isSoon = !hopeless && status is not NotKept;
+        state.DueNanos = _shard.Reactor.NowNanos + (isSoon ? RetryNanos : HopelessRetryNanos);
+    }
+
+    /// <returns>None = the block is all right now; Canceled = there is no such replica any more; BadMessage = no
+    /// replica has a good copy; <see cref="NotKept"/>; anything else = not now.</returns>
+    private async ReactorTask<Errno> RepairAsync(DamagedBlock damaged)
+    {
+        PooledBuffer? buffer = _shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
+        if (buffer is null) { return Errno.NoBuffers; }
+        AwaitedRead read = new(_shard.Objects);
+        int rewrites = 0;
+        Errno status = Errno.Again;
+        for (int round = 0; round < MaxRounds && status is Errno.Again or Errno.Busy or Errno.Stale; round++)
+        {
+            if (status is Errno.Busy) { await _shard.Reactor.Delay(Units.NanosPerMilli); }
+            if (!_shard.TryGetPg(damaged.Pg, out PgReplica? pg) || pg.Group is null) { status = Errno.Canceled; }
+            // later: the replica is receiving its state
+            else if (pg.Group.IsRecovering) { status = Errno.NotConnected; }
+            else
+            {
+                BlockSource place = _shard.Objects.Locate(damaged.Pg, damaged.Object, damaged.Block);
+                Errno found = await read.RunAsync(damaged.Pg, damaged.Object, damaged.Block, 1, buffer);
+                if (found is Errno.None) { status = Errno.None; }
+                else if (!read.KnowsCrcs) { status = await RepairPageAsync(pg, damaged.Object); }
+                else if (place.Source is ObjectRead.Source.Log) { status = await MoveHomeAsync(place); }
+                else if (rewrites == MaxRewrites) { status = NotKept; }
+                else
+                {
+                    (status, bool isWritten) =
+                        await RewriteAsync(pg, damaged, place, read.Crcs[0], found, buffer);
+                    rewrites += isWritten ? 1 : 0;
+                }
+            }
+        }
+        buffer.Release();
+        if (status is Errno.None && rewrites > 0)
+        {
+            Reached.Mark("osd: block repaired");
+            _shard.Counters.RepairedBlocks++;
+            _log.Info($"{damaged}: repaired");
+        }
+        return status;
+    }
+
+    private async ReactorTask<Errno> MoveHomeAsync(BlockSource place)
+    {
+        Reached.Mark("osd: damaged block brought home for repair");
+        Errno status = await _shard.MoveHomeAsync(new LogRange(new LogLocation(place.Address), 1));
+        return status is Errno.None ? Errno.Again : status is Errno.Busy ? status : Errno.NoSpace;
+    }
+
+    /// <returns>Again = check the block again, which may have been written.</returns>
+    private async ReactorTask<(Errno Status, bool IsWritten)> RewriteAsync(
+        PgReplica pg, DamagedBlock damaged, BlockSource place, uint crc, Errno found, PooledBuffer buffer)
+    {
+        (Errno fetched, uint got) = await FetchBlockAsync(pg, damaged.Object, damaged.Block, place, crc,
+            found, buffer, 0);
+        if (fetched is not Errno.None) { return (fetched, false); }
+        if (got != crc) { return (await RepairPageAsync(pg, damaged.Object), false); }
+        Errno status = await _shard.Objects.RewriteHomeAsync(damaged.Pg, damaged.Object, damaged.Block,
+            place, got, buffer, 0);
+        return status switch
+        {
+            Errno.None => (Errno.Again, true),
+            Errno.Io => (NotKept, false),
+            _ => (status, false),
+        };
+    }
+
+    private async ReactorTask<Errno> RepairPageAsync(PgReplica pg, ObjectId obj)
+    {
+        uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
+        ulong version = await FetchChecksumsAsync(pg.Id, obj, crcs);
+        if (version == 0) { return Errno.NotConnected; }
+        Errno status = await _shard.Objects.ReplaceCrcPageAsync(pg.Id, obj, crcs, version);
+        if (status is not Errno.None) { return status is Errno.Io ? NotKept : status; }
+        Reached.Mark("osd: checksum page repaired");
+        _shard.Counters.RepairedBlocks++;
+        _log.Info($"pg {pg.Id} image {obj.Image.Value} object {obj.Index}: its checksums are repaired");
+        // Until now its blocks could not be checked: scrubs have skipped them.
+        await pg.Scrub.ReadAsync(obj);
+        return Errno.Again;
+    }
+
+    private sealed class WakeTimer(BlockRepair repair) : TimerEntry
+    {
+        public override void OnTimer(long nowNanos)
+        {
+            if (!repair._running) { repair.RunAsync().Start(); }
+        }
+    }
+}

@@ -1,0 +1,16 @@
+namespace Fastblock.Roles.Osd.Pg.Repair;
+
+/// <summary>Kinds of questions between replicas. Values are on the wire.</summary>
+internal enum RepairOp : byte
+{
+    None = 0,
+
+    /// <summary>The contents of one block.</summary>
+    Block = 1,
+
+    /// <summary>The checksums of all blocks of an object.</summary>
+    Checksums = 2,
+
+    /// <summary>The results of a scrub at its mark.</summary>
+    ScrubResult = 3,
+}

@@ -1,0 +1,153 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Roles.Osd.Pg.Repair;
+using Fastblock.Roles.Osd.Settings;
+
+namespace Fastblock.Roles.Osd.Pg.Scrub;
+
+// Every copy of an object matches its own checksums, yet the copies differ: one of them missed a change, or has one
+// that was never made.
+//
+//   - Most voters have the same version and contents: the blocks in which another one differs are logged once more
+//     with the majority's contents (PgWrites.Rewrite.cs). The next mark shows whether all are the same now.
+//   - The object belongs to no image: it is emptied in the same way, whichever replicas have it.
+//   - There is no majority: a program cannot decide which copy is right. The difference is reported, and stays.
+internal sealed partial class ScrubDriver
+{
+    /// <summary>An object of which two marks in a row showed the same difference.</summary>
+    /// <param name="Key">Block 0 of the object.</param>
+    /// <param name="Found">The copy of each voter.</param>
+    private readonly record struct Difference(DamagedBlock Key, List<Found> Found);
+
+    /// <returns>True if the difference can be repaired, now or later: compare again.</returns>
+    private async ReactorTask<bool> ResolveAsync(PgReplica pg, Plan plan, Difference difference)
+    {
+        (DamagedBlock key, List<Found> found) = difference;
+        List<Found> most = MajorityOf(found);
+        if (!plan.Different.Contains(key))
+        {
+            Reached.Mark("osd: scrub found a difference");
+            _shard.Counters.ScrubDifferences++;
+            _log.Error(
+                $"{NameOf(key)}: the replicas differ{(most.Count > 0 ? "" : ", and no majority has the same")}: "
+                    + $"{TextOf(found)}");
+        }
+        bool isClear = most.Count > 0 || pg.Images.IsNobodys(key.Object);
+        int blocks = isClear ? await AlignAsync(pg, key.Object, found, most) : 0;
+        if (blocks == 0)
+        {
+            _ = plan.Different.Add(key);
+            return isClear;
+        }
+        _ = plan.Different.Remove(key);
+        Reached.Mark("osd: replicas brought in line");
+        _shard.Counters.RepairedDifferences++;
+        _log.Info($"{NameOf(key)}: the replicas are brought in line: {blocks} blocks as most have them");
+        return true;
+    }
+
+    /// <summary>Returns the equal copies of more than half of the voters; empty = there is no majority.</summary>
+    private static List<Found> MajorityOf(List<Found> found)
+    {
+        foreach (Found one in found)
+        {
+            List<Found> same = found.FindAll(one.IsSame);
+            if (same.Count * 2 > found.Count) { return same; }
+        }
+        return [];
+    }
+
+    private static string NameOf(DamagedBlock key) =>
+        $"pg {key.Pg} image {key.Object.Image.Value} object {key.Object.Index}";
+
+    private static string TextOf(List<Found> found)
+    {
+        string text = "";
+        foreach (Found one in found)
+        {
+            text +=
+                $"{(text.Length > 0 ? ", " : "")}osd.{one.Osd.Value} has "
+                + $"{(one.Version == 0 ? "no such object" : $"version {one.Version} {one.Digest:x16}")}";
+        }
+        return text;
+    }
+
+    /// <summary>Logs once more every block in which a replica differs from the majority.</summary>
+    /// <returns>Number of blocks; 0 = not now.</returns>
+    private async ReactorTask<int> AlignAsync(PgReplica pg, ObjectId obj, List<Found> found, List<Found> most)
+    {
+        if (!pg.Group!.CanAll(OsdAbilities.Rewrites))
+        {
+            Reached.Mark("osd: repair of a difference waits for an upgrade");
+            return 0;
+        }
+        bool isNobodys = pg.Images.IsNobodys(obj);
+        if (isNobodys)
+        {
+            Reached.Mark("osd: object of no image emptied");
+            most = [new Found(default, 0, EmptyDigest(pg))];
+        }
+        uint[]? right = isNobodys ? NoData(pg) : await ChecksumsAsync(pg, obj, most[0].Osd);
+        if (right is null || ScrubLine.DigestOf(right) != most[0].Digest) { return 0; } // changed since
+        bool[] differs = new bool[right.Length];
+        foreach (Found one in found)
+        {
+            if (one.IsSame(most[0])) { continue; }
+            uint[]? its = await ChecksumsAsync(pg, obj, one.Osd);
+            if (its is null) { return 0; }
+            for (int block = 0; block < right.Length; block++) { differs[block] |= its[block] != right[block]; }
+        }
+        // Only the version differs: any block that is logged once more gives all replicas the same one.
+        if (Array.IndexOf(differs, true) < 0)
+        {
+            int any = Array.FindIndex(right, crc => crc != _shard.Objects.ZeroBlockCrc);
+            if (any < 0) { return 0; }
+            differs[any] = true;
+        }
+        List<OsdId> holders = isNobodys ? [] : most.ConvertAll(one => one.Osd);
+        if (holders.Remove(_shard.Identity.Id)) { holders.Insert(0, _shard.Identity.Id); }
+        else if (!isNobodys) { Reached.Mark("osd: wrong copy is the leader's"); }
+        int blocks = 0;
+        for (int block = 0; block < right.Length; block++)
+        {
+            if (!differs[block]) { continue; }
+            if (await pg.Writes.RewriteAsync(obj, block, new BlockRewrite(right[block], holders)) != DataStatus.Ok)
+            {
+                return 0;
+            }
+            blocks++;
+            await PaceAsync(Units.BlockBytes);
+        }
+        return blocks;
+    }
+
+    /// <summary>Returns the checksums of all blocks of an object at one replica; null
+    /// if the replica cannot say.</summary>
+    private async ReactorTask<uint[]?> ChecksumsAsync(PgReplica pg, ObjectId obj, OsdId osd)
+    {
+        uint[] crcs = NoData(pg);
+        PooledBuffer? buffer;
+        Errno status;
+        if (osd == _shard.Identity.Id)
+        {
+            buffer = _shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
+            if (buffer is null) { return null; }
+            (status, _) = await _shard.Repairs.CopyChecksumsAsync(pg.Id, obj, buffer);
+        }
+        else
+        {
+            (status, RepairCall call) = await _shard.Repairs.AskAsync(pg, osd, RepairOp.Checksums, obj, 0);
+            buffer = call.Payload;
+        }
+        if (status is Errno.None)
+        {
+            MemoryMarshal.Cast<byte, uint>(buffer!.Span(0, crcs.Length * sizeof(uint))).CopyTo(crcs);
+        }
+        buffer?.Release();
+        return status is Errno.None or Errno.Stale ? crcs : null; // Stale = no such object
+    }
+}

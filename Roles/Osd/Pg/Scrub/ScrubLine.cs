@@ -1,0 +1,49 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
+
+namespace Fastblock.Roles.Osd.Pg.Scrub;
+
+/// <summary>Result of one replica for one object at a scrub's mark.</summary>
+/// <param name="Object">The object.</param>
+/// <param name="Version">Version at the mark; 0 = the object was changed before its checksums could be taken, so
+/// nothing is known.</param>
+/// <param name="Digest">Digest over the checksums of all blocks, holes counting as zeros. 0 = they are damaged.</param>
+/// <param name="BadBlocks">Number of blocks that did not match their checksums.</param>
+internal readonly record struct ScrubLine(ObjectId Object, ulong Version, ulong Digest, uint BadBlocks)
+{
+    public const int SizeBytes = 32;
+
+    /// <summary>One number for the checksums of all blocks of an object, holes included; never 0.</summary>
+    public static ulong DigestOf(ReadOnlySpan<uint> crcs)
+    {
+        ulong digest = 0;
+        foreach (uint crc in crcs) { digest = Mix.Fold(digest, crc); }
+        return digest == 0 ? 1 : digest;
+    }
+
+    public void Write(ref WireWriter writer)
+    {
+        writer.U64(Object.Image.Value);
+        writer.U32(Object.Index);
+        writer.U32(BadBlocks);
+        writer.U64(Version);
+        writer.U64(Digest);
+    }
+
+    /// <summary>Reads whole lines, and ignores what is left over.</summary>
+    public static void ReadAll(ReadOnlySpan<byte> items, List<ScrubLine> into)
+    {
+        WireReader reader = new(items);
+        while (reader.Remaining >= SizeBytes)
+        {
+            _ = reader.TryU64(out ulong image);
+            _ = reader.TryU32(out uint index);
+            _ = reader.TryU32(out uint bad);
+            _ = reader.TryU64(out ulong version);
+            _ = reader.TryU64(out ulong digest);
+            into.Add(new ScrubLine(new ObjectId(new ImageId(image), index), version, digest, bad));
+        }
+    }
+}

@@ -1,0 +1,207 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Storage.Objects;
+
+namespace Fastblock.Roles.Osd.Pg.StateTransfer;
+
+/// <summary>Follower: the objects that are arriving. Several arrive at a time, so that the device stays busy while
+/// others become durable. The parts of one object are written in order. An object becomes valid as a whole, with its
+/// last part.
+/// </summary>
+/// <param name="index">Index of the state that is handed over.</param>
+/// <param name="isUrgent">True if the state transfer does not wait for clients.</param>
+/// <param name="answer">Sends the answer to the part with the given tag.</param>
+internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong index, bool isUrgent,
+    Action<uint, Errno> answer)
+{
+    /// <summary>Maximum number of pending parts: no leader sends more at once.</summary>
+    private const int MaxParts = 64;
+
+    /// <summary>Checksums of all blocks whose pieces of 4,096, 2,048, 1,024 or 512 bytes each end in their own CRC-32C,
+    /// with and without its final inversion. They do not tell an old version of such a block from a new one.</summary>
+    private static ReadOnlySpan<uint> SelfCheckedCrcs =>
+        [0x48674BC7, 0xFFFFFFFF, 0x91C6333B, 0xA489834F, 0x4CD53132, 0x6A8A1C90, 0xA36D06C2, 0x15799716];
+
+    /// <summary>One message.</summary>
+    private sealed class Part
+    {
+        public uint Tag;
+        public uint[] Crcs = [];
+        public uint[] Blocks = [];
+        public PooledBuffer? Payload;
+        public bool IsLast;
+        public bool HasLost;
+    }
+
+    /// <summary>An object between its first part and its last.</summary>
+    private sealed class Incoming(ObjectId target)
+    {
+        public readonly ObjectId Target = target;
+        public readonly Queue<Part> Parts = new();
+
+        /// <summary>Null if this replica has the object already, or if the installation failed.</summary>
+        public ObjectInstall? Install;
+        public Errno Status;
+        public bool IsRunning;
+    }
+
+    private readonly List<Incoming> _incoming = []; // short enough for a linear search
+    private readonly ReactorSignal<bool> _left = new();
+    private int _parts;
+    private bool _isStopped;
+
+    /// <summary>True if no part is pending.</summary>
+    public bool IsIdle => _incoming.Count == 0 && _parts == 0;
+
+    /// <summary>Takes a message with data.</summary>
+    /// <returns>False if the message is invalid: no leader sends it.</returns>
+    public bool TryTake(in StateTransferMessage message, PooledBuffer? payload)
+    {
+        if (_parts == MaxParts || (message.Count > 0 && message.Blocks[^1] >= (uint)pg.BlocksPerObject))
+        {
+            return false;
+        }
+        Incoming incoming = Find(message.Object) ?? Begin(in message);
+        payload?.Retain();
+        incoming.Parts.Enqueue(new Part
+        {
+            Tag = message.Tag,
+            Crcs = message.Crcs.ToArray(), // the frame is gone when the part's turn comes
+            Blocks = message.Blocks.ToArray(),
+            Payload = payload,
+            IsLast = !message.HasMore,
+            HasLost = message.HasLost,
+        });
+        _parts++;
+        if (!incoming.IsRunning) { RunAsync(incoming).Start(); }
+        return true;
+    }
+
+    /// <summary>Stops after the connection is lost: no more parts arrive, and none are answered. Returns once no object
+    /// changes any more, because a running commit cannot be aborted.</summary>
+    public async ReactorTask StopAsync()
+    {
+        _isStopped = true;
+        for (int i = _incoming.Count - 1; i >= 0; i--)
+        {
+            if (!_incoming[i].IsRunning) { Leave(_incoming[i]); } // otherwise its task removes it
+        }
+        if (_incoming.Count > 0) { _ = await _left; }
+    }
+
+    private Incoming? Find(ObjectId target)
+    {
+        foreach (Incoming incoming in _incoming)
+        {
+            if (incoming.Target == target) { return incoming; }
+        }
+        return null;
+    }
+
+    private Incoming Begin(in StateTransferMessage message)
+    {
+        Incoming incoming = new(message.Object);
+        Errno begun = shard.Objects.BeginInstall(pg.Id, message.Object, message.Version, index, out incoming.Install);
+        incoming.Status = begun == Errno.Stale ? Errno.None : begun;
+        if (message.HasChanges) { incoming.Install?.Replace(message.ChangedUnits); }
+        _incoming.Add(incoming);
+        return incoming;
+    }
+
+    private void Leave(Incoming incoming)
+    {
+        incoming.Install?.Abort();
+        incoming.Install = null;
+        _ = _incoming.Remove(incoming);
+    }
+
+    private async ReactorTask RunAsync(Incoming incoming)
+    {
+        incoming.IsRunning = true;
+        bool isOver = false;
+        while (incoming.Parts.TryDequeue(out Part? part))
+        {
+            Errno status = await WriteAsync(incoming, part);
+            part.Payload?.Release();
+            isOver |= part.IsLast;
+            if (isOver && !_isStopped && status == Errno.None && incoming.Install is { } install)
+            {
+                incoming.Install = null; // the commit ends the installation, even if it fails
+                status = await install.CommitAsync();
+                if (status == Errno.None) { shard.Counters.RecoveredObjects++; }
+            }
+            if (status != Errno.None) { Fail(incoming, status); }
+            shard.Counters.RecoveredBytes += part.Blocks.Length * Units.BlockBytes;
+            if (isOver && incoming.Parts.Count == 0) { Leave(incoming); }
+            AnswerAsync(part, status).Start(); // not awaited: the parts behind it hold buffers until they are written
+        }
+        incoming.IsRunning = false;
+        if (!_isStopped) { return; }
+        Leave(incoming);
+        if (_incoming.Count == 0) { _left.Set(true); }
+    }
+
+    /// <summary>Charges a written part to the budget, then answers it. The delayed answer slows the leader
+    /// down.</summary>
+    private async ReactorTask AnswerAsync(Part part, Errno status)
+    {
+        if (!_isStopped && part.Blocks.Length > 0)
+        {
+            await shard.Recovery.PayAsync(part.Blocks.Length * Units.BlockBytes, isUrgent);
+        }
+        _parts--;
+        if (!_isStopped) { answer(part.Tag, status); }
+    }
+
+    private async ReactorTask<Errno> WriteAsync(Incoming incoming, Part part)
+    {
+        if (_isStopped || incoming.Status != Errno.None || incoming.Install is null || part.Payload is null)
+        {
+            return incoming.Status;
+        }
+        if (part.HasLost)
+        {
+            Errno status = await shard.AllowLostMarksAsync();
+            if (status != Errno.None) { return status; }
+            await FindLostAsync(incoming.Target, part);
+        }
+        return await incoming.Install.WriteAsync(part.Blocks, part.Payload, part.Crcs, part.HasLost);
+    }
+
+    /// <summary>Looks for blocks that arrived without a good copy in this replica's old version of the object. It may
+    /// be the last replica that has them. Blocks not found here either are queued for repair.</summary>
+    private async ReactorTask FindLostAsync(ObjectId target, Part part)
+    {
+        AwaitedRead read = new(shard.Objects);
+        for (int i = 0; i < part.Blocks.Length; i++)
+        {
+            int block = (int)part.Blocks[i];
+            int offset = i * Units.BlockBytes;
+            uint crc = Crc32C.Compute(part.Payload!.Span(offset, Units.BlockBytes));
+            if (crc == part.Crcs[i] || crc != shard.Objects.ZeroBlockCrc || part.Crcs[i] == ObjectStore.LostCrc)
+            {
+                continue;
+            }
+            Errno status = await read.RunAsync(pg.Id, target, block, 1, part.Payload, offset);
+            bool isSame = read.Crcs[0] == part.Crcs[i] && !SelfCheckedCrcs.Contains(part.Crcs[i]);
+            if (status == Errno.None && isSame) { continue; }
+            Reached.Mark("osd: block without a good copy taken over");
+            part.Payload.Span(offset, Units.BlockBytes).Clear();
+            shard.Repairs.Add(pg.Id, target, block);
+        }
+    }
+
+    private void Fail(Incoming incoming, Errno status)
+    {
+        if (incoming.Status != Errno.None) { return; }
+        incoming.Status = status;
+        incoming.Install?.Abort();
+        incoming.Install = null;
+        // The old contents are removed if the new ones need their space or cannot build on them. The state counts as
+        // incomplete anyway, and the next attempt finds the object missing.
+        bool isInTheWay = status == Errno.NoSpace || status == Errno.Stale;
+        if (isInTheWay && !_isStopped) { shard.Objects.RemoveObject(pg.Id, incoming.Target); }
+    }
+}

@@ -1,0 +1,120 @@
+using System;
+using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Storage.Objects;
+
+namespace Fastblock.Roles.Osd.Pg.StateTransfer;
+
+/// <summary>Some blocks of one object on their way to a follower. A
+/// <see cref="StateTransferStream"/> has a few such parts.</summary>
+/// <param name="tag">Number of the part in the stream.</param>
+internal sealed class StateTransferPart(PgShard shard, uint tag)
+{
+    /// <summary>Blocks of one part: large enough to be worth a message and a write, small enough
+    /// not to keep others waiting.</summary>
+    public const int MaxBlocks = 64;
+
+    private readonly AwaitedRead _reader = new(shard.Objects);
+    private readonly uint[] _crcs = new uint[MaxBlocks];
+    private readonly uint[] _items = new uint[2 * MaxBlocks];
+
+    public uint Tag { get; } = tag;
+
+    /// <summary>True from <see cref="Begin"/> until the part is answered.</summary>
+    public bool IsUsed { get; set; }
+
+    /// <summary>True if the part has been read, or needs no reading.</summary>
+    public bool IsRead { get; set; }
+
+    /// <summary>True if the part has been sent, so that its answer may arrive.</summary>
+    public bool IsSent { get; set; }
+
+    public ObjectId Object { get; private set; }
+    public ulong Version { get; private set; }
+
+    /// <summary>See <see cref="StateTransferMessage.ChangedUnits"/>; null = the follower can keep nothing of its
+    /// copy.</summary>
+    public ulong? ChangedUnits { get; private set; }
+
+    /// <summary>Number of blocks to send.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>True if more parts of the object follow.</summary>
+    public bool HasMore { get; set; }
+
+    /// <summary>See <see cref="StateTransferMessage.HasLost"/>.</summary>
+    public bool HasLost { get; private set; }
+
+    /// <summary>The blocks, one after the other. Holds one reference, until the part is sent.</summary>
+    public PooledBuffer? Buffer { get; set; }
+
+    /// <summary>Items of the message: checksums, then the blocks' numbers.</summary>
+    public ReadOnlySpan<byte> Items => MemoryMarshal.AsBytes(_items.AsSpan(0, 2 * Count));
+
+    public void Begin(ObjectId target, ulong version, ulong? units)
+    {
+        (Object, Version, ChangedUnits, Count, HasMore, HasLost) = (target, version, units, 0, false, false);
+        (IsUsed, IsRead, IsSent) = (true, false, false);
+    }
+
+    /// <summary>Returns the buffer to its pool.</summary>
+    public void Release()
+    {
+        Buffer?.Release();
+        Buffer = null;
+    }
+
+    /// <summary>Reads the blocks that the map names from <paramref name="start"/> to <paramref name="end"/>. A damaged
+    /// block comes from another replica. A block that no replica has is sent as lost, so that it does not hold up the
+    /// rest of the PG.</summary>
+    /// <param name="takesLost">True if the follower accepts lost blocks. Otherwise they end the state transfer: the
+    /// follower would mistake their zeros for data.</param>
+    public async ReactorTask<Errno> ReadAsync(PgReplica pg, ulong[] map, int start, int end, bool takesLost)
+    {
+        // Holes between the blocks are read as well, since that costs nothing.
+        Errno status = await _reader.RunAsync(pg.Id, Object, start, end - start, Buffer!);
+        if (status == Errno.None) { _reader.Crcs.CopyTo(_crcs); }
+        else { status = await ReadSinglyAsync(pg, start, end - start, takesLost); }
+        if (status == Errno.None) { CloseUp(map, start, end); }
+        return status;
+    }
+
+    private async ReactorTask<Errno> ReadSinglyAsync(PgReplica pg, int start, int blocks, bool takesLost)
+    {
+        uint[] crc = new uint[1];
+        for (int i = 0; i < blocks; i++)
+        {
+            int offset = i * Units.BlockBytes;
+            Errno status = await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc);
+            _crcs[i] = crc[0];
+            if (status == Errno.None) { continue; }
+            if (status is not (Errno.BadMessage or Errno.NoData) || !takesLost) { return status; }
+            Reached.Mark("osd: block without a good copy handed over");
+            Buffer!.Span(offset, Units.BlockBytes).Clear();
+            HasLost = true;
+        }
+        return Errno.None;
+    }
+
+    /// <summary>Removes the holes from the buffer.</summary>
+    private void CloseUp(ReadOnlySpan<ulong> map, int start, int end)
+    {
+        int count = 0;
+        for (int block = start; block < end; block++)
+        {
+            if ((map[block / 64] >> (block % 64) & 1) == 0) { continue; }
+            int from = block - start;
+            if (from != count)
+            {
+                Buffer!.Span(from * Units.BlockBytes, Units.BlockBytes)
+                    .CopyTo(Buffer.Span(count * Units.BlockBytes, Units.BlockBytes));
+            }
+            _items[count] = _crcs[from];
+            _crcs[count] = (uint)block; // the checksum in this slot is no longer needed
+            count++;
+        }
+        _crcs.AsSpan(0, count).CopyTo(_items.AsSpan(count));
+        Count = count;
+    }
+}

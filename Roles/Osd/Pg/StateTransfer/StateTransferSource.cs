@@ -1,0 +1,355 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Sessions;
+using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Replication.Records;
+using Fastblock.Storage.Objects.Tables;
+
+namespace Fastblock.Roles.Osd.Pg.StateTransfer;
+
+/// <summary>
+/// Leader: hands the PG's state over to a follower that needs entries no longer in the log.
+/// <para>The state is fixed at index S, the leader's applied index when the state transfer begins. The log is pinned
+/// from S on. The leader sends the sessions at S, and the list of all objects with their versions, so that deletions
+/// need no tombstones. Then it sends the objects that the follower lacks, as they are when they are read. Newer changes
+/// are in the log after S. The follower meets them again there, and skips those that an object already contains. The
+/// leader serves and applies meanwhile. Several parts of objects travel at a time (<see cref="StateTransferStream"/>),
+/// as fast as clients allow (<see cref="RecoveryThrottle"/>).</para> <para>A state transfer may be cut off at any
+/// point: what the follower has received stays, and the next attempt sends only the rest. The leader itself cuts it off
+/// when the log has to keep too many entries for it: writers must not wait for a slow follower. The next attempt then
+/// does not wait for clients.</para> </summary>
+internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPath
+{
+    private const long AnswerNanos = 10 * Units.NanosPerSecond;
+    private const long TickNanos = 100 * Units.NanosPerMilli;
+
+    /// <summary>Entries kept for all state transfers of a shard may take the log's size divided by this.</summary>
+    private const int PinnedParts = 4;
+
+    private readonly PgShard _shard;
+    private readonly PgReplica _pg;
+    private readonly NodeId _peer;
+    private readonly Term _leaderTerm;
+    private readonly bool _isUrgent;
+    private readonly StateTransferChanges _changes;
+    private readonly ReactorSignal<bool> _up = new();
+    private readonly ReactorSignal<Errno> _answered = new();
+    private readonly StateTransferStream _stream;
+    private readonly TickTimer _timer;
+    private readonly byte[] _body = new byte[StateTransferMessage.HeaderBytes
+        + (StateTransferMessage.MaxListItems * StateTransferMessage.ListItemBytes)];
+    private readonly byte[] _wanted = new byte[StateTransferMessage.MaxListItems / 8];
+    private readonly ulong[] _versions = new ulong[StateTransferMessage.MaxListItems];
+    private IConnection? _connection;
+    private bool _isClosed;
+    private Errno _whyClosed;
+    private bool _isAsking;
+    private long _progressNanos;
+    private ulong _index;
+    private ulong _term;
+    private ulong _lastIndex;
+    private ulong _purgeEpoch;
+    private byte[] _base = [];
+
+    public NodeId Peer => _peer;
+
+    /// <param name="isUrgent">True if the state transfer does not wait for clients, on both sides.</param>
+    /// <param name="changes">Changes since earlier attempts; records everything that is applied.</param>
+    public StateTransferSource(PgShard shard, PgReplica pg, NodeId peer, bool isUrgent, StateTransferChanges changes)
+    {
+        (_shard, _pg, _peer, _isUrgent, _changes) = (shard, pg, peer, isUrgent, changes);
+        _leaderTerm = pg.Group!.Term;
+        _timer = new TickTimer(this);
+        _stream = new StateTransferStream(shard, pg, this);
+    }
+
+    /// <summary>True if the state transfer was cut off because the log could keep no more for it.</summary>
+    public bool HasLetLogGo { get; private set; }
+
+    /// <summary>True if the follower was busy with other state transfers, so that this one has not begun.</summary>
+    public bool WasRefused { get; private set; }
+
+    /// <summary>Bytes of the log that the entries kept for this state transfer may take.</summary>
+    private long PinLimit => _shard.SharedLog.TotalBytes / PinnedParts / Math.Max(1, _shard.Recovery.Out);
+
+    /// <summary>Runs the whole state transfer.</summary>
+    /// <returns>None = the follower holds everything up to the returned index.</returns>
+    public async ReactorTask<(Errno Status, LogIndex Index)> RunAsync()
+    {
+        Errno status = await ConnectAsync();
+        if (status == Errno.None)
+        {
+            // Fixed now, in one go: index, term and sessions belong together.
+            _index = _pg.Group!.Applied.Value;
+            _changes.Begin();
+            _lastIndex = _pg.Group.LastIndex.Value;
+            _purgeEpoch = _pg.Sessions.PurgeEpoch.Value;
+            _term = _pg.Group.TryGetTerm(new LogIndex(_index), out Term term) ? term.Value : 0;
+            bool isKnown = _pg.Group.TryDescribeBase(new LogIndex(_index), out SnapshotMetadata? description);
+            status = isKnown && _term != 0 && _pg.Group.PinLog(new LogIndex(_index)) ? Errno.None : Errno.Busy;
+            if (status == Errno.None)
+            {
+                _base = description!.EncodeForPeer(_pg.Group.MembersIndex);
+                List<byte[]> sessions = PackSessions();
+                // A follower that does not understand the state would refuse it, and ask again immediately.
+                bool isTooOld = _base.Length > 0 && (_connection!.PeerHello.Features & OsdAbilities.MemberChanges) == 0;
+                _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + TickNanos);
+                status = isTooOld ? Errno.NotSupported : await SendStateAsync(sessions);
+                _shard.Reactor.Disarm(_timer);
+                _pg.Group.UnpinLog();
+            }
+        }
+        _connection?.Close(Errno.ShutDown);
+        await _stream.EndAsync();
+        return (status, new LogIndex(_index));
+    }
+
+    private async ReactorTask<Errno> ConnectAsync()
+    {
+        if (!_shard.Map.TryGetOsd(new OsdId(_peer.Value), out OsdInfo? osd) || osd.ClusterAddress is null)
+        {
+            return Errno.NotFound;
+        }
+        _connection = _shard.Transport.Connect(osd.ClusterAddress,
+            _shard.Host.OwnHello() with { Features = StateTransferMessage.Feature }, this);
+        return await _up ? Errno.None : Errno.NotConnected;
+    }
+
+    private async ReactorTask<Errno> SendStateAsync(List<byte[]> sessions)
+    {
+        Errno status = await AskAsync(StateTransferOp.Begin,
+            _isUrgent ? StateTransferMessage.Urgent : (byte)0, 0, _base);
+        if (status == Errno.Exists) { return Errno.None; } // the follower's log reaches the index after all
+        WasRefused = status == Errno.Busy;
+        if (status == Errno.None) { _shard.OnStateTransferBegins(_pg, _peer); }
+        foreach (byte[] page in sessions)
+        {
+            if (status == Errno.None) { status = await AskAsync(StateTransferOp.Sessions, 0, 0, page); }
+        }
+        if (status == Errno.None) { status = await SendObjectsAsync(); }
+        if (status == Errno.None) { status = await _stream.DrainAsync(); }
+        return status == Errno.None ? await AskAsync(StateTransferOp.End, 0, 0, []) : status;
+    }
+
+    /// <summary>Packs the sessions into pages of one message each: two bytes for the
+    /// length, then the stored form.</summary>
+    private List<byte[]> PackSessions()
+    {
+        List<byte[]> pages = [];
+        byte[] page = new byte[_body.Length - StateTransferMessage.HeaderBytes];
+        int used = 0;
+        foreach (ImageSession session in _pg.Sessions.Images)
+        {
+            if (page.Length - used < ImageSession.MaxStoredBytes + sizeof(ushort))
+            {
+                pages.Add(page[..used]);
+                used = 0;
+            }
+            int length = session.Store(page.AsSpan(used + sizeof(ushort)), _index);
+            BitConverter.TryWriteBytes(page.AsSpan(used), (ushort)length);
+            used += sizeof(ushort) + length;
+        }
+        if (used > 0) { pages.Add(page[..used]); }
+        return pages;
+    }
+
+    private async ReactorTask<Errno> SendObjectsAsync()
+    {
+        ObjectVersion[] page = new ObjectVersion[StateTransferMessage.MaxListItems];
+        ObjectId? after = null;
+        while (true)
+        {
+            int count = _shard.Objects.List(_pg.Id, after, page);
+            bool more = count == page.Length;
+            byte[] items = new byte[count * StateTransferMessage.ListItemBytes];
+            PackList(page.AsSpan(0, count), items);
+            int flags = (more ? StateTransferMessage.More : 0) | (TellsChanges ? StateTransferMessage.Changes : 0);
+            Errno status = await AskAsync(StateTransferOp.Objects, (byte)flags, (ushort)count, items);
+            (byte[] wanted, ulong[] versions) = ([.. _wanted], [.. _versions]); // the next answer overwrites them
+            for (int i = 0; status == Errno.None && i < count; i++)
+            {
+                if ((wanted[i / 8] & (1 << (i % 8))) != 0) { status = await SendObjectAsync(page[i], versions[i]); }
+                _pg.Followers.OnPassed(_peer, in page[i]);
+            }
+            if (status != Errno.None || !more) { return status; }
+            after = page[count - 1].Object;
+        }
+    }
+
+    /// <param name="theirs">The version that the follower has, or 0.</param>
+    private ReactorTask<Errno> SendObjectAsync(ObjectVersion listed, ulong theirs)
+    {
+        // Asked now, to include what has changed while the objects before this one were sent.
+        bool isKnown = _changes.TryFind(listed.Object, theirs, _shard.Objects.VersionOf(_pg.Id, listed.Object),
+            out ulong units);
+        if (isKnown) { Reached.Mark("osd: state transfer sends only what has changed"); }
+        return _stream.SendObjectAsync(listed.Object, listed.Version, isKnown ? units : null);
+    }
+
+    private static void PackList(ReadOnlySpan<ObjectVersion> page, Span<byte> items)
+    {
+        WireWriter writer = new(items);
+        foreach (ObjectVersion line in page)
+        {
+            writer.U64(line.Object.Image.Value);
+            writer.U32(line.Object.Index);
+            writer.U64(line.Version);
+        }
+    }
+
+    private ReactorTask<Errno> AskAsync(StateTransferOp op, byte flags, ushort count, byte[] items)
+    {
+        StateTransferMessage message = MessageOf(op, flags, count);
+        message.Items = items;
+        if (op == StateTransferOp.Begin) { (message.Version, message.PurgeEpoch) = (_lastIndex, _purgeEpoch); }
+        if (op == StateTransferOp.Objects && message.HasChanges)
+        {
+            message.Version = (ulong)_shard.Objects.Options.BlocksPerAu;
+        }
+        return AskAsync(message.Write(_body));
+    }
+
+    private StateTransferMessage MessageOf(StateTransferOp op, byte flags, ushort count) => new()
+    {
+        Op = op,
+        Flags = flags,
+        Count = count,
+        Pg = _pg.Id,
+        Incarnation = _pg.Group!.Config.Incarnation,
+        Index = _index,
+        Term = _term,
+    };
+
+    private async ReactorTask<Errno> AskAsync(int length)
+    {
+        if (!IsAlive) { return Errno.Stale; }
+        _answered.Reset();
+        Errno sent = _connection!.TrySend(FrameType.RecoveryRequest, _body.AsSpan(0, length));
+        if (sent != Errno.None) { return sent; }
+        _isAsking = true;
+        NoteProgress();
+        Errno status = await _answered;
+        _isAsking = false;
+        return status;
+    }
+
+    // ---- for the stream of objects ----
+
+    /// <summary>True if the connection is up, and this node still leads in the term in which the state transfer
+    /// began.</summary>
+    private bool IsAlive => !_isClosed && _pg.Group is { IsLeader: true } group && group.Term == _leaderTerm;
+
+    /// <summary>True if the next attempt can send only the changed parts of an object.</summary>
+    private bool TellsChanges => (_connection!.PeerHello.Features & OsdAbilities.ObjectChanges) != 0
+        && _shard.Objects.Options.SlotsPerObject <= StateTransferChanges.MaxUnits;
+
+    /// <summary>True if the next attempt will have less to do.</summary>
+    public bool HasProgressed => TellsChanges && _changes.HasProgressed;
+
+    /// <summary>Also true if the log is about to run short for this state transfer, unless it has progressed.</summary>
+    bool IStateTransferPath.IsUrgent => _isUrgent || (!HasProgressed && _pg.Group!.PinnedBytes > PinLimit / 2);
+
+    bool IStateTransferPath.TakesLost => (_connection!.PeerHello.Features & OsdAbilities.LostBlocks) != 0;
+
+    /// <summary>Sends blocks of one object; the buffer is retained until they are sent.</summary>
+    Errno IStateTransferPath.TrySend(StateTransferPart part)
+    {
+        if (!IsAlive) { return Errno.Stale; }
+        int flags = (part.HasMore ? StateTransferMessage.More : 0) | (part.HasLost ? StateTransferMessage.Lost : 0)
+            | (part.ChangedUnits is null ? 0 : StateTransferMessage.Changes);
+        StateTransferMessage message = MessageOf(StateTransferOp.Data, (byte)flags, (ushort)part.Count);
+        message.Object = part.Object;
+        message.Version = part.Version;
+        message.Tag = part.Tag;
+        message.PurgeEpoch = part.ChangedUnits ?? 0;
+        message.Items = part.Items;
+        int length = message.Write(_body);
+        NoteProgress();
+        if (part.Count == 0) { return _connection!.TrySend(FrameType.RecoveryRequest, _body.AsSpan(0, length)); }
+        PayloadPart payload = new(part.Buffer!, 0, part.Count * Units.BlockBytes);
+        return _connection!.TrySend(FrameType.RecoveryRequest, _body.AsSpan(0, length),
+            MemoryMarshal.CreateReadOnlySpan(ref payload, 1));
+    }
+
+    void IStateTransferPath.OnTaken(StateTransferPart last) => _changes.OnTaken(last.Object, last.Version);
+
+    private void NoteProgress() => _progressNanos = _shard.Reactor.NowNanos;
+
+    public void OnUp(IConnection connection)
+    {
+        bool isRight = connection.PeerHello is { Role: PeerRole.Osd } peer && peer.NodeId == _peer.Value;
+        if (isRight) { _up.Set(true); }
+        else { connection.Close(Errno.Stale); } // another server has this address now
+    }
+
+    public void OnFrame(IConnection connection, in Frame frame)
+    {
+        if (frame.Type != FrameType.RecoveryReply
+            || !StateTransferAnswer.TryRead(frame.Body, out StateTransferAnswer answer)
+            || answer.Pg != _pg.Id)
+        {
+            connection.Close(Errno.Protocol);
+            return;
+        }
+        NoteProgress();
+        if (answer.Op == StateTransferOp.Data)
+        {
+            if (!_stream.TryTakeAnswer(answer.Tag, answer.Status)) { connection.Close(Errno.Protocol); }
+            return;
+        }
+        if (!_isAsking || _answered.IsSet)
+        {
+            connection.Close(Errno.Protocol);
+            return;
+        }
+        Array.Clear(_wanted);
+        answer.Wanted.CopyTo(_wanted);
+        Array.Clear(_versions);
+        answer.Versions.CopyTo(_versions);
+        _answered.Set(answer.Status);
+    }
+
+    public void OnClosed(IConnection connection, Errno reason, string detail)
+    {
+        _isClosed = true;
+        _stream.Fail(_whyClosed != Errno.None ? _whyClosed : Errno.NotConnected);
+        if (!_up.IsSet) { _up.Set(false); }
+        else if (_isAsking && !_answered.IsSet)
+        {
+            _answered.Set(_whyClosed != Errno.None ? _whyClosed : Errno.NotConnected);
+        }
+    }
+
+    private void GiveUp(Errno why)
+    {
+        _whyClosed = why;
+        _connection?.Close(why);
+    }
+
+    /// <summary>Ends a state transfer that does not progress, or for which the log has to keep too many
+    /// entries.</summary>
+    private void OnTick(long nowNanos)
+    {
+        bool waits = _isAsking || _stream.IsWaiting;
+        if (waits && nowNanos - _progressNanos > AnswerNanos) { GiveUp(Errno.TimedOut); }
+        else if (_pg.Group!.PinnedBytes > PinLimit)
+        {
+            Reached.Mark("osd: state transfer lets the log go");
+            HasLetLogGo = true;
+            GiveUp(Errno.NoSpace);
+        }
+        else { _shard.Reactor.Arm(_timer, nowNanos + TickNanos); }
+    }
+
+    private sealed class TickTimer(StateTransferSource source) : TimerEntry
+    {
+        public override void OnTimer(long nowNanos) => source.OnTick(nowNanos);
+    }
+}

@@ -1,9 +1,0 @@
-namespace Fastblock.Roles.Shared.Client.Images;
-
-/// <summary>List that holds an <see cref="ObjectOp"/>.</summary>
-internal enum ObjectOpState : byte
-{
-    Free,
-    Queued,
-    Sent,
-}

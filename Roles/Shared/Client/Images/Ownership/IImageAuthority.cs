@@ -1,0 +1,54 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Shared.Client.Images.Ownership;
+
+/// <summary>Services that an <see cref="ImageClient"/> needs from the monitors. Deadlines are in the reactor's clock. A
+/// call that misses its deadline returns TimedOut, and may have taken effect.</summary>
+internal interface IImageAuthority
+{
+    /// <summary>The newest map that has been received; updated in place.</summary>
+    ClusterMap Map { get; }
+
+    void AddListener(IRouteListener listener);
+
+    void RemoveListener(IRouteListener listener);
+
+    /// <summary>Waits until a map as new as the monitors' has been received.</summary>
+    ReactorTask<Errno> WaitForMapAsync(long deadlineNanos);
+
+    /// <summary>Why no monitor is connected, in words; empty = one is, or nothing is known.</summary>
+    string Refusal => "";
+
+    /// <inheritdoc cref="Monitors.MonClient.Advice"/>
+    string Advice(string option) => "";
+
+    /// <inheritdoc cref="Monitors.MonClient.Unseen"/>
+    string Unseen(string option, string doing = "see it") => "";
+
+    /// <summary>Asks for the wrapped data key of an encrypted image.</summary>
+    /// <returns>The key slots, or the reason why there are none.</returns>
+    ReactorTask<(Errno Status, ImageKeyRecord? Slots, string Text)> KeysAsync(ImageId image, long deadlineNanos);
+
+    /// <summary>Asks to own the image.</summary>
+    /// <param name="takeOver">Takes the image even from a live owner.</param>
+    /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
+    ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver, Guid onlyFrom,
+        long deadlineNanos);
+
+    /// <summary>Renews the ownership, and reports the recent I/O.</summary>
+    /// <returns>None; Stale = another client owns the image now; anything else: the outcome is unknown, ask
+    /// again.</returns>
+    ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos);
+
+    /// <summary>Announces that this client has opened the image for reading, or has closed it. Readers are listed, but
+    /// do not exclude other clients.</summary>
+    /// <returns>None and the time to live; anything else: the monitors may not know, announce again.</returns>
+    ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen, IoLoad load,
+        long deadlineNanos);
+
+    ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, long deadlineNanos);
+}

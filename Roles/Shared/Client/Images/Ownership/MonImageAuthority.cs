@@ -1,0 +1,201 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Monitors;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+
+namespace Fastblock.Roles.Shared.Client.Images.Ownership;
+
+/// <summary>The monitors as an <see cref="ImageClient"/> sees them. The owner starts
+/// and stops the <see cref="MonClient"/> beneath.</summary>
+internal sealed class MonImageAuthority : IImageAuthority, IMapListener
+{
+    private readonly Reactor _reactor;
+    private readonly MonClient _mons;
+    private readonly Guid _instance;
+    private readonly List<IRouteListener> _listeners = [];
+
+    /// <param name="instance">Uuid of this client process: the same that the MonClient
+    /// and the ImageClient carry.</param>
+    public MonImageAuthority(Reactor reactor, MonClient mons, Guid instance)
+    {
+        _reactor = reactor;
+        _mons = mons;
+        _instance = instance;
+        mons.AddListener(this);
+    }
+
+    public ClusterMap Map => _mons.Map;
+
+    /// <summary>The only owner from which an image is taken over; Guid.Empty = any owner.</summary>
+    public Guid OnlyFrom { get; init; }
+
+    /// <summary>Client that the monitors keep away from the image after a fence; null = this is no fence.</summary>
+    public ImageBan? Ban { get; init; }
+
+    /// <summary>Tells whether the process of an owner has ended. Null = unknown: the client waits for
+    /// the owner's time to live.</summary>
+    public IOwnerProcesses? Processes { get; init; }
+
+    public string Refusal => _mons.IsConnected ? "" : _mons.NoConnectionText();
+
+    public string Advice(string option) => _mons.Advice(option);
+
+    public string Unseen(string option, string doing) => _mons.Unseen(option, doing);
+
+    public void AddListener(IRouteListener listener) => _listeners.Add(listener);
+
+    public void RemoveListener(IRouteListener listener) => _listeners.Remove(listener);
+
+    public async ReactorTask<Errno> WaitForMapAsync(long deadlineNanos)
+    {
+        ControlStatus status = await _mons.CatchUpAsync(deadlineNanos - _reactor.NowNanos);
+        return status == ControlStatus.StatusOk ? Errno.None
+            : status == ControlStatus.StatusPermission ? Errno.NotPermitted
+            : status == ControlStatus.StatusWrongState ? Errno.Stale
+            : _mons.IsConnected ? Errno.TimedOut : Errno.NotConnected;
+    }
+
+    public async ReactorTask<(Errno Status, ImageKeyRecord? Slots, string Text)> KeysAsync(ImageId image,
+        long deadlineNanos)
+    {
+        ControlReply reply = await _mons.RequestAsync(new ControlRequest
+        {
+            ImageKeys = new ImageKeysRequest { Image = image.Value },
+        }, deadlineNanos - _reactor.NowNanos);
+        return reply.Status == ControlStatus.StatusOk
+            ? (Errno.None, reply.ImageKeysResult?.Keys ?? new ImageKeyRecord(), "")
+            : (StatusOf(reply.Status), null, $"its keys: {reply.Text}");
+    }
+
+    public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver,
+        Guid onlyFrom, long deadlineNanos)
+    {
+        ControlReply reply = await AskToOwnAsync(image, description, takeOver,
+            onlyFrom == Guid.Empty ? OnlyFrom : onlyFrom, deadlineNanos);
+        string note = "";
+        if (reply.Status == ControlStatus.StatusWrongState && !takeOver && OwnerThatHasEnded(image) is { } dead)
+        {
+            // Only from that owner: another client may have been faster.
+            reply = await AskToOwnAsync(image, description, takeOver: true, dead.OwnerInstance, deadlineNanos);
+            note = $"taken over from {dead.OwnerDescription}, which has ended without giving the image back";
+        }
+        Errno status = reply.Status != ControlStatus.StatusWrongState ? StatusOf(reply.Status)
+            : reply.ImageAcquireResult is { KeptAwayUntilMs: > 0 } ? Errno.Stale : Errno.Busy;
+        if (status == Errno.None && reply.ImageAcquireResult is not { Generation: > 0 }) { status = Errno.Protocol; }
+        // This monitor may lag behind the leader: wait for the map that names this client as
+        // owner, with the current size.
+        if (status == Errno.None)
+        {
+            _ = await _mons.WaitForEpochAsync(new Epoch(reply.Revision), deadlineNanos - _reactor.NowNanos);
+        }
+        return status == Errno.None
+            ? new OwnershipGrant(status, reply.ImageAcquireResult.Generation,
+                reply.ImageAcquireResult.TtlMs * Units.NanosPerMilli, note)
+            : new OwnershipGrant(status, 0, 0, reply.Text);
+    }
+
+    public async ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos)
+    {
+        ControlReply reply = await _mons.RequestAsync(new ControlRequest
+        {
+            ImageRenew = new ImageRenewRequest
+            {
+                Image = image.Value,
+                Version = ThisAssembly.Version,
+                Instance = UuidBytes.ToBytes(_instance),
+                Generation = generation,
+                Load = load,
+            },
+        }, deadlineNanos - _reactor.NowNanos);
+        // From a monitor that accepts this client, it means that another client owns the image. Monitors that refuse
+        // this client say nothing about the image.
+        return reply.Status == ControlStatus.StatusPermission && !_mons.IsRefused ? Errno.Stale
+            : StatusOf(reply.Status);
+    }
+
+    public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen,
+        IoLoad load, long deadlineNanos)
+    {
+        ControlReply reply = await _mons.RequestAsync(new ControlRequest
+        {
+            ImageRenew = new ImageRenewRequest
+            {
+                Image = image.Value,
+                Version = ThisAssembly.Version,
+                Instance = UuidBytes.ToBytes(_instance),
+                Description = description,
+                Closed = !isOpen,
+                Load = load,
+            },
+        }, deadlineNanos - _reactor.NowNanos);
+        long ttlNanos = (reply.ImageAcquireResult?.TtlMs ?? 0) * Units.NanosPerMilli;
+        return new OwnershipGrant(StatusOf(reply.Status), 0, ttlNanos, reply.Text);
+    }
+
+    public async ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, long deadlineNanos)
+    {
+        ControlReply reply = await _mons.RequestAsync(new ControlRequest
+        {
+            ImageRelease = new ImageReleaseRequest
+            {
+                Image = image.Value,
+                Instance = UuidBytes.ToBytes(_instance),
+                Generation = generation,
+            },
+        }, deadlineNanos - _reactor.NowNanos);
+        return StatusOf(reply.Status);
+    }
+
+    void IMapListener.OnMapChanged(ClusterMap map, MapDelta delta)
+    {
+        bool imagesOnly = !delta.Full && !delta.Cluster && delta.Osds.Count == 0 && delta.Pools.Count == 0
+            && delta.Pgs.Count == 0;
+        // A listener may remove itself, or add another, during the call.
+        for (int i = _listeners.Count - 1; i >= 0; i--)
+        {
+            if (i < _listeners.Count) { _listeners[i].OnRoutesChanged(imagesOnly); }
+        }
+    }
+
+    private ReactorTask<ControlReply> AskToOwnAsync(ImageId image, string description, bool takeOver,
+        Guid onlyFrom, long deadlineNanos) =>
+        _mons.RequestAsync(new ControlRequest
+        {
+            ImageAcquire = new ImageAcquireRequest
+            {
+                Image = image.Value,
+                Instance = UuidBytes.ToBytes(_instance),
+                Description = description,
+                TakeOver = takeOver,
+                FromInstance = UuidBytes.ToBytes(onlyFrom),
+                Process = Processes?.Own ?? "",
+                Host = Processes is null ? "" : HostName.Full,
+                Ban = Ban,
+                KnowsEncryption = true,
+            },
+        }, deadlineNanos - _reactor.NowNanos);
+
+    /// <summary>Returns the owner in the map if its process has ended.</summary>
+    private ImageInfo? OwnerThatHasEnded(ImageId image) =>
+        Map.TryGetImage(image, out ImageInfo? info) && info.Owned && Processes is { } processes
+            && processes.HasSurelyEnded(info.OwnerProcess)
+            ? info : null;
+
+    private static Errno StatusOf(ControlStatus status) => status switch
+    {
+        ControlStatus.StatusOk => Errno.None,
+        ControlStatus.StatusInvalid => Errno.Invalid,
+        ControlStatus.StatusNotFound => Errno.NotFound,
+        ControlStatus.StatusExists => Errno.Exists,
+        ControlStatus.StatusWrongState => Errno.Busy,
+        ControlStatus.StatusTimeout => Errno.TimedOut,
+        ControlStatus.StatusNoConnection => Errno.NotConnected,
+        ControlStatus.StatusPermission => Errno.NotPermitted,
+        _ => Errno.Io,
+    };
+}

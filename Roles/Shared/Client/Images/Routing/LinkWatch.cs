@@ -1,0 +1,75 @@
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Shared.Client.Images.Routing;
+
+/// <summary>Tends a link while it is cut off: sends large probes, and tells the log and the monitors.</summary>
+internal sealed class LinkWatch(ImageClient client, OsdLink link) : TimerEntry
+{
+    private const long LookNanos = 500 * Units.NanosPerMilli;
+
+    /// <summary>Time without a request for an OSD that is down, after which the probes end.</summary>
+    private const long UnwantedNanos = 10 * Units.NanosPerSecond;
+
+    private long? _probedNanos; // of the probe under way
+    private long _wantedNanos;
+    private bool _isLogged;
+
+    public LinkTrust Trust { get; } = new();
+
+    /// <summary>Returns true if requests should avoid the link. Begins to tend it then.</summary>
+    public bool IsCutOff(long nowNanos)
+    {
+        if (!Trust.IsCutOff) { return false; }
+        _wantedNanos = nowNanos;
+        if (!IsArmed) { client.Reactor.Arm(this, nowNanos); }
+        return true;
+    }
+
+    /// <summary>Called when a connection has come up or has ended.</summary>
+    public void OnConnectionChanged()
+    {
+        _probedNanos = null;
+        Trust.OnProbeFailed();
+        if (Trust.IsCutOff && link.IsUp) { Probe(client.Reactor.NowNanos); }
+    }
+
+    /// <returns>False if no probe was under way.</returns>
+    public bool OnProbeAnswered()
+    {
+        if (_probedNanos is not { } sent) { return false; }
+        _probedNanos = null;
+        Trust.OnProbePassed(sent, client.Reactor.NowNanos);
+        if (!Trust.IsCutOff) { client.OnLinkUp(link); }
+        return true;
+    }
+
+    public override void OnTimer(long nowNanos)
+    {
+        bool isUp = client.Map.TryGetOsd(link.Osd, out OsdInfo? osd) && osd.Up;
+        if (!isUp) { Trust.OnOsdDown(nowNanos); }
+        if (!isUp && nowNanos - _wantedNanos >= UnwantedNanos) { Trust.Reset(); }
+        if (!Trust.IsCutOff)
+        {
+            if (_isLogged && isUp) { client.Options.Log?.Info($"{client.Name} reaches osd.{link.Osd.Value} again"); }
+            _isLogged = false;
+            return;
+        }
+        client.Reactor.Arm(this, nowNanos + LookNanos);
+        if (_probedNanos is not null || link.Ensure(nowNanos) != LinkState.Up) { Trust.OnProbeFailed(); }
+        else { Probe(nowNanos); }
+        if (!isUp || !Trust.IsWorthReporting(nowNanos)) { return; }
+        client.ReportCutOff(link.Osd);
+        if (_isLogged) { return; }
+        _isLogged = true;
+        Reached.Mark("client: cut off from an OSD");
+        client.Options.Log?.Warn($"{client.Name}: this client does not reach osd.{link.Osd.Value} at "
+            + $"{osd!.PublicAddress}, or not with large packets");
+    }
+
+    private void Probe(long nowNanos)
+    {
+        if (link.TrySendLargeProbe()) { _probedNanos = nowNanos; }
+    }
+}

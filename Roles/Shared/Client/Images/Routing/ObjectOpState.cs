@@ -1,0 +1,9 @@
+namespace Fastblock.Roles.Shared.Client.Images.Routing;
+
+/// <summary>List that holds an <see cref="ObjectOp"/>.</summary>
+internal enum ObjectOpState : byte
+{
+    Free,
+    Queued,
+    Sent,
+}

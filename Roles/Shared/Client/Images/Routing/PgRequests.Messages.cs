@@ -1,0 +1,371 @@
+using System;
+using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.ImageKeys;
+
+namespace Fastblock.Roles.Shared.Client.Images.Routing;
+
+/// <summary>Sends the requests of a PG and handles the replies.</summary>
+internal sealed partial class PgRequests
+{
+    /// <summary>Sends one request, and gives it a sequence if it needs one and has none yet.</summary>
+    private Errno Send(ObjectOp op, OsdLink link, long now)
+    {
+        // another client took the last number
+        if (op.NeedsSequence && op.Sequence == 0)
+        {
+            op.Sequence = op.Op == DataOp.CompareAndWrite ? Window.TryTakeTwo() : Window.TryTake();
+            if (op.Sequence == 0) { return Errno.Again; }
+        }
+        if (op.Bounce is null && (op.WantsBounce || (_client.Cipher is not null && op.HasData)) && !op.IsZeroFill)
+        {
+            TryBounce(op);
+            if (op.Bounce is null && _client.Cipher is not null) { return Errno.Again; } // never the plain text
+        }
+        op.Attempt = unchecked((byte)(op.Attempt + 1));
+        int parts = 0;
+        ReadOnlySpan<uint> crcs = default;
+        if (op.IsZeroFill) { crcs = _client.Scratch.GatherZeros(op.OffsetBytes, op.LengthBytes, out parts); }
+        else if (op.Op == DataOp.Write)
+        {
+            parts = GatherPayload(op);
+            crcs = op.Io!.HasCrcs && !op.WantsBounce && op.Bounce is null
+                ? op.Io.CrcsOf(op.IoOffsetBytes, DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes))
+                : _client.Scratch.ComputeCrcs(op.OffsetBytes, op.LengthBytes, parts);
+            // Data that vanishes after this check no longer matches its checksums. The timer ends a lost write.
+            if (op.Io.Source is { IsLost: true }) { return Errno.Again; }
+        }
+        else if (op.Op == DataOp.CompareAndWrite) { crcs = GatherComparison(op, out parts); }
+        DataRequest request = new()
+        {
+            Tag = op.Tag,
+            Op = op.Op,
+            Flags = op.Flags | RouteFlags(link, now),
+            Pg = Id,
+            Epoch = _client.Map.Epoch,
+            Image = _client.ImageId,
+            ObjectIndex = op.ObjectIndex,
+            OffsetBytes = op.OffsetBytes,
+            LengthBytes = (uint)op.LengthBytes,
+            OwnerGeneration = op.IsSessionOp ? _client.Claim : _client.Generation,
+            Sequence = op.Sequence,
+            LowestUnfinished = op.Sequence == 0 ? 0 : Window.LowestUnfinished,
+            ImageSizeBytes = (ulong)_client.SizeBytes,
+            BlockCrcs = crcs,
+        };
+        int bodyBytes = request.Write(_client.Scratch.Body);
+        Errno status = link.TrySend(_client.Scratch.Body.AsSpan(0, bodyBytes), _client.Scratch.Parts.AsSpan(0, parts));
+        if (status != Errno.None) { return status; }
+        op.Link = link;
+        op.SentNanos = now;
+        op.SentAs = request.OwnerGeneration;
+        _client.Stats.Sent++;
+        return Errno.None;
+    }
+
+    /// <summary>Assembles the payload as whole blocks: zeros up to the data, the data, zeros behind it.</summary>
+    /// <returns>Number of parts in the scratch list.</returns>
+    private int GatherPayload(ObjectOp op)
+    {
+        int lead = (int)(op.OffsetBytes % Units.BlockBytes);
+        int tail = (int)Units.RoundUp(lead + op.LengthBytes, Units.BlockBytes) - lead - op.LengthBytes;
+        RequestScratch scratch = _client.Scratch;
+        scratch.Reserve(op.Io!.Data.Length + 2);
+        int count = 0;
+        if (lead > 0) { scratch.Parts[count++] = new PayloadPart(scratch.ZeroBlock, 0, lead); }
+        if (op.Bounce is not null) { scratch.Parts[count++] = new PayloadPart(op.Bounce, 0, op.LengthBytes); }
+        else { count += op.Io.SliceData(op.IoOffsetBytes, op.LengthBytes, scratch.Parts, count); }
+        if (tail > 0) { scratch.Parts[count++] = new PayloadPart(scratch.ZeroBlock, 0, tail); }
+        return count;
+    }
+
+    /// <summary>Assembles the two blocks of a comparison: the new data, then the expected data.</summary>
+    private ReadOnlySpan<uint> GatherComparison(ObjectOp op, out int parts)
+    {
+        _client.Scratch.Reserve(2 * (op.Io!.Data.Length + 2));
+        parts = 0;
+        uint written = GatherBlock(op, op.LengthBytes, ref parts);
+        return _client.Scratch.PairOfCrcs(written, GatherBlock(op, 0, ref parts));
+    }
+
+    /// <summary>Adds one block of a comparison, with the data from <paramref name="from"/> on.</summary>
+    /// <returns>CRC-32C of the data.</returns>
+    private uint GatherBlock(ObjectOp op, int from, ref int parts)
+    {
+        RequestScratch scratch = _client.Scratch;
+        int lead = (int)(op.OffsetBytes % Units.BlockBytes), tail = Units.BlockBytes - lead - op.LengthBytes;
+        if (lead > 0) { scratch.Parts[parts++] = new PayloadPart(scratch.ZeroBlock, 0, lead); }
+        int first = parts;
+        if (op.Bounce is not null) { scratch.Parts[parts++] = new PayloadPart(op.Bounce, from, op.LengthBytes); }
+        else { parts += op.Io!.SliceData(from, op.LengthBytes, scratch.Parts, parts); }
+        uint crc = 0;
+        foreach (PayloadPart part in scratch.Parts.AsSpan(first, parts - first))
+        {
+            crc = Crc32C.Append(crc, part.Buffer.Span(part.Offset, part.Length));
+        }
+        if (tail > 0) { scratch.Parts[parts++] = new PayloadPart(scratch.ZeroBlock, 0, tail); }
+        return crc;
+    }
+
+    /// <summary>Copies the data of a write whose checksum did not match on arrival. The owner may be changing
+    /// the data, so the next checksum must cover bytes that no other code can touch. Without a free buffer
+    /// the original is sent again. The copy for an encrypted image is its ciphertext.</summary>
+    private void TryBounce(ObjectOp op)
+    {
+        PooledBuffer? bounce = _client.Reactor.Buffers.TryRent(op.DataBytes);
+        if (bounce is null) { return; }
+        RequestScratch scratch = _client.Scratch;
+        scratch.Reserve(op.Io!.Data.Length + 2);
+        int count = op.Io.SliceData(op.IoOffsetBytes, op.DataBytes, scratch.Parts, 0);
+        ImageCipher? cipher = _client.Cipher;
+        long place = op.Io.OffsetBytes + op.IoOffsetBytes;
+        bool isOneStep = cipher is not null && op.Op == DataOp.Write && AreWholeSectors(scratch.Parts.AsSpan(0, count));
+        int at = 0;
+        for (int i = 0; i < count; i++)
+        {
+            PayloadPart part = scratch.Parts[i];
+            Span<byte> from = part.Buffer.Span(part.Offset, part.Length), to = bounce.Span(at, part.Length);
+            if (isOneStep) { cipher!.Encrypt(place + at, from, to); } else { from.CopyTo(to); }
+            at += part.Length;
+        }
+        if (cipher is not null && !isOneStep) { EncryptCopy(cipher, op, place, bounce); }
+        op.Bounce = bounce;
+    }
+
+    private static bool AreWholeSectors(ReadOnlySpan<PayloadPart> parts)
+    {
+        foreach (ref readonly PayloadPart part in parts)
+        {
+            if (part.Length % Units.SectorBytes != 0) { return false; }
+        }
+        return true;
+    }
+
+    /// <summary>Encrypts a copy in place. Both halves of a comparison lie at the same place of the image. Expected
+    /// zeros stay zeros where the image is known to have a hole.</summary>
+    private static void EncryptCopy(ImageCipher cipher, ObjectOp op, long place, PooledBuffer copy)
+    {
+        if (op.Op == DataOp.Write)
+        {
+            cipher.Encrypt(place, copy.Span(0, op.LengthBytes), copy.Span(0, op.LengthBytes));
+            return;
+        }
+        Span<byte> expected = copy.Span(0, op.LengthBytes), written = copy.Span(op.LengthBytes, op.LengthBytes);
+        for (int at = 0, i = 0; at < expected.Length; at += Units.SectorBytes, i++)
+        {
+            if ((op.Io!.Progress.Holes >> i & 1) != 0) { continue; }
+            Span<byte> sector = expected.Slice(at, Units.SectorBytes);
+            cipher.Encrypt(place + at, sector, sector);
+        }
+        cipher.Encrypt(place, written, written);
+    }
+
+    /// <summary>Handles a reply to a request of this PG. A final reply counts even if it answers an earlier sending:
+    /// the request is the same. Other replies to earlier sendings are out of date.</summary>
+    public void OnReply(ObjectOp op, bool isNewest, in DataReply reply, in Frame frame)
+    {
+        switch (reply.Status)
+        {
+            case var _ when op.IsSignOfLife:
+                Finish(op, Errno.None); // any OSD passes it on, whatever it answers
+                break;
+            case DataStatus.Ok:
+                if (_avoided is not null && isNewest && op.Link == _link) { OnDetourAnswered(in reply); }
+                if (_isLeaderUnknown && isNewest) { NoteLeader(in reply, DataReplyFlags.Forwarded); }
+                OnSuccess(op, in reply, in frame);
+                break;
+            case DataStatus.StaleOwner or DataStatus.UnknownSession or DataStatus.NotPermitted
+                when op.Op == DataOp.CloseSession:
+                Finish(op, Errno.None); // the session is closed, as requested
+                break;
+            case DataStatus.StaleOwner or DataStatus.UnknownSession when !op.IsSessionOp
+                && (!isNewest || op.SentAs != _client.Generation):
+                // The client has gained or lost the image since it sent the request, which is then a read.
+                if (isNewest) { Requeue(op); }
+                break;
+            case DataStatus.StaleOwner or DataStatus.UnknownSession when op.Op == DataOp.ListObjects:
+                // closing does not wait for lists, and the next I/O finds out who owns the image
+                Finish(op, Errno.Stale);
+                break;
+            case DataStatus.StaleOwner:
+            case DataStatus.UnknownSession when _client.Claim != 0:
+                _client.OnStale(reply.Status == DataStatus.StaleOwner
+                    ? $"another client owns the image now (generation {reply.OwnerGeneration}, ours was "
+                        + $"{_client.Generation})"
+                    : $"PG {Id} has closed the session of generation {_client.Generation}");
+                if (op is not { Op: DataOp.Read, State: ObjectOpState.Sent } || op.SentAs == _client.Generation)
+                {
+                    return;
+                }
+                Requeue(op); // the client reads on without the image, and no other answer will come
+                break;
+            case DataStatus.NotPermitted:
+                _client.OnNotPermitted(isRead: op.Op is DataOp.Read or DataOp.BlockMap or DataOp.ListObjects);
+                return;
+            case DataStatus.NoSuchImage:
+                _client.Fence(Errno.NotFound, "the image was removed");
+                return;
+            case DataStatus.Differs when op.Op == DataOp.CompareAndWrite:
+                OnAnswered(op);
+                Finish(op, Errno.Differs);
+                break;
+            case DataStatus.NoSpace:
+                Finish(op, Errno.NoSpace);
+                break;
+            case DataStatus.OutOfRange or DataStatus.Invalid:
+                Finish(op, Errno.Invalid);
+                break;
+            case DataStatus.NotSupported:
+                Finish(op, Errno.NotSupported);
+                break;
+            case DataStatus.Io:
+                Finish(op, Errno.Io);
+                break;
+            default:
+                if (isNewest) { OnNotNow(op, in reply); }
+                break;
+        }
+        Pump();
+    }
+
+    /// <summary>Queues the request again after a reply that is not final, and decides where and when it goes.</summary>
+    private void OnNotNow(ObjectOp op, in DataReply reply)
+    {
+        bool fromTarget = op.Link == _link;
+        if ((reply.Flags & (DataReplyFlags.Shunned | DataReplyFlags.Forwarded)) == DataReplyFlags.Shunned)
+        {
+            op.Link!.ShunnedUntilNanos = _client.Reactor.NowNanos + ShunnedPauseNanos;
+        }
+        Requeue(op);
+        switch (reply.Status)
+        {
+            case DataStatus.NotLeader:
+                _client.Stats.Redirected++;
+                if ((reply.Flags & DataReplyFlags.HasHint) != 0) { NoteLeader(in reply, DataReplyFlags.HasHint); }
+                if (fromTarget) { FailOver(reply.LeaderHint, (reply.Flags & DataReplyFlags.HasHint) != 0); }
+                break;
+            case DataStatus.NoSuchPg:
+                if (fromTarget) { FailOver(default, hasHint: false); }
+                break;
+            case DataStatus.StaleEpoch:
+                if (reply.Epoch > _client.Map.Epoch) { _client.AwaitMap(_needsEpoch = reply.Epoch); }
+                PauseAbout(_client.Options.BackOffMaxNanos);
+                break;
+            case DataStatus.BadChecksum:
+                _client.Stats.WriteChecksumErrors++;
+                op.WantsBounce = true;
+                break;
+            case DataStatus.Again when _avoided is not null || _isLeaderUnknown:
+                PauseAbout(_client.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
+                break;
+            default:
+                _failures++;
+                PauseAbout(BackOff.After(_failures, _client.Options.BackOffMinNanos,
+                    _client.Options.BackOffMaxNanos));
+                break;
+        }
+    }
+
+    private void OnSuccess(ObjectOp op, in DataReply reply, in Frame frame)
+    {
+        if ((op.Op == DataOp.Read && !TryTakeData(op, in reply, in frame))
+            || (op.Op == DataOp.ListObjects && !TryTakeList(op, in reply, in frame)))
+        {
+            // The replica checks its stored bytes, so these were damaged on the way. Ask again.
+            _client.Stats.ReadChecksumErrors++;
+            if (op.State == ObjectOpState.Sent) { Requeue(op); }
+            return;
+        }
+        if (op.Op == DataOp.BlockMap && !TryTakeMap(op, in reply))
+        {
+            Finish(op, Errno.Io);
+            return;
+        }
+        OnAnswered(op);
+        if (_client.Stats.StagesOf(op.Op) is { } stages)
+        {
+            stages.Record(op.SentNanos - op.QueuedNanos, _client.Reactor.NowNanos - op.SentNanos, in reply.Times);
+        }
+        Finish(op, Errno.None);
+    }
+
+    /// <summary>Checks the data of a read against its checksums, and hands it to the I/O without copying.</summary>
+    private bool TryTakeData(ObjectOp op, in DataReply reply, in Frame frame)
+    {
+        int blocks = DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes);
+        if ((reply.Flags & DataReplyFlags.Zeroes) != 0)
+        {
+            if (op.Io!.WantsCrcs) { op.Io.CrcsOf(op.IoOffsetBytes, blocks).Fill(RequestScratch.ZeroBlockCrc); }
+            op.Io.SetPiece(op.PieceIndex, new ReadPiece(null, 0, op.LengthBytes));
+            return true;
+        }
+        if (!IsIntact(in reply, in frame) || reply.BlockCrcs.Length != blocks) { return false; }
+        if (_client.Cipher is { } cipher) { Decrypt(cipher, op, frame.Payload!, blocks); }
+        else if (op.Io!.WantsCrcs) { reply.BlockCrcs.CopyTo(op.Io.CrcsOf(op.IoOffsetBytes, blocks)); }
+        frame.Payload!.Retain();
+        op.Io!.SetPiece(op.PieceIndex,
+            new ReadPiece(frame.Payload, (int)(op.OffsetBytes % Units.BlockBytes), op.LengthBytes));
+        return true;
+    }
+
+    /// <summary>Decrypts the payload of a read in place: it is this client's alone. The I/O may want checksums of whole
+    /// blocks.</summary>
+    private static void Decrypt(ImageCipher cipher, ObjectOp op, PooledBuffer payload, int blocks)
+    {
+        ImageIo io = op.Io!;
+        int lead = (int)(op.OffsetBytes % Units.BlockBytes);
+        long place = io.OffsetBytes + op.IoOffsetBytes;
+        if (!io.WantsCrcs)
+        {
+            io.Progress.Holes = cipher.Decrypt(place, payload.Span(lead, op.LengthBytes));
+            return;
+        }
+        _ = cipher.Decrypt(place - lead, payload.Span(0, blocks * Units.BlockBytes));
+        Span<uint> crcs = io.CrcsOf(op.IoOffsetBytes, blocks);
+        for (int i = 0; i < blocks; i++)
+        {
+            crcs[i] = Crc32C.Compute(payload.Span(i * Units.BlockBytes, Units.BlockBytes));
+        }
+    }
+
+    private static bool IsIntact(in DataReply reply, in Frame frame)
+    {
+        if (frame.Payload is null || frame.PayloadBytes != reply.BlockCrcs.Length * Units.BlockBytes) { return false; }
+        for (int i = 0; i < reply.BlockCrcs.Length; i++)
+        {
+            uint crc = Crc32C.Compute(frame.Payload.Span(i * Units.BlockBytes, Units.BlockBytes));
+            if (crc != reply.BlockCrcs[i]) { return false; }
+        }
+        return true;
+    }
+
+    /// <summary>Notes the objects that hold data, and the index from which the PG continues.</summary>
+    private bool TryTakeList(ObjectOp op, in DataReply reply, in Frame frame)
+    {
+        if (!IsIntact(in reply, in frame)) { return false; }
+        ReadOnlySpan<uint> list = MemoryMarshal.Cast<byte, uint>(frame.Payload!.Span(0, frame.PayloadBytes));
+        if (list.Length < 2 || list[0] > list.Length - 2 || (list[1] != 0 && list[1] <= op.ObjectIndex))
+        {
+            return false;
+        }
+        foreach (uint index in list.Slice(2, (int)list[0])) { _client.Stored.Add(index); }
+        op.ObjectIndex = list[1];
+        return true;
+    }
+
+    private static bool TryTakeMap(ObjectOp op, in DataReply reply)
+    {
+        int blocks = DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes);
+        if (reply.Map.Length != (blocks + 7) / 8) { return false; }
+        if (op.Io!.Progress.OnlyAsks || op.Io.IsMapHole) { return true; } // the client already knew what is stored
+        int first = (int)(op.IoOffsetBytes / Units.BlockBytes);
+        for (int i = 0; i < blocks; i++)
+        {
+            if ((reply.Map[i / 8] >> (i % 8) & 1) != 0) { op.Io!.SetMapped(first + i); }
+        }
+        return true;
+    }
+}

@@ -1,0 +1,334 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Shared.Client.Images.Routing;
+
+/// <summary>The client's side of one PG: the OSD to ask, the queue, the requests in flight, and the
+/// sequences of the session.
+/// <code>
+/// queue --Pump--> sent --final answer--> finished
+///   ^               |
+///   +---------------+  not the leader, no such PG, again, stale map, bad checksum, connection lost, OSD silent
+/// </code>
+/// A request keeps its sequence through all repetitions, so an OSD can tell a repetition from a new one; a time-out
+/// means "unknown", never "failed". Any reply that is not final only leads to another sending.</summary>
+internal sealed partial class PgRequests : TimerEntry
+{
+    private readonly ImageClient _client;
+    private readonly ObjectOpList _queue = new();
+    private readonly ObjectOpList _sent = new();
+    private PgInfo? _info;
+    private OsdId _target;
+    private OsdLink? _link;
+
+    /// <summary>Link to the presumed leader while it is cut off. A follower then passes requests on.</summary>
+    private OsdLink? _avoided;
+
+    /// <summary>True if the map is overdue and does not name the leader. A follower then passes requests on.</summary>
+    private bool _isLeaderUnknown;
+
+    private long _pausedUntilNanos;
+    private bool _waitsForLink;
+    private long _timeoutNanos;
+    private Epoch _needsEpoch;
+    private int _failures;
+
+    public PgRequests(ImageClient client, PgId id, SequenceWindow window)
+    {
+        _client = client;
+        Id = id;
+        Window = window;
+        _timeoutNanos = client.Options.RequestTimeoutNanos;
+        _lostNanos = client.Options.RequestLostNanos;
+    }
+
+    public PgId Id { get; }
+
+    /// <summary>Numbers the writes. Each ownership has a window of its own.</summary>
+    public SequenceWindow Window { get; set; }
+
+    /// <summary>True if data requests may be sent: the session is open in this PG, or the image
+    /// is open for reading only.</summary>
+    public bool IsOpen { get; set; }
+
+    /// <summary>True if the PG has opened the session of the newest ownership.</summary>
+    public bool HasSession { get; set; }
+
+    /// <summary>Adds a request and sends what can be sent. Session requests go before everything else.</summary>
+    public void Submit(ObjectOp op)
+    {
+        op.State = ObjectOpState.Queued;
+        op.QueuedNanos = _client.Reactor.NowNanos;
+        if (op.Op == DataOp.OpenSession) { _queue.AddFirst(op); } else { _queue.AddLast(op); }
+        Pump();
+    }
+
+    /// <summary>Sends from the queue as long as the leader is known, connected, and the window has room.</summary>
+    public void Pump()
+    {
+        long now = _client.Reactor.NowNanos;
+        while (_queue.First is { } op && MaySend(op) && EnsureLink(now))
+        {
+            if ((op.Op == DataOp.ListObjects && (_link!.Features & DataAbilities.ObjectLists) == 0)
+                || (op.IsSignOfLife && (_link!.Features & DataAbilities.HalfFailures) == 0))
+            {
+                Finish(op, Errno.NotSupported);
+                continue;
+            }
+            if (op.Op == DataOp.CompareAndWrite && (_link!.Features & DataAbilities.CompareAndWrite) == 0)
+            {
+                // An earlier attempt may have written before the PG got an older leader.
+                Finish(op, op.Sequence == 0 ? Errno.NotSupported : Errno.Io);
+                continue;
+            }
+            _queue.Remove(op);
+            op.State = ObjectOpState.Queued;
+            Errno sent = Send(op, LinkFor(op, now), now);
+            if (sent != Errno.None)
+            {
+                _queue.AddFirst(op);
+                if (sent == Errno.Again) { Pause(now, _client.Options.BackOffMinNanos); }
+                break;
+            }
+            op.State = ObjectOpState.Sent;
+            _sent.AddLast(op);
+        }
+        Rearm();
+    }
+
+    public void OnLinkUp(OsdLink link)
+    {
+        if (_link == link) { Pump(); }
+    }
+
+    /// <summary>Puts all requests that were sent over the lost connection back to the front of the queue, in
+    /// order. Their fate is unknown.</summary>
+    public void OnLinkDown(OsdLink link)
+    {
+        for (ObjectOp? op = _sent.Last; op is not null;)
+        {
+            ObjectOp? previous = op.Previous;
+            if (op.Link == link) { Requeue(op); }
+            op = previous;
+        }
+        if (_link == link) { FailOver(default, hasHint: false); }
+        Pump(); // even if this PG already asks another OSD: the requests can go there at once
+    }
+
+    /// <summary>Applies a change of the map.</summary>
+    public void OnRoutesChanged()
+    {
+        if (!_client.Map.TryGetPg(Id, out PgInfo? info)) { return; }
+        if (!ReferenceEquals(info, _info))
+        {
+            if (_info is not null && info.Incarnation != _info.Incarnation) { _client.Stored.Invalidate(); }
+            bool keepTarget = _info is not null && info.Has(_target) && info.Shard == _info.Shard;
+            _info = info;
+            if (!keepTarget)
+            {
+                RequeueAll(); // the old OSD will never answer them
+                Aim(info.Has(info.PreferredLeader) ? info.PreferredLeader : info.Members[0].Osd);
+            }
+        }
+        FindNearest(info);
+        if (_client.Map.Epoch >= _needsEpoch && _needsEpoch != default)
+        {
+            _needsEpoch = default;
+            _pausedUntilNanos = 0;
+        }
+        Pump();
+    }
+
+    /// <summary>Ends all requests with an error and sends nothing more.</summary>
+    public void FailAll(Errno status)
+    {
+        while ((_queue.First ?? _sent.First) is { } op) { Finish(op, status); }
+    }
+
+    /// <summary>Ends all requests but reads, which stay.</summary>
+    public void EndAllButReads(Errno status)
+    {
+        while ((FirstButReads(_queue) ?? FirstButReads(_sent)) is { } op) { Finish(op, status); }
+    }
+
+    private static ObjectOp? FirstButReads(ObjectOpList list)
+    {
+        ObjectOp? op = list.First;
+        while (op is { Op: DataOp.Read }) { op = op.Next; }
+        return op;
+    }
+
+    /// <summary>Names the PG and the OSD that was asked last, for humans.</summary>
+    public string Describe() => _info is null ? $"PG {Id} is not in the map"
+        : $"PG {Id} on OSDs {string.Join(", ", MemberIds(_info))}, last asked: {_target.Value}"
+            + (_link is { IsUp: true } ? "" : " (no connection)");
+
+    private static IEnumerable<uint> MemberIds(PgInfo info)
+    {
+        foreach (PgMember member in info.Holders) { yield return member.Osd.Value; }
+    }
+
+    /// <summary>Called when a sign of life, an answer, a pause or a connection is due.</summary>
+    public override void OnTimer(long nowNanos)
+    {
+        RepeatOverdue(nowNanos);
+        LogLongWait(nowNanos);
+        while (_queue.First is { Io.Source.IsLost: true } lost) { Finish(lost, Errno.Io); }
+        Pump();
+    }
+
+    private bool MaySend(ObjectOp op)
+    {
+        if (op.IsSessionOp) { return true; }
+        return IsOpen && (!op.NeedsSequence || op.Sequence != 0 || Window.HasRoom);
+    }
+
+    /// <summary>Finds a connection that is up, or arms the timer to try again.</summary>
+    private bool EnsureLink(long now)
+    {
+        if (_info is null) { return false; }
+        // At most one round through the members, then a pause is due.
+        while (now >= _pausedUntilNanos)
+        {
+            _link ??= _client.LinkOf(_target, _info.Shard);
+            LinkState state = _link.Ensure(now);
+            if (state == LinkState.Unreachable || _link.IsSuspect) { _link.Watch.Trust.OnFailed(now, now); }
+            switch (IsAvoided(_link, now) ? LinkState.Unreachable : state)
+            {
+                // The other replicas may name a suspect as leader until they miss it themselves. Asking it again
+                // would cost another silence.
+                case LinkState.Up when _link.IsSuspect:
+                    if (now - _link.ProbedNanos >= _client.Options.RequestTimeoutNanos / 2) { _link.Probe(now); }
+                    break;
+                case LinkState.Up:
+                    _waitsForLink = false;
+                    return true;
+                case LinkState.Connecting:
+                    _waitsForLink = true;
+                    return false;
+            }
+            FailOver(default, hasHint: false);
+        }
+        return false;
+    }
+
+    /// <summary>Returns true if the link is cut off, and notes that requests must be forwarded then. A link that works
+    /// again is used early if no detour does.</summary>
+    private bool IsAvoided(OsdLink link, long now)
+    {
+        if (!link.Watch.IsCutOff(now) || _info!.Holders.Count == 1) { return false; }
+        if (link.Watch.Trust.IsPassing && _failures >= 2 * _info.Holders.Count) { return false; }
+        _avoided = link;
+        return true;
+    }
+
+    /// <summary>Returns the flags that say how the OSD at <paramref name="link"/> is to serve a request.</summary>
+    private DataFlags RouteFlags(OsdLink link, long now)
+    {
+        if (link != _link) { return DataFlags.AnyReplica; }
+        if (_avoided is not null && !_avoided.Watch.IsCutOff(now)) { _avoided = null; }
+        bool isMapOld = _client.IsMapOverdue;
+        _isLeaderUnknown &= isMapOld;
+        if ((link.Features & DataAbilities.HalfFailures) == 0) { return DataFlags.None; }
+        return (isMapOld ? DataFlags.OldMap : DataFlags.None)
+            | (_avoided is not null || _isLeaderUnknown ? DataFlags.Forward : DataFlags.None);
+    }
+
+    /// <summary>Learns from an answer whether the leader is an OSD that the map does not name for this PG.</summary>
+    /// <param name="naming">Flag by which the answer names a leader other than its sender.</param>
+    private void NoteLeader(in DataReply reply, DataReplyFlags naming) =>
+        _isLeaderUnknown = (reply.Flags & naming) != 0 && _client.IsMapOverdue && !_info!.Has(reply.LeaderHint)
+            && !Sabotage.Is(SabotageKind.UnknownLeaderAwaited);
+
+    /// <summary>Learns from the target's answer whether the avoided OSD still leads.</summary>
+    private void OnDetourAnswered(in DataReply reply)
+    {
+        bool isLeader = (reply.Flags & DataReplyFlags.Forwarded) != 0 && reply.LeaderHint == _avoided!.Osd;
+        if (isLeader) { _avoided!.Watch.Trust.OnForwarded(); } else { _avoided = null; }
+    }
+
+    /// <summary>Moves on from a target that does not serve the PG, to the OSD that it named or to the next member.
+    /// Pauses after all have been tried.</summary>
+    private void FailOver(OsdId hint, bool hasHint)
+    {
+        if (_info is null) { return; }
+        _failures++;
+        if (hasHint && hint != _target && _info.Has(hint)
+            && !IsAvoided(_client.LinkOf(hint, _info.Shard), _client.Reactor.NowNanos))
+        {
+            Aim(hint);
+        }
+        else
+        {
+            int next = 0;
+            for (int i = 0; i < _info.Holders.Count; i++)
+            {
+                if (_info.Holders[i].Osd == _target) { next = (i + 1) % _info.Holders.Count; }
+            }
+            Aim(_info.Holders[next].Osd);
+        }
+        if (_failures >= _info.Holders.Count)
+        {
+            PauseAbout(BackOff.After(_failures - _info.Holders.Count, _client.Options.BackOffMinNanos,
+                _client.Options.BackOffMaxNanos));
+        }
+    }
+
+    private void Aim(OsdId target)
+    {
+        _target = target;
+        _link = null;
+        _waitsForLink = false;
+        _targetDistance = _client.DistanceTo(target);
+    }
+
+    private void PauseAbout(long nanos) =>
+        Pause(_client.Reactor.NowNanos, nanos / 2 + _client.Prng.Between(0, nanos / 2 + 1));
+
+    private void Pause(long now, long nanos) => _pausedUntilNanos = Math.Max(_pausedUntilNanos, now + nanos);
+
+    private void Requeue(ObjectOp op)
+    {
+        if (op.Link == _near && op.Link != _link) { _nearPausedUntilNanos = _client.Reactor.NowNanos + NearPauseNanos; }
+        _sent.Remove(op);
+        op.State = ObjectOpState.Queued;
+        op.Flags |= DataFlags.Resent;
+        op.Link = null;
+        _queue.AddFirst(op);
+        _client.Stats.Resent++;
+    }
+
+    private void Finish(ObjectOp op, Errno status)
+    {
+        if (op.State == ObjectOpState.Queued) { _queue.Remove(op); } else { _sent.Remove(op); }
+        if (op.Sequence != 0)
+        {
+            Window.Finish(op.Sequence);
+            if (op.Op == DataOp.CompareAndWrite) { Window.Finish(op.Sequence + 1); }
+        }
+        _client.OnFinished(op, status);
+    }
+
+    /// <summary>Arms the timer for the next event that can come due. A timer that fires
+    /// too early does no harm.</summary>
+    private void Rearm()
+    {
+        long due = long.MaxValue;
+        if (_sent.First is { } oldest) { due = NextLookNanos(oldest); }
+        if (_queue.First is { } op && MaySend(op) && _info is not null)
+        {
+            long retry = _waitsForLink ? _link!.ConnectDeadlineNanos : _pausedUntilNanos;
+            due = Math.Min(due, Math.Max(retry, _pausedUntilNanos));
+        }
+        else if (_queue.First is not null && IsOpen && _client.IsShared)
+        {
+            // no event tells when another client has made room
+            due = Math.Min(due, _client.Reactor.NowNanos + _client.Options.BackOffMinNanos);
+        }
+        if (due != long.MaxValue && (!IsArmed || DueNanos > due)) { _client.Reactor.Arm(this, due); }
+    }
+}
