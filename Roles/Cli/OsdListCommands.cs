@@ -19,7 +19,7 @@ internal static class OsdListCommands
     public static Command AddTo(Command osd)
     {
         foreach (Command command in Create()) { osd.Subcommands.Add(command); }
-        foreach (Command command in OsdAdminCommands.Create()) { osd.Subcommands.Add(command); }
+        foreach (Command command in OsdAdminSubcommands.Create()) { osd.Subcommands.Add(command); }
         return osd;
     }
 

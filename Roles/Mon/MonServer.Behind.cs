@@ -30,7 +30,7 @@ internal sealed partial class MonServer
 
     /// <summary>Time that new numbers wait for the first report of an OSD. Running OSDs report sooner, and the others
     /// are down by then.</summary>
-    private long FirstWordNanos => _facts.Options.OsdDownAfterNanos;
+    private long FirstReportTimeoutNanos => _facts.Options.OsdDownAfterNanos;
 
     private readonly SortedDictionary<uint, (NetAddress Address, ulong Epoch)> _refusedOsds = [];
     private ulong _believedEpoch;
@@ -57,10 +57,8 @@ internal sealed partial class MonServer
         }
     }
 
-    private bool IsBehind => Mark > 0;
-
     /// <summary>True if the store is older than what the cluster knows: nothing is served from it.</summary>
-    public bool IsOld => IsBehind;
+    public bool IsStoreOld => Mark > 0;
 
     private string BehindText => "the monitors' store is older than the cluster, "
         + $"which has a map of epoch {Math.Max(Mark, _newestNamed)} that was not made here. "
@@ -69,21 +67,21 @@ internal sealed partial class MonServer
     /// <summary>Checks whether a request to the leader shows that the store is old,
     /// before the request is handled.</summary>
     /// <returns>True if the request has been answered, or will be.</returns>
-    private bool TakesAsBehind(ControlSession session, ulong id, ControlRequest request, Asker asker)
+    private bool TakesAsBehind(ControlSession session, ulong id, ControlRequest request, Caller caller)
     {
-        if (!IsBehind)
+        if (!IsStoreOld)
         {
             // older OSDs name an epoch only in the heartbeat
             ulong known = Math.Max(request.KnownEpoch, request.OsdHeartbeat?.Epoch ?? 0);
             ulong era = known == request.KnownEpoch ? request.KnownEra : 0;
-            if (HearsOfOther(known, era, asker) || MustHearAnOsd(request))
+            if (HearsOfOther(known, era, caller) || MustHearAnOsd(request))
             {
                 session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain,
                     "the monitors have not heard yet whether their store is as new as the cluster"));
                 return true;
             }
             if (request.CommandCase is not ControlRequest.CommandOneofCase.MonRecover) { return false; }
-            if (WhyNotNow(request, asker) is { } why) { session.Reply(id, why); }
+            if (WhyNotNow(request, caller) is { } why) { session.Reply(id, why); }
             else { AnswerNotBehind(session, id, request); }
             return true;
         }
@@ -94,11 +92,11 @@ internal sealed partial class MonServer
                 + $"a map of epoch {Math.Max(Mark, _newestNamed)} has been seen, which was not made here; see "
                 + $"'fastblock mon recover'");
         }
-        if (request.KnownEpoch < LastEpoch && IsBelieved(asker))
+        if (request.KnownEpoch < LastEpoch && IsBelieved(caller))
         {
             _newestNamed = Math.Max(_newestNamed, request.KnownEpoch);
         }
-        if (WhyNotNow(request, asker) is { } refusal)
+        if (WhyNotNow(request, caller) is { } refusal)
         {
             session.Reply(id, refusal);
             return true;
@@ -112,7 +110,7 @@ internal sealed partial class MonServer
                 session.Reply(id, new ControlReply { Revision = _store.Revision, HealthResult = BehindHealth() });
                 return true;
             case ControlRequest.CommandOneofCase.Status or ControlRequest.CommandOneofCase.Overview:
-                EnqueueStatus(session, id, request, asker);
+                EnqueueStatus(session, id, request, caller);
                 return true;
             case ControlRequest.CommandOneofCase.OsdBoot:
                 NoteRefused(request);
@@ -160,11 +158,11 @@ internal sealed partial class MonServer
 
     /// <summary>True if the word of a peer is enough to end the service. With a key, that takes a node or an
     /// administrator: a client that may read one image must not stop the cluster.</summary>
-    private bool IsBelieved(Asker asker) => _store.Map.Cluster is null
-        || (_commands.Access.Find(asker, out ClientInfo? client) is null && client is null or { IsAdmin: true });
+    private bool IsBelieved(Caller caller) => _store.Map.Cluster is null
+        || (_commands.Access.Find(caller, out ClientInfo? client) is null && client is null or { IsAdmin: true });
 
     /// <returns>True if the sender has seen a map that this store has not made.</returns>
-    private bool HearsOfOther(ulong epoch, ulong era, Asker asker)
+    private bool HearsOfOther(ulong epoch, ulong era, Caller caller)
     {
         if (epoch >= LastEpoch || (epoch, era) == (_believedEpoch, _believedEra)) { return false; }
         if (!MonEras.IsForeign(_store, epoch, era) || Sabotage.Is(SabotageKind.OldStoreServes))
@@ -172,16 +170,16 @@ internal sealed partial class MonServer
             (_believedEpoch, _believedEra) = (epoch, era);
             return false;
         }
-        if (!IsBelieved(asker)) { return true; } // if it is right, the OSDs say so, too
+        if (!IsBelieved(caller)) { return true; } // if it is right, the OSDs say so, too
         _newestNamed = Math.Max(_newestNamed, epoch);
-        if (_markingReign == _reign) { return true; }
-        _markingReign = _reign;
+        if (_markingReign == _leadership) { return true; }
+        _markingReign = _leadership;
         _queue.AddFirst(new PendingCommand
         {
             Internal = () =>
             {
                 _markingReign = null;
-                if (IsBehind || !MonEras.IsForeign(_store, epoch, era)) { return null; }
+                if (IsStoreOld || !MonEras.IsForeign(_store, epoch, era)) { return null; }
                 Reached.Mark("mon: an old store is noticed");
                 MonChanges changes = new(_store);
                 changes.Put(StoreKeys.Behind, BitConverter.GetBytes(epoch));
@@ -200,7 +198,7 @@ internal sealed partial class MonServer
             or ControlRequest.CommandOneofCase.ImageCreate or ControlRequest.CommandOneofCase.ImageCreateEncrypted
             or ControlRequest.CommandOneofCase.PoolCreate or ControlRequest.CommandOneofCase.PoolCreateOfClass
             or ControlRequest.CommandOneofCase.OsdNew;
-        if (!isNumbered || _facts.OsdReports.HasAny || _reactor.NowNanos - _leadsSince >= FirstWordNanos)
+        if (!isNumbered || _facts.OsdReports.HasAny || _reactor.NowNanos - _leadsSince >= FirstReportTimeoutNanos)
         {
             return false;
         }
@@ -212,7 +210,7 @@ internal sealed partial class MonServer
     }
 
     /// <summary>Answers with the status from the old store, and with the only health problem that matters.</summary>
-    private void EnqueueStatus(ControlSession session, ulong id, ControlRequest request, Asker asker)
+    private void EnqueueStatus(ControlSession session, ulong id, ControlRequest request, Caller caller)
     {
         PendingCommand? command = null;
         command = new PendingCommand { Session = session, Id = id, LongWork = WorkOutAsync };
@@ -222,7 +220,7 @@ internal sealed partial class MonServer
         async ReactorTask<MonChanges?> WorkOutAsync()
         {
             UpdateMonStatus();
-            command!.Reply = (await _commands.EvaluateAsync(request, asker, _reactor.NowNanos,
+            command!.Reply = (await _commands.EvaluateAsync(request, caller, _reactor.NowNanos,
                 _reactor.Clock.WallMillis)).Reply;
             StatusResult? status = command.Reply.StatusResult ?? command.Reply.OverviewResult?.Status;
             status?.Health = BehindHealth();

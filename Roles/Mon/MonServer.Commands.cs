@@ -33,11 +33,11 @@ internal sealed partial class MonServer
     void IControlService.OnRequest(ControlSession session, ulong id, ControlRequest request)
     {
         Counters.Requests++;
-        Asker asker = Asker.Of(in session.Connection.PeerHello, request.Asker);
+        Caller caller = Caller.Of(in session.Connection.PeerHello, request.Asker);
         switch (request.CommandCase)
         {
-            case ControlRequest.CommandOneofCase.Watch when _group is { IsReady: true } && !IsBehind
-                && HearsOfOther(Math.Max(request.KnownEpoch, request.Watch.FromRevision), request.KnownEra, asker):
+            case ControlRequest.CommandOneofCase.Watch when _group is { IsReady: true } && !IsStoreOld
+                && HearsOfOther(Math.Max(request.KnownEpoch, request.Watch.FromRevision), request.KnownEra, caller):
                 session.Reply(id,
                     ControlCodec.Reply(ControlStatus.StatusAgain, "another map has been seen than this monitor has"));
                 return;
@@ -54,10 +54,10 @@ internal sealed partial class MonServer
                 OnStoreInstall(session, id, request.StoreInstall);
                 return;
             case ControlRequest.CommandOneofCase.Probe:
-                session.Reply(id, WhyNotNow(request, asker) ?? Probes.Answer(request.Probe));
+                session.Reply(id, WhyNotNow(request, caller) ?? Probes.Answer(request.Probe));
                 return;
             case ControlRequest.CommandOneofCase.LogLevel when ProcessRequests is not null:
-                session.Reply(id, WhyNotNow(request, asker) ?? ProcessRequests(request));
+                session.Reply(id, WhyNotNow(request, caller) ?? ProcessRequests(request));
                 return;
             default:
                 break;
@@ -67,17 +67,17 @@ internal sealed partial class MonServer
             if (request.Relay && _relayed < MonLimits.QueuedCommands
                 && NetAddress.TryParse(Redirect().LeaderAddress, 0, out NetAddress? leader))
             {
-                request.Asker = asker.ToRecord();
+                request.Asker = caller.ToRecord();
                 RelayAsync(session, id, request, leader).Start();
             }
             else { session.Reply(id, Redirect()); }
             return;
         }
-        if (TakesAsBehind(session, id, request, asker)) { return; }
+        if (TakesAsBehind(session, id, request, caller)) { return; }
         if (request.CommandCase is ControlRequest.CommandOneofCase.OsdHeartbeat
             or ControlRequest.CommandOneofCase.ServerReport)
         {
-            OnHeartbeat(session, id, request, asker);
+            OnHeartbeat(session, id, request, caller);
             return;
         }
         if (_queue.Count >= MonLimits.QueuedCommands)
@@ -85,21 +85,21 @@ internal sealed partial class MonServer
             session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain, "the monitor is overloaded"));
             return;
         }
-        if (Sabotage.Is(SabotageKind.RightsOfArrival) && _store.Map.Clients.TryFind(asker.Key, out ClientInfo? early))
+        if (Sabotage.Is(SabotageKind.RightsOfArrival) && _store.Map.Clients.TryFind(caller.Key, out ClientInfo? early))
         {
-            asker = asker with { EarlyRights = early };
+            caller = caller with { EarlyRights = early };
         }
-        _queue.AddLast(new PendingCommand { Session = session, Id = id, Request = request, Asker = asker });
+        _queue.AddLast(new PendingCommand { Session = session, Id = id, Request = request, Caller = caller });
         Pump();
     }
 
     /// <summary>Judges a request that is answered at once, because it does not concern the replicated store.</summary>
     /// <returns>Null if the peer may ask it.</returns>
-    private ControlReply? WhyNotNow(ControlRequest request, Asker asker)
+    private ControlReply? WhyNotNow(ControlRequest request, Caller caller)
     {
         if (_store.Map.Cluster is null) { return null; }
-        MonVerdict? refusal = _commands.Access.Find(asker, out ClientInfo? rights)
-            ?? _commands.Access.WhyNot(request, asker, rights);
+        MonVerdict? refusal = _commands.Access.Find(caller, out ClientInfo? rights)
+            ?? _commands.Access.WhyNot(request, caller, rights);
         return refusal?.Reply;
     }
 
@@ -119,9 +119,9 @@ internal sealed partial class MonServer
 
     /// <summary>Answers a heartbeat or a report without the queue, because it changes nothing that is replicated. The
     /// next tick acts on it.</summary>
-    private void OnHeartbeat(ControlSession session, ulong id, ControlRequest request, Asker asker)
+    private void OnHeartbeat(ControlSession session, ulong id, ControlRequest request, Caller caller)
     {
-        ControlReply reply = _commands.Evaluate(request, asker, _reactor.NowNanos, _reactor.Clock.WallMillis).Reply;
+        ControlReply reply = _commands.Evaluate(request, caller, _reactor.NowNanos, _reactor.Clock.WallMillis).Reply;
         reply.Revision = _store.Revision;
         session.Reply(id, reply);
         if (_facts.OsdReports.TakeNews()) { EnqueueTickSoon(); }

@@ -19,15 +19,15 @@ internal sealed partial class MonServer
 
     private readonly WorkSteps _steps;
     private bool _isDeciding;
-    private ulong _reign;
-    private ulong _decidingReign;
+    private ulong _leadership;
+    private ulong _decidingLeadership;
     private long _nextTickAt;
     private bool _isCountQueued;
 
     /// <summary>Number of times that long work has paused: for tests.</summary>
     public long Rests => _steps.Rests;
 
-    private bool MayGoOn() => _running && _group is { IsReady: true } && _reign == _decidingReign;
+    private bool MayGoOn() => _running && _group is { IsReady: true } && _leadership == _decidingLeadership;
 
     /// <summary>Decides commands until one has to wait for its next step or its commit.</summary>
     private void Pump()
@@ -43,7 +43,7 @@ internal sealed partial class MonServer
     private async ReactorTask DecideAsync(PendingCommand command)
     {
         if (command.Session is { IsUp: false }) { return; }
-        (_isDeciding, _decidingReign) = (true, _reign);
+        (_isDeciding, _decidingLeadership) = (true, _leadership);
         long rests = _steps.Rests;
         MonChanges? changes = null;
         StoreTransaction? transaction = null;
@@ -53,7 +53,8 @@ internal sealed partial class MonServer
             changes = await WorkOutAsync(command);
             if (changes is { IsEmpty: false })
             {
-                _events.Note(changes, command.Request, command.Asker, Id, _reactor.NowNanos, _reactor.Clock.WallMillis);
+                _events.Note(changes, command.Request, command.Caller, Id, _reactor.NowNanos,
+                    _reactor.Clock.WallMillis);
                 transaction = changes.ToTransaction();
                 isReadable = await MonStore.IsReadableAsync(transaction, _steps);
                 // handing it to raft is one more step
@@ -76,7 +77,7 @@ internal sealed partial class MonServer
     {
         if (command.Internal is not null) { return command.Internal(); }
         if (command.LongWork is not null) { return await command.LongWork(); }
-        if (IsBehind) // that was noticed while the command waited
+        if (IsStoreOld) // that was noticed while the command waited
         {
             command.Reply = ControlCodec.Reply(ControlStatus.StatusWrongState, BehindText);
             return null;
@@ -90,13 +91,13 @@ internal sealed partial class MonServer
             UpdatePeersSeen(command.Session);
         }
         MonVerdict verdict =
-            await _commands.EvaluateAsync(command.Request, command.Asker!, _reactor.NowNanos,
+            await _commands.EvaluateAsync(command.Request, command.Caller!, _reactor.NowNanos,
                 _reactor.Clock.WallMillis);
         command.Reply = verdict.Reply;
         if (verdict.Reply.Status is not ControlStatus.StatusOk) { Counters.Refusals++; }
         else if (command.Request?.MonBackup is { Revision: 0 })
         {
-            _events.NoteBackup(command.Asker, _reactor.Clock.WallMillis);
+            _events.NoteBackup(command.Caller, _reactor.Clock.WallMillis);
         }
         return verdict.Changes;
     }
@@ -147,7 +148,7 @@ internal sealed partial class MonServer
     private async ReactorTask<MonChanges?> TickAsync()
     {
         _tickQueued = false;
-        if (IsBehind) { return null; }
+        if (IsStoreOld) { return null; }
         long began = _reactor.NowNanos;
         _nextTickAt = began + MonLimits.TickSpacingNanos;
         MonChanges? changes = FollowGroup() ?? MakeAuthorityLater()

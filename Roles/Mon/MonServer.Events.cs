@@ -42,7 +42,7 @@ internal sealed partial class MonServer
     {
         long began = _reactor.NowNanos;
         _nextReviewAt = began + ReviewNanos;
-        if (IsBehind || _store.Map.Cluster is null) { return null; }
+        if (IsStoreOld || _store.Map.Cluster is null) { return null; }
         UpdateMonStatus();
         HealthResult health = await _reports.HealthAsync(MapView.Nothing, began);
         _nextReviewAt = Math.Max(_nextReviewAt, _reactor.NowNanos + (RestPerReview * (_reactor.NowNanos - began)));

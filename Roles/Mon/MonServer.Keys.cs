@@ -126,7 +126,7 @@ internal sealed partial class MonServer
         if (_store.Map.Clients.TryFind(admin.Key, out ClientInfo? known) && known.IsAdmin)
         {
             // 'mon recover' may need this administrator, and then replaces all clients.
-            if (IsBehind || !_orders.TryEndAdmin()) { return; }
+            if (IsStoreOld || !_orders.TryEndAdmin()) { return; }
             _log.Warn($"{admin.Name} is an administrator with the key {admin.Key}, as this monitor's device says");
             return;
         }
@@ -151,7 +151,7 @@ internal sealed partial class MonServer
     /// <summary>Has the key of this monitor noted in the map, if another one stands there or none.</summary>
     private void TendOwnKey(long nowNanos)
     {
-        if (_keys?.Own is not { } own || _isAskingForKey || nowNanos < _keyRetryAt || IsBehind
+        if (_keys?.Own is not { } own || _isAskingForKey || nowNanos < _keyRetryAt || IsStoreOld
             || _store.Map.Cluster is not { Auth: not AuthMode.AuthOff } cluster)
         {
             return;
@@ -164,7 +164,7 @@ internal sealed partial class MonServer
             if (_group is { IsReady: true })
             {
                 // its own word needs no proof
-                Asker self = new(PeerRole.Mon, Id.Value, _keys.Name, mon.Key, _instance, IsProved: true);
+                Caller self = new(PeerRole.Mon, Id.Value, _keys.Name, mon.Key, _instance, IsProved: true);
                 _queue.AddLast(new PendingCommand
                 {
                     Internal = () => _commands.NoteKey(request.NodeKey, self).Changes,

@@ -52,7 +52,7 @@ internal sealed partial class MonServer
     {
         _log.Info(leader ? $"mon.{_identity.MonId} leads in term {term.Value}"
             : $"mon.{_identity.MonId} does not lead any more");
-        _reign++;
+        _leadership++;
         if (leader) { _facts.Reset(_reactor.NowNanos); }
         else
         {

@@ -71,9 +71,9 @@ internal sealed partial class MonServer
     private async ReactorTask<OverviewResult?> OwnOverviewAsync(long deadline)
     {
         _ownOverview = null;
-        if (_overviewReign != _reign)
+        if (_overviewReign != _leadership)
         {
-            _overviewReign = _reign;
+            _overviewReign = _leadership;
             _queue.AddLast(new PendingCommand { LongWork = MakeOwnOverviewAsync });
             Pump();
         }
@@ -91,7 +91,7 @@ internal sealed partial class MonServer
         long began = _reactor.NowNanos;
         UpdateMonStatus();
         OverviewResult overview = await _reports.Overview.MakeAsync(began);
-        if (IsBehind) { overview.Status.Health = BehindHealth(); }
+        if (IsStoreOld) { overview.Status.Health = BehindHealth(); }
         (_ownOverview, _ownOverviewNanos) = (overview, began);
         return null;
     }

@@ -292,7 +292,7 @@ internal sealed partial class MonServer
         {
             Internal = () =>
             {
-                if (!IsBehind) { return null; }
+                if (!IsStoreOld) { return null; }
                 MonChanges changes = begin();
                 fill(changes);
                 return changes;

@@ -51,7 +51,7 @@ internal sealed partial class MonServer
         // log up to there.
         if (!_parts.IsOpen) { _completeIndex = System.Math.Max(_completeIndex, _group!.Applied.Value); }
         ulong index = _completeIndex;
-        if (!_group!.TryDescribeBase(new LogIndex(index), out SnapshotMetadata? description)
+        if (!_group!.TryDescribeBase(new LogIndex(index), out RaftSnapshotMetadata? description)
             || !_group.PinLog(new LogIndex(index)))
         {
             return;
@@ -60,7 +60,7 @@ internal sealed partial class MonServer
         TransferStateAsync(peer, address, description).Forget();
     }
 
-    private async ReactorTask TransferStateAsync(NodeId peer, NetAddress address, SnapshotMetadata description)
+    private async ReactorTask TransferStateAsync(NodeId peer, NetAddress address, RaftSnapshotMetadata description)
     {
         (ulong index, ulong term) = (description.Index.Value, description.Term.Value);
         ulong leaderLast = description.LeaderEnd.Index.Value;
@@ -218,8 +218,8 @@ internal sealed partial class MonServer
         }
         if (!request.Last) { return null; }
         CommitSignal based = new();
-        SnapshotMetadata? described =
-            SnapshotMetadata.Decode(request.Base.Span, new LogIndex(install.Index), new Term(install.Term),
+        RaftSnapshotMetadata? described =
+            RaftSnapshotMetadata.Decode(request.Base.Span, new LogIndex(install.Index), new Term(install.Term),
             new LogIndex(request.LeaderLast));
         Errno status = described is null ? Errno.BadMessage : _group!.InstallBase(described, based);
         if (status is not Errno.None || !await based.Signal)

@@ -52,7 +52,7 @@ internal sealed partial class MonServer
     /// record exists: clients would misread an incomplete map.</summary>
     private void PumpWatches()
     {
-        if (!_running || _store.Map.Cluster is null || _installing is not null || IsBehind) { return; }
+        if (!_running || _store.Map.Cluster is null || _installing is not null || IsStoreOld) { return; }
         FollowRights();
         int taking = 0;
         foreach (ControlSession session in _sessions)
@@ -89,7 +89,7 @@ internal sealed partial class MonServer
     {
         ref readonly Hello peer = ref session.Connection.PeerHello;
         return peer.Role is not PeerRole.Client ? MapView.OfNodes : _store.Map.Cluster is null ? MapView.All
-            : _commands.Access.ViewOf(Asker.Of(in peer, named: null));
+            : _commands.Access.ViewOf(Caller.Of(in peer, named: null));
     }
 
     /// <summary>Shows watchers more or less of the map if rights have changed. Those that may see nothing any more lose

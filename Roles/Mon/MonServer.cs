@@ -26,9 +26,9 @@ namespace Fastblock.Roles.Mon;
 /// <summary>
 /// A monitor: one replica of the cluster's metadata store, and the access to it.
 /// <code>
-///   requests ──► queue ──► MonCommands, MonUpkeep ──► transaction ──► raft ──► MonStore ──► watchers
-///                  ▲              │ refusal, reading: answered when            │
-///                  └─ own ticks   ▼ leadership is confirmed                    └──► MonDisk (key-value store)
+///   requests ──► queue ──► RequestDispatcher, MonUpkeep ──► transaction ──► raft ──► MonStore ──► watchers
+///                  ▲              │ refusal, reading: answered when                  │
+///                  └─ own ticks   ▼ leadership is confirmed                          └──► MonDisk (key-value store)
 /// </code>
 /// The leader decides one command after another. A transaction carries the revision that it was decided at, and has no
 /// effect if another one was committed first. The command is then decided again. Other monitors answer commands with
@@ -76,7 +76,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     private readonly MonFacts _facts;
     private readonly MonUpkeep _upkeep;
     private readonly MonReports _reports;
-    private readonly MonCommands _commands;
+    private readonly RequestDispatcher _commands;
     private readonly KvStore _kv = new();
     private readonly RaftReplay _replay = new();
     private readonly MonDisk _disk;
@@ -112,7 +112,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         };
         _upkeep = new MonUpkeep(_facts);
         _reports = new MonReports(_facts, _upkeep);
-        _commands = new MonCommands(_facts, _upkeep, _reports, reactor.Prng.Fork());
+        _commands = new RequestDispatcher(_facts, _upkeep, _reports, reactor.Prng.Fork());
         _ticker = new CallbackTimer(OnTick);
         _tickTimer = new CallbackTimer(OnTickDue);
     }
@@ -386,7 +386,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         }
         if (peer.Role is PeerRole.Client && _store.Map.Cluster is not null)
         {
-            _facts.Servers.ForgetClient(peer.Instance, _commands.NameOf(Asker.Of(in peer, named: null)));
+            _facts.Servers.ForgetClient(peer.Instance, _commands.NameOf(Caller.Of(in peer, named: null)));
         }
         _ = _sessions.Remove(session);
     }

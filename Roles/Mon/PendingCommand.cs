@@ -16,7 +16,7 @@ internal sealed class PendingCommand
     public ControlRequest? Request { get; init; }
 
     /// <summary>The peer that asks; null for the leader's own work.</summary>
-    public Asker? Asker { get; init; }
+    public Caller? Caller { get; init; }
 
     /// <summary>The leader's own work: makes the changes when its turn comes. Returns null if
     /// none are needed (any more).</summary>

@@ -34,12 +34,12 @@ internal static class InitCommand
                 + "the next host.",
             "fastblock init", "fastblock init --network 10.0.0.0/24 --disks free --yes",
             "fastblock init --disks /dev/nvme1n1,/dev/nvme2n1 --serve nvmf");
-        HostWishes.AddTo(init);
+        HostOptions.AddTo(init);
         init.Options.Add(between);
         init.Options.Add(shards);
         return init.Does(parsed =>
         {
-            HostWishes wishes = HostWishes.Of(parsed);
+            HostOptions wishes = HostOptions.Of(parsed);
             if (parsed.GetValue(shards) is < 1 or > ClusterLimits.MaxShards)
             {
                 throw new OperatorException(ExitCode.Usage, $"--shards: must be 1 to {ClusterLimits.MaxShards}");
@@ -52,9 +52,9 @@ internal static class InitCommand
         });
     }
 
-    private static HostReport Run(ThisHost host, HostWishes wishes, Subnet? between, int? shards)
+    private static HostReport Run(ThisHost host, HostOptions wishes, Subnet? between, int? shards)
     {
-        HostPaths files = host.Files;
+        HostLayout files = host.Files;
         Refuse(host);
         HostSetup setup = new(host, wishes);
         host.State.IsFounder = true;
@@ -63,7 +63,7 @@ internal static class InitCommand
             File.Exists(files.MonStore) ? "goes on with its cluster" : "begins a new cluster");
         setup.Configure(setup.Propose(between), [host.State.MonAddress]);
         if (!File.Exists(files.MonStore)) { Found(host, shards); }
-        if (File.Exists(HostPaths.DraftOf(files.AdminKey))) { HostPaths.Complete(files.AdminKey); }
+        if (File.Exists(HostLayout.DraftOf(files.AdminKey))) { HostLayout.Complete(files.AdminKey); }
         KeyFile key = ThisHost.KeyIn(files.AdminKey) ?? throw new OperatorException(ExitCode.NotFound,
             $"init: the administrator's key {files.AdminKey} is gone. 'fastblock join' adds disks without it");
         setup.StartMonitor();
@@ -82,7 +82,7 @@ internal static class InitCommand
 
     private static void Refuse(ThisHost host)
     {
-        HostPaths files = host.Files;
+        HostLayout files = host.Files;
         // A host with its key and without a monitor has seen the cluster: it is not begun a second time.
         if (host.State.Exists
             && (!host.State.IsFounder || (File.Exists(files.HostKey) && !File.Exists(files.MonStore))))
@@ -101,9 +101,9 @@ internal static class InitCommand
     /// store and key are drafts, which the next run throws away.</summary>
     private static void Found(ThisHost host, int? shards)
     {
-        HostPaths files = host.Files;
+        HostLayout files = host.Files;
         DetachedServers servers = new(files, host.State.Host);
-        string store = HostPaths.DraftOf(files.MonStore), key = HostPaths.DraftOf(files.AdminKey);
+        string store = HostLayout.DraftOf(files.MonStore), key = HostLayout.DraftOf(files.AdminKey);
         string[] mark = ["mon", "--config", files.Config, "--device", store];
         servers.Stop(Server.Mon, mark);
         File.Delete(store);
@@ -122,7 +122,7 @@ internal static class InitCommand
             throw;
         }
         finally { servers.Stop(Server.Mon, mark); }
-        HostPaths.Complete(files.MonStore);
+        HostLayout.Complete(files.MonStore);
     }
 
     private static string FreeAddress()

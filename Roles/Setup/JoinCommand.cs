@@ -34,10 +34,10 @@ internal static class JoinCommand
             "fastblock join TOKEN", "fastblock join - --disks free --yes",
             "fastblock join --disks /dev/nvme3n1");
         join.Arguments.Add(token);
-        HostWishes.AddTo(join);
+        HostOptions.AddTo(join);
         return join.Does(parsed =>
         {
-            HostWishes wishes = HostWishes.Of(parsed);
+            HostOptions wishes = HostOptions.Of(parsed);
             string? text = parsed.GetValue(token);
             KeyFile? given = text is null ? null : JoinToken.Read(text == "-" ? ThisHost.ReadLine() : text);
             using ThisHost host = new(parsed, HostSetup.Patience);
@@ -65,7 +65,7 @@ internal static class JoinCommand
         token.Options.Add(ThisHost.RootOption);
         return token.Does(parsed =>
         {
-            HostPaths files = ThisHost.FilesOf(parsed);
+            HostLayout files = ThisHost.FilesOf(parsed);
             if (!files.IsSystem && !File.Exists(files.Config))
             {
                 throw new OperatorException(ExitCode.NotFound, $"token: {files.Config} does not exist");
@@ -83,9 +83,9 @@ internal static class JoinCommand
         });
     }
 
-    private static HostReport Run(ThisHost host, HostWishes wishes, KeyFile? token)
+    private static HostReport Run(ThisHost host, HostOptions wishes, KeyFile? token)
     {
-        HostPaths files = host.Files;
+        HostLayout files = host.Files;
         KeyFile? own = host.State.Exists ? ThisHost.KeyIn(files.HostKey) : null;
         bool isMember = own is not null && File.Exists(files.Config);
         KeyFile any = token ?? own ?? throw new OperatorException(ExitCode.Usage,
@@ -122,7 +122,7 @@ internal static class JoinCommand
         if (isUnknown && !isMember && !isDoubtful)
         {
             // The cluster does not know the key, so nothing is left of this attempt.
-            HostPaths.Delete(files.HostKey);
+            HostLayout.Delete(files.HostKey);
             host.State.Delete();
         }
         ClusterSession.Require(reply, "join");
@@ -185,7 +185,7 @@ internal static class JoinCommand
         return reply;
     }
 
-    private static HostNetwork NetworkOf(HostWishes wishes, KeyFile token, bool isMember)
+    private static HostNetwork NetworkOf(HostOptions wishes, KeyFile token, bool isMember)
     {
         if (wishes.Network is { } named) { return HostNetwork.Named(named, "--network", ListenPlace.Own()); }
         foreach (string mon in token.Mons)

@@ -20,7 +20,7 @@ internal sealed class DeviceTrimmer(Reactor reactor, IBlockDevice device, long p
 
     /// <summary>Starts the rounds after units have been freed. They continue until all of these units are used again or
     /// discarded.</summary>
-    public void Start(Blobstore store)
+    public void Start(SpaceAllocator store)
     {
         if (_running || _stopped) { return; }
         _running = true;
@@ -30,7 +30,7 @@ internal sealed class DeviceTrimmer(Reactor reactor, IBlockDevice device, long p
     /// <summary>Stops the rounds. The store is not used after that.</summary>
     public void Stop() => _stopped = true;
 
-    private async ReactorTask RunAsync(Blobstore store)
+    private async ReactorTask RunAsync(SpaceAllocator store)
     {
         _ = store.CountUnneededAus();
         while (store.FreedAus > 0)

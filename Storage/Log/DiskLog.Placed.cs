@@ -10,12 +10,12 @@ namespace Fastblock.Storage.Log;
 internal sealed partial class DiskLog
 {
     private readonly Stack<PlacedWrite> _placedWrites = new();
-    private IPlacedPayloads? _places;
+    private IDirectPayloads? _places;
 
     /// <summary>Allows entries to have payloads outside the log, and reports those that already exist. Older versions
     /// can no longer open the shard. Must be called before the first append.</summary>
     /// <returns>None, or Io.</returns>
-    public async ReactorTask<Errno> UsePlacesAsync(IPlacedPayloads places)
+    public async ReactorTask<Errno> UsePlacesAsync(IDirectPayloads places)
     {
         _places = places;
         foreach (PgId id in _groupIds) { TellPlaces(_groups[id], places); }
@@ -24,7 +24,7 @@ internal sealed partial class DiskLog
             old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.PlacedPayloads });
     }
 
-    private void TellPlaces(LogGroup group, IPlacedPayloads places)
+    private void TellPlaces(LogGroup group, IDirectPayloads places)
     {
         for (ulong index = group.BaseIndex + 1; index <= group.LastIndex; index++)
         {

@@ -239,7 +239,7 @@ internal sealed unsafe partial class ObjectStore
         for (int slot = firstSlot; slot <= lastSlot; slot++)
         {
             if (units[slot] >= Onode.Promised || HasBlocks(onode, number, slot)) { continue; }
-            if (onode->Pending > 0 && _placed.Contains(units[slot]))
+            if (onode->Pending > 0 && _direct.Contains(units[slot]))
             {
                 // A pending write relies on this unit, and a log entry refers to it, too. Giving it up would not free
                 // it, and no other unit is promised.

@@ -19,7 +19,7 @@ internal sealed unsafe partial class ObjectStore
                 mapped += _onodes.IsLive(number) ? _onodes[number]->Mapped : 0;
             }
             long used = (long)_blobs.Geometry.AuCount - _blobs.FreeAus;
-            return used - mapped - _blobs.PageAus - _blobs.LeavingAus - _installAus - _formerAus - _placed.Homeless;
+            return used - mapped - _blobs.PageAus - _blobs.LeavingAus - _installAus - _formerAus - _direct.Homeless;
         }
     }
 
@@ -28,7 +28,7 @@ internal sealed unsafe partial class ObjectStore
     internal long CountLoggedBytes()
     {
         long units = 0;
-        for (uint au = 0; au < _blobs.Geometry.AuCount; au++) { units += _placed.CountEntries(au); }
+        for (uint au = 0; au < _blobs.Geometry.AuCount; au++) { units += _direct.CountEntries(au); }
         return units * _options.AuBytes;
     }
 

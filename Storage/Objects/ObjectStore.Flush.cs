@@ -5,7 +5,7 @@ namespace Fastblock.Storage.Objects;
 
 // Background records. Every object that gave up space or was removed is in the dirty queue. One task writes the records
 // of everything that is dirty, waits until they are durable, and repeats this while there are more. So a burst of
-// discards shares its log writes. Dropped units become free once the records are durable (Blobstore).
+// discards shares its log writes. Dropped units become free once the records are durable (SpaceAllocator).
 //
 // Such a record keeps the object's old version unless nothing of the object is in the overlay. It may leave out
 // blocks that were discarded after that version, because their discard is replayed. It never adds a block.

@@ -9,21 +9,21 @@ namespace Fastblock.Storage.Objects;
 
 // Writes of whole units go directly to fresh units and stay there. When their object moves home, these units become
 // its home. The log has only the record. See docs/decisions/large-writes-stay.md.
-internal sealed unsafe partial class ObjectStore : IPlacedPayloads
+internal sealed unsafe partial class ObjectStore : IDirectPayloads
 {
-    private readonly DirectUnits _placed;
+    private readonly DirectUnits _direct;
 
     /// <summary>Number of units that <see cref="MakeHome"/> has replaced and that wait
     /// for the object's next record.</summary>
     private uint _formerAus;
 
-    ILogListener IPlacedPayloads.Durability => _durable;
+    ILogListener IDirectPayloads.Durability => _durable;
 
     /// <summary>Bytes of large writes that become free when the log has dropped their entries.</summary>
-    public long HeldByLogBytes => (long)_placed.Homeless * _options.AuBytes;
+    public long HeldByLogBytes => (long)_direct.Homeless * _options.AuBytes;
 
     /// <summary>Finds a place for a write, which must have its reservation. An append uses up the place, or
-    /// <see cref="ReturnPlace"/> gives it back.</summary>
+    /// <see cref="ReturnDirect"/> gives it back.</summary>
     /// <returns>False: not whole units, or no room to spare; the payload goes into the log.</returns>
     public bool TryAllocateDirect(int firstBlock, int blocks, out LogLocation at)
     {
@@ -37,20 +37,20 @@ internal sealed unsafe partial class ObjectStore : IPlacedPayloads
         if (first == BlobGeometry.None) { return false; }
         for (uint au = first; au < first + (uint)count; au++)
         {
-            _ = _placed.TryClearHome(au); // a damaged log may have brought back an entry whose unit is free
-            _placed.Add(au);
+            _ = _direct.TryClearHome(au); // a damaged log may have brought back an entry whose unit is free
+            _direct.Add(au);
         }
         at = new LogLocation(_blobs.Geometry.AddressOfAu(first));
         return true;
     }
 
     /// <summary>Gives back a place to which nothing was written.</summary>
-    public void ReturnPlace(LogLocation at, int blocks)
+    public void ReturnDirect(LogLocation at, int blocks)
     {
         (uint first, uint end) = UnitsOf(at, blocks);
         for (uint au = first; au < end; au++)
         {
-            if (_placed.Remove(au)) { _blobs.ReturnAu(au); }
+            if (_direct.Remove(au)) { _blobs.ReturnAu(au); }
         }
     }
 
@@ -65,26 +65,26 @@ internal sealed unsafe partial class ObjectStore : IPlacedPayloads
             int slot = (firstBlock / _options.BlocksPerAu) + (int)(au - first);
             bool isHome = number != ChunkedSlab.None && slot < _onodes.Slots
                 && OnodeTable.Units(_onodes[number])[slot] == au;
-            if (_placed.CountEntries(au) != 1 || (_placed.IsHome(au) && !isHome)) { return false; }
+            if (_direct.CountEntries(au) != 1 || (_direct.IsHome(au) && !isHome)) { return false; }
         }
         return true;
     }
 
-    void IPlacedPayloads.OnEntryFound(LogLocation at, int blocks)
+    void IDirectPayloads.OnEntryFound(LogLocation at, int blocks)
     {
         (uint first, uint end) = UnitsOf(at, blocks);
         for (uint au = first; au < end; au++)
         {
-            _placed.Add(au, isHome: !_placed.Contains(au) && !_blobs.TryMarkAu(au));
+            _direct.Add(au, isHome: !_direct.Contains(au) && !_blobs.TryMarkAu(au));
         }
     }
 
-    void IPlacedPayloads.OnEntryGone(LogLocation at, int blocks, ulong sequence)
+    void IDirectPayloads.OnEntryGone(LogLocation at, int blocks, ulong sequence)
     {
         // Applies even if something else still refers to the units: they are not freed before this batch in any case.
         _lastSequence = ulong.Max(_lastSequence, sequence);
         (uint first, uint end) = UnitsOf(at, blocks);
-        for (uint au = first; au < end; au++) { _placed.OnEntryGone(au); }
+        for (uint au = first; au < end; au++) { _direct.OnEntryGone(au); }
     }
 
     /// <summary>Unit that a large write went to, or <see cref="BlobGeometry.None"/>. Block
@@ -104,7 +104,7 @@ internal sealed unsafe partial class ObjectStore : IPlacedPayloads
     /// <returns>The slot's former unit, for <see cref="FreeFormer"/>, or <see cref="BlobGeometry.None"/>.</returns>
     internal uint MakeHome(uint number, int slot, uint au)
     {
-        _placed.SetHome(au);
+        _direct.SetHome(au);
         uint* unit = OnodeTable.Units(_onodes[number]) + slot;
         uint former = *unit;
         if (former >= Onode.Promised)
@@ -128,13 +128,13 @@ internal sealed unsafe partial class ObjectStore : IPlacedPayloads
     /// <summary>Frees a unit that the object's record of batch <paramref name="sequence"/> no longer names.</summary>
     private void FreeRecorded(uint au, ulong sequence)
     {
-        if (!_placed.TryClearHome(au)) { _blobs.DropCommittedAu(au, sequence); }
+        if (!_direct.TryClearHome(au)) { _blobs.DropCommittedAu(au, sequence); }
     }
 
     /// <summary>Frees a unit that the object's next record will not name.</summary>
     private void FreeUnrecorded(uint au)
     {
-        if (!_placed.TryClearHome(au)) { _blobs.DropAu(au); }
+        if (!_direct.TryClearHome(au)) { _blobs.DropAu(au); }
     }
 
     /// <summary>Frees a placed unit. Nothing refers to it once everything recorded by now is durable.</summary>

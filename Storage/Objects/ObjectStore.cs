@@ -43,7 +43,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     private readonly ObjectStoreOptions _options;
     private readonly OnodeTable _onodes;
     private readonly OverlayTable _overlay;
-    private readonly Blobstore _blobs;
+    private readonly SpaceAllocator _blobs;
     private readonly CrcPageCache _crcPages;
     private readonly DurabilityGate _durable = new();
     private readonly ReadGate _reads;
@@ -62,12 +62,12 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         _records = records;
         _options = options;
         BlobGeometry geometry = new(options.DataOffset, options.DataBytes, options.AuBytes);
-        _blobs = new Blobstore(geometry, new DeviceTrimmer(reactor, device, options.TrimPauseNanos));
-        _placed = new DirectUnits(FreePlaced);
+        _blobs = new SpaceAllocator(geometry, new DeviceTrimmer(reactor, device, options.TrimPauseNanos));
+        _direct = new DirectUnits(FreePlaced);
         long objects = Math.Min(options.DataBytes / options.ObjectBytes, 1 << 20);
         _onodes = new OnodeTable(options.SlotsPerObject, options.BlocksPerObject, (int)Math.Max(objects, 64));
         long blocksInLog = Math.Min(options.LogBytes / Units.BlockBytes, 1 << 21);
-        _overlay = new OverlayTable(_onodes, options.SegmentBytes, (int)blocksInLog, in geometry, _placed);
+        _overlay = new OverlayTable(_onodes, options.SegmentBytes, (int)blocksInLog, in geometry, _direct);
         _crcPages = new CrcPageCache(options.CrcCacheBytes);
         _reads = new ReadGate(_blobs.Pins);
         Flushes = new SharedFlush(device, this);
@@ -105,7 +105,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     /// <summary>Bytes that data takes, wherever it lies at the moment: allocated, or promised to
     /// data that is still in the log.</summary>
     public long HeldBytes =>
-        UsedBytes + (((long)_promisedAus + PageAusPromised(0) - _placed.Homeless) * _options.AuBytes);
+        UsedBytes + (((long)_promisedAus + PageAusPromised(0) - _direct.Homeless) * _options.AuBytes);
 
     /// <summary>Bytes promised to writes that are not home yet, plus the fixed reserve.</summary>
     public long ReservedBytes =>
@@ -119,7 +119,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
 
     internal OnodeTable Onodes => _onodes;
     internal OverlayTable Overlay => _overlay;
-    internal Blobstore Blobs => _blobs;
+    internal SpaceAllocator Blobs => _blobs;
     internal CrcPageCache CrcPages => _crcPages;
     internal DurabilityGate Durability => _durable;
     internal ReadGate Reads => _reads;
@@ -165,7 +165,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         DisposeRepair();
         _onodes.Dispose();
         _overlay.Dispose();
-        _placed.Dispose();
+        _direct.Dispose();
         _blobs.Dispose();
         _crcPages.Dispose();
         while (_parts.TryPop(out ReadPart? part)) { part.Dispose(); }

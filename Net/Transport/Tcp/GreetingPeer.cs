@@ -9,19 +9,20 @@ namespace Fastblock.Net.Transport.Tcp;
 /// <summary>An accepted connection until its hello, with or without a handshake before it. It asks the gate, then hands
 /// the socket, with the bytes received after the hello, to the transport of the reactor that owns the wanted shard. A
 /// refused peer is sent the reason.</summary>
-internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : TimerEntry, IStreamHandler, IDoorVisitor
+internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : TimerEntry, IStreamHandler,
+    IHandshakeOwner
 {
     private TcpStream _stream = null!;
-    private DoorVisit? _visit;
+    private PendingHandshake? _visit;
     private Admission? _admission; // after a handshake
-    private bool _isAtDoor;
+    private bool _isAtWorker;
 
     /// <summary>Address of the peer.</summary>
     internal NetAddress? From { get; private set; }
 
     /// <summary>True if the peer keeps this process waiting: it has said nothing at all, or has stopped in the
     /// handshake.</summary>
-    internal bool IsIdle => !_isAtDoor && (_visit is null
+    internal bool IsIdle => !_isAtWorker && (_visit is null
         || transport.Reactor.NowNanos - _stream.LastReceivedNanos > transport.Options.HandshakePauseNanos);
 
     internal void Begin(TcpStream stream)
@@ -53,9 +54,9 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
         _admission?.Dispose();
     }
 
-    void IDoorVisitor.OnDoorStep(DoorVisit visit)
+    void IHandshakeOwner.OnHandshakeStep(PendingHandshake visit)
     {
-        _isAtDoor = false;
+        _isAtWorker = false;
         if (!_stream.IsOpen) { return; }
         if (visit.ToSend.Length > 0) { _ = _stream.TrySend(visit.ToSend); }
         _stream.Resume();
@@ -79,7 +80,7 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
                 return bytes.Length;
             }
             int origin = From?.Address.GetHashCode() ?? 0;
-            _visit = new DoorVisit(transport.Reactor, keys, own, connects: false, origin, this);
+            _visit = new PendingHandshake(transport.Reactor, keys, own, connects: false, origin, this);
         }
         int records = TlsRecord.WholeBytes(bytes, out bool isBroken);
         if (isBroken || (records == 0 && bytes[0] is FrameHeader.FirstByte))
@@ -88,7 +89,7 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
             return 0;
         }
         if (records == 0) { return 0; }
-        _isAtDoor = true;
+        _isAtWorker = true;
         stream.Pause();
         _visit.Enter(bytes[..records]);
         return records;

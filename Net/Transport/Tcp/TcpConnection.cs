@@ -14,7 +14,7 @@ namespace Fastblock.Net.Transport.Tcp;
 /// accepting side:  (GreetingPeer) --hello received and let in--> Up (own hello sent first) --> Closed
 /// </code>
 /// Where RDMA is required, both sides are in AwaitingLane before they are up.</summary>
-internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHandler, IFrameSink, IDoorVisitor
+internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHandler, IFrameSink, IHandshakeOwner
 {
     private enum Stage : byte { Connecting, Proving, Greeting, AwaitingLane, Up, Leaving, Closed }
 
@@ -27,7 +27,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     private Stage _stage;
     private IKeyRing? _keys;       // of this process, when the connection was begun
     private OwnKey? _key;          // to show to the other side; null = a plain connection
-    private DoorVisit? _visit;
+    private PendingHandshake? _visit;
     private Admission? _admission; // keys of this connection; null = a plain one
     private string _detail = "";
     private long _seenReceivedNanos;
@@ -111,7 +111,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         }
         _stage = Stage.Proving;
         stream.Pause(); // the server has nothing to say yet
-        _visit = new DoorVisit(_transport.Reactor, _keys!, _key, connects: true, origin: 0, this);
+        _visit = new PendingHandshake(_transport.Reactor, _keys!, _key, connects: true, origin: 0, this);
         _visit.Enter(default);
     }
 
@@ -181,7 +181,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         }
     }
 
-    void IDoorVisitor.OnDoorStep(DoorVisit visit)
+    void IHandshakeOwner.OnHandshakeStep(PendingHandshake visit)
     {
         if (!_stream.IsOpen) { return; }
         if (visit.ToSend.Length > 0) { _ = _stream.TrySend(visit.ToSend); }
@@ -321,7 +321,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         else { _handler.OnUp(this); }
     }
 
-    /// <summary>Gives the records of the handshake to the door. A server without a key answers with a plain
+    /// <summary>Gives the records of the handshake to the worker. A server without a key answers with a plain
     /// frame.</summary>
     private int TakeRecords(ReadOnlySpan<byte> bytes)
     {

@@ -15,7 +15,7 @@ internal static class AuthCommand
         {
             auth.Subcommands.Add(command);
         }
-        foreach (Command command in AuthModeCommands.Create()) { auth.Subcommands.Add(command); }
+        foreach (Command command in AuthModeSubcommands.Create()) { auth.Subcommands.Add(command); }
         auth.Subcommands.Add(AuthRecoverCommand.Create());
         return auth;
     }

@@ -21,7 +21,7 @@ internal static class ImageCommand
         image.Subcommands.Add(CreateCreate());
         foreach (Command show in ImageShowCommands.Create()) { image.Subcommands.Add(show); }
         foreach (Command owner in ImageOwnerCommands.Create()) { image.Subcommands.Add(owner); }
-        image.Subcommands.Add(ImageKeyCommands.Create());
+        image.Subcommands.Add(ImageKeySubcommands.Create());
         image.Subcommands.Add(CreateResize());
         image.Subcommands.Add(CreateRename());
         image.Subcommands.Add(CreateRemove());
@@ -73,7 +73,7 @@ internal static class ImageCommand
                 throw new OperatorException(ExitCode.Usage, "--image-key is for images made with --encrypt");
             }
             return ClusterSession.Run(parsed, session => parsed.GetValue(encrypt)
-                ? ImageKeyCommands.CreateImageAsync(session, image, bytes) : CreateAsync(session, image, bytes));
+                ? ImageKeySubcommands.CreateImageAsync(session, image, bytes) : CreateAsync(session, image, bytes));
         });
     }
 

@@ -144,14 +144,14 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
     }
 
     /// <summary>Lists the clients. One that is no administrator sees itself.</summary>
-    /// <param name="asker">Null = may see all.</param>
-    public MonVerdict List(AuthListRequest request, ClientInfo? asker, long nowNanos)
+    /// <param name="caller">Null = may see all.</param>
+    public MonVerdict List(AuthListRequest request, ClientInfo? caller, long nowNanos)
     {
         AuthListResult result = new();
         int bytes = 0;
         foreach (ClientInfo client in Map.Clients.All)
         {
-            bool isSeen = asker is null or { IsAdmin: true } || asker.Name == client.Name;
+            bool isSeen = caller is null or { IsAdmin: true } || caller.Name == client.Name;
             if (!isSeen || string.CompareOrdinal(client.Name, request.After) <= 0) { continue; }
             result.More = request.Paged && bytes >= MonLimits.PushBytes;
             if (result.More) { break; }

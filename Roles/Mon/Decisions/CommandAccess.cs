@@ -21,46 +21,46 @@ internal sealed class CommandAccess(MonFacts facts)
     /// <summary>Finds the rights of a peer.</summary>
     /// <param name="client">Null = everything is allowed: the peer is a node, or the cluster asks for no key.</param>
     /// <returns>Null, or the refusal of a peer that may do nothing.</returns>
-    public MonVerdict? Find(Asker asker, out ClientInfo? client)
+    public MonVerdict? Find(Caller caller, out ClientInfo? client)
     {
         client = null;
         AuthMode mode = Map.Cluster!.Auth;
         if (mode is AuthMode.AuthOff) { return null; }
         // Such a node has greeted before its key was in the map, as during 'mon recover'. A refusal would end it.
-        if (!asker.HasKey && mode is AuthMode.AuthRequired && asker.Role is not PeerRole.Client)
+        if (!caller.HasKey && mode is AuthMode.AuthRequired && caller.Role is not PeerRole.Client)
         {
             return Refuse(ControlStatus.StatusAgain, "the keys have changed: connect again");
         }
-        if (!asker.HasKey)
+        if (!caller.HasKey)
         {
             return mode is AuthMode.AuthOptional ? null
                 : Refuse(ControlStatus.StatusPermission, "this cluster requires a key: --key FILE");
         }
-        if (asker.Role is not PeerRole.Client) { return null; }
-        if (Sabotage.Is(SabotageKind.RightsOfArrival) && asker.EarlyRights is not null)
+        if (caller.Role is not PeerRole.Client) { return null; }
+        if (Sabotage.Is(SabotageKind.RightsOfArrival) && caller.EarlyRights is not null)
         {
-            client = asker.EarlyRights;
+            client = caller.EarlyRights;
             return null;
         }
-        return Map.Clients.TryFind(asker.Key, out client) && client.Name == asker.Name ? null
+        return Map.Clients.TryFind(caller.Key, out client) && client.Name == caller.Name ? null
             : Refuse(ControlStatus.StatusPermission,
-                $"this cluster does not know the key {asker.Key} of {asker.Name} any more: 'fastblock auth ls' lists "
+                $"this cluster does not know the key {caller.Key} of {caller.Name} any more: 'fastblock auth ls' lists "
                     + "those that it knows");
     }
 
     /// <summary>Returns the part of the map that a peer may see.</summary>
-    public MapView ViewOf(Asker asker) =>
-        Find(asker, out ClientInfo? client) is not null ? MapView.Nothing : client is null ? MapView.All
+    public MapView ViewOf(Caller caller) =>
+        Find(caller, out ClientInfo? client) is not null ? MapView.Nothing : client is null ? MapView.All
             : MapView.Of(client);
 
     /// <returns>Null if the command may be carried out, otherwise the refusal.</returns>
     /// <param name="client">As in <see cref="Find"/>.</param>
-    public MonVerdict? WhyNot(ControlRequest request, Asker asker, ClientInfo? client)
+    public MonVerdict? WhyNot(ControlRequest request, Caller caller, ClientInfo? client)
     {
-        bool isOfNode = asker is { HasKey: true, Role: not PeerRole.Client }
+        bool isOfNode = caller is { HasKey: true, Role: not PeerRole.Client }
             && Map.Cluster!.Auth is not AuthMode.AuthOff;
-        if (isOfNode) { return WhyNotNode(request, asker); }
-        if (request.MonBackup is not null && !asker.HasKey && !Map.Cluster!.Authority.IsNone)
+        if (isOfNode) { return WhyNotNode(request, caller); }
+        if (request.MonBackup is not null && !caller.HasKey && !Map.Cluster!.Authority.IsNone)
         {
             return Refuse(ControlStatus.StatusPermission,
                 "the backup has the cluster's secrets, and only a connection with a key is encrypted: give --key FILE, "
@@ -96,18 +96,18 @@ internal sealed class CommandAccess(MonFacts facts)
     private static bool IsQuestion(ControlRequest request) => request.ClusterFlags is { Set: 0, Clear: 0 };
 
     /// <summary>A node speaks for itself alone.</summary>
-    private static MonVerdict? WhyNotNode(ControlRequest request, Asker asker)
+    private static MonVerdict? WhyNotNode(ControlRequest request, Caller caller)
     {
         bool isAllowed = CommandRights.Of(request.CommandCase) switch
         {
             CommandRight.None => true,
-            CommandRight.Monitor => asker.Role is PeerRole.Mon,
+            CommandRight.Monitor => caller.Role is PeerRole.Mon,
             CommandRight.Node => (request.OsdBoot?.Id ?? request.OsdHeartbeat?.Id ?? request.OsdStop?.Id) is not { } id
-                || (asker.Role is PeerRole.Osd && id == asker.NodeId),
+                || (caller.Role is PeerRole.Osd && id == caller.NodeId),
             _ => IsQuestion(request),
         };
         return isAllowed ? null
-            : Refuse(ControlStatus.StatusPermission, $"{asker.Name} may not ask this: it has the key of a node");
+            : Refuse(ControlStatus.StatusPermission, $"{caller.Name} may not ask this: it has the key of a node");
     }
 
     private static MonVerdict? Needs(ClientInfo client, AuthRight right, string doing) => client.Has(right) ? null

@@ -9,9 +9,9 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// <param name="Name">As an operator names it: POOL/IMAGE or POOL.</param>
 internal readonly record struct CommandTarget(string Doing, PoolId? Pool, ImageId? Image, string Name)
 {
-    /// <summary>True if the asker has given a number, and may not know the name.</summary>
+    /// <summary>True if the caller has given a number, and may not know the name.</summary>
     public bool IsById { get; init; }
 
-    /// <summary>For a volume of a subsystem: the name that the asker has given to the subsystem.</summary>
+    /// <summary>For a volume of a subsystem: the name that the caller has given to the subsystem.</summary>
     public string? Subsystem { get; init; }
 }

@@ -7,7 +7,7 @@ using static Fastblock.Net.Proto.ControlRequest;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>Finds the images and pools that a command concerns. The asker needs the command's right to each of
+/// <summary>Finds the images and pools that a command concerns. The caller needs the command's right to each of
 /// them.</summary>
 internal sealed class CommandTargets(MonFacts facts)
 {

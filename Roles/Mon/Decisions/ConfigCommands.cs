@@ -27,12 +27,12 @@ internal sealed class ConfigCommands(MonFacts facts)
     private const int MaxNameChars = 5 + (2 * ClusterLimits.MaxNameChars);
 
     /// <summary>Takes a server's report. Changes nothing that is replicated.</summary>
-    /// <param name="keyName">Name of the asker's key. Any key may run a front end, and claim any name for it.</param>
-    public MonVerdict Report(ServerReport report, Asker asker, string keyName, long nowNanos)
+    /// <param name="keyName">Name of the caller's key. Any key may run a front end, and claim any name for it.</param>
+    public MonVerdict Report(ServerReport report, Caller caller, string keyName, long nowNanos)
     {
-        bool isClient = asker.Role is PeerRole.Client;
+        bool isClient = caller.Role is PeerRole.Client;
         bool isOwn = isClient ? IsFrontEnd(report.Name)
-            : report.Name == NodeKeys.NameOf(asker.Role, asker.NodeId) && IsKnownNode(report.Name);
+            : report.Name == NodeKeys.NameOf(caller.Role, caller.NodeId) && IsKnownNode(report.Name);
         if (!isOwn || WhyNoTarget(report.Name) is not null || !IsPrintable(report))
         {
             return Invalid($"a server reports under its own name, in at most {MonLimits.ReportBytes} printable bytes");
@@ -40,7 +40,7 @@ internal sealed class ConfigCommands(MonFacts facts)
         report.Version = ServersSeen.Clean(report.Version);
         report.KeyName = isClient ? keyName : "";
         SettingList answer = StoredSettings.For(facts.Store, report.Name);
-        answer.WantSettings = !facts.Servers.Take(report, isClient ? asker.Instance : null, nowNanos);
+        answer.WantSettings = !facts.Servers.Take(report, isClient ? caller.Instance : null, nowNanos);
         answer.NextMs = facts.Servers.IntervalMillis;
         return Answer(new ControlReply { SettingList = answer });
     }

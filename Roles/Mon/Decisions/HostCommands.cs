@@ -46,13 +46,13 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
     }
 
     /// <summary>Makes a host's client, and ends the token in the same transaction.</summary>
-    /// <param name="asker">A token, the host itself or an administrator; null = the cluster asks for no key.</param>
-    public MonVerdict Join(HostJoinRequest request, ClientInfo? asker, long wallMillis)
+    /// <param name="caller">A token, the host itself or an administrator; null = the cluster asks for no key.</param>
+    public MonVerdict Join(HostJoinRequest request, ClientInfo? caller, long wallMillis)
     {
         if (WhyNot(request, out string wanted) is { } wrong) { return Invalid(wrong); }
         string name = HostClients.NameOf(request.Host);
-        ClientInfo? token = asker is { IsToken: true } ? asker : null;
-        bool isAdmin = asker is null or { IsAdmin: true };
+        ClientInfo? token = caller is { IsToken: true } ? caller : null;
+        bool isAdmin = caller is null or { IsAdmin: true };
         bool isMember = PublicKey.TryRead(request.PublicKey.Span, out PublicKey key)
             && Map.Clients.TryFind(key, out ClientInfo? holder) && holder.Name == name;
         _ = Map.Clients.TryGet(name, out ClientInfo? old);

@@ -20,9 +20,9 @@ internal sealed class NodeKeyCommands(MonFacts facts)
 
     /// <summary>Decides the request of a node for a certificate. The first key of a node is believed. Another one needs
     /// a connection that has proved the key before it: others know the uuids of devices, too.</summary>
-    public MonVerdict Sign(NodeKeyRequest request, Asker asker)
+    public MonVerdict Sign(NodeKeyRequest request, Caller caller)
     {
-        if (asker.Role is not (PeerRole.Osd or PeerRole.Mon))
+        if (caller.Role is not (PeerRole.Osd or PeerRole.Mon))
         {
             return Refuse(ControlStatus.StatusPermission, "only nodes may ask this");
         }
@@ -34,12 +34,12 @@ internal sealed class NodeKeyCommands(MonFacts facts)
         {
             return Invalid("a public key has 32 bytes");
         }
-        string name = NodeKeys.NameOf(asker.Role, asker.NodeId);
-        if (!TryFind(asker, out PublicKey known))
+        string name = NodeKeys.NameOf(caller.Role, caller.NodeId);
+        if (!TryFind(caller, out PublicKey known))
         {
             return Refuse(ControlStatus.StatusNotFound, $"there is no {name} with this device in this cluster");
         }
-        bool isProved = asker.IsProved && asker.Key == known;
+        bool isProved = caller.IsProved && caller.Key == known;
         if (!known.IsNone && known != key && !isProved && !Sabotage.Is(SabotageKind.NodeKeyReplaced))
         {
             return Refuse(ControlStatus.StatusPermission,
@@ -54,7 +54,7 @@ internal sealed class NodeKeyCommands(MonFacts facts)
         {
             return Refuse(ControlStatus.StatusAgain, $"the leading monitor cannot sign: {OpenSslLibrary.WhyMissing}");
         }
-        if (known != key) { Note(changes, asker, key); }
+        if (known != key) { Note(changes, caller, key); }
         return Do(changes, new ControlReply
         {
             NodeKeyResult = new NodeKeyResult
@@ -83,36 +83,36 @@ internal sealed class NodeKeyCommands(MonFacts facts)
         return (ByteString.CopyFrom(certificate.Der), KeyBytes.Of(facts.Map.Cluster!.Authority));
     }
 
-    private bool TryFind(Asker asker, out PublicKey key)
+    private bool TryFind(Caller caller, out PublicKey key)
     {
         key = default;
-        if (asker.Role is PeerRole.Osd)
+        if (caller.Role is PeerRole.Osd)
         {
-            bool isKnown = Map.TryGetOsd(new OsdId(asker.NodeId), out OsdInfo? osd) && osd.Device == asker.Instance;
+            bool isKnown = Map.TryGetOsd(new OsdId(caller.NodeId), out OsdInfo? osd) && osd.Device == caller.Instance;
             key = isKnown ? osd!.Key : default;
             return isKnown;
         }
         foreach (MonInfo mon in Map.Cluster!.Mons)
         {
-            if (mon.Id.Value != asker.NodeId || mon.Store != asker.Instance || mon.Store == Guid.Empty) { continue; }
+            if (mon.Id.Value != caller.NodeId || mon.Store != caller.Instance || mon.Store == Guid.Empty) { continue; }
             key = mon.Key;
             return true;
         }
         return false;
     }
 
-    private void Note(MonChanges changes, Asker asker, PublicKey key)
+    private void Note(MonChanges changes, Caller caller, PublicKey key)
     {
-        if (asker.Role is PeerRole.Osd)
+        if (caller.Role is PeerRole.Osd)
         {
-            _ = Map.TryGetOsd(new OsdId(asker.NodeId), out OsdInfo? osd);
+            _ = Map.TryGetOsd(new OsdId(caller.NodeId), out OsdInfo? osd);
             changes.Put(osd! with { Key = key });
             return;
         }
         List<MonInfo> mons = [];
         foreach (MonInfo mon in Map.Cluster!.Mons)
         {
-            mons.Add(mon.Id.Value == asker.NodeId ? mon with { Key = key } : mon);
+            mons.Add(mon.Id.Value == caller.NodeId ? mon with { Key = key } : mon);
         }
         MonList.Put(changes, Map.Cluster, mons);
     }

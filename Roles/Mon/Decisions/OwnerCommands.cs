@@ -57,7 +57,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
                 $"image {image.Name} is owned by {ImageUsers.OwnerOf(image)}: stop it, or fence it off with "
                 + $"'fastblock image fence {FullName(image)}'; {facts.ImageUsers.IfItIsDead(image, nowNanos)}");
         }
-        if (IsMove(image!, instance) && !facts.ImageMoves.TryMove(image!.Id, nowNanos))
+        if (IsMove(image!, instance) && !facts.TakeoverThrottle.TryMove(image!.Id, nowNanos))
         {
             return Refuse(ControlStatus.StatusAgain,
                 $"image {image.Name} moves to and fro between gateways: the next move waits for a second");

@@ -52,7 +52,7 @@ internal sealed class EventLog(MonStore store)
 
     /// <summary>Adds the events of a transaction to it.</summary>
     /// <param name="request">The command, and its sender; null for the leader's own work.</param>
-    public void Note(MonChanges changes, ControlRequest? request, Asker? asker, MonId leader, long nowNanos,
+    public void Note(MonChanges changes, ControlRequest? request, Caller? caller, MonId leader, long nowNanos,
         long wallMillis)
     {
         List<NewEvent> events;
@@ -76,7 +76,7 @@ internal sealed class EventLog(MonStore store)
                 events.Add(other);
             }
         }
-        string by = asker is { Role: PeerRole.Client } ? asker.Name : "";
+        string by = caller is { Role: PeerRole.Client } ? caller.Name : "";
         foreach (NewEvent one in events)
         {
             EventRecord record = RecordOf(one, by, wallMillis);
@@ -95,9 +95,9 @@ internal sealed class EventLog(MonStore store)
 
     /// <summary>Notes that the store was handed out. That changes nothing, so the event waits for the next
     /// review.</summary>
-    public void NoteBackup(Asker? asker, long wallMillis)
+    public void NoteBackup(Caller? caller, long wallMillis)
     {
-        string by = asker?.Name ?? "";
+        string by = caller?.Name ?? "";
         if (_backups.Count == SubjectBurst || _backups.Exists(one => one.By == by)) { return; }
         NewEvent backup = new(EventRing.Admin, "MON_BACKUP", "the store was saved, with the cluster's secrets");
         _backups.Add(RecordOf(backup, by, wallMillis));

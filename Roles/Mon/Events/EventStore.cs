@@ -36,7 +36,7 @@ internal static class EventStore
 
     /// <summary>Merges the rings from their newest events backwards. A reader that is up to date costs one look at
     /// each.</summary>
-    /// <param name="view">What the asker may see. Only administrators learn the names of keys.</param>
+    /// <param name="view">What the caller may see. Only administrators learn the names of keys.</param>
     public static async ReactorTask<EventsResult> ListAsync(MonFacts facts, EventsRequest request, MapView view)
     {
         EventsResult result = new() { Newest = Math.Max(1, facts.Store.Counter(NextNumber)) - 1 };

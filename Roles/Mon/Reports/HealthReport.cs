@@ -25,7 +25,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
     private ClusterMap Map => facts.Map;
     private WorkSteps Steps => facts.Steps;
 
-    /// <param name="view">What the asker may see. Other images appear without their names.</param>
+    /// <param name="view">What the caller may see. Other images appear without their names.</param>
     public async ReactorTask<HealthResult> MakeAsync(MapView view, long nowNanos)
     {
         HealthResult result = new();
@@ -156,7 +156,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             gone.Add($"{gateway.Name} on {gateway.Host}, at {string.Join(" and ", gateway.AddressTexts())}");
         }
         AddItem(result, HealthCode.GatewayDown, gone, Map.Fabrics.Gateways.Count);
-        foreach (ImageId id in facts.ImageMoves.Contested(nowNanos))
+        foreach (ImageId id in facts.TakeoverThrottle.Contested(nowNanos))
         {
             if (!Map.TryGetImage(id, out ImageInfo? image) || !Map.TryGetPool(image.Pool, out PoolInfo? pool))
             {

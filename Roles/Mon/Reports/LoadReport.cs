@@ -15,7 +15,7 @@ internal sealed class LoadReport(MonFacts facts)
     private ClusterMap Map => facts.Map;
     private WorkSteps Steps => facts.Steps;
 
-    /// <param name="view">What the asker may see. Other images are in no row and in no sum.</param>
+    /// <param name="view">What the caller may see. Other images are in no row and in no sum.</param>
     public async ReactorTask<TopResult> ImagesAsync(TopRequest request, MapView view, long nowNanos)
     {
         TopResult result = new() { Total = new IoLoad() };

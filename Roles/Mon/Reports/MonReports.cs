@@ -27,7 +27,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
     private ClusterMap Map => facts.Map;
     private WorkSteps Steps => facts.Steps;
 
-    /// <param name="view">What the asker may see.</param>
+    /// <param name="view">What the caller may see.</param>
     public async ReactorTask<StatusResult> StatusAsync(MapView view, long nowNanos)
     {
         StatusResult result = new()

@@ -22,7 +22,7 @@ internal static class ServerList
     public static ReactorTask<List<Row>> OfAsync(MonFacts facts, long nowNanos) =>
         ListAsync(facts, onlyOld: false, nowNanos);
 
-    /// <param name="view">What the asker may see. Names and descriptions of clients may name images.</param>
+    /// <param name="view">What the caller may see. Names and descriptions of clients may name images.</param>
     /// <param name="onlyOld">For the health: makes no rows of current processes, and does not sort.</param>
     public static async ReactorTask<VersionsResult> VersionsAsync(MonFacts facts, MapView view, long nowNanos,
         bool onlyOld = false)

@@ -13,7 +13,7 @@ namespace Fastblock.Roles.Mon.Reports;
 /// <summary>Lists the images that front ends report they cannot open, for the health.</summary>
 internal sealed class UnopenedImages(MonFacts facts)
 {
-    /// <param name="view">What the asker may see. Other images appear without their names and causes.</param>
+    /// <param name="view">What the caller may see. Other images appear without their names and causes.</param>
     /// <param name="troublesOf">Selects one list of a report.</param>
     /// <returns>A line for each image and server, and the number of images.</returns>
     public async ReactorTask<(List<string> Lines, int Images)> ListAsync(MapView view, long nowNanos,

@@ -27,7 +27,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public ImageUsers ImageUsers { get; } = new(options.OwnerTtlNanos);
     public ImageLoads ImageLoads { get; } = new(options.OwnerTtlNanos);
     public GatewayTimes Gateways { get; } = new(options.OwnerTtlNanos);
-    public ImageMoves ImageMoves { get; } = new();
+    public TakeoverThrottle TakeoverThrottle { get; } = new();
     public OsdWitness Witness { get; } = new(store);
     public RestoreMarks RestoreMarks => field ??= new RestoreMarks(this);
 
@@ -90,7 +90,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         ImageUsers.Reset(nowNanos);
         ImageLoads.Reset();
         Gateways.Reset(nowNanos);
-        ImageMoves.Reset();
+        TakeoverThrottle.Reset();
         Witness.Reset();
         RestoreMarks.Reset();
         Servers.Reset();

@@ -60,16 +60,16 @@ internal sealed class MonChanges(MonStore store)
     }
 
     /// <summary>Keeps the outcome of a command, and deletes the oldest kept one.</summary>
-    /// <param name="asker">Name of the key that asked; empty = none.</param>
+    /// <param name="caller">Name of the key that asked; empty = none.</param>
     /// <param name="kept">Number of outcomes that are kept.</param>
-    public void RememberOutcome(Guid instance, ulong sequence, string asker, ControlReply reply, ulong kept)
+    public void RememberOutcome(Guid instance, ulong sequence, string caller, ControlReply reply, ulong kept)
     {
         ulong number = Take(StoreKeys.NextRequest, first: 1);
         RequestOutcome outcome = new()
         {
             ClientInstance = UuidBytes.ToBytes(instance),
             ClientSequence = sequence,
-            Asker = asker,
+            Asker = caller,
             Reply = reply.ToByteString(),
         };
         Put(StoreKeys.Request(number), outcome.ToByteArray());

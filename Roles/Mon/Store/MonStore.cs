@@ -15,7 +15,7 @@ namespace Fastblock.Roles.Mon.Store;
 internal sealed class MonStore
 {
     private readonly SortedDictionary<string, StoreValue> _values = new(StringComparer.Ordinal);
-    private readonly Dictionary<(Guid, ulong, string Asker), byte[]> _outcomes = []; // looked up only
+    private readonly Dictionary<(Guid, ulong, string Caller), byte[]> _outcomes = []; // looked up only
     private readonly Queue<Step> _history = new();
     private int _historyKeys;
     private ulong _historyFrom;
@@ -59,10 +59,11 @@ internal sealed class MonStore
 
     /// <summary>Finds the outcome of a command that was done before. Others can know the uuid of a process, and cannot
     /// take the place of its outcomes.</summary>
-    /// <param name="asker">Name of the key that asks; empty = none. It may have had no key when it asked first.</param>
-    public bool TryGetOutcome(Guid instance, ulong sequence, string asker, out byte[] reply)
+    /// <param name="caller">Name of the key that asks; empty = none. It may have had no key when it asked
+    /// first.</param>
+    public bool TryGetOutcome(Guid instance, ulong sequence, string caller, out byte[] reply)
     {
-        bool isFound = _outcomes.TryGetValue((instance, sequence, asker), out byte[]? known)
+        bool isFound = _outcomes.TryGetValue((instance, sequence, caller), out byte[]? known)
             || _outcomes.TryGetValue((instance, sequence, ""), out known);
         reply = known ?? [];
         return isFound;

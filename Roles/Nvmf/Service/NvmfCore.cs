@@ -26,7 +26,7 @@ internal sealed class NvmfCore : IDisposable
         Reactor reactor = own?.Reactor ?? session.Reactor;
         MonImageAuthority authority = own?.Authority
             ?? new MonImageAuthority(reactor, session.Mon, session.Instance) { Processes = OwnerProcesses.Instance };
-        ImageClientOptions options = session.ImageOptions with { ReadsOn = true, IsShared = isShared };
+        ImageClientOptions options = session.ImageOptions with { ReadsAfterTakeover = true, IsShared = isShared };
         Volumes = new VolumeCore(reactor, own?.Transport ?? session.Transport, authority, options);
         // Bounded by the budget and each connection's own limits; a limit here could cut an answer in two.
         Streams = new TcpStreams(reactor, new TcpStreamOptions

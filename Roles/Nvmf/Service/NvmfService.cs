@@ -113,8 +113,8 @@ internal sealed class NvmfService : IRunnable
             }
             NvmfMetrics counters = new(metrics, gateway);
             counters.RegisterCores();
-            RecordFollower records = new(_session.Reactor, _session.Mon, gateway, counters,
-                new SecretFollower(_session.Reactor, _session.Mon, gateway, log), only, offered);
+            RecordWatcher records = new(_session.Reactor, _session.Mon, gateway, counters,
+                new SecretWatcher(_session.Reactor, _session.Mon, gateway, log), only, offered);
             records.Start();
             foreach (PortRecord port in ports) { log.Info($"listening at {port.Text}"); }
             if (only is not null)

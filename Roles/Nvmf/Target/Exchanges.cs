@@ -9,14 +9,14 @@ namespace Fastblock.Roles.Nvmf.Target;
 internal sealed class Exchanges(Reactor reactor)
 {
     private readonly Reactor _reactor = reactor;
-    private readonly RingQueue<(HostTalk Talk, ChapWork Work)> _waiting = new(4);
+    private readonly RingQueue<(AuthTransaction Talk, ChapWork Work)> _waiting = new(4);
     private bool _isBusy;
 
     /// <summary>Number of steps that have not ended.</summary>
     public int Count => _waiting.Count + (_isBusy ? 1 : 0);
 
-    /// <summary>Runs the work in its turn, then calls <see cref="HostTalk.Continue"/>.</summary>
-    public void Add(HostTalk talk, ChapWork work)
+    /// <summary>Runs the work in its turn, then calls <see cref="AuthTransaction.Continue"/>.</summary>
+    public void Add(AuthTransaction talk, ChapWork work)
     {
         _waiting.PushBack((talk, work));
         if (!_isBusy) { Next(); }
@@ -27,13 +27,14 @@ internal sealed class Exchanges(Reactor reactor)
         _isBusy = false;
         while (!_isBusy && _waiting.Count > 0)
         {
-            (HostTalk talk, ChapWork work) = _waiting.PopFront();
+            (AuthTransaction talk, ChapWork work) = _waiting.PopFront();
             _isBusy = !talk.IsGone;
             if (_isBusy) { new Call(this, talk, work).Start(); } else { talk.Continue(work); }
         }
     }
 
-    private sealed class Call(Exchanges exchanges, HostTalk talk, ChapWork work) : BlockingCall(exchanges._reactor)
+    private sealed class Call(Exchanges exchanges, AuthTransaction talk, ChapWork work)
+        : BlockingCall(exchanges._reactor)
     {
         public override void Run()
         {

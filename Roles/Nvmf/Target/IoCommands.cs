@@ -26,7 +26,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         }
         if (request.Command.Opcode == NvmeOpcode.Fabrics)
         {
-            if (queue.Talk is { } talk && HostTalk.Concerns(in request.Command))
+            if (queue.Talk is { } talk && AuthTransaction.Concerns(in request.Command))
             {
                 talk.Begin(request); // once more
                 return;

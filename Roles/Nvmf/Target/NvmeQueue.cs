@@ -51,7 +51,7 @@ internal abstract class NvmeQueue : TimerEntry
     public IQueueCommands? Commands { get; private set; }
 
     /// <summary>Proves who the host is; null = it need not.</summary>
-    public HostTalk? Talk { get; private set; }
+    public AuthTransaction? Talk { get; private set; }
 
     /// <summary>The connection's place in a controller; set together with <see cref="Commands"/>.</summary>
     public QueueSeat Seat { get; private set; }
@@ -142,7 +142,7 @@ internal abstract class NvmeQueue : TimerEntry
         Commands = commands;
         if (seat.NeedsProof)
         {
-            Talk = new HostTalk(this, Gateway, seat.Secrets!, () => Admit(commands));
+            Talk = new AuthTransaction(this, Gateway, seat.Secrets!, () => Admit(commands));
             Commands = new ProofCommands(this, Gateway, Talk);
         }
         _head = 1;
@@ -216,7 +216,7 @@ internal abstract class NvmeQueue : TimerEntry
     }
 
     /// <summary>Ends this object before it has had a command: another one goes on with the connection.</summary>
-    protected void HandOver()
+    protected void Detach()
     {
         Core.Reactor.Disarm(this);
         (IsGone, IsClosed, _hasEnded) = (true, true, true);

@@ -28,7 +28,7 @@ internal sealed partial class TcpQueue : ITlsStreamOwner
         int fd = _stream is TlsByteStream tls ? tls.Detach(out session, out encrypted)
             : ((SocketStream)_stream).Detach();
         _phase = Phase.Ending;
-        HandOver();
+        Detach();
         return new MovedSocket(fd, received.ToArray(), session, encrypted);
     }
 

@@ -123,7 +123,7 @@ internal sealed partial class PgReplica : ILogListener
     /// <summary>Follower: ends a state transfer when all objects are here and durable. Makes the received sessions
     /// durable, and restarts the log after <paramref name="from"/>.</summary>
     /// <returns>None, or the log's error if it has no room now.</returns>
-    public Errno FinishStateTransfer(SnapshotMetadata from)
+    public Errno FinishStateTransfer(RaftSnapshotMetadata from)
     {
         _sessions.TakeOver(Received, from.Index.Value);
         Errno status = StoreAll(listener: null, cleaning: false, out _);

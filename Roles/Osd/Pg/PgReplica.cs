@@ -108,7 +108,7 @@ internal sealed partial class PgReplica : IStateMachine
     }
 
     /// <inheritdoc/>
-    public void ReturnPlace(LogLocation at, int blocks) => _shard.Objects.ReturnPlace(at, blocks);
+    public void ReturnDirect(LogLocation at, int blocks) => _shard.Objects.ReturnDirect(at, blocks);
 
     /// <summary>Reserves room for an entry that is already in a log: here, while the group is being opened, or at the
     /// leader. The entry may be committed, so it is not refused.</summary>
@@ -172,7 +172,7 @@ internal sealed partial class PgReplica : IStateMachine
         {
             // A state transfer delivered the state, but was cut off before the log restarted: the state already covers
             // this entry.
-            Relay(in entry);
+            Replay(in entry);
             return;
         }
         // Reserve has checked the header when the entry was appended. The log's checksums have protected it since.
@@ -213,7 +213,7 @@ internal sealed partial class PgReplica : IStateMachine
 
     /// <summary>Applies only the data of an entry that the stored state already covers: its blocks may not be home
     /// yet.</summary>
-    public void Relay(in AppliedEntry entry)
+    public void Replay(in AppliedEntry entry)
     {
         Reached.Mark("osd: entry laid over the objects again");
         bool sound = PgOpHeader.TryRead(entry.Header, BlocksPerObject, out PgOpHeader op);

@@ -46,15 +46,15 @@ internal sealed partial class PgWrites
             Finish(op, DataStatus.Again);
             return;
         }
-        bool isNobodys = rewrite.Holders.Count == 0 && _pg.Images.IsNobodys(op.Header.ObjectId);
-        (Errno status, uint crc) = isNobodys ? (Errno.None, rewrite.Crc) : (Errno.NotConnected, 0);
+        bool isUnreferenced = rewrite.Holders.Count == 0 && _pg.Images.IsUnreferenced(op.Header.ObjectId);
+        (Errno status, uint crc) = isUnreferenced ? (Errno.None, rewrite.Crc) : (Errno.NotConnected, 0);
         for (int i = 0; status != Errno.None && i < rewrite.Holders.Count; i++)
         {
             (status, crc) = await _shard.Repairs.ReadFromAsync(_pg, rewrite.Holders[i], op.Header.ObjectId,
                 op.Header.FirstBlock, buffer);
         }
         // Only the bytes tell a hole: data may have the checksum of zeros.
-        if (status == Errno.None && crc == rewrite.Crc && !isNobodys && HasData(buffer.Span(0, Units.BlockBytes)))
+        if (status == Errno.None && crc == rewrite.Crc && !isUnreferenced && HasData(buffer.Span(0, Units.BlockBytes)))
         {
             op.Header.Flags = PgOpHeader.FirstBlockInPayload;
             op.Payload = buffer;

@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Setup.Local;
 /// <summary>The servers of a host without systemd, as processes that outlive the command. Each has a pid file with
 /// its start time. One without, as after a command that was killed, is found by its arguments and its files.</summary>
 /// <param name="host">Name of the host, which its gateway goes by.</param>
-internal sealed class DetachedServers(HostPaths files, string host) : HostServers(files)
+internal sealed class DetachedServers(HostLayout files, string host) : HostServers(files)
 {
     /// <summary>Time after which a server that has not stopped is killed, as systemd does.</summary>
     private const long StopMillis = 90_000;
@@ -51,14 +51,14 @@ internal sealed class DetachedServers(HostPaths files, string host) : HostServer
     public override void RequireAlive(Server server) => RequireAlive(server, MarkOf(server));
 
     /// <summary>The servers run as the user of the command.</summary>
-    public override void HandOver(string path, bool mayWrite)
+    public override void SetFileOwner(string path, bool mayWrite)
     {
     }
 
     /// <summary>Starts a process. Its arguments begin with a mark, by which it is found again.</summary>
     public void Spawn(Server server, string[] arguments)
     {
-        HostPaths.MakeFolder(Files.Logs);
+        HostLayout.MakeFolder(Files.Logs);
         Errno error = ChildProcess.TryStart(OwnExecutable.Path, arguments, LogOf(server), out ProcessId id);
         if (error is not Errno.None) { throw OperatorException.FromErrno(error, $"{server.Name} cannot be started"); }
         File.WriteAllText(Files.PidOf(server), $"{id}\n");
@@ -142,7 +142,7 @@ internal sealed class DetachedServers(HostPaths files, string host) : HostServer
         && (own.Device, own.Inode) == (its.Device, its.Inode);
 
     /// <summary>True if a process is a front end of this host, however it was started.</summary>
-    public static bool IsFrontEnd(int pid, HostPaths files) => Array.Exists([Server.Vhost, Server.Nvmf],
+    public static bool IsFrontEnd(int pid, HostLayout files) => Array.Exists([Server.Vhost, Server.Nvmf],
         server => Has(pid, files.IsSystem ? [server.Role] : [server.Role, "--config", files.Config]));
 
     private static bool Has(int pid, string[] mark)

@@ -10,7 +10,7 @@ internal static class HostConfig
     public const ushort PagePort = 9700;
 
     /// <param name="between">Network between OSDs; null = the same.</param>
-    public static string TextOf(HostPaths files, Subnet network, Subnet? between)
+    public static string TextOf(HostLayout files, Subnet network, Subnet? between)
     {
         string Place(string ports) => $"\"{ListenPlace.TextOf(network, ports)}\"";
         string Metrics(string ports) =>

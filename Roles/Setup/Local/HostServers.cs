@@ -6,12 +6,12 @@ namespace Fastblock.Roles.Setup.Local;
 
 /// <summary>Starts and stops the servers of this host. Every method may be repeated. Failures are errors for the
 /// operator.</summary>
-internal abstract class HostServers(HostPaths files)
+internal abstract class HostServers(HostLayout files)
 {
     /// <summary>Variable in a server's environment file.</summary>
     protected const string DeviceVariable = "FASTBLOCK_DEVICE";
 
-    protected HostPaths Files { get; } = files;
+    protected HostLayout Files { get; } = files;
 
     /// <summary>Lists the servers that run, or are about to.</summary>
     public abstract List<Server> Running();
@@ -30,7 +30,7 @@ internal abstract class HostServers(HostPaths files)
 
     /// <summary>Gives a file to the user of the servers.</summary>
     /// <param name="mayWrite">False = only the group changes.</param>
-    public abstract void HandOver(string path, bool mayWrite);
+    public abstract void SetFileOwner(string path, bool mayWrite);
 
     /// <summary>Returns the device of a monitor or an OSD.</summary>
     public string DeviceOf(Server server) =>
@@ -56,7 +56,7 @@ internal abstract class HostServers(HostPaths files)
 
     /// <summary>Lets an OSD believe, at its next start, monitors which its map does not have.</summary>
     public void AllowNewMonitors(Server osd) =>
-        HostPaths.Write(NewMonitorsMark.PathOf(Files.Mons, osd.Id!.Value), "", HostPaths.ForAll);
+        HostLayout.Write(NewMonitorsMark.PathOf(Files.Mons, osd.Id!.Value), "", HostLayout.ForAll);
 
     /// <summary>Names the device of an OSD in its environment file.</summary>
     protected void NoteDevice(Server osd, string device)

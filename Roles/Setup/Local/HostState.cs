@@ -5,7 +5,7 @@ namespace Fastblock.Roles.Setup.Local;
 
 /// <summary>The notes of init, join and leave about this host. A command saves each fact before it acts on it, so
 /// that it can go on after it was killed. Everything else is read from the devices and the cluster.</summary>
-internal sealed class HostState(HostPaths files)
+internal sealed class HostState(HostLayout files)
 {
     private readonly NoteFile _notes = new(files.State);
 
@@ -41,7 +41,7 @@ internal sealed class HostState(HostPaths files)
 
     public void Save()
     {
-        HostPaths.MakeFolder(files.Etc);
+        HostLayout.MakeFolder(files.Etc);
         _notes.Save();
     }
 

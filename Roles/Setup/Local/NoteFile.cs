@@ -35,12 +35,12 @@ internal sealed class NoteFile(string path)
     /// <summary>Returns the words of a value.</summary>
     public string[] WordsOf(string name) => this[name].Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
-    public void Save() => HostPaths.Write(path, string.Join('\n', _lines) + "\n", HostPaths.ForAll);
+    public void Save() => HostLayout.Write(path, string.Join('\n', _lines) + "\n", HostLayout.ForAll);
 
     public void Delete()
     {
         _lines.Clear();
-        HostPaths.Delete(path);
+        HostLayout.Delete(path);
     }
 
     private static bool Names(string line, string name) =>

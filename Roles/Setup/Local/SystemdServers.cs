@@ -11,7 +11,7 @@ using Fastblock.Storage.Label;
 namespace Fastblock.Roles.Setup.Local;
 
 /// <summary>The servers of a host as the units of the package. A start returns when the server is ready.</summary>
-internal sealed class SystemdServers(HostPaths files) : HostServers(files)
+internal sealed class SystemdServers(HostLayout files) : HostServers(files)
 {
     private const string User = "fastblock";
     private const string OptionsVariable = "FASTBLOCK_OPTIONS";
@@ -81,7 +81,7 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
             // The rule takes a disk that other hosts may see only if this file exists.
             new NoteFile(environment).Save();
             if (Trigger()) { return; }
-            HostPaths.Delete(environment);
+            HostLayout.Delete(environment);
         }
         throw new OperatorException(ExitCode.Failed, $"{DeviceOf(osd)} does not lead to {device}, the disk of "
             + $"{osd.Name}. udev skips a disk for which 'fastblock inspect --udev {ShellText.Quote(device)}' shows "
@@ -131,7 +131,7 @@ internal sealed class SystemdServers(HostPaths files) : HostServers(files)
         if (Run("systemctl", "is-failed", server.Unit).Code == 0) { throw Failed(server); }
     }
 
-    public override void HandOver(string path, bool mayWrite) =>
+    public override void SetFileOwner(string path, bool mayWrite) =>
         _ = Require("chown", "--no-dereference", mayWrite ? $"{User}:root" : $":{User}", path);
 
     /// <summary>Asked first, because enabling and disabling make systemd read all units again.</summary>

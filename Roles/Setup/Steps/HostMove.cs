@@ -20,7 +20,7 @@ internal static class HostMove
     public static void Follow(ThisHost host, NetAddress old, string? named, Func<HostNetwork> elsewhere)
     {
         List<(IPAddress Address, int Prefix)> own = ListenPlace.Own();
-        HostPaths files = host.Files;
+        HostLayout files = host.Files;
         if (HostNetwork.Around(old.Address, own) is not null || !File.Exists(files.Config)) { return; }
         _ = ListenPlace.TryParse(ConfigReader.Load(files.Config).Osd.PublicAddress, 0, out ListenPlace? place);
         HostNetwork now = named is null && place?.Network is { } known && ListenPlace.OwnIn(known, own) is { } within
@@ -39,7 +39,7 @@ internal static class HostMove
         if (left is not null)
         {
             string text = SmallFile.ReadText(files.Config, TomlLimits.FileBytesMax);
-            HostPaths.Write(files.Config, text.Replace($"\"{ListenPlace.TextOf(left, "")}",
+            HostLayout.Write(files.Config, text.Replace($"\"{ListenPlace.TextOf(left, "")}",
                 $"\"{ListenPlace.TextOf(now.Network, "")}", StringComparison.Ordinal),
                 File.GetUnixFileMode(files.Config));
         }

@@ -28,7 +28,7 @@ internal sealed class HostRemoval(ThisHost host)
 
     private readonly string _name = host.State.Host;
 
-    private HostPaths Files => host.Files;
+    private HostLayout Files => host.Files;
     private HostState State => host.State;
     private ClusterCalls Cluster => host.Cluster;
 
@@ -93,22 +93,22 @@ internal sealed class HostRemoval(ThisHost host)
         all.ForEach(servers.Stop);
         // that of an init that was killed
         new DetachedServers(Files, _name).Stop(Server.Mon, ["mon", "--config", Files.Config]);
-        if (!keepsStore) { HostPaths.Delete(Files.MonStore); }
+        if (!keepsStore) { HostLayout.Delete(Files.MonStore); }
         else if (File.Exists(Files.MonStore)) { Notes.Add($"{Files.MonStore} is kept: it has the cluster's secrets."); }
         (servers as SystemdServers)?.UnnameGateway(_name);
         if (State.Leaving is Ended && ThisHost.KeyIn(Files.AdminKey)?.Cluster == ThisHost.KeyIn(Files.HostKey)?.Cluster)
         {
-            HostPaths.Delete(Files.AdminKey);
+            HostLayout.Delete(Files.AdminKey);
         }
         else if (File.Exists(Files.AdminKey))
         {
             Notes.Add($"{Files.AdminKey} is kept. If it is the only administrator's key, move it to a "
                 + "host that stays.");
         }
-        foreach (Server osd in servers.Osds()) { HostPaths.Delete(Files.EnvironmentOf(osd)); }
+        foreach (Server osd in servers.Osds()) { HostLayout.Delete(Files.EnvironmentOf(osd)); }
         foreach (string path in (string[])[Files.HostKey, Files.MetricsToken, Files.Config, Files.Mons, Files.Restart])
         {
-            HostPaths.Delete(path);
+            HostLayout.Delete(path);
         }
         State.Delete();
     }
@@ -287,7 +287,7 @@ internal sealed class HostRemoval(ThisHost host)
             {
                 Disk.Clear(device);
             }
-            HostPaths.Delete(Files.EnvironmentOf(osd));
+            HostLayout.Delete(Files.EnvironmentOf(osd));
             ClusterCalls.Tell($"{osd.Name} is removed");
         }
     }
@@ -330,7 +330,7 @@ internal sealed class HostRemoval(ThisHost host)
     private void RenewAdminKey(ClusterMap map)
     {
         if (ThisHost.KeyIn(Files.AdminKey) is not { } key || key.Cluster != map.Cluster!.Uuid) { return; }
-        HostPaths.Write(Files.AdminKey, KeyText.ToPem(key with { Mons = MonsFile.MembersOf(map.Cluster) }),
-            HostPaths.ForOwner);
+        HostLayout.Write(Files.AdminKey, KeyText.ToPem(key with { Mons = MonsFile.MembersOf(map.Cluster) }),
+            HostLayout.ForOwner);
     }
 }

@@ -20,7 +20,7 @@ namespace Fastblock.Roles.Setup.Steps;
 
 /// <summary>The steps that init and join share. Each looks at what is there and does what is missing, so the commands
 /// go on where they were killed, and may be repeated to add disks.</summary>
-internal sealed class HostSetup(ThisHost host, HostWishes wishes)
+internal sealed class HostSetup(ThisHost host, HostOptions wishes)
 {
     /// <summary>Time limit of each wait.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
@@ -29,7 +29,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
 
     private List<Disk> _disks = [];
 
-    private HostPaths Files => host.Files;
+    private HostLayout Files => host.Files;
     private HostState State => host.State;
 
     /// <summary>Checks the host, shows the plan, and has it confirmed. Only then it writes the first note.</summary>
@@ -113,27 +113,27 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
     /// <param name="mons">Monitors to begin with.</param>
     public void Configure(HostSettingsRecord settings, IReadOnlyList<string> mons)
     {
-        HostPaths.MakeFolder(Files.Lib);
-        host.Servers.HandOver(Files.Lib, mayWrite: true);
+        HostLayout.MakeFolder(Files.Lib);
+        host.Servers.SetFileOwner(Files.Lib, mayWrite: true);
         if (!File.Exists(Files.MetricsToken))
         {
-            HostPaths.Write(Files.MetricsToken, settings.MetricsToken + "\n", HostPaths.ForServers);
+            HostLayout.Write(Files.MetricsToken, settings.MetricsToken + "\n", HostLayout.ForServers);
         }
-        host.Servers.HandOver(Files.MetricsToken, mayWrite: false);
+        host.Servers.SetFileOwner(Files.MetricsToken, mayWrite: false);
         if (MonsFile.Read(Files.Mons).Count == 0 || !File.Exists(Files.Config)) { MonsFile.Write(Files.Mons, mons); }
         if (File.Exists(Files.Config)) { return; }
         // A host behind a router has networks of its own.
         Subnet network = Subnet.TryParse(settings.Network, out Subnet? shared)
             && Address.Address.Equals(ListenPlace.OwnIn(shared, ListenPlace.Own())) ? shared : Network();
         _ = Subnet.TryParse(settings.ClusterNetwork, out Subnet? between);
-        HostPaths.Write(Files.Config, HostConfig.TextOf(Files, network, between), HostPaths.ForAll);
+        HostLayout.Write(Files.Config, HostConfig.TextOf(Files, network, between), HostLayout.ForAll);
     }
 
     /// <summary>Starts this host's monitor, if it has a store. The others may need it for a majority.</summary>
     public void StartMonitor()
     {
         if (!File.Exists(Files.MonStore)) { return; }
-        host.Servers.HandOver(Files.MonStore, mayWrite: true);
+        host.Servers.SetFileOwner(Files.MonStore, mayWrite: true);
         host.Servers.Start(Server.Mon);
     }
 
@@ -175,12 +175,12 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
             }
             if (old is not null && old.Cluster != map.Cluster.Uuid) { throw Foreign(); }
             host.Servers.Stop(Server.Mon);
-            HostPaths.Delete(Files.MonStore);
+            HostLayout.Delete(Files.MonStore);
             try
             {
-                host.Run("mon", "add", "--device", HostPaths.DraftOf(Files.MonStore), "--address", State.MonAddress,
+                host.Run("mon", "add", "--device", HostLayout.DraftOf(Files.MonStore), "--address", State.MonAddress,
                     "--key", Files.HostKey);
-                HostPaths.Complete(Files.MonStore);
+                HostLayout.Complete(Files.MonStore);
             }
             catch (OperatorException) when (attempt < MonitorAttempts)
             {
@@ -192,7 +192,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
     /// <summary>Starts the monitor, the OSDs and the front ends, and waits until the cluster has them.</summary>
     public HostReport Finish()
     {
-        host.Servers.HandOver(Files.HostKey, mayWrite: false);
+        host.Servers.SetFileOwner(Files.HostKey, mayWrite: false);
         ClusterMap before = host.Cluster.Map();
         host.ForgetRemovedOsds(before);
         MonInfo? mon = host.MonitorIn(before);
@@ -271,7 +271,7 @@ internal sealed class HostSetup(ThisHost host, HostWishes wishes)
                 continue;
             }
             host.Servers.Stop(former);
-            HostPaths.Delete(Files.EnvironmentOf(former));
+            HostLayout.Delete(Files.EnvironmentOf(former));
             ClusterCalls.Tell($"{former.Name} is forgotten here: {empty.Path} is another disk now");
         }
     }

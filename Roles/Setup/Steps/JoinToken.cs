@@ -21,7 +21,7 @@ internal static class JoinToken
     /// <param name="replaces">As in <see cref="HostTokenRequest"/>.</param>
     /// <param name="noMonitor">Likewise.</param>
     /// <param name="files">Of this host. Its token for the metrics becomes that of the next hosts.</param>
-    public static string Make(ClusterCalls cluster, HostPaths files, string replaces, bool noMonitor = false)
+    public static string Make(ClusterCalls cluster, HostLayout files, string replaces, bool noMonitor = false)
     {
         if (OpenSslLibrary.WhyMissing is { } missing) { throw new OperatorException(ExitCode.Failed, missing); }
         SigningKey pair = SigningKey.Create(KernelSecrets.Instance);
@@ -41,7 +41,7 @@ internal static class JoinToken
     }
 
     /// <returns>Nothing unless this is a host of that cluster, and the user may read its files.</returns>
-    private static string MetricsTokenOf(HostPaths files, Guid cluster)
+    private static string MetricsTokenOf(HostLayout files, Guid cluster)
     {
         try
         {

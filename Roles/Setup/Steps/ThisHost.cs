@@ -59,7 +59,7 @@ internal sealed class ThisHost : IDisposable
     /// <summary>The command, for messages.</summary>
     public string Doing { get; }
 
-    public HostPaths Files { get; }
+    public HostLayout Files { get; }
     public HostState State { get; }
 
     /// <summary>The cluster, reached with the host's key.</summary>
@@ -73,17 +73,17 @@ internal sealed class ThisHost : IDisposable
     public HostServers Servers => State.IsDetached || !Files.IsSystem || !SystemdServers.IsPresent
         ? new DetachedServers(Files, State.Host) : new SystemdServers(Files);
 
-    public static HostPaths FilesOf(ParseResult parsed)
+    public static HostLayout FilesOf(ParseResult parsed)
     {
         string root = parsed.GetValue(RootOption) ?? "/";
         return root.Length > 0 && NoteFile.CanHold(Path.GetFullPath(root)) && !File.Exists(root)
-            ? new HostPaths(Path.TrimEndingDirectorySeparator(Path.GetFullPath(root)))
+            ? new HostLayout(Path.TrimEndingDirectorySeparator(Path.GetFullPath(root)))
             : throw new OperatorException(ExitCode.Usage, "--root: name a folder, without quotes, \\ or $ in its path");
     }
 
     /// <summary>Returns the configuration of a host. Its own file wins over one in the working folder.</summary>
     /// <param name="key">Key file to use unless --key names one; null = the usual places.</param>
-    public static FastblockConfig ConfigOf(ParseResult parsed, HostPaths files, string? key)
+    public static FastblockConfig ConfigOf(ParseResult parsed, HostLayout files, string? key)
     {
         bool isOwn = parsed.GetValue(CommonOptions.Config) is null && File.Exists(files.Config);
         FastblockConfig config = CommonOptions.ConfigOf(parsed, isOwn ? files.Config : CommonOptions.FileOf(parsed));
@@ -125,7 +125,7 @@ internal sealed class ThisHost : IDisposable
             Secret = pair.Secret.ToArray(),
             Certificate = ClientKeys.CertificateOf(pair, name).Der,
         };
-        HostPaths.Write(Files.HostKey, KeyText.ToPem(key), HostPaths.ForServers);
+        HostLayout.Write(Files.HostKey, KeyText.ToPem(key), HostLayout.ForServers);
         return key;
     }
 
@@ -134,8 +134,8 @@ internal sealed class ThisHost : IDisposable
     public void RenewKey(KeyFile key)
     {
         if (KeyIn(Files.HostKey)?.Authority == key.Authority) { return; }
-        HostPaths.Write(Files.HostKey, KeyText.ToPem(key), HostPaths.ForServers);
-        Servers.HandOver(Files.HostKey, mayWrite: false);
+        HostLayout.Write(Files.HostKey, KeyText.ToPem(key), HostLayout.ForServers);
+        Servers.SetFileOwner(Files.HostKey, mayWrite: false);
     }
 
     /// <summary>Forgets the OSDs that the cluster has removed, such as that of a disk that was replaced.</summary>
@@ -155,7 +155,7 @@ internal sealed class ThisHost : IDisposable
             }
             // Without systemd a server goes by its device, which may be that of its successor by now.
             if (servers is SystemdServers || label is null || label.NodeId == osd.Id) { servers.Stop(osd); }
-            HostPaths.Delete(Files.EnvironmentOf(osd));
+            HostLayout.Delete(Files.EnvironmentOf(osd));
             ClusterCalls.Tell($"{osd.Name} is forgotten: the cluster has removed it");
         }
     }

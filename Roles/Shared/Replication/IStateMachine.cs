@@ -28,7 +28,7 @@ internal interface IStateMachine
     }
 
     /// <summary>Takes a place back: the entry was not appended, and nothing was written there.</summary>
-    void ReturnPlace(LogLocation at, int blocks) { }
+    void ReturnDirect(LogLocation at, int blocks) { }
 
     /// <summary>Gives back the room of an appended entry that will never be applied, because a newer leader
     /// cut it off. Newest first.</summary>
@@ -45,7 +45,7 @@ internal interface IStateMachine
     /// <summary>Shows an entry that the role's stored state already covers and that the log still holds, in
     /// order, while the group is opened. For roles whose data refer to payloads in the log. The entry's other
     /// effects are in the stored state.</summary>
-    void Relay(in AppliedEntry entry) { }
+    void Replay(in AppliedEntry entry) { }
 
     /// <summary>Called when this node starts or stops leading. A new leader may propose at once, but answers no read
     /// before <see cref="OnLeaderReady"/>.</summary>

@@ -182,7 +182,7 @@ internal sealed partial class RaftGroup
             in record, payload, payloadOffset, entry.PayloadBytes, _host, out ulong sequence, out LogLocation at);
         if (status != Errno.None)
         {
-            if (isPlaced) { Machine.ReturnPlace(place, entry.PayloadBytes / Units.BlockBytes); }
+            if (isPlaced) { Machine.ReturnDirect(place, entry.PayloadBytes / Units.BlockBytes); }
             if (entry.Kind == EntryKind.Data) { Machine.OnDropped(in view); }
             return status == Errno.NoSpace ? Errno.Again : status; // a full log is cleaned, a full store is not
         }

@@ -71,7 +71,7 @@ internal sealed partial class RaftGroup
                 bool placed = _host.DiskLog.TryGetPayloadAt(Id, index.Value, out at); // the cleaner may have moved it
                 Invariant.Require(placed);
             }
-            Machine.Relay(new AppliedEntry
+            Machine.Replay(new AppliedEntry
             {
                 Index = index,
                 Term = term,

@@ -333,7 +333,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
     /// <summary>Describes the leader's state up to <paramref name="index"/>, for <see cref="InstallBase"/> on the
     /// follower that receives it.</summary>
     /// <param name="index">An index that is applied and not yet released from the log.</param>
-    public bool TryDescribeBase(LogIndex index, [NotNullWhen(true)] out SnapshotMetadata? description)
+    public bool TryDescribeBase(LogIndex index, [NotNullWhen(true)] out RaftSnapshotMetadata? description)
     {
         description = null;
         if (!_node.IsLeader || !_node.Log.TryTerm(index, out Term term)) { return false; }
@@ -344,7 +344,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
         }
         // a restarted leader knows only a later configuration; it will soon have applied as much
         if (since > index) { return false; }
-        description = new SnapshotMetadata
+        description = new RaftSnapshotMetadata
         {
             Index = index,
             Term = term,
@@ -361,7 +361,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
     /// <param name="done">Gets OnCommitted when the new base is durable; may be null.</param>
     /// <returns>None; Again = the log is full, call again; Stale = this node leads, or its own log reaches further;
     /// Invalid = the base names no members, and none are known here.</returns>
-    public Errno InstallBase(SnapshotMetadata start, IProposalWaiter? done = null)
+    public Errno InstallBase(RaftSnapshotMetadata start, IProposalWaiter? done = null)
     {
         if (_node.IsLeader || _isClosed) { return Errno.Stale; }
         (LogIndex index, Term term) = (start.Index, start.Term);

@@ -243,7 +243,7 @@ internal sealed partial class RaftHost
     /// <summary>Restarts the group's log behind a base, with a complete state.</summary>
     /// <param name="start">The base, with its members.</param>
     /// <param name="voteFloor">End of a log by which the replica votes; default = the end of its own log.</param>
-    internal Errno SaveBase(RaftGroup group, SnapshotMetadata start, LogEnd voteFloor, IProposalWaiter? done)
+    internal Errno SaveBase(RaftGroup group, RaftSnapshotMetadata start, LogEnd voteFloor, IProposalWaiter? done)
     {
         ulong incarnation = group.Config.Incarnation;
         Errno status = DiskLog.TryAppendReset(group.Id, incarnation, start.Index.Value, start.Term.Value,

@@ -27,6 +27,6 @@ internal readonly ref struct EntryRecord
     public ReadOnlySpan<uint> Crcs { get; init; }
 
     /// <summary>Place for the payload, given by the log's
-    /// <see cref="IPlacedPayloads"/>; default = in the log.</summary>
+    /// <see cref="IDirectPayloads"/>; default = in the log.</summary>
     public LogLocation PlacedAt { get; init; }
 }

@@ -9,6 +9,6 @@ internal enum LogPayloadKind : byte
     Inline = 1,
 
     /// <summary>In units of its own in the data region, written there before this
-    /// record: see <see cref="IPlacedPayloads"/>.</summary>
+    /// record: see <see cref="IDirectPayloads"/>.</summary>
     Placed = 2,
 }

@@ -16,9 +16,9 @@ internal sealed unsafe class OverlayTable : IDisposable
     private readonly OnodeTable _onodes;
     private readonly ChunkedSlab _slab = new(sizeof(OverlayEntry));
     private readonly UnmanagedMap<BlockKey, uint> _byKey;
-    private readonly uint* _bucketHead; // heads of the log's buckets; those of units are in _placed
+    private readonly uint* _bucketHead; // heads of the log's buckets; those of units are in _direct
     private readonly uint _bucketBlocks;
-    private readonly DirectUnits _placed;
+    private readonly DirectUnits _direct;
     private readonly uint _placedFrom; // the data region's first block on the device
     private readonly uint _unitBlocks;
 
@@ -29,7 +29,7 @@ internal sealed unsafe class OverlayTable : IDisposable
     public OverlayTable(OnodeTable onodes, long bucketBytes, int expected, in BlobGeometry data, DirectUnits placed)
     {
         _onodes = onodes;
-        _placed = placed;
+        _direct = placed;
         _byKey = new UnmanagedMap<BlockKey, uint>(expected / 2 * 3); // at most half full: see BlockKey
         Invariant.Require((data.OffsetBytes + data.SizeBytes) / Units.BlockBytes < uint.MaxValue);
         _placedFrom = (uint)(data.OffsetBytes / Units.BlockBytes);
@@ -158,14 +158,14 @@ internal sealed unsafe class OverlayTable : IDisposable
 
     private void TellPlaced(uint block, int change)
     {
-        if (block >= _placedFrom) { _placed.OnOverlay(UnitOf(block), change); }
+        if (block >= _placedFrom) { _direct.OnOverlay(UnitOf(block), change); }
     }
 
     private uint UnitOf(uint block) => (block - _placedFrom) / _unitBlocks;
 
     /// <summary>Head of the list of the bucket that a block of the device lies in.</summary>
     private uint* HeadOf(uint block) =>
-        block < _placedFrom ? _bucketHead + (block / _bucketBlocks) : _placed.OverlayHeadOf(UnitOf(block));
+        block < _placedFrom ? _bucketHead + (block / _bucketBlocks) : _direct.OverlayHeadOf(UnitOf(block));
 
     /// <summary>First block after the bucket that a block of the device lies in.</summary>
     public uint EndOfBucket(uint block) => block < _placedFrom

@@ -16,7 +16,7 @@ internal sealed class LabHost
     public LabHost(NetLab net, string folder, string name)
     {
         (_enter, Name, Address) = (net.Enter(name), name, net.AddressOf(name));
-        Files = new HostPaths(Path.Combine(folder, name));
+        Files = new HostLayout(Path.Combine(folder, name));
         _ = Directory.CreateDirectory(Path.Combine(Files.Root, "sys/block/vdb/device"));
         File.WriteAllText(Path.Combine(Files.Root, "sys/block/vdb/size"), $"{Units.GiB / Units.SectorBytes}\n");
         _ = Directory.CreateDirectory(Path.GetDirectoryName(Disk)!);
@@ -26,7 +26,7 @@ internal sealed class LabHost
 
     public string Name { get; }
     public string Address { get; }
-    public HostPaths Files { get; }
+    public HostLayout Files { get; }
     public string Disk => Path.Combine(Files.Root, "dev/vdb");
 
     /// <summary>The options with which init and join take the free disk.</summary>

@@ -61,7 +61,7 @@ public sealed class SixHostsTests
         LabHost first = hosts[0], second = hosts[1];
         first.Do("init", "--host", "h1").Refused(1, "nothing was changed"); // no answer is no
         Assert.False(Directory.Exists(first.Files.Etc));
-        _ = first.Kill(HostPaths.DraftOf(first.Files.AdminKey), "", ["init", .. first.Wishes]);
+        _ = first.Kill(HostLayout.DraftOf(first.Files.AdminKey), "", ["init", .. first.Wishes]);
         JsonElement made = first.Do(["init", "--json", .. first.Wishes]).Json();
         first.Cli("status", "--key", "none").Refused(8, "key");
         string token = made.GetProperty("token").GetString()!, page = made.GetProperty("status_page").GetString()!;
@@ -70,7 +70,7 @@ public sealed class SixHostsTests
         Assert.Equal("200", StatusOf(second, $"{page}metrics", password));
 
         second.Do("join", token, "--host", "h1", "--disks", "none", "--yes").Refused(4, "has a host h1 already");
-        _ = second.Kill(HostPaths.DraftOf(second.Files.MonStore), "", ["join", token, .. second.Wishes]);
+        _ = second.Kill(HostLayout.DraftOf(second.Files.MonStore), "", ["join", token, .. second.Wishes]);
         hosts[2].Do(["join", token, .. hosts[2].Wishes]).Refused(8, "it has been used");
         Assert.Empty(Directory.GetFiles(hosts[2].Files.Etc));
         Assert.Equal(JsonValueKind.Number,

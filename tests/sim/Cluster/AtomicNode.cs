@@ -109,7 +109,7 @@ internal sealed class AtomicNode
         {
             Instance = options.Instance,
             MaxRequests = 64,
-            ReadsOn = true,
+            ReadsAfterTakeover = true,
             IsShared = isShared,
             Place = _place,
             Keys = OneImageKey.ForSimulator,

@@ -114,7 +114,7 @@ public sealed class OneShardTests
         world.Do(shard => shard.Host.OnEntryLost(OneShard.Pg, 1));
         world.Sim.RunFor(Units.NanosPerSecond);
         Assert.Equal(PgRole.Lost, pg.MakeStat(always: true)!.Role);
-        world.Do(_ => Assert.Equal(Errno.None, pg.FinishStateTransfer(new SnapshotMetadata
+        world.Do(_ => Assert.Equal(Errno.None, pg.FinishStateTransfer(new RaftSnapshotMetadata
         {
             Index = new LogIndex(pg.Group!.Commit.Value + 5),
             Term = pg.Group.Term,

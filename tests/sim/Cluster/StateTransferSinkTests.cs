@@ -37,7 +37,7 @@ public sealed class StateTransferSinkTests
         world.Do(shard =>
         {
             PgReplica pg = shard.Pgs.Single();
-            SnapshotMetadata state = new()
+            RaftSnapshotMetadata state = new()
             {
                 Index = new LogIndex(pg.Group!.Commit.Value + 5),
                 Term = pg.Group.Term,

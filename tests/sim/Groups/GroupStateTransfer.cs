@@ -21,7 +21,7 @@ internal sealed class GroupStateTransfer : IProposalWaiter, ILogListener
     private readonly GroupMachine _source;
     private readonly int _life;
     private readonly LogIndex _index;
-    private readonly SnapshotMetadata? _base;
+    private readonly RaftSnapshotMetadata? _base;
     private readonly Term _term;
     private readonly ulong _hash;
     private readonly KvBatch _batch = new();
@@ -42,9 +42,9 @@ internal sealed class GroupStateTransfer : IProposalWaiter, ILogListener
         _index = source.Group!.Applied;
         _hash = source.Hash;
         Invariant.Require(source.Group.TryGetTerm(_index, out _term));
-        if (source.Group.TryDescribeBase(_index, out SnapshotMetadata? description))
+        if (source.Group.TryDescribeBase(_index, out RaftSnapshotMetadata? description))
         {
-            _base = SnapshotMetadata.Decode(description.Encode(), _index, _term, default);
+            _base = RaftSnapshotMetadata.Decode(description.Encode(), _index, _term, default);
         }
     }
 

@@ -120,6 +120,7 @@ public sealed class MonBehindTests
             other.OnMapKnown(new Epoch(3), era: 0);
             other.Start();
         });
-        world.Require(() => world.Leader is { Server.IsOld: true }, "the monitor notices a map that it has not made");
+        world.Require(() => world.Leader is { Server.IsStoreOld: true },
+            "the monitor notices a map that it has not made");
     }
 }

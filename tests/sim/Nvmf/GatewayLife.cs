@@ -39,7 +39,7 @@ internal sealed class GatewayLife : IPathTarget
                 {
                     Instance = _options.Instance,
                     MaxRequests = 256,
-                    ReadsOn = true,
+                    ReadsAfterTakeover = true,
                     IsShared = process.Seats.Count > 1,
                 }));
             seat.Do(mon.Start);

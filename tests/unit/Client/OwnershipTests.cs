@@ -15,7 +15,7 @@ public sealed class OwnershipTests
 
     private static ClientBench Reader()
     {
-        ClientBench bench = new(options: new ImageClientOptions { ReadsOn = true });
+        ClientBench bench = new(options: new ImageClientOptions { ReadsAfterTakeover = true });
         Assert.True(bench.Open(ImageOpenMode.ReadOnly).IsOk);
         return bench;
     }
@@ -159,9 +159,10 @@ public sealed class OwnershipTests
     [Fact]
     public void A_client_on_another_core_follows()
     {
-        ClientBench bench = new(options: new ImageClientOptions { ReadsOn = true, IsShared = true });
+        ClientBench bench = new(options: new ImageClientOptions { ReadsAfterTakeover = true, IsShared = true });
         Assert.True(bench.Open(ImageOpenMode.ReadOnly).IsOk);
-        ImageClient second = new(bench.Reactor, bench.Cluster, bench.Cluster, new ImageClientOptions { ReadsOn = true },
+        ImageClient second = new(bench.Reactor, bench.Cluster, bench.Cluster,
+            new ImageClientOptions { ReadsAfterTakeover = true },
             new Prng(3));
         ReactorTask<ImageOpenResult> joined = second.JoinAsync(bench.Client.Share(), Units.NanosPerSecond);
         for (int i = 0; i < 1000 && !joined.IsCompleted; i++) { bench.Step(); }

@@ -231,7 +231,7 @@ public sealed class KeySlotTests : IDisposable
     {
         ImageSpec spec = ImageSpec.Parse(Image);
         Assert.Equal(1u, Add(PathOf("made.key")));
-        Assert.Null(ImageKeyCommands.RestOf(_record, 1, spec, isProved: false));
+        Assert.Null(ImageKeySubcommands.RestOf(_record, 1, spec, isProved: false));
         _record.Slots.Add(new ImageKeySlot
         {
             Number = 2,
@@ -239,11 +239,11 @@ public sealed class KeySlotTests : IDisposable
             Wrapped = Google.Protobuf.ByteString.CopyFromUtf8("null"),
         });
         Assert.Equal(ExitCode.WrongState,
-            Assert.Throws<OperatorException>(() => ImageKeyCommands.RestOf(_record, 1, spec, isProved: false)).Code);
-        Assert.Equal(2u, Assert.Single(ImageKeyCommands.RestOf(_record, 1, spec, isProved: true)!.Slots).Number);
-        Assert.NotNull(ImageKeyCommands.RestOf(_record, 2, spec, isProved: false));
+            Assert.Throws<OperatorException>(() => ImageKeySubcommands.RestOf(_record, 1, spec, isProved: false)).Code);
+        Assert.Equal(2u, Assert.Single(ImageKeySubcommands.RestOf(_record, 1, spec, isProved: true)!.Slots).Number);
+        Assert.NotNull(ImageKeySubcommands.RestOf(_record, 2, spec, isProved: false));
         Assert.Equal(3u, Add(Script("cat")));
-        Assert.NotNull(ImageKeyCommands.RestOf(_record, 1, spec, isProved: false));
+        Assert.NotNull(ImageKeySubcommands.RestOf(_record, 1, spec, isProved: false));
     }
 
     [Fact]

@@ -107,8 +107,9 @@ public sealed class NewImageKeyTests : IDisposable
     {
         Script("program", "cat");
         Put("a", "b", "program", "c");
-        Assert.Contains("if key 2 or key 4 is", ImageKeyCommands.EffectOfRemoval(_record, 1), StringComparison.Ordinal);
-        Assert.Contains("no more", ImageKeyCommands.EffectOfRemoval(_record, 3), StringComparison.Ordinal);
+        Assert.Contains("if key 2 or key 4 is", ImageKeySubcommands.EffectOfRemoval(_record, 1),
+            StringComparison.Ordinal);
+        Assert.Contains("no more", ImageKeySubcommands.EffectOfRemoval(_record, 3), StringComparison.Ordinal);
     }
 
     [Fact]

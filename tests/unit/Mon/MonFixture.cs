@@ -29,7 +29,7 @@ internal sealed class MonFixture
         Facts = new MonFacts(Store, Options);
         Upkeep = new MonUpkeep(Facts);
         Reports = new MonReports(Facts, Upkeep);
-        Commands = new MonCommands(Facts, Upkeep, Reports, new Prng(seed));
+        Commands = new RequestDispatcher(Facts, Upkeep, Reports, new Prng(seed));
         MonChanges changes = new(Store);
         changes.Put(MapKeys.Cluster, new ClusterInfo { Uuid = Cluster, Shards = shards }.ToBytes());
         Apply(changes);
@@ -41,7 +41,7 @@ internal sealed class MonFixture
     public MonFacts Facts { get; }
     public MonUpkeep Upkeep { get; }
     public MonReports Reports { get; }
-    public MonCommands Commands { get; }
+    public RequestDispatcher Commands { get; }
 
     /// <summary>Gets all changes of commands and ticks; null = no events are kept.</summary>
     public EventLog? Events { get; set; }
@@ -55,7 +55,7 @@ internal sealed class MonFixture
     public long WallMillis { get; set; } = 1000;
 
     /// <summary>The peer that asks: one without a key.</summary>
-    public Asker Asker { get; set; } = new(PeerRole.Client, 0, "", default, Guid.Empty, false);
+    public Caller Caller { get; set; } = new(PeerRole.Client, 0, "", default, Guid.Empty, false);
 
     /// <summary>What every complete replica has.</summary>
     public long PgBytes { get; set; } = 4096;
@@ -78,10 +78,10 @@ internal sealed class MonFixture
     /// <summary>Decides and applies a command under the identity that it has.</summary>
     public ControlReply Repeat(ControlRequest request)
     {
-        MonVerdict verdict = Commands.Evaluate(request, Asker, Now, WallMillis);
+        MonVerdict verdict = Commands.Evaluate(request, Caller, Now, WallMillis);
         if (verdict.Changes is { IsEmpty: false })
         {
-            Events?.Note(verdict.Changes, request, Asker, default, Now, WallMillis);
+            Events?.Note(verdict.Changes, request, Caller, default, Now, WallMillis);
             Apply(verdict.Changes);
         }
         return verdict.Reply;

@@ -214,10 +214,10 @@ public sealed class MonGatewayTests
     {
         for (ulong image = 1; image <= 5000; image++)
         {
-            Assert.True(_mon.Facts.ImageMoves.TryMove(new ImageId(image), _mon.Now));
+            Assert.True(_mon.Facts.TakeoverThrottle.TryMove(new ImageId(image), _mon.Now));
             Pass(1);
         }
-        Assert.Empty(_mon.Facts.ImageMoves.Contested(_mon.Now));
-        Assert.InRange(_mon.Facts.ImageMoves.Count, 1, 1024);
+        Assert.Empty(_mon.Facts.TakeoverThrottle.Contested(_mon.Now));
+        Assert.InRange(_mon.Facts.TakeoverThrottle.Count, 1, 1024);
     }
 }

@@ -81,7 +81,7 @@ public sealed class MonStepPaceTests
         WorkSteps steps = new(reactor, ItemsPerStep, restNanos: 0, static () => true);
         MonFacts facts = new(mon.Store, mon.Options) { OsdReports = mon.Facts.OsdReports, Steps = steps };
         MonUpkeep upkeep = new(facts);
-        MonCommands commands = new(facts, upkeep, new MonReports(facts, upkeep), new Prng(2));
+        RequestDispatcher commands = new(facts, upkeep, new MonReports(facts, upkeep), new Prng(2));
         bool done = false;
         RunAsync().Start();
         for (int turn = 0; !done; turn++)
@@ -94,7 +94,7 @@ public sealed class MonStepPaceTests
         async ReactorTask RunAsync()
         {
             if (request is null) { _ = await upkeep.TickAsync(mon.Now); }
-            else { _ = await commands.EvaluateAsync(request, mon.Asker, mon.Now, 1000); }
+            else { _ = await commands.EvaluateAsync(request, mon.Caller, mon.Now, 1000); }
             done = true;
         }
     }

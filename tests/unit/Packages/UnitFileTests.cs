@@ -106,7 +106,7 @@ public sealed partial class UnitFileTests
     public void A_front_end_keeps_the_list_of_monitors_in_a_folder_that_it_may_not_change()
     {
         Assert.All((string[])["vhost", "nvmf"], unit => Assert.EndsWith(
-            $"chown -fh fastblock-front {new HostPaths("/").Mons}", Setting(unit, "ExecStartPre"),
+            $"chown -fh fastblock-front {new HostLayout("/").Mons}", Setting(unit, "ExecStartPre"),
             StringComparison.Ordinal));
         using TempDirectory folder = new();
         string file = folder.File("mons"), place = Path.GetDirectoryName(file)!;

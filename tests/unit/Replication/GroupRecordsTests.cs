@@ -102,7 +102,7 @@ public sealed class GroupRecordsTests
     [Fact]
     public void What_goes_with_a_handed_over_state_survives_the_round_trip_and_bad_bytes_are_refused()
     {
-        SnapshotMetadata start = new()
+        RaftSnapshotMetadata start = new()
         {
             Index = new LogIndex(50),
             Term = new Term(4),
@@ -111,8 +111,8 @@ public sealed class GroupRecordsTests
             MembersSince = new LogIndex(40),
         };
         byte[] bytes = start.Encode();
-        Assert.True(bytes.Length <= SnapshotMetadata.MaxBytes);
-        SnapshotMetadata? read = SnapshotMetadata.Decode(bytes, start.Index, start.Term, default);
+        Assert.True(bytes.Length <= RaftSnapshotMetadata.MaxBytes);
+        RaftSnapshotMetadata? read = RaftSnapshotMetadata.Decode(bytes, start.Index, start.Term, default);
         Assert.NotNull(read);
         Assert.Equal((start.LeaderEnd, start.MembersSince), (read.LeaderEnd, read.MembersSince));
         Assert.True(start.Members.IsSame(read.Members!));
@@ -120,12 +120,12 @@ public sealed class GroupRecordsTests
         {
             if (cut != 32)
             {
-                Assert.Null(SnapshotMetadata.Decode(bytes.AsSpan(0, cut), start.Index, start.Term, default));
+                Assert.Null(RaftSnapshotMetadata.Decode(bytes.AsSpan(0, cut), start.Index, start.Term, default));
             }
         }
-        Assert.Null(SnapshotMetadata.Decode(bytes, new LogIndex(39), start.Term,
+        Assert.Null(RaftSnapshotMetadata.Decode(bytes, new LogIndex(39), start.Term,
             default)); // the members of another state
         Assert.Equal(new LogEnd(default, new LogIndex(70)),
-            SnapshotMetadata.Decode([], start.Index, start.Term, new LogIndex(70))!.LeaderEnd);
+            RaftSnapshotMetadata.Decode([], start.Index, start.Term, new LogIndex(70))!.LeaderEnd);
     }
 }

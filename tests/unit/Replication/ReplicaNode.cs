@@ -181,7 +181,7 @@ internal sealed class ReplicaNode : IHelloGate, IConnectionAcceptor
         RaftGroup group = Group!;
         SortedDictionary<ulong, ulong> state = new(Machine.Applied);
         LogIndex index = group.Applied;
-        if (!group.TryDescribeBase(index, out SnapshotMetadata? from) || !to.IsUp) { return; }
+        if (!group.TryDescribeBase(index, out RaftSnapshotMetadata? from) || !to.IsUp) { return; }
         RaftHost? host = Host;
         SimSeat seat = Seat;
         to.Seat.Do(() =>

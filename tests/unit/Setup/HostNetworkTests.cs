@@ -70,14 +70,14 @@ public sealed class HostNetworkTests
     [InlineData("fd00::/64", "[fd00::/64]:7400-7499")]
     public void The_configuration_takes_its_monitors_from_their_file(string network, string place)
     {
-        HostPaths files = new(Directory.CreateTempSubdirectory("fbhost").FullName);
+        HostLayout files = new(Directory.CreateTempSubdirectory("fbhost").FullName);
         try
         {
-            HostPaths.MakeFolder(files.Etc);
-            HostPaths.MakeFolder(files.Lib);
+            HostLayout.MakeFolder(files.Etc);
+            HostLayout.MakeFolder(files.Lib);
             Assert.True(Subnet.TryParse(network, out Subnet? subnet));
             string text = HostConfig.TextOf(files, subnet, subnet);
-            HostPaths.Write(files.Config, text, HostPaths.ForAll);
+            HostLayout.Write(files.Config, text, HostLayout.ForAll);
             FastblockConfig Read(string more = "") =>
                 CommonOptions.ConfigOf(Program.CreateRoot().Parse($"status --config {files.Config} {more}"));
             Assert.Equal(place, Read().Osd.PublicAddress);

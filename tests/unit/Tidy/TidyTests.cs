@@ -42,7 +42,7 @@ public sealed class TidyTests
         ("Native/Linux/ChildProcess.cs", "starts processes"),
         ("Native/Reactor/BlockingCall.cs", "makes system calls that block"),
         ("Native/Reactor/ReactorThread.cs", "is the thread of a reactor"),
-        ("Net/Transport/Secure/Door.cs", "is the thread for handshakes"),
+        ("Net/Transport/Secure/HandshakeWorker.cs", "is the thread for handshakes"),
         ("Net/Transport/Tcp/TcpListener.cs", "waits for a port, while a server starts"),
         ("Roles/Shared/Client/Sessions/ClusterSession.cs", "one command in production"),
         ("Roles/Shared/Client/Sessions/ClientReactor.cs", "one command in production"),

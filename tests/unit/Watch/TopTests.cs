@@ -118,14 +118,14 @@ public sealed class TopTests
         _ = _mon.Do(new() { AuthMode = new() { Mode = AuthMode.AuthOptional, Name = "admin", PublicKey = admin } });
         AuthGrantName grant = new() { Level = AuthLevel.Read, Pool = "vol", Image = "db" };
         _ = _mon.Do(new() { AuthAdd = new() { Name = "vm", PublicKey = key, Grants = { grant } } });
-        _mon.Asker = new Asker(PeerRole.Client, 0, "vm", new PublicKey(key.Span), Guid.Empty, true);
+        _mon.Caller = new Caller(PeerRole.Client, 0, "vm", new PublicKey(key.Span), Guid.Empty, true);
 
         Assert.Equal(("vol/db", 1u, 10f), (Names(Top()), Top().Count, Top().Total.Reads));
         Renew(_web, 0, new IoLoad { Reads = 500 }); // refused
         ControlRequest[] refused =
             [new() { TopOsds = new() }, new() { Overview = new() }, new() { MonMetrics = new() }];
         Assert.All(refused, request => Assert.Equal(ControlStatus.StatusPermission, _mon.Do(request).Status));
-        _mon.Asker = new Asker(PeerRole.Client, 0, "admin", new PublicKey(admin.Span), Guid.Empty, true);
+        _mon.Caller = new Caller(PeerRole.Client, 0, "admin", new PublicKey(admin.Span), Guid.Empty, true);
         Assert.Equal(30, Top().Total.Reads);
     }
 

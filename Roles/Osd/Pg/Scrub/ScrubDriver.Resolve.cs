@@ -36,7 +36,7 @@ internal sealed partial class ScrubDriver
                 $"{NameOf(key)}: the replicas differ{(most.Count > 0 ? "" : ", and no majority has the same")}: "
                     + $"{TextOf(found)}");
         }
-        bool isClear = most.Count > 0 || pg.Images.IsNobodys(key.Object);
+        bool isClear = most.Count > 0 || pg.Images.IsUnreferenced(key.Object);
         int blocks = isClear ? await AlignAsync(pg, key.Object, found, most) : 0;
         if (blocks == 0)
         {
@@ -85,13 +85,13 @@ internal sealed partial class ScrubDriver
             Reached.Mark("osd: repair of a difference waits for an upgrade");
             return 0;
         }
-        bool isNobodys = pg.Images.IsNobodys(obj);
-        if (isNobodys)
+        bool isUnreferenced = pg.Images.IsUnreferenced(obj);
+        if (isUnreferenced)
         {
             Reached.Mark("osd: object of no image emptied");
             most = [new Found(default, 0, EmptyDigest(pg))];
         }
-        uint[]? right = isNobodys ? NoData(pg) : await ChecksumsAsync(pg, obj, most[0].Osd);
+        uint[]? right = isUnreferenced ? NoData(pg) : await ChecksumsAsync(pg, obj, most[0].Osd);
         if (right is null || ScrubLine.DigestOf(right) != most[0].Digest) { return 0; } // changed since
         bool[] differs = new bool[right.Length];
         foreach (Found one in found)
@@ -108,9 +108,9 @@ internal sealed partial class ScrubDriver
             if (any < 0) { return 0; }
             differs[any] = true;
         }
-        List<OsdId> holders = isNobodys ? [] : most.ConvertAll(one => one.Osd);
+        List<OsdId> holders = isUnreferenced ? [] : most.ConvertAll(one => one.Osd);
         if (holders.Remove(_shard.Identity.Id)) { holders.Insert(0, _shard.Identity.Id); }
-        else if (!isNobodys) { Reached.Mark("osd: wrong copy is the leader's"); }
+        else if (!isUnreferenced) { Reached.Mark("osd: wrong copy is the leader's"); }
         int blocks = 0;
         for (int block = 0; block < right.Length; block++)
         {

@@ -9,19 +9,19 @@ namespace Fastblock.Roles.Osd.Pg.StateTransfer;
 /// they lack, for the monitors.</summary>
 internal sealed partial class PgFollowers
 {
-    private readonly SortedDictionary<uint, FollowerLack> _lacking = [];
+    private readonly SortedDictionary<uint, TransferBacklog> _lacking = [];
 
     /// <summary>Called after each object that a state transfer has passed.</summary>
     public void OnPassed(NodeId peer, in ObjectVersion listed)
     {
-        if (_lacking.TryGetValue(peer.Value, out FollowerLack? lack)) { lack.OnPassed(in listed); }
+        if (_lacking.TryGetValue(peer.Value, out TransferBacklog? lack)) { lack.OnPassed(in listed); }
     }
 
-    private FollowerLack LackOf(NodeId peer, LogIndex peerLast)
+    private TransferBacklog LackOf(NodeId peer, LogIndex peerLast)
     {
-        if (!_lacking.TryGetValue(peer.Value, out FollowerLack? lack))
+        if (!_lacking.TryGetValue(peer.Value, out TransferBacklog? lack))
         {
-            _lacking[peer.Value] = lack = new FollowerLack(_shard, _pg, peer, peerLast);
+            _lacking[peer.Value] = lack = new TransferBacklog(_shard, _pg, peer, peerLast);
             lack.Begin();
         }
         return lack;
@@ -35,7 +35,7 @@ internal sealed partial class PgFollowers
         if (_lacking.Count == 0) { return 0; }
         List<uint>? ended = null;
         long sum = 0;
-        foreach ((uint peer, FollowerLack lack) in _lacking)
+        foreach ((uint peer, TransferBacklog lack) in _lacking)
         {
             if (_pg.Group!.TryGetProgress(new NodeId(peer), out _, out bool needsState) && needsState)
             {
@@ -49,7 +49,7 @@ internal sealed partial class PgFollowers
 
     public void AddLacking(PgStat stat)
     {
-        foreach ((uint peer, FollowerLack lack) in _lacking)
+        foreach ((uint peer, TransferBacklog lack) in _lacking)
         {
             stat.Lacking.Add(new MemberLack { Osd = peer, Bytes = lack.Bytes });
         }

@@ -37,7 +37,7 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         // The leader need not be ready for a state transfer. What it has applied is committed, and it may never become
         // ready without this peer.
         if (_pg.Group is not { IsLeader: true }) { return; }
-        FollowerLack lack = LackOf(peer, peerLast);
+        TransferBacklog lack = LackOf(peer, peerLast);
         if (_stateTransfer is not null)
         {
             if (_stateTransfer.Peer != peer) { PutOff(peer); }

@@ -23,7 +23,7 @@ internal sealed class ShardRecovery : IRunnable
     private readonly TransferSlots _placesOut;
     private readonly TransferSlots _placesIn;
     private readonly List<Waiter> _waiting = [];
-    private readonly Queue<FollowerLack> _toCount = new();
+    private readonly Queue<TransferBacklog> _toCount = new();
 
     /// <summary>Followers that were too busy for their last state transfer, and when each is asked again.</summary>
     private readonly SortedDictionary<uint, long> _busyUntil = [];
@@ -135,7 +135,7 @@ internal sealed class ShardRecovery : IRunnable
     }
 
     /// <summary>Queues a count of what a follower lacks, behind those that were asked for before.</summary>
-    public void Count(FollowerLack lack)
+    public void Count(TransferBacklog lack)
     {
         _toCount.Enqueue(lack);
         if (!_isCounting) { CountAsync().Start(); }
@@ -144,7 +144,7 @@ internal sealed class ShardRecovery : IRunnable
     private async ReactorTask CountAsync()
     {
         _isCounting = true;
-        while (_toCount.TryDequeue(out FollowerLack? next)) { await next.CountAsync(); }
+        while (_toCount.TryDequeue(out TransferBacklog? next)) { await next.CountAsync(); }
         _isCounting = false;
     }
 

@@ -65,7 +65,7 @@ internal ref struct StateTransferMessage
     public uint Tag;
 
     /// <summary>Sessions, list lines, (Data) a CRC-32C for each block and then the
-    /// blocks' numbers, or (Begin) a <see cref="SnapshotMetadata"/>.</summary>
+    /// blocks' numbers, or (Begin) a <see cref="RaftSnapshotMetadata"/>.</summary>
     public ReadOnlySpan<byte> Items;
 
     public readonly bool HasChanges => (Flags & Changes) != 0;
@@ -140,7 +140,7 @@ internal ref struct StateTransferMessage
 
     private readonly bool IsSound(int payloadBytes) => Op switch
     {
-        StateTransferOp.Begin => payloadBytes == 0 && Items.Length <= SnapshotMetadata.MaxBytes,
+        StateTransferOp.Begin => payloadBytes == 0 && Items.Length <= RaftSnapshotMetadata.MaxBytes,
         StateTransferOp.End => payloadBytes == 0 && Items.Length == 0,
         StateTransferOp.Sessions => payloadBytes == 0,
         StateTransferOp.Objects => payloadBytes == 0 && Count <= MaxListItems && Items.Length == Count * ListItemBytes,

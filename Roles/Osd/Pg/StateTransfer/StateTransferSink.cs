@@ -24,7 +24,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
     private ulong _index;
     private ulong _term;
     private ulong _purgeEpoch;
-    private SnapshotMetadata? _base;
+    private RaftSnapshotMetadata? _base;
     private ObjectId? _listedUpTo;
     private StateTransferObjects? _objects;
     private bool _isBusy;
@@ -127,7 +127,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             Answer(StateTransferOp.Begin, message.Pg, Errno.Stale);
             return;
         }
-        _base = SnapshotMetadata.Decode(message.Items, new LogIndex(message.Index), new Term(message.Term),
+        _base = RaftSnapshotMetadata.Decode(message.Items, new LogIndex(message.Index), new Term(message.Term),
             new LogIndex(message.Version));
         if (_base is null)
         {

@@ -92,7 +92,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
             _lastIndex = _pg.Group.LastIndex.Value;
             _purgeEpoch = _pg.Sessions.PurgeEpoch.Value;
             _term = _pg.Group.TryGetTerm(new LogIndex(_index), out Term term) ? term.Value : 0;
-            bool isKnown = _pg.Group.TryDescribeBase(new LogIndex(_index), out SnapshotMetadata? description);
+            bool isKnown = _pg.Group.TryDescribeBase(new LogIndex(_index), out RaftSnapshotMetadata? description);
             status = isKnown && _term != 0 && _pg.Group.PinLog(new LogIndex(_index)) ? Errno.None : Errno.Busy;
             if (status == Errno.None)
             {

@@ -3,7 +3,8 @@ using Fastblock.Native.Base;
 namespace Fastblock.Roles.Shared.Client.Images;
 
 /// <summary>Listener for the fault after which this client can never use the open image again. With
-/// <see cref="ImageClientOptions.ReadsOn"/>, the loss of the ownership is reported, too, each time.</summary>
+/// <see cref="ImageClientOptions.ReadsAfterTakeover"/>, the loss of the ownership is reported, too, each
+/// time.</summary>
 internal interface IImageFaultListener
 {
     /// <param name="status">Stale = another client owns it now; NotFound = the image was removed. Every

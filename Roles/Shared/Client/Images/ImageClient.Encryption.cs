@@ -100,8 +100,8 @@ internal sealed partial class ImageClient
             comparison.Progress.Holes = read.IsHole ? ulong.MaxValue : read.Progress.Holes;
             read.Reset();
             if (status != Errno.None) { comparison.Fail(status); }
-            comparison.Progress.CutBytes = 0;
-            client.SplitIntoParts(comparison);
+            comparison.Progress.IssuedBytes = 0;
+            client.IssueParts(comparison);
         }
     }
 }

@@ -39,7 +39,7 @@ internal sealed partial class ImageClient
 
     /// <summary>True if the I/O has no effect and no result where nothing is stored, and
     /// this client owns the image.</summary>
-    private bool MayLeaveOut(ImageIo io) =>
+    private bool MaySkipHoles(ImageIo io) =>
         Generation != 0 && io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap && !io.IsZeroFill;
 
     /// <summary>Limits a block map to one range: up to the next object that may hold data, or as much as a bitmap
@@ -55,14 +55,14 @@ internal sealed partial class ImageClient
 
     /// <summary>Skips what is not stored. Each I/O still makes one request: the answer proves that this client owned
     /// the image after the I/O had begun.</summary>
-    private void LeaveOut(ImageIo io, ref ImageIoProgress progress)
+    private void SkipHoles(ImageIo io, ref ImageIoProgress progress)
     {
         if (!MayTrustLists)
         {
             _askedForNothing++;
             return;
         }
-        long at = io.OffsetBytes + progress.CutBytes, end = io.OffsetBytes + io.LengthBytes;
+        long at = io.OffsetBytes + progress.IssuedBytes, end = io.OffsetBytes + io.LengthBytes;
         long to = Math.Min(end, NextStoredBytes(at, end));
         if (to == end && progress.PartsMade == 0)
         {
@@ -70,7 +70,7 @@ internal sealed partial class ImageClient
             progress.OnlyAsks = true;
         }
         if (to > at) { Reached.Mark("client: objects without data left out"); }
-        progress.CutBytes += to - at;
+        progress.IssuedBytes += to - at;
     }
 
     /// <summary>Returns the start of the first object at or after <paramref name="at"/> that may hold data.</summary>
@@ -113,8 +113,8 @@ internal sealed partial class ImageClient
     private void EndSeek(ImageIo io, bool isListed)
     {
         LimitMap(io, isListed);
-        if (io.IsMapHole) { io.Progress.CutBytes = io.LengthBytes; } // no other part is needed
-        SplitIntoParts(io);
+        if (io.IsMapHole) { io.Progress.IssuedBytes = io.LengthBytes; } // no other part is needed
+        IssueParts(io);
     }
 
     /// <summary>Counts requests in a row that found nothing, for a read-only client.</summary>
@@ -190,7 +190,7 @@ internal sealed partial class ImageClient
         while (MayFillMore && Requests.HasFree && _stalledZeroFills.TryPopFront(out ImageIo? waiting))
         {
             waiting.Progress.IsStalled = false;
-            SplitIntoParts(waiting);
+            IssueParts(waiting);
         }
     }
 }

@@ -79,7 +79,7 @@ internal sealed partial class ImageClient
                 zeros.Release();
                 return new ImageOpenResult(grant.Status, grant.Text);
             }
-            Generation = Claim = grant.Generation;
+            Generation = GrantedGeneration = grant.Generation;
             note = grant.Text;
             _ttlNanos = grant.TtlNanos;
             ArmRenewal();
@@ -205,7 +205,7 @@ internal sealed partial class ImageClient
 
     private void OnSessionRequestDone(PgRequests pg, DataOp op, Errno status)
     {
-        if (_fault != Errno.None || Claim == 0) { return; }
+        if (_fault != Errno.None || GrantedGeneration == 0) { return; }
         if (op == DataOp.OpenSession && status == Errno.None) { pg.IsOpen = pg.HasSession = true; }
         if (status != Errno.None)
         {
@@ -252,7 +252,7 @@ internal sealed partial class ImageClient
         if (_isRenewing || _fault != Errno.None) { return; }
         _isRenewing = true;
         IoLoad load = _meter!.Take(Reactor.NowNanos);
-        if (Claim == 0)
+        if (GrantedGeneration == 0)
         {
             OwnershipGrant known = await _authority.AnnounceReaderAsync(ImageId, _description, isOpen: true, load,
                 Reactor.NowNanos + _ttlNanos);
@@ -261,13 +261,16 @@ internal sealed partial class ImageClient
             if (_fault == Errno.None && !_isClosing) { ArmRenewal(); }
             return;
         }
-        ulong claim = Claim;
+        ulong claim = GrantedGeneration;
         if (!_signTimer.IsArmed) { Reactor.Arm(_signTimer, Reactor.NowNanos + (_ttlNanos / 10)); }
         Errno status = await _authority.RenewAsync(ImageId, claim, load, Reactor.NowNanos + _ttlNanos);
         _isRenewing = false;
         if (status == Errno.None) { Reactor.Disarm(_signTimer); }
         if (_fault != Errno.None || _isClosing) { return; }
-        if (status == Errno.Stale && claim == Claim) { OnStale($"another client owns the image now{OrNoRight()}"); }
+        if (status == Errno.Stale && claim == GrantedGeneration)
+        {
+            OnStale($"another client owns the image now{OrNoRight()}");
+        }
         if (_fault == Errno.None) { ArmRenewal(); }
     }
 
@@ -276,7 +279,7 @@ internal sealed partial class ImageClient
     private void SendSignOfLife()
     {
         const int MostUnderWay = 4;
-        if (Claim == 0 || _fault != Errno.None || _isClosing) { return; }
+        if (GrantedGeneration == 0 || _fault != Errno.None || _isClosing) { return; }
         Reactor.Arm(_signTimer, Reactor.NowNanos + Math.Max(_ttlNanos / 5, Units.NanosPerMilli));
         if (Generation == 0 || _pool is null || _signsUnderWay == MostUnderWay || !Requests.TryTake(out ObjectOp? op))
         {

@@ -9,8 +9,8 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 
-/// <summary>Changes between reading and owning, for clients with <see cref="ImageClientOptions.ReadsOn"/>. Connections
-/// to OSDs and reads in flight stay.
+/// <summary>Changes between reading and owning, for clients with <see cref="ImageClientOptions.ReadsAfterTakeover"/>.
+/// Connections to OSDs and reads in flight stay.
 /// <code>
 /// reader --OwnAsync: the monitors grant it, every PG opens the session--> owner
 ///   ^                                                                      |
@@ -29,7 +29,7 @@ internal sealed partial class ImageClient
 
     /// <summary>Owner generation that the monitors have granted, or 0. Session requests carry it; all others carry
     /// <see cref="Generation"/>, which follows once every PG has the session.</summary>
-    internal ulong Claim { get; private set; }
+    internal ulong GrantedGeneration { get; private set; }
 
     /// <summary>Size up to which a write is atomic, in bytes: all of it is applied or nothing, whatever fails, and a
     /// read sees all of it or nothing. Neither may cross a multiple of this size.</summary>
@@ -55,7 +55,7 @@ internal sealed partial class ImageClient
     /// <returns>After a failure, the client is a reader. Busy = another client owns the image.</returns>
     public async ReactorTask<ImageOpenResult> OwnAsync(ImageOpenMode mode, Guid onlyFrom, long timeoutNanos)
     {
-        Invariant.Require(_isOpened && !_hasJoined && Options.ReadsOn);
+        Invariant.Require(_isOpened && !_hasJoined && Options.ReadsAfterTakeover);
         Invariant.Require(mode is ImageOpenMode.Write or ImageOpenMode.TakeOver);
         if (_fault != Errno.None || _isClosing)
         {
@@ -63,7 +63,7 @@ internal sealed partial class ImageClient
         }
         if (_isChangingRole) { return new ImageOpenResult(Errno.Again, "the image is changing hands already"); }
         _isChangingRole = true;
-        if (Claim != 0) { BecomeReader(Errno.Stale); }
+        if (GrantedGeneration != 0) { BecomeReader(Errno.Stale); }
         ImageOpenResult result = await ClaimAsync(mode, onlyFrom, Reactor.NowNanos + timeoutNanos);
         _isChangingRole = false;
         return result;
@@ -73,19 +73,19 @@ internal sealed partial class ImageClient
     /// limited time to end.</summary>
     public async ReactorTask StepDownAsync()
     {
-        Invariant.Require(_isOpened && !_hasJoined && Options.ReadsOn);
-        if (Claim == 0 || _isChangingRole || _isClosing) { return; }
+        Invariant.Require(_isOpened && !_hasJoined && Options.ReadsAfterTakeover);
+        if (GrantedGeneration == 0 || _isChangingRole || _isClosing) { return; }
         _isChangingRole = true;
         IsReadOnly = true;
         long deadline = Reactor.NowNanos + Options.CloseTimeoutNanos;
         while (_openChanges > 0 && Reactor.NowNanos < deadline) { await Reactor.Delay(LookNanos); }
         Generation = 0;
         EndChanges(Errno.Stale);
-        if (Claim != 0)
+        if (GrantedGeneration != 0)
         {
             _ = await AskAllAsync(DataOp.CloseSession, Reactor.NowNanos + Options.CloseTimeoutNanos);
         }
-        ulong claim = Claim; // 0 if another client has taken the image meanwhile
+        ulong claim = GrantedGeneration; // 0 if another client has taken the image meanwhile
         if (claim != 0)
         {
             BecomeReader(Errno.Stale);
@@ -97,12 +97,12 @@ internal sealed partial class ImageClient
     /// <summary>Takes over the role of the client that this one has joined, after that has changed.</summary>
     public void Follow(SharedImage open)
     {
-        Invariant.Require(_isOpened && _hasJoined && Options.ReadsOn && open.Id == ImageId);
+        Invariant.Require(_isOpened && _hasJoined && Options.ReadsAfterTakeover && open.Id == ImageId);
         if (_fault != Errno.None || _isClosing || open.Generation == Generation) { return; }
-        if (Claim != 0) { BecomeReader(Errno.Stale); }
+        if (GrantedGeneration != 0) { BecomeReader(Errno.Stale); }
         if (open.Generation == 0) { return; }
         for (int i = 0; i < _pgs.Length; i++) { _pgs[i].Window = open.Windows[i]; }
-        Claim = open.Generation;
+        GrantedGeneration = open.Generation;
         BecomeOwner(open.Stored);
         ((IRouteListener)this).OnRoutesChanged(imagesOnly: true); // this core may know of a newer owner
     }
@@ -110,12 +110,12 @@ internal sealed partial class ImageClient
     /// <summary>Called when another client owns the image.</summary>
     internal void OnStale(string text)
     {
-        if (!Options.ReadsOn || !_isOpened)
+        if (!Options.ReadsAfterTakeover || !_isOpened)
         {
             Fence(Errno.Stale, text);
             return;
         }
-        if (Claim == 0) { return; }
+        if (GrantedGeneration == 0) { return; }
         Reached.Mark("client: goes on as a reader");
         BecomeReader(Errno.Stale);
         _refusalText = text;
@@ -128,7 +128,7 @@ internal sealed partial class ImageClient
         OwnershipGrant grant = await _authority.AcquireAsync(ImageId, _description, mode == ImageOpenMode.TakeOver,
             onlyFrom, deadline);
         if (grant.Status != Errno.None) { return new ImageOpenResult(grant.Status, grant.Text); }
-        (Claim, _ttlNanos, _refusalText) = (grant.Generation, grant.TtlNanos, "");
+        (GrantedGeneration, _ttlNanos, _refusalText) = (grant.Generation, grant.TtlNanos, "");
         Errno outcome = _isClosing ? Errno.ShutDown : _fault;
         if (outcome == Errno.None)
         {
@@ -147,7 +147,7 @@ internal sealed partial class ImageClient
             return new ImageOpenResult(Errno.None, grant.Text);
         }
         string text = _fault != Errno.None ? _faultText : _refusalText.Length > 0 ? _refusalText : WaitingText();
-        ulong claim = Claim;
+        ulong claim = GrantedGeneration;
         BecomeReader(Errno.Stale);
         if (claim != 0)
         {
@@ -182,12 +182,12 @@ internal sealed partial class ImageClient
     private void BecomeOwner(StoredObjects stored)
     {
         (_stored, _hasListFailed, _askedForNothing) = (stored, true, 0);
-        (Generation, IsReadOnly) = (Claim, false);
+        (Generation, IsReadOnly) = (GrantedGeneration, false);
     }
 
     private void BecomeReader(Errno status)
     {
-        (Generation, Claim, IsReadOnly) = (0, 0, true);
+        (Generation, GrantedGeneration, IsReadOnly) = (0, 0, true);
         EndChanges(status);
         if (!_hasJoined && !_isClosing && _fault == Errno.None) { Reactor.Arm(_renewTimer, Reactor.NowNanos); }
     }
@@ -208,7 +208,7 @@ internal sealed partial class ImageClient
     {
         io.Progress.IsStalled = false;
         io.Fail(status);
-        SplitIntoParts(io);
+        IssueParts(io);
     }
 
     // One image on several cores: the client that opened the image holds the ownership and the sessions. Clients that
@@ -245,7 +245,8 @@ internal sealed partial class ImageClient
         PooledBuffer? zeros = Reactor.Buffers.TryRent(Units.BlockBytes);
         if (zeros is null) { return new ImageOpenResult(Errno.NoBuffers, "no buffer is free"); }
         _scratch = new RequestScratch(zeros);
-        (ImageId, Generation, Claim, IsReadOnly) = (open.Id, open.Generation, open.Generation, open.Generation == 0);
+        (ImageId, Generation, GrantedGeneration, IsReadOnly) =
+            (open.Id, open.Generation, open.Generation, open.Generation == 0);
         _stored = open.Stored;
         _meter = open.Meter;
         _meter.Join(_counts);

@@ -110,9 +110,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         if (io.Op == ImageOp.BlockMap)
         {
             if (TrySeek(io)) { return; }
-            LimitMap(io, isListed: MayLeaveOut(io) && MayTrustLists);
+            LimitMap(io, isListed: MaySkipHoles(io) && MayTrustLists);
         }
-        SplitIntoParts(io);
+        IssueParts(io);
     }
 
     /// <summary>Same as <see cref="ClientLocation.DistanceTo"/>.</summary>
@@ -183,7 +183,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         // A stalled I/O is cut by ServeStalled. It may have ended there and belong to its owner again.
         bool waits = io.Progress.IsStalled;
         ServeStalled();
-        if (!waits) { SplitIntoParts(io); }
+        if (!waits) { IssueParts(io); }
     }
 
     /// <summary>Gives free requests to the I/Os that have waited longest.</summary>
@@ -192,7 +192,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         while (Requests.HasFree && _stalled.TryPopFront(out ImageIo? waiting))
         {
             waiting.Progress.IsStalled = false;
-            SplitIntoParts(waiting);
+            IssueParts(waiting);
         }
         ResumeZeroFills();
     }
@@ -204,7 +204,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         string text = $"{who} may not {(isRead ? "read" : "write to")} {Name}: "
             + _authority.Advice(RightTo(isRead));
         // a client that may still read goes on with that
-        if (!isRead && Options.ReadsOn && _isOpened) { OnStale(text); } else { Fence(Errno.NotPermitted, text); }
+        if (!isRead && Options.ReadsAfterTakeover && _isOpened) { OnStale(text); }
+        else { Fence(Errno.NotPermitted, text); }
     }
 
     /// <summary>Returns the option of 'auth rights' that allows I/O to this image.</summary>
@@ -231,7 +232,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         {
             io.Progress.IsStalled = false;
             io.Fail(status);
-            SplitIntoParts(io);
+            IssueParts(io);
         }
         foreach (PgRequests pg in _pgs) { pg.FailAll(status); }
     }
@@ -244,7 +245,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
             Fence(Errno.NotFound, "the image was removed" + _authority.Unseen(RightTo(IsReadOnly)));
             return;
         }
-        if (Claim != 0 && image.OwnerGeneration > Claim)
+        if (GrantedGeneration != 0 && image.OwnerGeneration > GrantedGeneration)
         {
             OnStale($"another client owns the image now: {image.OwnerDescription}{(image.Owned ? "" : OrNoRight())}");
             if (_fault != Errno.None) { return; }
@@ -317,12 +318,12 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
 
     /// <summary>Splits off parts of the I/O, as far as its share and the request table allow. Ends the I/O when all its
     /// parts have ended.</summary>
-    private void SplitIntoParts(ImageIo io)
+    private void IssueParts(ImageIo io)
     {
         ref ImageIoProgress progress = ref io.Progress;
-        if (progress.IsCutting) { return; } // a part ended while it was being submitted: the loop below continues
-        progress.IsCutting = true;
-        while (io.Status == Errno.None && progress.CutBytes < io.LengthBytes
+        if (progress.IsIssuing) { return; } // a part ended while it was being submitted: the loop below continues
+        progress.IsIssuing = true;
+        while (io.Status == Errno.None && progress.IssuedBytes < io.LengthBytes
             && progress.PartsInFlight < Options.MaxRequestsPerIo)
         {
             if (_fault != Errno.None)
@@ -330,10 +331,10 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
                 io.Fail(_fault);
                 break;
             }
-            if (MayLeaveOut(io))
+            if (MaySkipHoles(io))
             {
-                LeaveOut(io, ref progress);
-                if (progress.CutBytes == io.LengthBytes) { break; }
+                SkipHoles(io, ref progress);
+                if (progress.IssuedBytes == io.LengthBytes) { break; }
             }
             if (io.IsZeroFill && !MayFillMore)
             {
@@ -352,14 +353,14 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
             pg.Submit(op);
         }
         ListIfDue();
-        progress.IsCutting = false;
-        bool isCut = progress.CutBytes == io.LengthBytes || io.Status != Errno.None;
-        if (isCut && progress.PartsInFlight == 0 && !progress.IsStalled) { End(io); }
+        progress.IsIssuing = false;
+        bool isIssued = progress.IssuedBytes == io.LengthBytes || io.Status != Errno.None;
+        if (isIssued && progress.PartsInFlight == 0 && !progress.IsStalled) { End(io); }
     }
 
     private PgRequests FillNextPart(ObjectOp op, ImageIo io, ref ImageIoProgress progress)
     {
-        long at = io.OffsetBytes + progress.CutBytes;
+        long at = io.OffsetBytes + progress.IssuedBytes;
         int objectBytes = _pool!.ObjectBytes;
         uint index = (uint)(at / objectBytes);
         int within = (int)(at % objectBytes);
@@ -390,11 +391,11 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         op.Flags = DataFlags.None;
         op.ObjectIndex = index;
         op.OffsetBytes = (uint)within;
-        op.LengthBytes = (int)Math.Min(end - within, io.LengthBytes - progress.CutBytes);
-        op.IoOffsetBytes = progress.CutBytes;
+        op.LengthBytes = (int)Math.Min(end - within, io.LengthBytes - progress.IssuedBytes);
+        op.IoOffsetBytes = progress.IssuedBytes;
         op.PieceIndex = progress.PartsMade;
         op.Pg = _pgs[Placement.PgNumber(new ObjectId(ImageId, index), _pool.PgCount)];
-        progress.CutBytes += op.LengthBytes;
+        progress.IssuedBytes += op.LengthBytes;
         progress.PartsMade++;
         progress.PartsInFlight++;
         return op.Pg;

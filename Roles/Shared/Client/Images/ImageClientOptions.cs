@@ -15,7 +15,7 @@ internal sealed record ImageClientOptions
 
     /// <summary>True if the client goes on as a reader when another client takes the image, and may become its owner
     /// again: see <see cref="ImageClient.OwnAsync"/>.</summary>
-    public bool ReadsOn { get; init; }
+    public bool ReadsAfterTakeover { get; init; }
 
     /// <summary>Location of this client: reads go to the nearest replica. Null = reads go to the leader.</summary>
     public ClientLocation? Place { get; init; }

@@ -4,7 +4,7 @@ namespace Fastblock.Roles.Shared.Client.Images;
 internal struct ImageIoProgress
 {
     /// <summary>Bytes from the start that have been cut into parts.</summary>
-    public long CutBytes;
+    public long IssuedBytes;
 
     /// <summary>Parts made so far, which is also the number of the next read piece.</summary>
     public int PartsMade;
@@ -23,5 +23,5 @@ internal struct ImageIoProgress
     public ulong Holes;
 
     /// <summary>True while parts of the I/O are being made.</summary>
-    public bool IsCutting;
+    public bool IsIssuing;
 }

@@ -79,7 +79,7 @@ internal sealed class OldMonitorScenario(SimWorld world) : ClusterScenario(world
     {
         ulong revision = Mons[0].Server?.Store.Revision ?? 0;
         return revision > 0
-            && Mons.All(mon => mon.Server is { IsOld: false } server && server.Store.Revision == revision);
+            && Mons.All(mon => mon.Server is { IsStoreOld: false } server && server.Store.Revision == revision);
     }
 
     private void MakeImage(AdminNode admin, string name)
@@ -149,7 +149,7 @@ internal sealed class OldMonitorScenario(SimWorld world) : ClusterScenario(world
         }
         // Until an OSD has reported, the store does not know that it is behind.
         Await("the old store is noticed", () => mon.Server is { IsLeader: true } server && server.Store.Revision > 0
-            && server.IsOld, 30 * Units.NanosPerSecond, State);
+            && server.IsStoreOld, 30 * Units.NanosPerSecond, State);
         ControlReply reply = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
         Require(reply.MonRecoverResult is not null, "mon recover without a result");
         World.RunFor(Units.NanosPerSecond);

@@ -336,7 +336,7 @@ public sealed class EventLogTests
         ByteString.CopyFrom([.. Enumerable.Repeat(number, PublicKey.SizeBytes)]);
 
     private void As(string name, byte key) =>
-        _mon.Asker = new Asker(PeerRole.Client, 0, name, new PublicKey(Key(key).Span), Guid.Empty, true);
+        _mon.Caller = new Caller(PeerRole.Client, 0, name, new PublicKey(Key(key).Span), Guid.Empty, true);
 
     private void Do(ControlRequest request)
     {

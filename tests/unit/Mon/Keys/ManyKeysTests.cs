@@ -53,7 +53,7 @@ public sealed class ManyKeysTests
     {
         AddClients();
         ControlRequest remove = new() { ImageRemove = new() { Pool = "vol", Name = "image7" } };
-        MonChanges changes = _mon.Commands.Evaluate(remove, _mon.Asker, _mon.Now, _mon.WallMillis).Changes!;
+        MonChanges changes = _mon.Commands.Evaluate(remove, _mon.Caller, _mon.Now, _mon.WallMillis).Changes!;
         Assert.InRange(changes.ToTransaction().CalculateSize(), 1, MonLimits.TransactionBytes / 2);
         _mon.Apply(changes);
         List<AuthClient> all = [];

@@ -59,15 +59,15 @@ public sealed class MonAuthTests
         new() { Level = AuthLevel.Write, Pool = pool, Image = image };
 
     private void As(string name, byte key) =>
-        _mon.Asker = new Asker(PeerRole.Client, 0, name, new PublicKey(Key(key).Span), Guid.Empty, true);
+        _mon.Caller = new Caller(PeerRole.Client, 0, name, new PublicKey(Key(key).Span), Guid.Empty, true);
 
     private ControlReply AskForKey(uint osd, byte key, byte proved = 0)
     {
-        Asker before = _mon.Asker;
-        _mon.Asker = new Asker(PeerRole.Osd, osd, proved > 0 ? $"osd.{osd}" : "",
+        Caller before = _mon.Caller;
+        _mon.Caller = new Caller(PeerRole.Osd, osd, proved > 0 ? $"osd.{osd}" : "",
             proved > 0 ? new PublicKey(Key(proved).Span) : default, MonFixture.Device(osd), proved > 0);
         ControlReply reply = _mon.Do(new() { NodeKey = new NodeKeyRequest { PublicKey = Key(key) } });
-        _mon.Asker = before;
+        _mon.Caller = before;
         return reply;
     }
 
@@ -231,7 +231,7 @@ public sealed class MonAuthTests
     public void A_monitors_device_can_name_a_new_administrator()
     {
         _ = Mode(AuthMode.AuthRequired, "bob", 1, force: true);
-        _mon.Asker = new Asker(PeerRole.Mon, 0, "mon.0", new PublicKey(Key(30).Span), Guid.Empty, true);
+        _mon.Caller = new Caller(PeerRole.Mon, 0, "mon.0", new PublicKey(Key(30).Span), Guid.Empty, true);
         ControlRequest recover = new() { AuthRecover = new AuthAddRequest { Name = "eve", PublicKey = Key(2) } };
         Assert.Equal(ControlStatus.StatusOk, _mon.Do(recover.Clone()).Status);
         As("eve", 2);
@@ -282,7 +282,7 @@ public sealed class MonAuthTests
             As("vm1", 1);
             Assert.Equal(ControlStatus.StatusOk, _mon.Acquire(1, _mon.Client).Status);
             Assert.Equal("vm1", _mon.Map.Images.First().OwnerClient);
-            _mon.Asker = new MonFixture().Asker;
+            _mon.Caller = new MonFixture().Caller;
             AuthResult? done = way switch
             {
                 "removed" => _mon.Do(new() { AuthRemove = new AuthRemoveRequest { Name = "vm1" } }).AuthResult,
@@ -369,7 +369,7 @@ public sealed class MonAuthTests
             As("vm1", both);
             Assert.Equal(ControlStatus.StatusOk, _mon.Acquire(1, _mon.Client).Status);
         }
-        _mon.Asker = new MonFixture().Asker;
+        _mon.Caller = new MonFixture().Caller;
         Assert.Contains("has not come with its new key", Rotate(0).Text, StringComparison.Ordinal);
         _mon.Facts.PeersSeen.Saw(new Hello
         {

@@ -49,7 +49,7 @@ public sealed class MonHostTests
     {
         PublicKey own = new(Key(key).Span);
         string name = _mon.Map.Clients.TryFind(own, out ClientInfo? client) ? client.Name : "gone";
-        _mon.Asker = new Asker(PeerRole.Client, 0, name, own, Guid.Empty, true);
+        _mon.Caller = new Caller(PeerRole.Client, 0, name, own, Guid.Empty, true);
         return _mon.Do(request);
     }
 
@@ -276,7 +276,7 @@ public sealed class MonHostTests
     [Fact]
     public void An_osd_that_came_before_its_key_was_known_is_not_refused_for_good()
     {
-        _mon.Asker = new Asker(PeerRole.Osd, 0, "", default, MonFixture.Device(0), false);
+        _mon.Caller = new Caller(PeerRole.Osd, 0, "", default, MonFixture.Device(0), false);
         Assert.Equal(StatusAgain, _mon.Do(new() { OsdBoot = MonFixture.BootOf(0) }).Status);
     }
 

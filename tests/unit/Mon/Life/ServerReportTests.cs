@@ -183,9 +183,9 @@ public sealed class ServerReportTests
         string source = "default", PeerRole? role = null, string? key = null)
     {
         bool isOsd = RunTimeSettings.RoleOf(name) == "osd";
-        Asker asker = new(role ?? (isOsd ? PeerRole.Osd : PeerRole.Client), isOsd ? (uint)(name[^1] - '0') : 0, "",
+        Caller caller = new(role ?? (isOsd ? PeerRole.Osd : PeerRole.Client), isOsd ? (uint)(name[^1] - '0') : 0, "",
             default, Guid.NewGuid(), false);
-        if (key is not null) { asker = new(PeerRole.Client, 0, key, new(KeyOf(key).Span), _mon.Client, true); }
+        if (key is not null) { caller = new(PeerRole.Client, 0, key, new(KeyOf(key).Span), _mon.Client, true); }
         ServerReport report = new()
         {
             Name = name,
@@ -195,6 +195,6 @@ public sealed class ServerReportTests
             Taken = RunTimeSettings.StampOf(taken?.Settings ?? []),
             Settings = { new Setting { Name = "osd.poll", Value = "\"sleep\"", Source = source } },
         };
-        return _mon.Commands.Evaluate(new ControlRequest { ServerReport = report }, asker, _mon.Now, 0).Reply;
+        return _mon.Commands.Evaluate(new ControlRequest { ServerReport = report }, caller, _mon.Now, 0).Reply;
     }
 }

@@ -165,7 +165,7 @@ public sealed class BlobTests
     public void A_page_and_a_unit_cannot_be_marked_over_each_other()
     {
         BlobGeometry geometry = new(0, 8 * 16384, 16384);
-        using Blobstore blobs = new(geometry);
+        using SpaceAllocator blobs = new(geometry);
         Assert.True(blobs.TryMarkAu(1));
         Assert.False(blobs.TryMarkPage(5));
         Assert.True(blobs.TryMarkPage(8));
@@ -178,7 +178,7 @@ public sealed class BlobTests
     [Fact]
     public void Dropped_space_waits_for_its_record_and_for_older_reads_only()
     {
-        using Blobstore blobs = new(new BlobGeometry(0, 8 * 16384, 16384));
+        using SpaceAllocator blobs = new(new BlobGeometry(0, 8 * 16384, 16384));
         uint au = blobs.TryAllocateAu();
         ReadPin old = new(), young = new();
         blobs.DropAu(au);

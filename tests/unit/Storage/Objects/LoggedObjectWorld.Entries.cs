@@ -61,7 +61,7 @@ internal sealed partial class LoggedObjectWorld
         payload.Release();
         Placed += isPlaced && isAppended ? 1 : 0;
         if (isAppended) { return true; }
-        if (isPlaced) { Store.ReturnPlace(place, blocks); }
+        if (isPlaced) { Store.ReturnDirect(place, blocks); }
         Store.Release(group, obj);
         return false;
     }

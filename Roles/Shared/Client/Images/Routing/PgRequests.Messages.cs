@@ -50,7 +50,7 @@ internal sealed partial class PgRequests
             ObjectIndex = op.ObjectIndex,
             OffsetBytes = op.OffsetBytes,
             LengthBytes = (uint)op.LengthBytes,
-            OwnerGeneration = op.IsSessionOp ? _client.Claim : _client.Generation,
+            OwnerGeneration = op.IsSessionOp ? _client.GrantedGeneration : _client.Generation,
             Sequence = op.Sequence,
             LowestUnfinished = op.Sequence == 0 ? 0 : Window.LowestUnfinished,
             ImageSizeBytes = (ulong)_client.SizeBytes,
@@ -191,7 +191,7 @@ internal sealed partial class PgRequests
                 Finish(op, Errno.Stale);
                 break;
             case DataStatus.StaleOwner:
-            case DataStatus.UnknownSession when _client.Claim != 0:
+            case DataStatus.UnknownSession when _client.GrantedGeneration != 0:
                 _client.OnStale(reply.Status == DataStatus.StaleOwner
                     ? $"another client owns the image now (generation {reply.OwnerGeneration}, ours was "
                         + $"{_client.Generation})"

@@ -4,12 +4,12 @@ using Fastblock.Native.Reactor;
 
 namespace Fastblock.Net.Transport.Secure;
 
-/// <summary>One connection in its handshake. Its reactor sends and receives. The <see cref="Door"/> computes one step
-/// at a time and posts the outcome back.</summary>
+/// <summary>One connection in its handshake. Its reactor sends and receives. The <see cref="HandshakeWorker"/> computes
+/// one step at a time and posts the outcome back.</summary>
 /// <param name="connects">True on the side that connects.</param>
-/// <param name="origin">Stands for the peer's address: the door serves origins in turn.</param>
-internal sealed class DoorVisit(Reactor reactor, IKeyRing keys, OwnKey own, bool connects, int origin,
-    IDoorVisitor owner) : IRunnable
+/// <param name="origin">Stands for the peer's address: the worker serves origins in turn.</param>
+internal sealed class PendingHandshake(Reactor reactor, IKeyRing keys, OwnKey own, bool connects, int origin,
+    IHandshakeOwner owner) : IRunnable
 {
     /// <summary>Maximum number of steps. A handshake needs two or three, and a few more if it comes in
     /// pieces.</summary>
@@ -27,19 +27,19 @@ internal sealed class DoorVisit(Reactor reactor, IKeyRing keys, OwnKey own, bool
 
     public int Origin => origin;
 
-    /// <summary>Records to send; valid in <see cref="IDoorVisitor.OnDoorStep"/>, also with a failure.</summary>
+    /// <summary>Records to send; valid in <see cref="IHandshakeOwner.OnHandshakeStep"/>, also with a failure.</summary>
     public byte[] ToSend { get; private set; } = [];
 
     /// <summary>Reason why the connection has to end; null = there is none.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>Gives the next whole records to the door; none to begin on the connecting side. OnDoorStep follows.
-    /// Until then nothing more may come.</summary>
+    /// <summary>Gives the next whole records to the worker; none to begin on the connecting side. OnHandshakeStep
+    /// follows. Until then nothing more may come.</summary>
     public void Enter(ReadOnlySpan<byte> records)
     {
         _received = records.ToArray();
         Volatile.Write(ref _place, Inside);
-        Door.Shared.Enter(this);
+        HandshakeWorker.Shared.Enter(this);
     }
 
     /// <summary>Takes the outcome of the whole handshake; null = it goes on.</summary>
@@ -50,19 +50,19 @@ internal sealed class DoorVisit(Reactor reactor, IKeyRing keys, OwnKey own, bool
         return admission;
     }
 
-    /// <summary>Ends the visit; idempotent. OnDoorStep does not come any more.</summary>
+    /// <summary>Ends the visit; idempotent. OnHandshakeStep does not come any more.</summary>
     public void Leave()
     {
-        // If the door is at work, it gives back what it holds.
+        // If the worker is at work, it gives back what it holds.
         if (Interlocked.Exchange(ref _place, Left) is Outside) { Free(); }
     }
 
     void IRunnable.Run()
     {
-        if (Volatile.Read(ref _place) is Outside) { owner.OnDoorStep(this); }
+        if (Volatile.Read(ref _place) is Outside) { owner.OnHandshakeStep(this); }
     }
 
-    /// <summary>Computes one step, on the door's thread.</summary>
+    /// <summary>Computes one step, on the worker's thread.</summary>
     internal void Work(TlsContexts contexts)
     {
         if (Volatile.Read(ref _place) is Inside)

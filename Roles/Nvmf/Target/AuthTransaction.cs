@@ -10,7 +10,7 @@ namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>Authentication Send and Receive of one connection, by which its host proves that it has its secret. It may
 /// do so again at any time, as Linux does when its secret is changed. Belongs to the connection's core.</summary>
-internal sealed class HostTalk : TimerEntry
+internal sealed class AuthTransaction : TimerEntry
 {
     /// <summary>Time for the whole proof. After it the connection ends.</summary>
     private const long LimitNanos = 30 * Units.NanosPerSecond;
@@ -28,13 +28,13 @@ internal sealed class HostTalk : TimerEntry
     private readonly Gateway _gateway;
     private readonly HostSecrets _secrets;
     private readonly Action _onProved;
-    private HostProof? _proof;
+    private ChapExchange? _proof;
     private NvmeRequest? _working; // its message waits for another thread
     private bool _hasProved;
     private bool _isRefused;
 
     /// <param name="onProved">Called when the host has proved for the first time that it has the secret.</param>
-    public HostTalk(NvmeQueue queue, Gateway gateway, HostSecrets secrets, Action onProved)
+    public AuthTransaction(NvmeQueue queue, Gateway gateway, HostSecrets secrets, Action onProved)
     {
         (_queue, _gateway, _secrets, _onProved) = (queue, gateway, secrets, onProved);
         queue.Core.Reactor.Arm(this, queue.Core.Reactor.NowNanos + LimitNanos);
@@ -63,8 +63,8 @@ internal sealed class HostTalk : TimerEntry
         if (_proof is null)
         {
             NvmfController controller = _queue.Seat.Controller;
-            _proof = new HostProof(controller.Host.Subsystem, controller.Host.Host, controller.NewSecrets ?? _secrets,
-                _queue.Core.NextChallenge(), KernelSecrets.Instance);
+            _proof = new ChapExchange(controller.Host.Subsystem, controller.Host.Host,
+                controller.NewSecrets ?? _secrets, _queue.Core.NextChallenge(), KernelSecrets.Instance);
             if (!IsArmed) { _queue.Core.Reactor.Arm(this, _queue.Core.Reactor.NowNanos + LimitNanos); }
         }
         if (isSend) { Take(request); } else { Answer(request, (int)bytes); }

@@ -18,7 +18,7 @@ namespace Fastblock.Storage.Blobs;
 
 /// <summary>Space of a shard's data region: which units and pages are in use, and when one that was given up may be
 /// used again. Memory only; the truth is in the object records. One reactor's thread.</summary>
-internal sealed class Blobstore : IDisposable
+internal sealed class SpaceAllocator : IDisposable
 {
     /// <summary>A unit or a page that is becoming free.</summary>
     private struct Leaving
@@ -36,7 +36,7 @@ internal sealed class Blobstore : IDisposable
     private readonly DeviceTrimmer? _trimmer;
 
     /// <param name="trimmer">Discards free units on the device; null = no discards.</param>
-    public Blobstore(BlobGeometry geometry, DeviceTrimmer? trimmer = null)
+    public SpaceAllocator(BlobGeometry geometry, DeviceTrimmer? trimmer = null)
     {
         Geometry = geometry;
         _bitmap = new AuBitmap(geometry.AuCount);

@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Setup.Steps;
 /// <summary>The options that init and join share.</summary>
 /// <param name="Disks">As in <see cref="DiskChoice"/>.</param>
 /// <param name="Host">Null = not given, as for <paramref name="Network"/>.</param>
-internal sealed record HostWishes(string Disks, string? Network, string? Host, string Rack, List<Server> FrontEnds,
+internal sealed record HostOptions(string Disks, string? Network, string? Host, string Rack, List<Server> FrontEnds,
     bool IsDetached)
 {
     private static readonly Option<string[]> DisksOption = new("--disks")
@@ -60,7 +60,7 @@ internal sealed record HostWishes(string Disks, string? Network, string? Host, s
         }
     }
 
-    public static HostWishes Of(ParseResult parsed)
+    public static HostOptions Of(ParseResult parsed)
     {
         string[] disks = parsed.GetValue(DisksOption) ?? [];
         if (disks.Length == 0 && parsed.GetValue(ThisHost.YesOption))
@@ -78,7 +78,7 @@ internal sealed record HostWishes(string Disks, string? Network, string? Host, s
             frontEnds.Add(role is "vhost" or "nvmf" ? new Server(role)
                 : throw new OperatorException(ExitCode.Usage, $"--serve '{role}': the front ends are vhost and nvmf"));
         }
-        return new HostWishes(disks.Length == 0 ? DiskChoice.Free : string.Join(',', disks),
+        return new HostOptions(disks.Length == 0 ? DiskChoice.Free : string.Join(',', disks),
             parsed.GetValue(NetworkOption), parsed.GetValue(HostOption), parsed.GetValue(RackOption) ?? "", frontEnds,
             parsed.GetValue(DetachOption));
     }

@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Shared.Replication.Records;
 
 /// <summary>Start of a log behind a state up to an index. <see cref="RaftGroup.TryDescribeBase"/> makes it on the
 /// leader, and <see cref="RaftGroup.InstallBase"/> takes it on the follower. Roles carry its bytes.</summary>
-internal sealed record SnapshotMetadata
+internal sealed record RaftSnapshotMetadata
 {
     /// <summary>Longest encoding.</summary>
     public const int MaxBytes = HeaderBytes + RaftMembers.MaxEncodedBytes;
@@ -55,16 +55,16 @@ internal sealed record SnapshotMetadata
     /// <param name="from">Empty = from an older version.</param>
     /// <param name="leaderLast">Last index of the leader's log, which an older version sends instead.</param>
     /// <returns>Null if the bytes are malformed or contradict themselves.</returns>
-    public static SnapshotMetadata? Decode(ReadOnlySpan<byte> from, LogIndex index, Term term, LogIndex leaderLast)
+    public static RaftSnapshotMetadata? Decode(ReadOnlySpan<byte> from, LogIndex index, Term term, LogIndex leaderLast)
     {
         if (from.IsEmpty)
         {
-            return new SnapshotMetadata { Index = index, Term = term, LeaderEnd = new LogEnd(default, leaderLast) };
+            return new RaftSnapshotMetadata { Index = index, Term = term, LeaderEnd = new LogEnd(default, leaderLast) };
         }
         if (from.Length < HeaderBytes || from[0] != Version || from[1..8].ContainsAnyExcept((byte)0)) { return null; }
         RaftMembers? members = null;
         if (from.Length > HeaderBytes && !RaftMembers.TryDecode(from[HeaderBytes..], out members)) { return null; }
-        SnapshotMetadata decoded = new()
+        RaftSnapshotMetadata decoded = new()
         {
             Index = index,
             Term = term,

@@ -12,7 +12,7 @@ namespace Fastblock.Roles.Mon.State;
 /// <param name="Key">None = it came without a key.</param>
 /// <param name="Instance">Uuid of a client's process, an OSD's device or a monitor's store.</param>
 /// <param name="IsProved">False without a key, and if a monitor without a key has passed the command on.</param>
-internal sealed record Asker(PeerRole Role, uint NodeId, string Name, PublicKey Key, Guid Instance, bool IsProved)
+internal sealed record Caller(PeerRole Role, uint NodeId, string Name, PublicKey Key, Guid Instance, bool IsProved)
 {
     public bool HasKey => !Key.IsNone;
 
@@ -20,17 +20,17 @@ internal sealed record Asker(PeerRole Role, uint NodeId, string Name, PublicKey 
     public ClientInfo? EarlyRights { get; init; }
 
     /// <summary>Returns the peer at the other end of a connection, or the one that a monitor asks for.</summary>
-    public static Asker Of(in Hello peer, AskerRecord? named)
+    public static Caller Of(in Hello peer, AskerRecord? named)
     {
         PeerIdentity? identity = peer.Identity;
         if (named is null || peer.Role is not PeerRole.Mon)
         {
-            return new Asker(peer.Role, peer.NodeId, identity?.Name ?? "", identity?.Key ?? default, peer.Instance,
+            return new Caller(peer.Role, peer.NodeId, identity?.Name ?? "", identity?.Key ?? default, peer.Instance,
                 identity is not null);
         }
         _ = UuidBytes.TryRead(named.Instance, out Guid instance);
         bool hasKey = PublicKey.TryRead(named.PublicKey.Span, out PublicKey key);
-        return new Asker((PeerRole)Math.Min(named.Role, byte.MaxValue), named.Node, hasKey ? named.Name : "", key,
+        return new Caller((PeerRole)Math.Min(named.Role, byte.MaxValue), named.Node, hasKey ? named.Name : "", key,
             instance, hasKey && identity is not null);
     }
 

@@ -12,7 +12,8 @@ namespace Fastblock.Roles.Nvmf.Auth;
 /// host: negotiate -> challenge -> host: reply -> success1 -> host: success2, if it asked for the subsystem's proof
 /// </code></summary>
 /// <param name="sequence">Number of the challenge, not 0, and different from those of others.</param>
-internal sealed class HostProof(string subsystem, string host, HostSecrets secrets, uint sequence, ISecretSource random)
+internal sealed class ChapExchange(string subsystem, string host, HostSecrets secrets, uint sequence,
+    ISecretSource random)
 {
     private const int ProtocolBytes = 64;
     private const int GroupsAt = 34;

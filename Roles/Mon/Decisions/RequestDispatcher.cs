@@ -20,7 +20,7 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// other monitors see only the changes.
 /// <para>Every refusal has a status and a text that says what to do.</para>
 /// </summary>
-internal sealed class MonCommands
+internal sealed class RequestDispatcher
 {
     private readonly MonFacts _facts;
     private readonly MonReports _reports;
@@ -46,7 +46,7 @@ internal sealed class MonCommands
     private readonly AuthModeCommands _authMode;
     private readonly NodeKeyCommands _nodeKeys;
 
-    public MonCommands(MonFacts facts, MonUpkeep upkeep, MonReports reports, Prng prng)
+    public RequestDispatcher(MonFacts facts, MonUpkeep upkeep, MonReports reports, Prng prng)
     {
         FreshIds ids = new(facts, prng);
         PgMaker pgMaker = new(facts);
@@ -79,10 +79,10 @@ internal sealed class MonCommands
     public CommandAccess Access { get; }
 
     /// <summary>Decides one command.</summary>
-    /// <param name="asker">The peer that asks. Its rights at this moment count.</param>
+    /// <param name="caller">The peer that asks. Its rights at this moment count.</param>
     /// <param name="nowNanos">Monotonic time, for time-outs.</param>
     /// <param name="wallMillis">Wall clock, for dates that people read, and for the end of keys.</param>
-    public async ReactorTask<MonVerdict> EvaluateAsync(ControlRequest request, Asker asker, long nowNanos,
+    public async ReactorTask<MonVerdict> EvaluateAsync(ControlRequest request, Caller caller, long nowNanos,
         long wallMillis)
     {
         if (_facts.Map.Cluster is null)
@@ -93,17 +93,17 @@ internal sealed class MonCommands
         {
             return Refuse(ControlStatus.StatusInvalid, "client_instance is not a uuid");
         }
-        if (Access.Find(asker, out ClientInfo? rights) is { } stranger) { return stranger; }
-        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(asker), out byte[] earlier)
+        if (Access.Find(caller, out ClientInfo? rights) is { } stranger) { return stranger; }
+        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(caller), out byte[] earlier)
             && ProtoReader.TryParse(ControlReply.Parser, earlier, out ControlReply reply))
         {
             return new MonVerdict(reply, null);
         }
-        if (Access.WhyNot(request, asker, rights) is { } refusal) { return refusal; }
-        MonVerdict verdict = await DispatchAsync(request, asker, rights, nowNanos, wallMillis);
+        if (Access.WhyNot(request, caller, rights) is { } refusal) { return refusal; }
+        MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
         if (verdict.Changes is { IsEmpty: false } && client != Guid.Empty)
         {
-            verdict.Changes.RememberOutcome(client, request.ClientSequence, NameOf(asker), verdict.Reply,
+            verdict.Changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,
                 _facts.Options.RememberedRequests);
         }
         return verdict;
@@ -111,11 +111,11 @@ internal sealed class MonCommands
 
     /// <summary>Decides a command that needs no steps: a heartbeat, or any command if
     /// <see cref="MonFacts.Steps"/> are not set.</summary>
-    public MonVerdict Evaluate(ControlRequest request, Asker asker, long nowNanos, long wallMillis) =>
-        EvaluateAsync(request, asker, nowNanos, wallMillis).TakeResult();
+    public MonVerdict Evaluate(ControlRequest request, Caller caller, long nowNanos, long wallMillis) =>
+        EvaluateAsync(request, caller, nowNanos, wallMillis).TakeResult();
 
     /// <inheritdoc cref="NodeKeyCommands.Sign"/>
-    public MonVerdict NoteKey(NodeKeyRequest request, Asker node) => _nodeKeys.Sign(request, node);
+    public MonVerdict NoteKey(NodeKeyRequest request, Caller node) => _nodeKeys.Sign(request, node);
 
     /// <inheritdoc cref="AuthCommands.Recover"/>
     public MonVerdict RecoverAdmin(AuthAddRequest request, long wallMillis) => _auth.Recover(request, wallMillis);
@@ -132,9 +132,9 @@ internal sealed class MonCommands
     private static MapView View(ClientInfo? rights) => rights is null ? MapView.All : MapView.Of(rights);
 
     /// <summary>Returns the name to keep in records; none while the cluster uses no keys.</summary>
-    public string NameOf(Asker asker) => _facts.Map.Cluster!.Auth is AuthMode.AuthOff ? "" : asker.Name;
+    public string NameOf(Caller caller) => _facts.Map.Cluster!.Auth is AuthMode.AuthOff ? "" : caller.Name;
 
-    private async ReactorTask<MonVerdict> DispatchAsync(ControlRequest request, Asker asker, ClientInfo? rights,
+    private async ReactorTask<MonVerdict> DispatchAsync(ControlRequest request, Caller caller, ClientInfo? rights,
         long nowNanos, long wallMillis) => request.CommandCase switch
         {
             ControlRequest.CommandOneofCase.Status => Answer(
@@ -183,7 +183,7 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.Versions => Answer(
                 new ControlReply { VersionsResult = await ServerList.VersionsAsync(_facts, View(rights), nowNanos) }),
             ControlRequest.CommandOneofCase.ServerReport =>
-                _config.Report(request.ServerReport, asker, NameOf(asker), nowNanos),
+                _config.Report(request.ServerReport, caller, NameOf(caller), nowNanos),
             ControlRequest.CommandOneofCase.ConfigSet => await _config.SetAsync(request.ConfigSet),
             ControlRequest.CommandOneofCase.ConfigList => await _config.ListAsync(request.ConfigList, nowNanos),
             ControlRequest.CommandOneofCase.PoolCreate => await _pools.CreateAsync(request.PoolCreate, wallMillis),
@@ -202,25 +202,25 @@ internal sealed class MonCommands
             ControlRequest.CommandOneofCase.ImageKeys => _imageKeys.List(request.ImageKeys),
             ControlRequest.CommandOneofCase.ImageKeyChange => _imageKeys.Change(request.ImageKeyChange, wallMillis),
             ControlRequest.CommandOneofCase.ImageAcquire =>
-                _owners.Acquire(request.ImageAcquire, NameOf(asker), nowNanos, wallMillis),
+                _owners.Acquire(request.ImageAcquire, NameOf(caller), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ImageRelease => _owners.Release(request.ImageRelease),
-            ControlRequest.CommandOneofCase.ImageRenew => _owners.Renew(request.ImageRenew, NameOf(asker), nowNanos),
+            ControlRequest.CommandOneofCase.ImageRenew => _owners.Renew(request.ImageRenew, NameOf(caller), nowNanos),
             ControlRequest.CommandOneofCase.SubsystemCreate => _subsystems.Create(request.SubsystemCreate, wallMillis),
             ControlRequest.CommandOneofCase.SubsystemRemove => _subsystems.Remove(request.SubsystemRemove),
             ControlRequest.CommandOneofCase.NamespaceAdd => _subsystems.Add(request.NamespaceAdd),
             ControlRequest.CommandOneofCase.NamespaceRemove => _subsystems.Remove(request.NamespaceRemove),
             ControlRequest.CommandOneofCase.ImageOffer => _subsystems.Offer(request.ImageOffer),
-            ControlRequest.CommandOneofCase.HostView => _subsystems.View(request.HostView, NameOf(asker)),
+            ControlRequest.CommandOneofCase.HostView => _subsystems.View(request.HostView, NameOf(caller)),
             ControlRequest.CommandOneofCase.SubsystemHost => _subsystems.ChangeHost(request.SubsystemHost),
             ControlRequest.CommandOneofCase.HostSecret => _hostSecrets.Set(request.HostSecret),
             ControlRequest.CommandOneofCase.HostSecrets => _hostSecrets.List(request.HostSecrets),
             ControlRequest.CommandOneofCase.GatewayForget => _gateways.Forget(request.GatewayForget, nowNanos),
             ControlRequest.CommandOneofCase.GatewayAnnounce =>
-                _gateways.Announce(request.GatewayAnnounce, rights, NameOf(asker), nowNanos, wallMillis),
+                _gateways.Announce(request.GatewayAnnounce, rights, NameOf(caller), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.Reservation => _reservations.Change(request.Reservation),
             ControlRequest.CommandOneofCase.HostToken => _hosts.Token(request.HostToken, wallMillis),
             ControlRequest.CommandOneofCase.HostJoin => _hosts.Join(request.HostJoin, rights, wallMillis),
-            ControlRequest.CommandOneofCase.NodeKey => _nodeKeys.Sign(request.NodeKey, asker),
+            ControlRequest.CommandOneofCase.NodeKey => _nodeKeys.Sign(request.NodeKey, caller),
             ControlRequest.CommandOneofCase.AuthAdd => _auth.Add(request.AuthAdd, wallMillis),
             ControlRequest.CommandOneofCase.AuthRecover => _auth.Recover(request.AuthRecover, wallMillis),
             ControlRequest.CommandOneofCase.AuthRemove => await _auth.RemoveAsync(request.AuthRemove),

@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Osd.Pg.StateTransfer;
 /// to see; no decision depends on it. It counts the objects that have changed since the end of the follower's log and
 /// that no earlier attempt has reached. The other objects have changed little since.</summary>
 /// <param name="last">The follower's log equals this one's at most up to this index.</param>
-internal sealed class FollowerLack(PgShard shard, PgReplica pg, NodeId peer, LogIndex last)
+internal sealed class TransferBacklog(PgShard shard, PgReplica pg, NodeId peer, LogIndex last)
 {
     /// <summary>Number of objects counted per millisecond: when an OSD comes back, all of its PGs are
     /// counted.</summary>

@@ -5,7 +5,7 @@ namespace Fastblock.Storage.Log;
 /// <summary>Source of places outside the log, where large payloads may stay for good (the object store). The log writes
 /// such a payload there first, and its record only when the payload is durable. From then on the place belongs to the
 /// entry, too, until the log drops the entry.</summary>
-internal interface IPlacedPayloads
+internal interface IDirectPayloads
 {
     /// <summary>Listener that is told when the record that dropped an entry is durable.</summary>
     ILogListener Durability { get; }

@@ -9,23 +9,23 @@ namespace Fastblock.Net.Transport.Secure;
 /// address does not keep those at others out.</summary>
 /// <remarks>The number of visits is bounded by the transports, which let few connections greet at
 /// once.</remarks>
-internal sealed class Door
+internal sealed class HandshakeWorker
 {
     private const int Origins = 256;
 
     private readonly object _gate = new();
-    private readonly List<DoorVisit> _dialling = [];
-    private readonly List<DoorVisit> _accepted = [];
+    private readonly List<PendingHandshake> _dialling = [];
+    private readonly List<PendingHandshake> _accepted = [];
     private readonly long[] _lastTurn = new long[Origins]; // addresses with the same remainder share one
     private readonly TlsContexts _contexts = new();
     private Thread? _thread;
     private long _turns;
 
-    /// <summary>The door of this process. Its thread starts with the first visit.</summary>
-    public static Door Shared { get; } = new();
+    /// <summary>The worker of this process. Its thread starts with the first visit.</summary>
+    public static HandshakeWorker Shared { get; } = new();
 
     /// <summary>Adds a visit that has a step to compute; from any thread.</summary>
-    public void Enter(DoorVisit visit)
+    public void Enter(PendingHandshake visit)
     {
         lock (_gate)
         {
@@ -44,7 +44,7 @@ internal sealed class Door
         CoreSet.FreeThisThread(); // not the core of the reactor that was first to need this thread
         while (true)
         {
-            DoorVisit next;
+            PendingHandshake next;
             lock (_gate)
             {
                 while (_dialling.Count + _accepted.Count == 0) { _ = Monitor.Wait(_gate); }
@@ -54,19 +54,19 @@ internal sealed class Door
         }
     }
 
-    private DoorVisit TakeNext()
+    private PendingHandshake TakeNext()
     {
-        List<DoorVisit> line = _dialling.Count > 0 ? _dialling : _accepted;
+        List<PendingHandshake> line = _dialling.Count > 0 ? _dialling : _accepted;
         int best = 0;
         for (int i = 1; i < line.Count; i++)
         {
             if (LastTurn(line[i]) < LastTurn(line[best])) { best = i; }
         }
-        DoorVisit next = line[best];
+        PendingHandshake next = line[best];
         line.RemoveAt(best);
         LastTurn(next) = ++_turns;
         return next;
     }
 
-    private ref long LastTurn(DoorVisit visit) => ref _lastTurn[(visit.Origin & int.MaxValue) % Origins];
+    private ref long LastTurn(PendingHandshake visit) => ref _lastTurn[(visit.Origin & int.MaxValue) % Origins];
 }

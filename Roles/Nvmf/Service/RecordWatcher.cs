@@ -13,8 +13,8 @@ namespace Fastblock.Roles.Nvmf.Service;
 /// addresses of all gateways.</summary>
 /// <param name="only">The only subsystem, without any record; null = those of the map.</param>
 /// <param name="own">Addresses of this gateway, for as long as the map has none.</param>
-internal sealed class RecordFollower(Reactor reactor, MonClient mon, Gateway gateway, NvmfMetrics metrics,
-    SecretFollower secrets, SubsystemInfo? only, IReadOnlyList<PortRecord> own) : IMapListener, IRunnable
+internal sealed class RecordWatcher(Reactor reactor, MonClient mon, Gateway gateway, NvmfMetrics metrics,
+    SecretWatcher secrets, SubsystemInfo? only, IReadOnlyList<PortRecord> own) : IMapListener, IRunnable
 {
     /// <summary>Port numbers of each gateway.</summary>
     private const int PortsOfGateway = 256;

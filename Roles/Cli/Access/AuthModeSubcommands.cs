@@ -18,7 +18,7 @@ namespace Fastblock.Roles.Cli.Access;
 
 /// <summary><c>fastblock auth enable|require|optional|disable</c>: how the cluster treats peers without a key. The
 /// first two make an administrator if there is none.</summary>
-internal static class AuthModeCommands
+internal static class AuthModeSubcommands
 {
     private const long AskAgainNanos = 50 * Units.NanosPerMilli;
 

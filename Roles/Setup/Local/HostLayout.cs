@@ -9,7 +9,7 @@ namespace Fastblock.Roles.Setup.Local;
 
 /// <summary>The files of a host.</summary>
 /// <param name="Root">Absolute path of the folder with etc, var and run; "/" on a real host.</param>
-internal sealed record HostPaths(string Root)
+internal sealed record HostLayout(string Root)
 {
     public const UnixFileMode ForOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     public const UnixFileMode ForServers = ForOwner | UnixFileMode.GroupRead;

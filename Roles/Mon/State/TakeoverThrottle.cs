@@ -6,7 +6,7 @@ namespace Fastblock.Roles.Mon.State;
 
 /// <summary>Slows down gateways that take a volume from each other again and again. Their hosts each reach only one of
 /// them, and every move stops the I/O of the other hosts. Only the leading monitor counts.</summary>
-internal sealed class ImageMoves
+internal sealed class TakeoverThrottle
 {
     /// <summary>Moves within <see cref="WindowNanos"/> after which the next one has to wait.</summary>
     private const int FreeMoves = 3;

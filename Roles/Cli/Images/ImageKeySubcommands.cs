@@ -16,7 +16,7 @@ using Fastblock.Roles.Shared.ImageKeys;
 namespace Fastblock.Roles.Cli.Images;
 
 /// <summary><c>fastblock image key ...</c>, and the making of encrypted images.</summary>
-internal static class ImageKeyCommands
+internal static class ImageKeySubcommands
 {
     private static readonly Option<string> NewKey = new("--new-key")
     {

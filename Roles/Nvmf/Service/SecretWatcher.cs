@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Nvmf.Service;
 
 /// <summary>Asks the monitors for the secrets of hosts, at the start and whenever one has changed. They stay in memory,
 /// so that hosts can connect while the monitors are away.</summary>
-internal sealed class SecretFollower(Reactor reactor, MonClient mon, Gateway gateway, Log log)
+internal sealed class SecretWatcher(Reactor reactor, MonClient mon, Gateway gateway, Log log)
 {
     private const long AnswerNanos = 10 * Units.NanosPerSecond;
     private const long RetryNanos = Units.NanosPerSecond;

@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Cli;
 
 /// <summary><c>fastblock osd in|out|reweight|move|rm|clear-mark</c>: the operator's changes to OSDs, as subcommands of
 /// the osd role's command.</summary>
-internal static class OsdAdminCommands
+internal static class OsdAdminSubcommands
 {
     public static IEnumerable<Command> Create()
     {
