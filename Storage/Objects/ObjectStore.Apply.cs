@@ -31,15 +31,16 @@ internal sealed unsafe partial class ObjectStore
             Onode* onode = _onodes[number];
             uint* units = OnodeTable.Units(onode);
             for (int slot = firstSlot; slot <= lastSlot; slot++) { aus -= units[slot] == Onode.Unmapped ? 0 : 1; }
-            pages = NeedsPage(onode) ? 1u : 0u;
+            pages = SpaceReservations.NeedsPage(onode) ? 1u : 0u;
         }
-        if ((aus > 0 || pages > 0) && AvailableAus(pages) < aus && !Sabotage.Is(SabotageKind.NoStoreReserve))
+        if ((aus > 0 || pages > 0) && _reservations.AvailableAus(pages) < aus
+            && !Sabotage.Is(SabotageKind.NoStoreReserve))
         {
             _statistics.Refused++;
             return Errno.NoSpace;
         }
         if (number == ChunkedSlab.None) { number = _onodes.FindOrAdd(key); }
-        Promise(number, firstSlot, lastSlot);
+        _reservations.Promise(number, firstSlot, lastSlot);
         _onodes[number]->Pending++;
         return Errno.None;
     }
@@ -50,7 +51,8 @@ internal sealed unsafe partial class ObjectStore
     {
         Invariant.Require(IsInside(firstBlock, blocks));
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
-        Promise(number, firstBlock / _options.BlocksPerAu, (firstBlock + blocks - 1) / _options.BlocksPerAu);
+        _reservations.Promise(number, firstBlock / _options.BlocksPerAu,
+            (firstBlock + blocks - 1) / _options.BlocksPerAu);
         _onodes[number]->Pending++;
     }
 
@@ -85,7 +87,8 @@ internal sealed unsafe partial class ObjectStore
             Settle(number);
             return;
         }
-        Promise(number, firstBlock / _options.BlocksPerAu, (firstBlock + blocks - 1) / _options.BlocksPerAu);
+        _reservations.Promise(number, firstBlock / _options.BlocksPerAu,
+            (firstBlock + blocks - 1) / _options.BlocksPerAu);
         uint logBlock = (uint)(at.DeviceOffset / Units.BlockBytes);
         for (int i = 0; i < blocks; i++) { _overlay.Set(number, firstBlock + i, logBlock + (uint)i, crcs[i]); }
         ClearLost(onode, firstBlock, blocks);
@@ -189,7 +192,7 @@ internal sealed unsafe partial class ObjectStore
         {
             onode->Flags &= ~OnodeFlags.LoosePromises;
             DropEmptySlots(number, 0, _onodes.Slots - 1);
-            TakeBackPromises(onode, number);
+            _reservations.TakeBackPromises(number);
         }
         if (!IsEmpty(onode)) { return; }
         if (onode->CrcPage != BlobGeometry.None)
@@ -207,11 +210,7 @@ internal sealed unsafe partial class ObjectStore
     {
         Onode* onode = _onodes[number];
         uint* unit = OnodeTable.Units(onode) + slot;
-        if (*unit == Onode.Promised)
-        {
-            onode->PromisedSlots--;
-            _promisedAus--;
-        }
+        if (*unit == Onode.Promised) { _reservations.EndSlotPromise(onode); }
         else
         {
             Invariant.Require(*unit == Onode.Unmapped);
@@ -219,14 +218,6 @@ internal sealed unsafe partial class ObjectStore
         }
         *unit = au;
         onode->Mapped++;
-    }
-
-    /// <summary>Ends the promise of a checksum page: the object has its own now, or needs none.</summary>
-    internal void TakePagePromise(Onode* onode)
-    {
-        if (!onode->Is(OnodeFlags.PagePromised)) { return; }
-        onode->Flags &= ~OnodeFlags.PagePromised;
-        _promisedPages--;
     }
 
     /// <summary>Frees the units of slots in [first, last] that hold no block. Does
@@ -238,7 +229,7 @@ internal sealed unsafe partial class ObjectStore
         uint* units = OnodeTable.Units(onode);
         for (int slot = firstSlot; slot <= lastSlot; slot++)
         {
-            if (units[slot] >= Onode.Promised || HasBlocks(onode, number, slot)) { continue; }
+            if (units[slot] >= Onode.Promised || _reservations.HasBlocks(onode, number, slot)) { continue; }
             if (onode->Pending > 0 && _direct.Contains(units[slot]))
             {
                 // A pending write relies on this unit, and a log entry refers to it, too. Giving it up would not free
@@ -252,10 +243,8 @@ internal sealed unsafe partial class ObjectStore
             if (onode->Pending > 0)
             {
                 // A pending write relies on this unit.
-                units[slot] = Onode.Promised;
-                onode->PromisedSlots++;
+                _reservations.PromiseSlot(onode, slot);
                 onode->Flags |= OnodeFlags.LoosePromises;
-                _promisedAus++;
                 continue;
             }
             units[slot] = Onode.Unmapped;
@@ -358,56 +347,9 @@ internal sealed unsafe partial class ObjectStore
         }
     }
 
-    private void Promise(uint number, int firstSlot, int lastSlot)
-    {
-        Onode* onode = _onodes[number];
-        uint* units = OnodeTable.Units(onode);
-        for (int slot = firstSlot; slot <= lastSlot; slot++)
-        {
-            if (units[slot] != Onode.Unmapped) { continue; }
-            units[slot] = Onode.Promised;
-            onode->PromisedSlots++;
-            _promisedAus++;
-            _onodes.Collections[onode->Collection]->Aus++;
-        }
-        if (NeedsPage(onode))
-        {
-            onode->Flags |= OnodeFlags.PagePromised;
-            _promisedPages++;
-        }
-    }
-
-    private void TakeBackPromises(Onode* onode, uint number)
-    {
-        uint* units = OnodeTable.Units(onode);
-        for (int slot = 0; slot < _onodes.Slots && onode->PromisedSlots > 0; slot++)
-        {
-            if (units[slot] != Onode.Promised || HasBlocks(onode, number, slot)) { continue; }
-            units[slot] = Onode.Unmapped;
-            onode->PromisedSlots--;
-            _promisedAus--;
-            _onodes.Collections[onode->Collection]->Aus--;
-        }
-        if (onode->OverlayCount == 0) { TakePagePromise(onode); }
-    }
-
-    private bool HasBlocks(Onode* onode, uint number, int slot)
-    {
-        int first = slot * _options.BlocksPerAu;
-        if (onode->HomeBlocks > 0 && _onodes.CountPresent(onode, first, _options.BlocksPerAu) > 0) { return true; }
-        for (int b = first; onode->OverlayCount > 0 && b < first + _options.BlocksPerAu; b++)
-        {
-            if (_overlay.Find(number, b) != ChunkedSlab.None) { return true; }
-        }
-        return false;
-    }
-
     private bool IsInside(int firstBlock, int blocks) =>
         firstBlock >= 0 && blocks > 0 && firstBlock <= _options.BlocksPerObject - blocks;
 
     private static bool IsEmpty(Onode* onode) =>
         onode->HomeBlocks == 0 && onode->OverlayCount == 0 && onode->Mapped == 0 && onode->PromisedSlots == 0;
-
-    private static bool NeedsPage(Onode* onode) =>
-        onode->CrcPage == BlobGeometry.None && !onode->Is(OnodeFlags.PagePromised);
 }

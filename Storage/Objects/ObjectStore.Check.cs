@@ -72,8 +72,8 @@ internal sealed unsafe partial class ObjectStore
             }
         }
         Invariant.Require(lost == _lost.Count);
-        Invariant.Require(promised == _promisedAus);
-        Invariant.Require(pages == _promisedPages);
+        Invariant.Require(promised == _reservations.Aus);
+        Invariant.Require(pages == _reservations.Pages);
         Invariant.Require(overlay == _overlay.Count);
         Invariant.Require(LeakedAus == 0);
     }

@@ -41,7 +41,7 @@ internal sealed unsafe partial class ObjectStore
     /// leaves all promises and the reserve intact.</summary>
     internal uint TryAllocateForInstall()
     {
-        if (AvailableAus(0) < 1) { return BlobGeometry.None; }
+        if (_reservations.AvailableAus(0) < 1) { return BlobGeometry.None; }
         uint au = _blobs.TryAllocateAu();
         if (au != BlobGeometry.None) { _installAus++; }
         return au;
@@ -91,7 +91,7 @@ internal sealed unsafe partial class ObjectStore
         if (onode->CrcPage != BlobGeometry.None) { _blobs.DropCommittedPage(onode->CrcPage, sequence); }
         onode->CrcPage = crcPage;
         onode->CrcPageSum = crcPageSum;
-        if (crcPage != BlobGeometry.None) { TakePagePromise(onode); }
+        if (crcPage != BlobGeometry.None) { _reservations.EndPagePromise(onode); }
         onode->Version = version;
         onode->HomeVersion = version;
         onode->Flags |= OnodeFlags.Recorded;

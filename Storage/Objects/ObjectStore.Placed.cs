@@ -32,7 +32,7 @@ internal sealed unsafe partial class ObjectStore : IDirectPayloads
         int count = blocks / _options.BlocksPerAu;
         // Until the object moves home, its former or promised units count as well. As much space as the log refers to
         // must stay free: by the time smaller writes have filled it, the log has gone all the way round.
-        if (AvailableAus(0) < count + (_options.LogBytes / _options.AuBytes)) { return false; }
+        if (_reservations.AvailableAus(0) < count + (_options.LogBytes / _options.AuBytes)) { return false; }
         uint first = _blobs.TryAllocateAus(count);
         if (first == BlobGeometry.None) { return false; }
         for (uint au = first; au < first + (uint)count; au++)

@@ -111,7 +111,7 @@ internal sealed unsafe partial class ObjectStore
         // version from there up to the local one are right for it.
         bool tells = version >= onode->HomeVersion && version <= onode->Version;
         if (!onode->Is(OnodeFlags.Exists) || onode->CrcPage == BlobGeometry.None || !tells) { return Errno.Stale; }
-        if (AvailableAus(1) < 0) { return Errno.NoSpace; }
+        if (_reservations.AvailableAus(1) < 0) { return Errno.NoSpace; }
         page = _blobs.TryAllocatePage();
         if (page == BlobGeometry.None) { return Errno.NoSpace; }
         onode->Flags |= OnodeFlags.Busy;

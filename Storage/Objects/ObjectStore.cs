@@ -44,12 +44,11 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     private readonly OnodeTable _onodes;
     private readonly OverlayTable _overlay;
     private readonly SpaceAllocator _blobs;
+    private readonly SpaceReservations _reservations;
     private readonly CrcPageCache _crcPages;
     private readonly DurabilityGate _durable = new();
     private readonly ReadGate _reads;
     private readonly byte[] _record;
-    private uint _promisedAus;
-    private uint _promisedPages;
 
     /// <param name="device">The shard's part; log locations and the data region are offsets on it.</param>
     /// <param name="records">Record store, which is already open: <see cref="Load"/> reads it.</param>
@@ -68,6 +67,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         _onodes = new OnodeTable(options.SlotsPerObject, options.BlocksPerObject, (int)Math.Max(objects, 64));
         long blocksInLog = Math.Min(options.LogBytes / Units.BlockBytes, 1 << 21);
         _overlay = new OverlayTable(_onodes, options.SegmentBytes, (int)blocksInLog, in geometry, _direct);
+        _reservations = new SpaceReservations(_onodes, _overlay, _blobs, options);
         _crcPages = new CrcPageCache(options.CrcCacheBytes);
         _reads = new ReadGate(_blobs.Pins);
         Flushes = new SharedFlush(device, this);
@@ -104,22 +104,21 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
 
     /// <summary>Bytes that data takes, wherever it lies at the moment: allocated, or promised to
     /// data that is still in the log.</summary>
-    public long HeldBytes =>
-        UsedBytes + (((long)_promisedAus + PageAusPromised(0) - _direct.Homeless) * _options.AuBytes);
+    public long HeldBytes => UsedBytes + ((_reservations.PromisedAus - _direct.Homeless) * _options.AuBytes);
 
     /// <summary>Bytes promised to writes that are not home yet, plus the fixed reserve.</summary>
-    public long ReservedBytes =>
-        ((long)_promisedAus + PageAusPromised(0) + _options.EffectiveReserveAus) * _options.AuBytes;
+    public long ReservedBytes => (_reservations.PromisedAus + _options.EffectiveReserveAus) * _options.AuBytes;
 
     /// <summary>Bytes that new writes can still get.</summary>
-    public long FreeBytes => Math.Max(0, AvailableAus(0)) * _options.AuBytes;
+    public long FreeBytes => Math.Max(0, _reservations.AvailableAus(0)) * _options.AuBytes;
 
     /// <summary>True if more is promised to writes than is free, the reserve apart.</summary>
-    public bool IsOverbooked => AvailableAus(0) < 0;
+    public bool IsOverbooked => _reservations.AvailableAus(0) < 0;
 
     internal OnodeTable Onodes => _onodes;
     internal OverlayTable Overlay => _overlay;
     internal SpaceAllocator Blobs => _blobs;
+    internal SpaceReservations Reservations => _reservations;
     internal CrcPageCache CrcPages => _crcPages;
     internal DurabilityGate Durability => _durable;
     internal ReadGate Reads => _reads;
@@ -175,16 +174,4 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
 
     /// <summary>Called when more of the log is durable, which may free space.</summary>
     void IRunnable.Run() => _blobs.Advance(_durable.Durable);
-
-    /// <summary>Units that a new promise can still get; may be negative after forced promises (replay).</summary>
-    private long AvailableAus(uint newPages) =>
-        (long)_blobs.FreeAus + _blobs.LeavingAus - _promisedAus - PageAusPromised(newPages)
-            - _options.EffectiveReserveAus;
-
-    /// <summary>Units that the promised checksum pages need beyond the pages that are free.</summary>
-    private long PageAusPromised(uint newPages)
-    {
-        long missing = Math.Max(0, (long)_promisedPages + newPages - _blobs.FreePages);
-        return (missing + _options.BlocksPerAu - 1) / _options.BlocksPerAu;
-    }
 }

@@ -255,7 +255,7 @@ internal sealed unsafe partial class ObjectMover
             moving.Switched = true;
             onode->CrcPage = moving.NewPage;
             onode->CrcPageSum = moving.NewSum;
-            _store.TakePagePromise(onode);
+            _store.Reservations.EndPagePromise(onode);
             _store.CrcPages.Put(moving.NewPage, PageOf(i));
         }
     }
