@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Net.Transport;
 
 namespace Fastblock.Net.Codec;
 
@@ -17,19 +18,19 @@ internal enum DataFlags : byte
     Resent = 2,
 
     /// <summary>Read only: a follower may serve the request, too. Only for an OSD that
-    /// has announced <see cref="DataAbilities.ReplicaReads"/>.</summary>
+    /// has announced <see cref="HelloFeatures.ReplicaReads"/>.</summary>
     AnyReplica = 4,
 
     /// <summary>The sender gets no newer map. The OSD serves the request although the PG has changed since. Only for an
-    /// OSD that has announced <see cref="DataAbilities.HalfFailures"/>.</summary>
+    /// OSD that has announced <see cref="HelloFeatures.HalfFailures"/>.</summary>
     OldMap = 16,
 
     /// <summary>A follower shall pass the request on to its leader. Only for an OSD that has announced
-    /// <see cref="DataAbilities.HalfFailures"/>.</summary>
+    /// <see cref="HelloFeatures.HalfFailures"/>.</summary>
     Forward = 32,
 
     /// <summary>The sender owns the image and reaches no monitor. The OSD tells the monitors that it lives. Needs the
-    /// right to write, and <see cref="DataAbilities.HalfFailures"/>.</summary>
+    /// right to write, and <see cref="HelloFeatures.HalfFailures"/>.</summary>
     WithoutMonitors = 64,
 
     All = NoHole | Resent | AnyReplica | OldMap | Forward | WithoutMonitors,

@@ -1,3 +1,5 @@
+using Fastblock.Net.Transport;
+
 namespace Fastblock.Net.Codec;
 
 /// <summary>Operation of a <see cref="DataRequest"/>. Values are on the wire.</summary>
@@ -26,10 +28,10 @@ internal enum DataOp : byte
 
     /// <summary>Writes a part of one block if its present contents are the expected ones. The comparison and the write
     /// are one step: no other change of the block comes between them. Only for an OSD that has announced
-    /// <see cref="DataAbilities.CompareAndWrite"/>.</summary>
+    /// <see cref="HelloFeatures.CompareAndWrite"/>.</summary>
     CompareAndWrite = 8,
 
     /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.
-    /// Only for an OSD that has announced <see cref="DataAbilities.ObjectLists"/>.</summary>
+    /// Only for an OSD that has announced <see cref="HelloFeatures.ObjectLists"/>.</summary>
     ListObjects = 16,
 }

@@ -21,10 +21,10 @@ internal readonly record struct Hello
     public ushort Shard { get; init; }
 
     /// <summary>Optional abilities; unknown bits are ignored.</summary>
-    public ulong Features { get; init; }
+    public HelloFeatures Features { get; init; }
 
     /// <summary>Abilities that the sender requires; a peer that does not know one of the bits refuses.</summary>
-    public ulong RequiredFeatures { get; init; }
+    public HelloFeatures RequiredFeatures { get; init; }
 
     /// <summary>Uuid of the cluster; Guid.Empty = not known yet (a first client contact),
     /// which every side accepts.</summary>

@@ -28,8 +28,8 @@ internal static class HelloCodec
         to[2] = (byte)hello.Role;
         BinaryPrimitives.WriteUInt32LittleEndian(to[4..], hello.NodeId);
         BinaryPrimitives.WriteUInt16LittleEndian(to[8..], hello.Shard);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[16..], hello.Features);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[24..], hello.RequiredFeatures);
+        BinaryPrimitives.WriteUInt64LittleEndian(to[16..], (ulong)hello.Features);
+        BinaryPrimitives.WriteUInt64LittleEndian(to[24..], (ulong)hello.RequiredFeatures);
         _ = hello.Cluster.TryWriteBytes(to[32..], bigEndian: true, out _);
         _ = hello.Instance.TryWriteBytes(to[48..], bigEndian: true, out _);
         (to[64], to[65]) = ((byte)hello.Rdma, hello.IsControl ? (byte)1 : (byte)0);
@@ -47,8 +47,8 @@ internal static class HelloCodec
             Role = (PeerRole)body[2],
             NodeId = BinaryPrimitives.ReadUInt32LittleEndian(body[4..]),
             Shard = BinaryPrimitives.ReadUInt16LittleEndian(body[8..]),
-            Features = BinaryPrimitives.ReadUInt64LittleEndian(body[16..]),
-            RequiredFeatures = BinaryPrimitives.ReadUInt64LittleEndian(body[24..]),
+            Features = (HelloFeatures)BinaryPrimitives.ReadUInt64LittleEndian(body[16..]),
+            RequiredFeatures = (HelloFeatures)BinaryPrimitives.ReadUInt64LittleEndian(body[24..]),
             Cluster = new Guid(body.Slice(32, 16), bigEndian: true),
             Instance = new Guid(body.Slice(48, 16), bigEndian: true),
             Rdma = body.Length < SizeBytes || body[64] > (byte)RdmaMode.Require ? RdmaMode.Off : (RdmaMode)body[64],

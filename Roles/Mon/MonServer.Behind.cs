@@ -8,6 +8,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon;
@@ -194,11 +195,8 @@ internal sealed partial class MonServer
     /// has shown that it knows no newer map, if there are any OSDs.</summary>
     private bool MustHearAnOsd(ControlRequest request)
     {
-        bool isNumbered = request.CommandCase is ControlRequest.CommandOneofCase.ImageAcquire
-            or ControlRequest.CommandOneofCase.ImageCreate or ControlRequest.CommandOneofCase.ImageCreateEncrypted
-            or ControlRequest.CommandOneofCase.PoolCreate or ControlRequest.CommandOneofCase.PoolCreateOfClass
-            or ControlRequest.CommandOneofCase.OsdNew;
-        if (!isNumbered || _facts.OsdReports.HasAny || _reactor.NowNanos - _leadsSince >= FirstReportTimeoutNanos)
+        if (!RequestRules.Of(request.CommandCase).TakesId || _facts.OsdReports.HasAny
+            || _reactor.NowNanos - _leadsSince >= FirstReportTimeoutNanos)
         {
             return false;
         }

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
@@ -221,10 +220,6 @@ internal sealed partial class MonServer
     private void UpdateMonStatus()
     {
         _facts.ForgetMons();
-        _facts.MonsKnowFabrics = _group!.CanAll(FabricsRecords);
-        _facts.MonsKnowEncryption = _group.CanAll(DataAbilities.EncryptedImages);
-        _facts.MonsKnowKeys = _group.CanAll(KeyRecords);
-        _facts.MonsKnowClasses = _group.CanAll(DeviceClasses);
         _facts.KnowsMons = _reactor.NowNanos - _leadsSince > 2 * _options.ElectionTimeoutNanos;
     }
 
@@ -236,7 +231,7 @@ internal sealed partial class MonServer
         foreach (MonInfo mon in _store.Map.Cluster?.Mons ?? [])
         {
             bool isSelf = mon.Id == Id;
-            ulong features = isSelf ? OwnAbilities : _host!.FindLink(new NodeId(mon.Id.Value))?.Features ?? 0;
+            HelloFeatures features = isSelf ? OwnFeatures : _host!.FindLink(new NodeId(mon.Id.Value))?.Features ?? 0;
             mons.Add(new MonStatus
             {
                 Id = mon.Id.Value,
@@ -244,9 +239,9 @@ internal sealed partial class MonServer
                 Leader = isSelf,
                 InQuorum = mon.IsMember && (isSelf || seen[..count].Contains(new NodeId(mon.Id.Value))),
                 UpToDate = isSelf || IsUpToDate(mon),
-                Reports = (features & Reports) != 0,
+                Reports = (features & HelloFeatures.Reports) != 0,
                 State = mon.State,
-                OpenMetrics = (features & OpenMetrics) != 0,
+                OpenMetrics = (features & HelloFeatures.OpenMetrics) != 0,
             });
         }
         return mons;

@@ -6,6 +6,7 @@ using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon;
@@ -83,13 +84,7 @@ internal sealed partial class MonServer
             return null;
         }
         UpdateMonStatus(); // for every command: any decision may depend on what all monitors know
-        if (command.Request!.CommandCase is ControlRequest.CommandOneofCase.AuthList
-            or ControlRequest.CommandOneofCase.AuthRotate
-            or ControlRequest.CommandOneofCase.AuthStatus
-            or ControlRequest.CommandOneofCase.AuthMode)
-        {
-            UpdatePeersSeen(command.Session);
-        }
+        if (RequestRules.Of(command.Request!.CommandCase).ListsPeers) { UpdatePeersSeen(command.Session); }
         MonVerdict verdict =
             await _commands.EvaluateAsync(command.Request, command.Caller!, _reactor.NowNanos,
                 _reactor.Clock.WallMillis);

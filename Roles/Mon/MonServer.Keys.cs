@@ -34,8 +34,9 @@ internal sealed partial class MonServer
 
     /// <summary>Features that this monitor announces. Without OpenSSL it cannot take part in a cluster with
     /// keys.</summary>
-    private ulong OwnAbilities => (_keys?.Own is null ? AllAbilities & ~KeyRecords : AllAbilities)
-        | (_options.HasOpenMetrics ? OpenMetrics : 0);
+    private HelloFeatures OwnFeatures =>
+        (AnnouncedFeatures.OfMon & ~(_keys?.Own is null ? HelloFeatures.KeyRecords : 0))
+        | (_options.HasOpenMetrics ? HelloFeatures.OpenMetrics : 0);
 
     /// <summary>Takes this monitor's key from the device, or makes one.</summary>
     private async ReactorTask OpenKeysAsync(DeviceLabel label)
@@ -200,7 +201,7 @@ internal sealed partial class MonServer
             _log.Warn($"the cluster gets no keys: {missing}; 'fastblock auth enable' makes them later");
             return cluster;
         }
-        if (_group!.CanAll(KeyRecords)) { return Authority.Make(_store, changes, cluster, secrets); }
+        if (_group!.CanAll(HelloFeatures.KeyRecords)) { return Authority.Make(_store, changes, cluster, secrets); }
         changes.Put(StoreKeys.AuthorityWanted, [1]);
         return cluster;
     }
@@ -209,7 +210,8 @@ internal sealed partial class MonServer
     private MonChanges? MakeAuthorityLater()
     {
         bool isDue = _store.TryGet(StoreKeys.AuthorityWanted, out _) && _store.Map.Cluster is not null
-            && _options.Secrets is not null && OpenSslLibrary.WhyMissing is null && _group!.CanAll(KeyRecords);
+            && _options.Secrets is not null && OpenSslLibrary.WhyMissing is null
+            && _group!.CanAll(HelloFeatures.KeyRecords);
         if (!isDue) { return null; }
         MonChanges changes = new(_store);
         changes.Delete(StoreKeys.AuthorityWanted);

@@ -24,10 +24,6 @@ namespace Fastblock.Roles.Mon;
 /// </summary>
 internal sealed partial class MonServer
 {
-    /// <summary>Bit of Hello.Features between monitors: transactions may skip revisions. A monitor that does not know
-    /// that would drop all later ones.</summary>
-    private const ulong RaisedRevisions = 1UL << 16;
-
     /// <summary>Margin above the highest epoch that was reported. A client that is cut off, or an OSD that is down, may
     /// know a higher one.</summary>
     private const ulong EpochMargin = 1_000_000;
@@ -106,7 +102,7 @@ internal sealed partial class MonServer
             }
             newest = MonMapCopy.Of(_store);
         }
-        if (!request.Force && !_group.CanAll(RaisedRevisions))
+        if (!request.Force && !_group.CanAll(HelloFeatures.RaisedRevisions))
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState,
                 "start all monitors, upgraded to this version, and try again; "

@@ -51,7 +51,10 @@ internal sealed partial class MonServer
         }
         // The next leader, and this one after its next election, know nothing.
         if (_group!.IsLeader || _group.LeaderHint.IsNone || AddressOf(_group.LeaderHint) is not { } leader) { return; }
-        if (_host!.FindLink(_group.LeaderHint)?.Features is not { } features || (features & Reports) == 0) { return; }
+        if (_host!.FindLink(_group.LeaderHint)?.Features is not { } features || (features & HelloFeatures.Reports) == 0)
+        {
+            return;
+        }
         ServerReport report = Settings.Describe(Name);
         if (_reportedIn != LeaderMemory || !report.Equals(_reported)) { ReportAsync(leader, report).Start(); }
     }

@@ -1,6 +1,5 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
@@ -34,9 +33,9 @@ internal sealed partial class MonServer
         }
         session.Reply(id, new ControlReply { Revision = _store.Revision });
         MapView view = ViewOf(session);
-        WatchScope scope = new(request, view,
-            session.Connection.PeerHello is not { Role: PeerRole.Client } peer
-                || (peer.Features & DataAbilities.EncryptedImages) != 0);
+        ref readonly Hello peer = ref session.Connection.PeerHello;
+        WatchScope scope = new(request, view, peer.Role is PeerRole.Client ? peer.Features
+            : AnnouncedFeatures.OfClient);
         // what was seen with other rights has gaps, or too much
         session.Tag = new Watcher(session, id, request.View == view.Number ? request.FromRevision : 0, scope);
         PumpWatchesSoon(0);

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
@@ -37,27 +36,6 @@ namespace Fastblock.Roles.Mon;
 /// </summary>
 internal sealed partial class MonServer : IControlService, IConnectionAcceptor, IHelloGate, IStateMachine, IDisposable
 {
-    /// <summary>Bit of Hello.Features between monitors: knows the records of NVMe over Fabrics.</summary>
-    private const ulong FabricsRecords = 1UL << 17;
-
-    /// <summary>Bit of Hello.Features between monitors: knows the authority, and clients with keys and
-    /// rights.</summary>
-    private const ulong KeyRecords = 1UL << 18;
-
-    /// <summary>Bit of Hello.Features between monitors: everybody who reaches the sender can read its
-    /// metrics.</summary>
-    private const ulong OpenMetrics = 1UL << 19;
-
-    /// <summary>Bit of Hello.Features between monitors: sends and takes reports about versions and settings.</summary>
-    private const ulong Reports = 1UL << 24;
-
-    /// <summary>Bit of Hello.Features between monitors: places pools by their device class.</summary>
-    private const ulong DeviceClasses = 1UL << 20;
-
-    /// <summary>Everything that this version announces to other monitors.</summary>
-    private const ulong AllAbilities =
-        RaisedRevisions | FabricsRecords | KeyRecords | Reports | DeviceClasses | DataAbilities.EncryptedImages;
-
     /// <summary>The monitors' group.</summary>
     private static readonly PgId GroupId = new(0);
 
@@ -108,6 +86,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         {
             Steps = _steps,
             ListMons = ListMons,
+            AllMonsHave = features => _group!.CanAll(features),
             Self = () => (Id.Value, _keys?.Own?.Key.Secret.ToArray() ?? []),
         };
         _upkeep = new MonUpkeep(_facts);
@@ -264,7 +243,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         Self = new NodeId(_identity.MonId),
         Instance = _instance,
         Role = PeerRole.Mon,
-        Features = OwnAbilities,
+        Features = OwnFeatures,
         Cluster = _cluster,
         ElectionTimeoutNanos = _options.ElectionTimeoutNanos,
         HeartbeatNanos = _options.ElectionTimeoutNanos / 5,
@@ -331,7 +310,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             Shard = peer.Shard,
             Cluster = _cluster,
             Instance = _instance,
-            Features = OwnAbilities,
+            Features = OwnFeatures,
         };
         if (peer.Version < Hello.CurrentVersion)
         {

@@ -240,7 +240,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             _shards, _log)
         {
             OwnKey = _ownKey,
-            Witness = (_options.Abilities & OsdAbilities.Positions) != 0 ? _witness : null,
+            Witness = (_options.Features & HelloFeatures.Positions) != 0 ? _witness : null,
             OnRefused = text => OnRefused?.Invoke(text),
         };
         _heartbeat.RunAsync().Start();
@@ -310,7 +310,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             Cluster = Identity.Cluster,
             Instance = Identity.Device,
             Shard = peer.Shard,
-            Features = _options.Abilities,
+            Features = _options.Features,
         };
         target = _seats[0].Transport;
         if (peer.Version != Hello.CurrentVersion)

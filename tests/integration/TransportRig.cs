@@ -62,7 +62,7 @@ internal sealed class TransportRig : IHelloGate, IConnectionAcceptor, IDisposabl
     {
         Role = PeerRole.Client,
         Shard = 3,
-        Features = 5,
+        Features = (HelloFeatures)5,
         Instance = new Guid("00112233-4455-6677-8899-aabbccddeeff"),
     };
 

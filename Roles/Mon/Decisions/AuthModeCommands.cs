@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -82,10 +83,7 @@ internal sealed class AuthModeCommands(MonFacts facts)
         {
             return Refuse(ControlStatus.StatusWrongState, "the leading monitor has no source of secrets");
         }
-        return facts.MonsKnowKeys ? null
-            : Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
-                "not every monitor is known to have this version: start all of them, upgraded, or remove those that "
-                    + "are gone for good");
+        return RequestChecks.WhyNotAllMons(facts, HelloFeatures.KeyRecords);
     }
 
     /// <summary>Makes the caller an administrator, unless there is one.</summary>

@@ -73,7 +73,7 @@ internal sealed class CommandAccess(MonFacts facts)
                 : Refuse(ControlStatus.StatusPermission, $"{client.Name} is a token: it serves 'fastblock join' alone");
         }
         if (HostAccess.Allows(Map, request, client)) { return null; }
-        CommandRight right = CommandRights.Of(request.CommandCase);
+        CommandRight right = RequestRules.Of(request.CommandCase).Right;
         return right switch
         {
             CommandRight.None => null,
@@ -98,7 +98,7 @@ internal sealed class CommandAccess(MonFacts facts)
     /// <summary>A node speaks for itself alone.</summary>
     private static MonVerdict? WhyNotNode(ControlRequest request, Caller caller)
     {
-        bool isAllowed = CommandRights.Of(request.CommandCase) switch
+        bool isAllowed = RequestRules.Of(request.CommandCase).Right switch
         {
             CommandRight.None => true,
             CommandRight.Monitor => caller.Role is PeerRole.Mon,

@@ -34,7 +34,7 @@ internal static class HostAccess
             ControlRequest.CommandOneofCase.Turn => true,
             ControlRequest.CommandOneofCase.GatewayForget => request.GatewayForget.Name == host,
             ControlRequest.CommandOneofCase.AuthRemove => request.AuthRemove.Name == client.Name,
-            _ => CommandRights.Of(request.CommandCase) is CommandRight.SeeStatus or CommandRight.SeeServers,
+            _ => RequestRules.Of(request.CommandCase).Right is CommandRight.SeeStatus or CommandRight.SeeServers,
         };
     }
 

@@ -18,12 +18,6 @@ internal sealed class ImageKeyCommands(MonFacts facts, ImageCommands images)
     /// <summary>Makes an encrypted image with its first slot, in one transaction.</summary>
     public MonVerdict Create(ImageCreateRequest request, long wallMillis)
     {
-        if (!facts.MonsKnowEncryption)
-        {
-            return Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
-                "not every monitor is known to have a version with encrypted images: start all of them, upgraded, or "
-                    + "remove those that are gone for good");
-        }
         if (request.Cipher == 0 || request.Key is null)
         {
             return Invalid("an encrypted image needs a cipher and a key slot");

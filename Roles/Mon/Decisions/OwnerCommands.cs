@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -33,10 +34,14 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
                 $"description, process and host must be printable, each at most {ClusterLimits.MaxTextChars} "
                     + $"characters");
         }
-        if (image!.Encryption is not null && !request.KnowsEncryption && !Sabotage.Is(SabotageKind.PlainTextAccepted))
+        HelloFeatures lacking = image!.ClientsNeed & ~(HelloFeatures)request.MoreFeatures
+            & ~(request.KnowsEncryption ? HelloFeatures.EncryptedImages : 0);
+        if (lacking != 0 && !Sabotage.Is(SabotageKind.PlainTextAccepted))
         {
-            return Refuse(ControlStatus.StatusPermission,
-                $"image {image.Name} is encrypted, and this client would write plain text: upgrade fastblock there");
+            string harm = lacking is HelloFeatures.EncryptedImages
+                ? "is encrypted, and this client would write plain text"
+                : "has a setting that this client would ignore";
+            return Refuse(ControlStatus.StatusPermission, $"image {image.Name} {harm}: upgrade fastblock there");
         }
         if (!UuidBytes.TryRead(request.FromInstance, out Guid from)) { return Invalid("from_instance is not a uuid"); }
         if (from != Guid.Empty && !(image!.Owned && image.OwnerInstance == from))

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -36,7 +37,7 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         {
             return Refuse(ControlStatus.StatusWrongState, $"{loss}: confirm that with --allow-less-safety");
         }
-        if (pool.Replicas < old.Replicas && !facts.MonsKnowClasses)
+        if (pool.Replicas < old.Replicas && !facts.AllMonsHave(HelloFeatures.DeviceClasses))
         {
             return Refuse(ControlStatus.StatusWrongState,
                 "a monitor of an older version could keep a damaged replica: upgrade and start all monitors first");

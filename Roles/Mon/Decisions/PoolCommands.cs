@@ -4,6 +4,7 @@ using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -107,7 +108,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return Invalid($"this is not a name of a class: {Names.Rule}");
         }
-        if (pool.DeviceClass.Length > 0 && !facts.MonsKnowClasses)
+        if (pool.DeviceClass.Length > 0 && !facts.AllMonsHave(HelloFeatures.DeviceClasses))
         {
             return Refuse(ControlStatus.StatusWrongState,
                 "a monitor of an older version would place the pool on any OSD: upgrade and start all monitors first");

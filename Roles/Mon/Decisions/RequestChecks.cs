@@ -1,9 +1,12 @@
 using System;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>Checks of fields that several requests have.</summary>
+/// <summary>Checks that several requests need.</summary>
 internal static class RequestChecks
 {
     /// <summary>True if a text about people or hosts may be kept: short, without control characters.</summary>
@@ -17,6 +20,16 @@ internal static class RequestChecks
             if (char.IsControl(c)) { return false; }
         }
         return true;
+    }
+
+    /// <returns>Null if all monitors have announced the features, otherwise the refusal.</returns>
+    public static MonVerdict? WhyNotAllMons(MonFacts facts, HelloFeatures features)
+    {
+        if (features is HelloFeatures.None || facts.AllMonsHave(features)) { return null; }
+        string version = features is HelloFeatures.EncryptedImages ? "a version with encrypted images" : "this version";
+        return MonVerdict.Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
+            $"not every monitor is known to have {version}: start all of them, upgraded, or remove those that are "
+                + "gone for good");
     }
 
     /// <summary>True if a device belongs to this cluster, or to none yet.</summary>

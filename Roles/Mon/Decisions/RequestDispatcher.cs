@@ -9,6 +9,7 @@ using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
@@ -100,6 +101,10 @@ internal sealed class RequestDispatcher
             return new MonVerdict(reply, null);
         }
         if (Access.WhyNot(request, caller, rights) is { } refusal) { return refusal; }
+        if (RequestChecks.WhyNotAllMons(_facts, RequestRules.Of(request.CommandCase).MonsNeed) is { } old)
+        {
+            return old;
+        }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
         if (verdict.Changes is { IsEmpty: false } && client != Guid.Empty)
         {
@@ -229,7 +234,6 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.AuthList => _auth.List(request.AuthList, rights, nowNanos),
             ControlRequest.CommandOneofCase.AuthMode => _authMode.SetMode(request.AuthMode, wallMillis),
             ControlRequest.CommandOneofCase.AuthStatus => _authMode.Status(),
-            _ => Refuse(ControlStatus.StatusInvalid,
-                "this monitor does not know the command: it may be older than the program"),
+            _ => Answer(UnknownRequest.Reply()),
         };
 }

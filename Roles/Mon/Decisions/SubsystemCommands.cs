@@ -27,12 +27,6 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     public MonVerdict Create(SubsystemCreateRequest request, long wallMillis)
     {
         if (Nqns.Resolve(Map.Cluster!.Uuid, request.Subsystem) is not { } nqn) { return NoName(request.Subsystem); }
-        if (!facts.MonsKnowFabrics)
-        {
-            return Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
-                "not every monitor is known to have this version: start all of them, upgraded, or remove those that "
-                    + "are gone for good");
-        }
         if (nqn == Nqns.Discovery) { return Invalid($"{nqn} is the subsystem by which hosts find the others"); }
         if (Fabrics.TryGetSubsystem(nqn, out _))
         {

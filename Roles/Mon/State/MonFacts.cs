@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -52,20 +53,8 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// server.</summary>
     public bool KnowsMons { get; set; } = true;
 
-    /// <summary>True if all monitors know the records of NVMe over Fabrics; set by the server. An older one that leads
-    /// would refuse the requests of gateways.</summary>
-    public bool MonsKnowFabrics { get; set; } = true;
-
-    /// <summary>True if all monitors know encrypted images; set by the server. An older one would let older clients
-    /// write plain text to them.</summary>
-    public bool MonsKnowEncryption { get; set; } = true;
-
-    /// <summary>True if all monitors know keys and rights; set by the server. An older one that leads would drop the
-    /// fields that it does not know.</summary>
-    public bool MonsKnowKeys { get; set; } = true;
-
-    /// <summary>False while a monitor would place pools without regard to their device class.</summary>
-    public bool MonsKnowClasses { get; set; } = true;
+    /// <summary>Returns true if all monitors have announced the features, at the time of the call.</summary>
+    public Func<HelloFeatures, bool> AllMonsHave { get; set; } = _ => true;
 
     public PeersSeen PeersSeen { get; } = new();
     public ServersSeen Servers { get; } = new();

@@ -48,7 +48,7 @@ internal sealed class ChangeGroups
             {
                 if (!scope.Wants(key)) { continue; }
                 bool isThere = state is State.Seen && store.TryGet(key, out _);
-                if (isThere && !scope.Shows(store.Map, key)) { continue; } // an encrypted image
+                if (isThere && !scope.Shows(store.Map, key)) { continue; } // the client is too old for it
                 entries.Add((key, isThere && store.TryGet(key, out StoreValue value) ? value : null));
             }
         }

@@ -37,7 +37,7 @@ internal sealed class MapEncoder(MonStore store)
     public EncodedChange ChangeSince(ulong revision, WatchScope scope)
     {
         ulong from = NeedsWhole(revision) ? 0 : revision;
-        string signature = scope.ShowsEncrypted ? "" : "plain ";
+        string signature = $"{scope.Features} ";
         ChangeGroups? groups = null;
         if (scope.View.SeesAll) { signature += "all"; }
         else if (from == 0) { signature += scope.View.Signature; }

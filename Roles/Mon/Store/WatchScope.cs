@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -11,8 +12,8 @@ internal sealed class WatchScope
 {
     private readonly string[] _prefixes;
 
-    /// <param name="showsEncrypted">False for a client that would take encrypted images for plain ones.</param>
-    public WatchScope(WatchRequest request, MapView view, bool showsEncrypted = true)
+    /// <param name="features">What the watcher understands. It does not get records that it would misread.</param>
+    public WatchScope(WatchRequest request, MapView view, HelloFeatures features)
     {
         List<string> prefixes = [];
         foreach (string prefix in request.Prefixes)
@@ -24,12 +25,12 @@ internal sealed class WatchScope
         }
         _prefixes = prefixes.Count is > 0 and <= MonLimits.WatchPrefixes ? [.. prefixes] : [MapKeys.Prefix];
         Prefixes = string.Join('\n', _prefixes);
-        (View, ShowsEncrypted) = (view, showsEncrypted);
+        (View, Features) = (view, features & AnnouncedFeatures.OfClient);
     }
 
     private WatchScope(WatchScope other, MapView view)
     {
-        (_prefixes, Prefixes, ShowsEncrypted) = (other._prefixes, other.Prefixes, other.ShowsEncrypted);
+        (_prefixes, Prefixes, Features) = (other._prefixes, other.Prefixes, other.Features);
         View = view;
     }
 
@@ -38,7 +39,8 @@ internal sealed class WatchScope
 
     public MapView View { get; }
 
-    public bool ShowsEncrypted { get; }
+    /// <summary>Only those of clients, so that equal scopes share their encoded maps.</summary>
+    public HelloFeatures Features { get; }
 
     /// <summary>Returns the same wishes with other rights.</summary>
     public WatchScope With(MapView view) => new(this, view);
@@ -55,8 +57,8 @@ internal sealed class WatchScope
     /// <summary>True if the watcher may see a record of the store.</summary>
     public bool Shows(ClusterMap map, string key)
     {
-        if (!ShowsEncrypted && MapKeys.TryParseImage(key, out Native.Base.ImageId id)
-            && map.TryGetImage(id, out ImageInfo? image) && image.Encryption is not null)
+        if (Features != AnnouncedFeatures.OfClient && MapKeys.TryParseImage(key, out Native.Base.ImageId id)
+            && map.TryGetImage(id, out ImageInfo? image) && (image.ClientsNeed & ~Features) != 0)
         {
             return false;
         }

@@ -5,7 +5,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Replication;
 
 namespace Fastblock.Roles.Osd.Forwarding;
@@ -97,7 +96,7 @@ internal sealed class Forwarder(PgShard shard)
 
     private PeerLink? LeaderOf(PgReplica pg) =>
         pg.Group is { LeaderHint: { IsNone: false } id } && shard.Host.FindLink(id) is { IsUp: true } link
-            && !link.Condition.IsAway && (link.Features & OsdAbilities.HalfFailures) > 0 ? link : null;
+            && !link.Condition.IsAway && (link.Features & HelloFeatures.HalfFailures) > 0 ? link : null;
 
     private static Errno Send(PeerLink leader, DataRequest request, PooledBuffer? payload)
     {

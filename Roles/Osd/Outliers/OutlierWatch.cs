@@ -302,7 +302,7 @@ internal sealed class OutlierWatch
         Load = _load,
     };
 
-    private bool TakesVitals(PeerLink link) => TellsPeers && (link.Features & OsdAbilities.HalfFailures) > 0;
+    private bool TakesVitals(PeerLink link) => TellsPeers && (link.Features & HelloFeatures.HalfFailures) > 0;
 
     private PeerVitals PeerOf(PeerLink link)
     {

@@ -2,8 +2,8 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Sessions;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Replication;
 
 namespace Fastblock.Roles.Osd.Pg;
@@ -30,7 +30,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
     private bool IsReadable(bool byAnyReplica) =>
         _pg.Group is { IsLeader: true }
             || (byAnyReplica && !_shard.Host.IsShunned && _pg.Group is not null
-                && _pg.Group.CanAll(OsdAbilities.ReplicaReads));
+                && _pg.Group.CanAll(HelloFeatures.ReplicaReads));
 
     /// <summary>Begins a read when there is room for its answer. All conditions that held when the request arrived are
     /// checked again.</summary>

@@ -2,8 +2,8 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Sessions;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Objects;
 
@@ -172,7 +172,7 @@ internal sealed partial class PgWrites
             return DataStatus.Differs;
         }
         // An older replica could not answer a repetition if it became the leader.
-        return _pg.Group!.HasOlderMember(OsdAbilities.CompareAndWrite) ? DataStatus.NotSupported : null;
+        return _pg.Group!.HasOlderMember(HelloFeatures.CompareAndWrite) ? DataStatus.NotSupported : null;
     }
 
     private static bool IsAsExpected(WriteOp op)

@@ -2,9 +2,9 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Wire;
@@ -177,7 +177,7 @@ internal sealed class CopyWatch : ILinkGate
         if (!_peers.TryGetValue(peer, out Peer? state)) { _peers.Add(peer, state = new Peer(link)); }
         (state.Word, state.Verdict, state.Judged) = (null, WordVerdict.None, WordVerdict.None);
         // An older version remembers no position, and so confirms every start.
-        if ((link.Features & Host.Options.Features & OsdAbilities.Positions) is null or 0) { Open(state); }
+        if ((link.Features & Host.Options.Features & HelloFeatures.Positions) is null or 0) { Open(state); }
         else { Send(state); }
     }
 
@@ -207,7 +207,7 @@ internal sealed class CopyWatch : ILinkGate
 
     /// <summary>True if this shard has a word on the peer, and the peer is not known to run an older version.</summary>
     private bool MustHear(PeerLink link) =>
-        (link.Features & OsdAbilities.Positions) is not 0 && !_remembered.Of(link.Id).IsNone;
+        (link.Features & HelloFeatures.Positions) is not 0 && !_remembered.Of(link.Id).IsNone;
 
     /// <summary>Takes the next step with a peer.</summary>
     private void Answer(Peer peer)

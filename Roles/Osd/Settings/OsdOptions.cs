@@ -40,9 +40,9 @@ internal sealed record OsdOptions
     /// <summary>Class that the disk seems to have. It counts unless the OSD has one.</summary>
     public string DeviceClass { get; init; } = "";
 
-    /// <summary>Abilities that the OSD announces to other OSDs, and uses itself. With only some of them, it acts like
+    /// <summary>Features that the OSD announces to other OSDs, and uses itself. With only some of them, it acts like
     /// an older version.</summary>
-    public ulong Abilities { get; init; } = OsdAbilities.All;
+    public HelloFeatures Features { get; init; } = AnnouncedFeatures.OfOsd;
 
     /// <summary>Source of the OSD's key. Null = the OSD knows no keys, like an older version.</summary>
     public ISecretSource? Secrets { get; init; }

@@ -62,7 +62,7 @@ internal sealed partial class OsdShard
         if (peer is null) { return known.Mode is AuthMode.AuthOptional; }
         if (peer.Role is PeerRole.Mon) { return true; }
         if (!known.Clients.TryFind(peer.Key, out ClientInfo? client)) { return false; }
-        return client.IsAdmin || CommandRights.Of(request.CommandCase) switch
+        return client.IsAdmin || RequestRules.Of(request.CommandCase).Right switch
         {
             CommandRight.None => true,
             CommandRight.Read => Map.TryGetImage(new ImageId(request.ImageUsage?.Image ?? 0), out ImageInfo? image)

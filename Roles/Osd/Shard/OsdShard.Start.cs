@@ -4,7 +4,6 @@ using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Outliers;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Records;
@@ -88,7 +87,7 @@ internal sealed partial class OsdShard
         Outliers = new OutlierWatch(this, meter, _log)
         {
             FloorNanos = _options.OutlierNanos,
-            TellsPeers = (_options.Abilities & OsdAbilities.HalfFailures) != 0,
+            TellsPeers = (_options.Features & HelloFeatures.HalfFailures) != 0,
             OnLooked = now =>
             {
                 _forwarder.Look(now);
@@ -145,8 +144,9 @@ internal sealed partial class OsdShard
     {
         Self = Self,
         Instance = Identity.Device,
-        Features = _options.Abilities,
-        MemberFeatures = OsdAbilities.MemberChanges | OsdAbilities.Rewrites, // the log may hold entries of these kinds
+        Features = _options.Features,
+        MemberFeatures = HelloFeatures.MemberChanges | HelloFeatures.Rewrites,
+            // the log may hold entries of these kinds
         Role = PeerRole.Osd,
         Cluster = Identity.Cluster,
         Shard = (ushort)Index,

@@ -87,9 +87,9 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         if (Keys?.Judge(in connection.PeerHello) is not null) { return null; }
         switch (connection.PeerHello.Role)
         {
-            case PeerRole.Osd when (connection.PeerHello.Features & StateTransferMessage.Feature) != 0:
+            case PeerRole.Osd when (connection.PeerHello.Features & HelloFeatures.StateTransferLink) != 0:
                 return Proved(new StateTransferSink(this, connection));
-            case PeerRole.Osd when (connection.PeerHello.Features & RepairMessage.Feature) != 0:
+            case PeerRole.Osd when (connection.PeerHello.Features & HelloFeatures.RepairLink) != 0:
                 return Proved(new RepairServer(this, connection));
             case PeerRole.Osd:
                 return Host.OnPeerConnection(connection);

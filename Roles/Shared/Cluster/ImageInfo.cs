@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
 using Google.Protobuf;
 
 namespace Fastblock.Roles.Shared.Cluster;
@@ -29,6 +30,10 @@ internal sealed record ImageInfo
 
     /// <summary>How clients encrypt the image; null = they store what they write.</summary>
     public ImageCipherInfo? Encryption { get; init; }
+
+    /// <summary>Features without which a client would misuse the image. Monitors hide the image from other clients,
+    /// and do not let them own it.</summary>
+    public HelloFeatures ClientsNeed => Encryption is null ? HelloFeatures.None : HelloFeatures.EncryptedImages;
 
     public long CreatedMillis { get; init; }
     public ImageState State { get; init; }

@@ -98,7 +98,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     public Guid PeerInstance { get; private set; }
 
     /// <summary>Features that the peer announced on its last connection; null = it was never connected.</summary>
-    public ulong? Features { get; private set; }
+    public HelloFeatures? Features { get; private set; }
 
     /// <summary>Time at which the link went down.</summary>
     public long DownSince { get; private set; }

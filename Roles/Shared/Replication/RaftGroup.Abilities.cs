@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Net.Transport;
 
 namespace Fastblock.Roles.Shared.Replication;
 
@@ -13,7 +14,7 @@ internal sealed partial class RaftGroup
     private bool _isHeldBack;
 
     /// <summary>True if this node and all other members have announced <paramref name="features"/>.</summary>
-    public bool CanAll(ulong features)
+    public bool CanAll(HelloFeatures features)
     {
         if (Sabotage.Is(SabotageKind.AbilitiesIgnored)) { return true; }
         if ((_host.Options.Features & features) != features) { return false; }
@@ -26,7 +27,7 @@ internal sealed partial class RaftGroup
 
     /// <summary>True if a member has announced that it lacks some of <paramref name="features"/>. A member that was
     /// never reached does not count.</summary>
-    public bool HasOlderMember(ulong features)
+    public bool HasOlderMember(HelloFeatures features)
     {
         if ((_host.Options.Features & features) != features) { return true; }
         for (int i = 0; i < _peers.Length; i++)

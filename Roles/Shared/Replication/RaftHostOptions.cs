@@ -22,10 +22,10 @@ internal sealed record RaftHostOptions
     public ushort Shard { get; init; }
 
     /// <summary>Hello.Features of this node's connections: the features that it understands.</summary>
-    public ulong Features { get; init; }
+    public HelloFeatures Features { get; init; }
 
     /// <summary>Features that all members must have announced before a group's members change; 0 = none.</summary>
-    public ulong MemberFeatures { get; init; }
+    public HelloFeatures MemberFeatures { get; init; }
 
     /// <summary>Keys of this node and its peers, by which connections are renewed; null = it knows no keys.</summary>
     public NodeKeys? Keys { get; init; }

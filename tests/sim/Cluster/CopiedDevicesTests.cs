@@ -3,8 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Restores;
@@ -48,7 +48,7 @@ public sealed class CopiedDevicesTests
 
         public override void Run()
         {
-            foreach (OsdNode osd in Osds) { osd.Abilities &= ~OsdAbilities.Positions; }
+            foreach (OsdNode osd in Osds) { osd.Features &= ~HelloFeatures.Positions; }
             Build();
             ClientNode client = new(this, 0, Images[0], isReader: false);
             client.Start();

@@ -66,7 +66,7 @@ internal sealed class OsdNode : ISimNode
     public bool IsDamaged { get; set; }
 
     /// <summary>What it understands, from its next start on.</summary>
-    public ulong Abilities { get; set; } = OsdAbilities.All;
+    public HelloFeatures Features { get; set; } = AnnouncedFeatures.OfOsd;
 
     /// <summary>Why it ended by itself when it last did.</summary>
     public string FailureText { get; private set; } = "";
@@ -206,7 +206,7 @@ internal sealed class OsdNode : ISimNode
             MaxAnswerBytes = (int)(128 * Units.KiB), // half of the smallest queue that the scenarios give a connection
             ScrubIntervalNanos = _scenario.ScrubIntervalNanos,
             ScrubBytesPerSecond = _scenario.ScrubBytesPerSecond,
-            Abilities = Abilities,
+            Features = Features,
             Secrets = _scenario.SecretsOf(Host),
             MoveObjects = _scenario.Draw.MoveObjects,
             EarlyBlocksMax = _scenario.Draw.EarlyBlocksMax,

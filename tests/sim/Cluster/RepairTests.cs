@@ -172,7 +172,7 @@ public sealed class RepairTests
             Role = PeerRole.Osd,
             NodeId = who.Osd.Value,
             Instance = who.Device,
-            Features = RepairMessage.Feature,
+            Features = HelloFeatures.RepairLink,
         };
 
         public List<Errno> Answers { get; } = [];

@@ -240,7 +240,7 @@ public sealed class StateTransferSinkTests
         {
             Role = PeerRole.Osd,
             NodeId = id.Value,
-            Features = StateTransferMessage.Feature,
+            Features = HelloFeatures.StateTransferLink,
         };
 
         public List<Errno> Answers { get; } = [];

@@ -9,7 +9,6 @@ using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Sessions;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -22,7 +21,7 @@ namespace Fastblock.Tests.Sim.Cluster;
 public sealed class StateTransferSourceTests
 {
     /// <summary>Another OSD. Wants everything, and notes what it gets.</summary>
-    private sealed class Follower(ITransport transport, ulong abilities)
+    private sealed class Follower(ITransport transport, HelloFeatures features)
         : IHelloGate, IConnectionAcceptor, IConnectionHandler
     {
         /// <summary>What it says to the list of objects.</summary>
@@ -44,7 +43,7 @@ public sealed class StateTransferSourceTests
 
         public string? Check(in Hello peer, out Hello own, out ITransport target)
         {
-            own = new Hello { Role = PeerRole.Osd, NodeId = 1, Features = abilities };
+            own = new Hello { Role = PeerRole.Osd, NodeId = 1, Features = features };
             target = transport;
             return null;
         }
@@ -137,7 +136,7 @@ public sealed class StateTransferSourceTests
     public void An_older_follower_gets_no_block_that_does_not_match()
     {
         using OneShard world = new(27);
-        Follower follower = AddFollower(world, OsdAbilities.All & ~OsdAbilities.LostBlocks);
+        Follower follower = AddFollower(world, lacks: HelloFeatures.LostBlocks);
         world.PutDamagedObject(new ObjectId(new ImageId(1), 0), version: 1);
         Assert.Equal(Errno.BadMessage, TransferState(world));
         Assert.Empty(follower.Blocks);
@@ -207,12 +206,12 @@ public sealed class StateTransferSourceTests
         Assert.Equal((0, 0, taken), (world.Shard.Recovery.Out, world.Shard.Recovery.Waiting, places.Taken));
     }
 
-    private static Follower AddFollower(OneShard world, ulong abilities = OsdAbilities.All)
+    private static Follower AddFollower(OneShard world, HelloFeatures lacks = HelloFeatures.None)
     {
         world.Start();
         world.PutPool();
         SimSeat seat = world.Sim.AddHost("follower").Start().Seats[0];
-        Follower follower = new(seat.Transport, abilities);
+        Follower follower = new(seat.Transport, AnnouncedFeatures.OfOsd & ~lacks);
         seat.Transport.Acceptor = follower;
         Assert.Equal(Errno.None,
             seat.Transport.Listen(new NetAddress(System.Net.IPAddress.Any, 0), follower, out NetAddress address));

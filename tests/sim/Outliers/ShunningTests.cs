@@ -3,9 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Tests.Sim.Checks;
@@ -207,7 +207,7 @@ public sealed class ShunningTests
 
         public override void Run()
         {
-            if (isSecondOld) { Osds[1].Abilities &= ~OsdAbilities.HalfFailures; }
+            if (isSecondOld) { Osds[1].Features &= ~HelloFeatures.HalfFailures; }
             Build();
             World.RunFor(5 * Second);
             Assert.NotEmpty(LedBy(Victim));

@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Xunit;
@@ -9,7 +10,7 @@ namespace Fastblock.Tests.Unit.Client;
 
 public sealed class CompareAndWriteTests
 {
-    private static ClientBench Bench(ulong features = DataAbilities.CompareAndWrite) =>
+    private static ClientBench Bench(HelloFeatures features = HelloFeatures.CompareAndWrite) =>
         ClientBench.Opened(new FakeCluster { Features = features });
 
     private static Errno Swap(ClientBench bench, long offset, byte[] expected, byte[] written) =>

@@ -2,7 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Tests.Unit.Kit;
@@ -151,7 +151,7 @@ public sealed class EncryptionTests
 
     private static FakeCluster Cluster()
     {
-        FakeCluster cluster = new() { Features = DataAbilities.CompareAndWrite };
+        FakeCluster cluster = new() { Features = HelloFeatures.CompareAndWrite };
         cluster.PutImage(8 << 20, new Epoch(11), encryption: new OneImageKey(Key).Info);
         return cluster;
     }

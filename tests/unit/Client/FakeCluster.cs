@@ -93,7 +93,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     public List<FakeConnection> LargeProbes { get; } = [];
 
     /// <summary>What the OSDs announce to understand.</summary>
-    public ulong Features { get; set; }
+    public HelloFeatures Features { get; set; }
 
     /// <summary>Reads that each OSD has served.</summary>
     public int[] Reads { get; } = new int[3];
@@ -369,7 +369,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     private DataStatus CompareAndWrite(in DataRequest request, PooledBuffer data, int at)
     {
-        if ((Features & DataAbilities.CompareAndWrite) == 0)
+        if ((Features & HelloFeatures.CompareAndWrite) == 0)
         {
             throw new InvalidOperationException("an OSD that does not know comparisons was asked for one");
         }
@@ -401,7 +401,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     private PooledBuffer ListObjects(in DataRequest request, out int bytes)
     {
-        if ((Features & DataAbilities.ObjectLists) == 0)
+        if ((Features & HelloFeatures.ObjectLists) == 0)
         {
             throw new InvalidOperationException("an OSD that does not know lists was asked for one");
         }

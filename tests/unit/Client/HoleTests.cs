@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
@@ -15,7 +16,8 @@ public sealed class HoleTests
     private const int Objects = 64;
     private const long ImageBytes = (long)Objects * FakeCluster.ObjectBytes;
 
-    private static ClientBench Opened(ulong features = DataAbilities.ObjectLists, ImageClientOptions? options = null) =>
+    private static ClientBench Opened(HelloFeatures features = HelloFeatures.ObjectLists, ImageClientOptions? options =
+        null) =>
         ClientBench.Opened(new FakeCluster(ImageBytes) { Features = features }, options);
 
     /// <summary>Lists are only asked for when they pay.</summary>
@@ -142,7 +144,7 @@ public sealed class HoleTests
     public void Are_told_of_in_one_long_stretch_and_data_up_to_a_limit()
     {
         const long Large = 3L << 30;
-        FakeCluster cluster = new(ImageBytes) { Features = DataAbilities.ObjectLists };
+        FakeCluster cluster = new(ImageBytes) { Features = HelloFeatures.ObjectLists };
         ClientBench bench = ClientBench.Opened(cluster);
         LetItList(bench);
         cluster.PutImage(Large, new Epoch(11));
@@ -199,7 +201,7 @@ public sealed class HoleTests
     }
 
     private static (ClientBench Reader, FakeCluster Cluster) Reader(long imageBytes,
-        ulong features = DataAbilities.ObjectLists)
+        HelloFeatures features = HelloFeatures.ObjectLists)
     {
         FakeCluster cluster = new(ImageBytes) { Features = features };
         cluster.PutImage(imageBytes, new Epoch(11));

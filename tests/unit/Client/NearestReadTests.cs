@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Xunit;
 
@@ -9,7 +10,7 @@ namespace Fastblock.Tests.Unit.Client;
 /// one cannot serve. Method: three OSDs on hosts 0 to 2, of which 0 and 1 share a rack. OSD 0 leads every PG.</summary>
 public sealed class NearestReadTests
 {
-    private static ClientBench Open(string host, string rack, ulong features = DataAbilities.ReplicaReads)
+    private static ClientBench Open(string host, string rack, HelloFeatures features = HelloFeatures.ReplicaReads)
     {
         FakeCluster cluster = new() { Features = features };
         System.Array.Clear(cluster.Leaders);

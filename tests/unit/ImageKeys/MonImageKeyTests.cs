@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Mon;
@@ -68,9 +69,9 @@ public sealed class MonImageKeyTests
     [Fact]
     public void Bad_requests_are_refused()
     {
-        _mon.Facts.MonsKnowEncryption = false;
+        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.EncryptedImages);
         Assert.Equal(ControlStatus.StatusWrongState, TryCreate(Slot("first")).Status);
-        _mon.Facts.MonsKnowEncryption = true;
+        _mon.Facts.AllMonsHave = _ => true;
         Assert.Equal(ControlStatus.StatusInvalid, TryCreate(null).Status);
         Assert.Equal(ControlStatus.StatusInvalid, TryCreate(new ImageKeySlot()).Status);
         Assert.Equal(ControlStatus.StatusInvalid, TryCreate(Slot("two\nlines")).Status);

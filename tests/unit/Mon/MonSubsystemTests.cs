@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -308,9 +309,9 @@ public sealed class MonSubsystemTests
     [Fact]
     public void Subsystems_wait_until_all_monitors_know_them()
     {
-        _mon.Facts.MonsKnowFabrics = false;
+        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.FabricsRecords);
         Refused(Create(), ControlStatus.StatusWrongState, "upgraded");
-        _mon.Facts.MonsKnowFabrics = true;
+        _mon.Facts.AllMonsHave = _ => true;
         Assert.Equal(ControlStatus.StatusOk, Create().Status);
     }
 

@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -183,7 +184,8 @@ public sealed class WatcherTests : IControlService
     void IControlService.OnSessionClosed(ControlSession session) { }
 
     private Watcher NewWatcher(ulong id, WatchRequest request, MapView? view = null) =>
-        new(_session, id, request.FromRevision, new WatchScope(request, view ?? MapView.All));
+        new(_session, id, request.FromRevision,
+            new WatchScope(request, view ?? MapView.All, AnnouncedFeatures.OfClient));
 
     /// <returns>True when the watcher is up to date.</returns>
     private bool Pump(Watcher watcher)

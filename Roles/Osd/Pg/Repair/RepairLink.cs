@@ -99,7 +99,7 @@ internal sealed class RepairLink : IConnectionHandler
         if (!_shard.Map.TryGetOsd(_peer, out OsdInfo? osd) || osd.ClusterAddress is null) { return; }
         _connectedNanos = _shard.Reactor.NowNanos;
         _connection = _shard.Transport.Connect(osd.ClusterAddress,
-            _shard.Host.OwnHello() with { Features = RepairMessage.Feature }, this);
+            _shard.Host.OwnHello() with { Features = HelloFeatures.RepairLink }, this);
     }
 
     private void HangUp()

@@ -10,9 +10,6 @@ internal readonly record struct RepairMessage
 {
     public const int SizeBytes = 64;
 
-    /// <summary>Hello.Features bit of a connection that carries these messages.</summary>
-    public const ulong Feature = 2;
-
     public RepairOp Op { get; init; }
 
     /// <summary>Chosen by the asker, repeated in the answer.</summary>

@@ -3,9 +3,9 @@ using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
@@ -34,7 +34,7 @@ internal sealed partial class ScrubDriver
     private async ReactorTask<bool> ScrubSomeAsync(PgReplica pg, Plan plan)
     {
         if (pg.Info is null || !AreAllThere(pg)) { return false; }
-        if (!pg.Group!.CanAll(OsdAbilities.ScrubMarks))
+        if (!pg.Group!.CanAll(HelloFeatures.ScrubMarks))
         {
             Reached.Mark("osd: scrub waits for an upgrade");
             return false;

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg.Repair;
-using Fastblock.Roles.Osd.Settings;
 
 namespace Fastblock.Roles.Osd.Pg.Scrub;
 
@@ -80,7 +80,7 @@ internal sealed partial class ScrubDriver
     /// <returns>Number of blocks; 0 = not now.</returns>
     private async ReactorTask<int> AlignAsync(PgReplica pg, ObjectId obj, List<Found> found, List<Found> most)
     {
-        if (!pg.Group!.CanAll(OsdAbilities.Rewrites))
+        if (!pg.Group!.CanAll(HelloFeatures.Rewrites))
         {
             Reached.Mark("osd: repair of a difference waits for an upgrade");
             return 0;

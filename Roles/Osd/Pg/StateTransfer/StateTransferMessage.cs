@@ -13,9 +13,6 @@ internal ref struct StateTransferMessage
 {
     public const int HeaderBytes = 80;
 
-    /// <summary>Hello.Features bit of a connection that carries a state transfer.</summary>
-    public const ulong Feature = 1;
-
     /// <summary>Objects: more parts follow. Data: more blocks of this object follow.</summary>
     public const byte More = 1;
 

@@ -7,7 +7,6 @@ using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Sessions;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication.Records;
 using Fastblock.Storage.Objects.Tables;
@@ -99,7 +98,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
                 _base = description!.EncodeForPeer(_pg.Group.MembersIndex);
                 List<byte[]> sessions = PackSessions();
                 // A follower that does not understand the state would refuse it, and ask again immediately.
-                bool isTooOld = _base.Length > 0 && (_connection!.PeerHello.Features & OsdAbilities.MemberChanges) == 0;
+                bool isTooOld = _base.Length > 0
+                    && (_connection!.PeerHello.Features & HelloFeatures.MemberChanges) == 0;
                 _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + TickNanos);
                 status = isTooOld ? Errno.NotSupported : await SendStateAsync(sessions);
                 _shard.Reactor.Disarm(_timer);
@@ -118,7 +118,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
             return Errno.NotFound;
         }
         _connection = _shard.Transport.Connect(osd.ClusterAddress,
-            _shard.Host.OwnHello() with { Features = StateTransferMessage.Feature }, this);
+            _shard.Host.OwnHello() with { Features = HelloFeatures.StateTransferLink }, this);
         return await _up ? Errno.None : Errno.NotConnected;
     }
 
@@ -247,7 +247,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private bool IsAlive => !_isClosed && _pg.Group is { IsLeader: true } group && group.Term == _leaderTerm;
 
     /// <summary>True if the next attempt can send only the changed parts of an object.</summary>
-    private bool TellsChanges => (_connection!.PeerHello.Features & OsdAbilities.ObjectChanges) != 0
+    private bool TellsChanges => (_connection!.PeerHello.Features & HelloFeatures.ObjectChanges) != 0
         && _shard.Objects.Options.SlotsPerObject <= StateTransferChanges.MaxUnits;
 
     /// <summary>True if the next attempt will have less to do.</summary>
@@ -256,7 +256,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     /// <summary>Also true if the log is about to run short for this state transfer, unless it has progressed.</summary>
     bool IStateTransferPath.IsUrgent => _isUrgent || (!HasProgressed && _pg.Group!.PinnedBytes > PinLimit / 2);
 
-    bool IStateTransferPath.TakesLost => (_connection!.PeerHello.Features & OsdAbilities.LostBlocks) != 0;
+    bool IStateTransferPath.TakesLost => (_connection!.PeerHello.Features & HelloFeatures.LostBlocks) != 0;
 
     /// <summary>Sends blocks of one object; the buffer is retained until they are sent.</summary>
     Errno IStateTransferPath.TrySend(StateTransferPart part)

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
@@ -300,7 +299,7 @@ internal sealed partial class MonClient : IControlChannelOwner
         NodeId = _options.NodeId,
         Cluster = _options.Cluster != Guid.Empty ? _options.Cluster : Map.Cluster?.Uuid ?? Guid.Empty,
         Instance = _options.Instance,
-        Features = _options.Role == PeerRole.Client ? DataAbilities.EncryptedImages : 0,
+        Features = _options.Role == PeerRole.Client ? AnnouncedFeatures.OfClient : 0,
     };
 
     private void ConnectHome()

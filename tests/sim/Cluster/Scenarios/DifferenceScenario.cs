@@ -2,9 +2,9 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Pg.Repair;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.World;
@@ -28,7 +28,7 @@ internal sealed class DifferenceScenario : ClusterScenario
         _follower = Osds[world.Prng.Below(Osds.Count)];
         if (world.Prng.Below(3) > 0) { return; }
         _old = Osds[world.Prng.Below(Osds.Count)];
-        _old.Abilities = OsdAbilities.All & ~OsdAbilities.Rewrites;
+        _old.Features = AnnouncedFeatures.OfOsd & ~HelloFeatures.Rewrites;
     }
 
     /// <summary>A difference counts only when the object keeps still for two marks: so clients rest, and then all of
@@ -194,7 +194,7 @@ internal sealed class DifferenceScenario : ClusterScenario
             $"replicas were brought in line by entries that {old.Host.Name} does not know");
         Note(old.Host, "upgraded");
         old.Host.Kill();
-        old.Abilities = OsdAbilities.All;
+        old.Features = AnnouncedFeatures.OfOsd;
         old.Start();
     }
 }

@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Tests.Sim.World;
 
@@ -22,7 +22,7 @@ internal sealed class VersionsScenario : RebalanceScenario
         foreach (OsdNode osd in Osds)
         {
             if (world.Prng.Below(3) == 0) { continue; }
-            osd.Abilities = 0;
+            osd.Features = 0;
             _old.Add(osd);
         }
     }
@@ -50,7 +50,7 @@ internal sealed class VersionsScenario : RebalanceScenario
     {
         OsdNode osd = _old[^1];
         _old.RemoveAt(_old.Count - 1);
-        osd.Abilities = OsdAbilities.All;
+        osd.Features = AnnouncedFeatures.OfOsd;
         if (IsRetired(osd)) { return; }
         Note(osd.Host, "upgraded");
         if (osd.Host.IsRunning) { osd.Host.Kill(); }

@@ -189,7 +189,7 @@ public sealed class MonAuthTests
         Assert.Equal(HealthLevel.HealthOk, _mon.Health().Level);
         Assert.Equal(ControlStatus.StatusOk, Mode(AuthMode.AuthOff).Status);
         Assert.Equal(enabled.AuthResult.Authority, Mode(AuthMode.AuthOptional).AuthResult.Authority);
-        _mon.Facts.MonsKnowKeys = false;
+        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.KeyRecords);
         _ = Mode(AuthMode.AuthOff);
         Assert.Contains("not every monitor", Mode(AuthMode.AuthOptional).Text, StringComparison.Ordinal);
     }

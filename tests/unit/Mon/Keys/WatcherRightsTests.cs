@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -40,7 +41,7 @@ public sealed class WatcherRightsTests : IControlService
         MapView.Of(new ClientInfo { Name = "vm1", Grants = grants });
 
     private Watcher Watch(MapView view, ulong id = 1, WatchRequest? request = null) =>
-        new(_session, id, 0, new WatchScope(request ?? new WatchRequest(), view));
+        new(_session, id, 0, new WatchScope(request ?? new WatchRequest(), view, AnnouncedFeatures.OfClient));
 
     /// <summary>Sends everything, and applies it to the mirror.</summary>
     private List<MapChange> Pump(Watcher watcher)

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 using static Fastblock.Net.Proto.ControlStatus;
@@ -37,7 +38,7 @@ public sealed class PoolSetTests
     public void A_pool_shrinks_only_when_all_monitors_know_how()
     {
         RoomWorld world = new([1000, 1000, 1000]);
-        world.Mon.Facts.MonsKnowClasses = false;
+        world.Mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.DeviceClasses);
         Assert.Equal(StatusWrongState, Set(world, new() { Replicas = 1, AllowLessSafety = true }).Status);
     }
 
@@ -112,9 +113,9 @@ public sealed class PoolSetTests
         Assert.Contains("of class nvme", Set(world, new() { SetClass = true, DeviceClass = "nvme" }).Text,
             StringComparison.Ordinal);
         Classify("nvme", 0, 1, 2, 3);
-        world.Mon.Facts.MonsKnowClasses = false;
+        world.Mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.DeviceClasses);
         Assert.Equal(StatusWrongState, Set(world, new() { SetClass = true, DeviceClass = "nvme" }).Status);
-        world.Mon.Facts.MonsKnowClasses = true;
+        world.Mon.Facts.AllMonsHave = _ => true;
         Assert.Equal(StatusOk, Set(world, new() { SetClass = true, DeviceClass = "nvme" }).Status);
         world.Settle();
         Assert.Equal([24, 24, 24, 24, 0, 0], Used());

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -177,6 +178,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Host = Processes is null ? "" : HostName.Full,
                 Ban = Ban,
                 KnowsEncryption = true,
+                MoreFeatures = (ulong)(AnnouncedFeatures.OfClient & ~HelloFeatures.EncryptedImages),
             },
         }, deadlineNanos - _reactor.NowNanos);
 

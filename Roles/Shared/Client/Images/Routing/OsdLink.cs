@@ -36,7 +36,7 @@ internal sealed class OsdLink : IConnectionHandler
     public bool IsUp => _connection is { IsUp: true };
 
     /// <summary>Features that the OSD has announced; 0 without a connection.</summary>
-    public ulong Features => IsUp ? _connection!.PeerHello.Features : 0;
+    public HelloFeatures Features => IsUp ? _connection!.PeerHello.Features : 0;
 
     /// <summary>True if the OSD was silent for too long and has not been heard since.</summary>
     public bool IsSuspect => _suspectSinceNanos is { } since && AnsweredNanos <= since;

@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
@@ -30,7 +31,7 @@ internal sealed partial class PgRequests
             return _link!;
         }
         return _near.Ensure(now) == LinkState.Up && !_near.IsSuspect && !_near.Watch.IsCutOff(now)
-            && (_near.Features & DataAbilities.ReplicaReads) != 0 ? _near : _link!;
+            && (_near.Features & HelloFeatures.ReplicaReads) != 0 ? _near : _link!;
     }
 
     private void FindNearest(PgInfo info)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
@@ -73,13 +74,13 @@ internal sealed partial class PgRequests : TimerEntry
         long now = _client.Reactor.NowNanos;
         while (_queue.First is { } op && MaySend(op) && EnsureLink(now))
         {
-            if ((op.Op == DataOp.ListObjects && (_link!.Features & DataAbilities.ObjectLists) == 0)
-                || (op.IsSignOfLife && (_link!.Features & DataAbilities.HalfFailures) == 0))
+            if ((op.Op == DataOp.ListObjects && (_link!.Features & HelloFeatures.ObjectLists) == 0)
+                || (op.IsSignOfLife && (_link!.Features & HelloFeatures.HalfFailures) == 0))
             {
                 Finish(op, Errno.NotSupported);
                 continue;
             }
-            if (op.Op == DataOp.CompareAndWrite && (_link!.Features & DataAbilities.CompareAndWrite) == 0)
+            if (op.Op == DataOp.CompareAndWrite && (_link!.Features & HelloFeatures.CompareAndWrite) == 0)
             {
                 // An earlier attempt may have written before the PG got an older leader.
                 Finish(op, op.Sequence == 0 ? Errno.NotSupported : Errno.Io);
@@ -233,7 +234,7 @@ internal sealed partial class PgRequests : TimerEntry
         if (_avoided is not null && !_avoided.Watch.IsCutOff(now)) { _avoided = null; }
         bool isMapOld = _client.IsMapOverdue;
         _isLeaderUnknown &= isMapOld;
-        if ((link.Features & DataAbilities.HalfFailures) == 0) { return DataFlags.None; }
+        if ((link.Features & HelloFeatures.HalfFailures) == 0) { return DataFlags.None; }
         return (isMapOld ? DataFlags.OldMap : DataFlags.None)
             | (_avoided is not null || _isLeaderUnknown ? DataFlags.Forward : DataFlags.None);
     }

@@ -1,0 +1,69 @@
+using System;
+
+namespace Fastblock.Net.Transport;
+
+/// <summary>The bits of <see cref="Hello.Features"/>. In a rolling upgrade old and new processes work together, so a
+/// process uses no feature that a peer needs but has not announced. A bit is never used again for something else.
+/// <see cref="AnnouncedFeatures"/> says which roles announce it.</summary>
+[Flags]
+internal enum HelloFeatures : ulong
+{
+    None = 0,
+
+    /// <summary>The connection is for a state transfer.</summary>
+    StateTransferLink = 1UL << 0,
+
+    /// <summary>The connection is for repairs.</summary>
+    RepairLink = 1UL << 1,
+
+    /// <summary>Knows entries that mark where a scrub compares replicas.</summary>
+    ScrubMarks = 1UL << 2,
+
+    /// <summary>Knows groups whose members change.</summary>
+    MemberChanges = 1UL << 3,
+
+    /// <summary>Knows entries that make the copies of a block equal.</summary>
+    Rewrites = 1UL << 4,
+
+    /// <summary>Takes blocks without a good copy in a state transfer.</summary>
+    LostBlocks = 1UL << 5,
+
+    /// <summary>Serves reads as a follower, and tells followers how far to apply first.</summary>
+    ReplicaReads = 1UL << 6,
+
+    /// <summary>Takes only the changed units of an object in a state transfer.</summary>
+    ObjectChanges = 1UL << 7,
+
+    /// <summary>Compares and writes.</summary>
+    CompareAndWrite = 1UL << 8,
+
+    /// <summary>Never writes plain text to an encrypted image, or hides it from such clients.</summary>
+    EncryptedImages = 1UL << 11,
+
+    /// <summary>Lists objects.</summary>
+    ObjectLists = 1UL << 14,
+
+    /// <summary>Takes transactions that skip revisions, and does not drop all later ones.</summary>
+    RaisedRevisions = 1UL << 16,
+
+    /// <summary>Knows the records and requests of NVMe over Fabrics.</summary>
+    FabricsRecords = 1UL << 17,
+
+    /// <summary>Keeps the authority, keys and rights. Needs OpenSSL.</summary>
+    KeyRecords = 1UL << 18,
+
+    /// <summary>Serves its metrics without a token.</summary>
+    OpenMetrics = 1UL << 19,
+
+    /// <summary>Places pools by their device class, and lets them shrink safely.</summary>
+    DeviceClasses = 1UL << 20,
+
+    /// <summary>Sends and takes reports about versions and settings.</summary>
+    Reports = 1UL << 24,
+
+    /// <summary>Begins a connection with the positions of both logs.</summary>
+    Positions = 1UL << 29,
+
+    /// <summary>Exchanges vitals, forwards requests, and takes signs of life of owners.</summary>
+    HalfFailures = 1UL << 32,
+}

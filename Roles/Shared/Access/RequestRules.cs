@@ -1,0 +1,117 @@
+using By = Fastblock.Roles.Shared.Access.AnsweredBy;
+using Case = Fastblock.Net.Proto.ControlRequest.CommandOneofCase;
+using Needs = Fastblock.Net.Transport.HelloFeatures;
+using Right = Fastblock.Roles.Shared.Access.CommandRight;
+
+namespace Fastblock.Roles.Shared.Access;
+
+/// <summary>The rule of each control request. There is no default, and a rule has no optional field: a new request
+/// does not compile before it is classified.</summary>
+internal static class RequestRules
+{
+#pragma warning disable CS8524 // numbers without a name: the parser makes None of unknown commands
+    public static RequestRule Of(Case request) => request switch
+    {
+        Case.None => new(Right.None, By.Any, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Watch => new(Right.None, By.Monitor, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Status => new(Right.SeeStatus, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Health => new(Right.SeeStatus, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Events => new(Right.SeeStatus, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Df => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PgStats => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.SessionList => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.TopImages => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.TopOsds => new(Right.SeeStatus, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.OsdNew => new(Right.AddOsds, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.OsdBoot => new(Right.Node, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdHeartbeat => new(Right.Node, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdStop => new(Right.Node, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdMark => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdReweight => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdMove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ClusterFlags => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ClusterElection => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.MonAdd => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.MonRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.MonBackup => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.MonRecover => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        // all pools; or a host
+        Case.Turn => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OkToStop => new(Right.SeeServers, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Versions => new(Right.SeeServers, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        // about itself
+        Case.ServerReport => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ConfigSet => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ConfigList => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.PoolCreate => new(Right.Admin, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.PoolCreateOfClass => new(Right.Admin, By.Leader, Needs.DeviceClasses, TakesId: true, ListsPeers: false),
+        // its decision needs DeviceClasses for a class, and to shrink
+        Case.PoolSet => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PgRecover => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.ImageCreate => new(Right.Manage, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.ImageCreateEncrypted =>
+            new(Right.Manage, By.Leader, Needs.EncryptedImages, TakesId: true, ListsPeers: false),
+        // who opens the image needs them
+        Case.ImageKeys => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageKeyChange => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageResize => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageRename => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageAcquire => new(Right.Write, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.ImageRelease => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        // an owner's: to write
+        Case.ImageRenew => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.SubsystemCreate => new(Right.Manage, By.Leader, Needs.FabricsRecords, TakesId: false, ListsPeers: false),
+        Case.SubsystemRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.SubsystemHost => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.HostSecret => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        // to all volumes of the subsystem
+        Case.HostSecrets => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.NamespaceAdd => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.NamespaceRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.GatewayForget => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.GatewayAnnounce => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        // a gateway may serve it read-only
+        Case.ImageOffer => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.HostView => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Reservation => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.ImageUsage => new(Right.Read, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
+        Case.LogLevel => new(Right.Admin, By.Any, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PgDigest => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PgScrub => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PgReplica => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Probe => new(Right.None, By.Any, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdMap => new(Right.Monitor, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.MonJoin => new(Right.Monitor, By.Monitor, Needs.None, TakesId: false, ListsPeers: false),
+        Case.MonMove => new(Right.Monitor, By.Monitor, Needs.None, TakesId: false, ListsPeers: false),
+        Case.StoreInstall => new(Right.Monitor, By.Monitor, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Overview => new(Right.Monitor, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.MonMetrics => new(Right.Monitor, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.HostToken => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        // or a token, or the host itself
+        Case.HostJoin => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
+        Case.NodeKey => new(Right.Node, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.AuthAdd => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.AuthRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.AuthRights => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        // an OSD answers it, too, for its own key
+        Case.AuthRotate => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: true),
+        Case.AuthRecover => new(Right.Monitor, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        // its decision needs KeyRecords to make an authority
+        Case.AuthMode => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: true),
+        Case.AuthStatus => new(Right.SeeStatus, By.Leader, Needs.None, TakesId: false, ListsPeers: true),
+        Case.AuthList => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: true),
+    };
+#pragma warning restore CS8524
+}

@@ -1,0 +1,106 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Text;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Shared.Access;
+using Fastblock.Tests.Unit.Config;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.Mon.Keys;
+
+/// <summary>Goal: the rule of every request agrees with the monitors and with the manual.</summary>
+public sealed class RequestRulesTests
+{
+    private readonly MonFixture _mon = new MonFixture().WithOsds(3).WithPool();
+
+    /// <summary>Returns an empty request of each kind.</summary>
+    private static IEnumerable<(string Name, ControlRequest Request, RequestRule Rule)> All()
+    {
+        foreach (FieldDescriptor field in ControlRequest.Descriptor.Oneofs.Single().Fields)
+        {
+            ControlRequest request = new();
+            field.Accessor.SetValue(request, (IMessage)Activator.CreateInstance(field.MessageType.ClrType)!);
+            yield return (field.Name, request, RequestRules.Of(request.CommandCase));
+        }
+    }
+
+    /// <summary>A command about images that does not say which is refused to all but those who may do it to all
+    /// images.</summary>
+    [Fact]
+    public void Every_command_about_images_says_which()
+    {
+        CommandTargets targets = new(_mon.Facts);
+        foreach ((string name, ControlRequest request, RequestRule rule) in All())
+        {
+            bool isOfImages = rule.Right is CommandRight.Read or CommandRight.Write or CommandRight.Manage;
+            Assert.False(isOfImages && rule.By is AnsweredBy.Leader
+                && targets.Of(request).Exists(target => target.Doing == "use this command on"),
+                $"{name} has no line in CommandTargets");
+        }
+    }
+
+    [Fact]
+    public void The_leader_decides_exactly_the_requests_that_the_rules_give_it()
+    {
+        foreach ((string name, ControlRequest request, RequestRule rule) in All())
+        {
+            if (request.MonRecover is not null) { continue; } // it waits for OSDs, so MapRecovery has it
+            Assert.True(rule.By is AnsweredBy.Leader != UnknownRequest.Is(_mon.Do(request)),
+                $"RequestRules and RequestDispatcher disagree about {name}");
+        }
+    }
+
+    [Fact]
+    public void A_request_is_refused_while_a_monitor_lacks_what_it_needs()
+    {
+        foreach ((_, ControlRequest request, RequestRule rule) in
+            All().Where(one => one.Rule.MonsNeed is not HelloFeatures.None))
+        {
+            _mon.Facts.AllMonsHave = needed => (needed & rule.MonsNeed) == 0;
+            _mon.Facts.KnowsMons = false;
+            Assert.Equal(ControlStatus.StatusAgain, _mon.Do(request).Status);
+            _mon.Facts.KnowsMons = true;
+            Assert.StartsWith("not every monitor is known to have", _mon.Do(request).Text, StringComparison.Ordinal);
+            Assert.Equal(rule.MonsNeed, rule.MonsNeed & AnnouncedFeatures.OfMon);
+        }
+    }
+
+    [Fact]
+    public void The_answer_to_an_unknown_request_is_the_released_one()
+    {
+        ControlReply released = ControlCodec.Reply(ControlStatus.StatusInvalid,
+            "this monitor does not know the command: it may be older than the program");
+        Assert.Equal(released, _mon.Do(new ControlRequest()));
+        Assert.True(UnknownRequest.Is(released));
+        Assert.False(UnknownRequest.Is(_mon.Do(new ControlRequest { PoolCreate = new PoolCreateRequest() })));
+    }
+
+    [Fact]
+    public void The_manual_lists_who_answers_each_request_and_with_which_right()
+    {
+        StringBuilder text = new("```\nserver   right       requests\n");
+        foreach (IGrouping<(AnsweredBy By, CommandRight Right), string> group in All()
+            .GroupBy(one => (one.Rule.By, one.Rule.Right), one => one.Name).OrderBy(group => group.Key))
+        {
+            string line = $"{group.Key.By,-9}{group.Key.Right,-11}";
+            foreach (string name in group.Order(StringComparer.Ordinal))
+            {
+                if (line.Length + name.Length >= 100)
+                {
+                    _ = text.Append(line).Append('\n');
+                    line = new string(' ', 20);
+                }
+                line += $" {name}";
+            }
+            _ = text.Append(line).Append('\n');
+        }
+        GeneratedParts.CheckPart(RepositoryFiles.PathOf("docs/internals/wire-protocol-control.md"), "requests",
+            $"{text}```\n");
+    }
+}
