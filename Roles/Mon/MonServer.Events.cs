@@ -23,15 +23,15 @@ internal sealed partial class MonServer
     /// lacks some that it has.</summary>
     private void TendEvents(long nowNanos)
     {
-        if (!IsLeader || nowNanos < _nextReviewAt || nowNanos - _leadsSince < _options.OsdDownAfterNanos + ReviewNanos)
+        if (!IsLeader || nowNanos < _nextReviewAt || nowNanos - _leadership.ReadyNanos < _options.OsdDownAfterNanos
+            + ReviewNanos)
         {
             return;
         }
-        _nextReviewAt = long.MaxValue;
-        _queue.AddLast(new PendingCommand { LongWork = ReviewEventsAsync });
+        _ = _queue.EnqueueOnce(ReviewEventsAsync);
     }
 
-    /// <summary>Begins a leadership. The last one may have dropped a look that was queued.</summary>
+    /// <summary>Begins a leadership.</summary>
     private void ResetEvents()
     {
         _nextReviewAt = 0;

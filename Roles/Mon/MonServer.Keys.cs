@@ -43,7 +43,7 @@ internal sealed partial class MonServer
     {
         if (_options.Secrets is not { } secrets) { return; }
         _keys = new NodeKeys(PeerRole.Mon, label.NodeId);
-        _transport.Keys = _keys;
+        (_transport.Keys, _dialer.Keys) = (_keys, _keys);
         _keys.Follow(_store.Map);
         if (OpenSslLibrary.WhyMissing is { } missing)
         {
@@ -135,17 +135,14 @@ internal sealed partial class MonServer
         {
             AuthRecover = new AuthAddRequest { Name = admin.Name, PublicKey = KeyBytes.Of(admin.Key) },
         };
-        if (_group is { IsReady: true })
+        if (IsLeader)
         {
-            _queue.AddLast(new PendingCommand
-            {
-                Internal = () => _commands.RecoverAdmin(request.AuthRecover, _reactor.Clock.WallMillis).Changes,
-            });
-            Pump();
+            _queue.Enqueue(() => _commands.RecoverAdmin(request.AuthRecover, _reactor.Clock.WallMillis).Changes);
+            _queue.Pump();
         }
-        else if (NetAddress.TryParse(Redirect().LeaderAddress, 0, out NetAddress? leader))
+        else if (_leadership.LeaderAddress is { } leader)
         {
-            AskPeerOnceAsync(leader, request, nowNanos + RelayNanos).Forget();
+            _dialer.AskMonAsync(leader, request, nowNanos + RelayNanos).Forget();
         }
     }
 
@@ -162,17 +159,14 @@ internal sealed partial class MonServer
             if (mon.Id != Id || mon.Store != _instance || mon.Key == own.Key.Public) { continue; }
             _keyRetryAt = nowNanos + KeyRetryNanos;
             ControlRequest request = new() { NodeKey = new NodeKeyRequest { PublicKey = KeyBytes.Of(own.Key.Public) } };
-            if (_group is { IsReady: true })
+            if (IsLeader)
             {
                 // its own word needs no proof
                 Caller self = new(PeerRole.Mon, Id.Value, _keys.Name, mon.Key, _instance, IsProved: true);
-                _queue.AddLast(new PendingCommand
-                {
-                    Internal = () => _commands.NoteKey(request.NodeKey, self).Changes,
-                });
-                Pump();
+                _queue.Enqueue(() => _commands.NoteKey(request.NodeKey, self).Changes);
+                _queue.Pump();
             }
-            else if (NetAddress.TryParse(Redirect().LeaderAddress, 0, out NetAddress? leader))
+            else if (_leadership.LeaderAddress is { } leader)
             {
                 AskForKeyAsync(leader, request).Forget();
             }
@@ -182,7 +176,7 @@ internal sealed partial class MonServer
     private async ReactorTask AskForKeyAsync(NetAddress leader, ControlRequest request)
     {
         _isAskingForKey = true;
-        ControlReply reply = await AskPeerOnceAsync(leader, request, _reactor.NowNanos + RelayNanos);
+        ControlReply reply = await _dialer.AskMonAsync(leader, request, _reactor.NowNanos + RelayNanos);
         _isAskingForKey = false;
         if (reply.Status is ControlStatus.StatusPermission or ControlStatus.StatusExists)
         {
@@ -201,7 +195,7 @@ internal sealed partial class MonServer
             _log.Warn($"the cluster gets no keys: {missing}; 'fastblock auth enable' makes them later");
             return cluster;
         }
-        if (_group!.CanAll(HelloFeatures.KeyRecords)) { return Authority.Make(_store, changes, cluster, secrets); }
+        if (Group!.CanAll(HelloFeatures.KeyRecords)) { return Authority.Make(_store, changes, cluster, secrets); }
         changes.Put(StoreKeys.AuthorityWanted, [1]);
         return cluster;
     }
@@ -211,7 +205,7 @@ internal sealed partial class MonServer
     {
         bool isDue = _store.TryGet(StoreKeys.AuthorityWanted, out _) && _store.Map.Cluster is not null
             && _options.Secrets is not null && OpenSslLibrary.WhyMissing is null
-            && _group!.CanAll(HelloFeatures.KeyRecords);
+            && Group!.CanAll(HelloFeatures.KeyRecords);
         if (!isDue) { return null; }
         MonChanges changes = new(_store);
         changes.Delete(StoreKeys.AuthorityWanted);

@@ -18,8 +18,6 @@ internal sealed partial class MonServer
     private ulong _completeIndex;
 
     private ulong _releaseWanted;
-    private long _leadsSince;
-    private bool _lastApplyTookEffect;
     private bool _hasDiverged;
 
     private string? OpenStoredGroup(StoredGroup stored)
@@ -27,7 +25,7 @@ internal sealed partial class MonServer
         if (stored.Id != GroupId) { return "the device holds groups that are not a monitor's"; }
         SetPeers();
         _completeIndex = _disk.DurableApplied;
-        Errno status = _host!.OpenGroup(stored, this, new LogIndex(_disk.DurableApplied), out _group);
+        Errno status = _host!.OpenGroup(stored, this, new LogIndex(_disk.DurableApplied), out _leadership.Group);
         return status is Errno.None ? null : $"cannot open the monitor's log: {ErrnoText.Of(status)}";
     }
 
@@ -38,10 +36,10 @@ internal sealed partial class MonServer
     void IStateMachine.Apply(in AppliedEntry entry)
     {
         StoreTransaction? transaction = _parts.Add(entry.Header);
-        _lastApplyTookEffect = transaction is not null && _store.TryApply(transaction);
+        _queue.HasLastEntryChanged = transaction is not null && _store.TryApply(transaction);
         if (_parts.IsOpen) { return; }
         _completeIndex = entry.Index.Value;
-        if (!_lastApplyTookEffect) { return; }
+        if (!_queue.HasLastEntryChanged) { return; }
         Counters.Transactions++;
         FollowMap();
         FollowKeys(transaction!);
@@ -52,23 +50,23 @@ internal sealed partial class MonServer
     {
         _log.Info(leader ? $"mon.{_identity.MonId} leads in term {term.Value}"
             : $"mon.{_identity.MonId} does not lead any more");
-        _leadership++;
+        _leadership.Number++;
         if (leader) { _facts.Reset(_reactor.NowNanos); }
         else
         {
-            _group?.SetTarget(null);
-            RefuseQueued();
+            Group?.SetTarget(null);
+            _queue.RefuseQueued();
         }
     }
 
     void IStateMachine.OnLeaderReady(Term term)
     {
-        _leadsSince = _reactor.NowNanos;
+        _leadership.ReadyNanos = _reactor.NowNanos;
         // Applying, and waiting for the first commit, took time that must not count as silence of the others.
         _facts.ExtendGrace(_reactor.NowNanos);
-        if (_store.Map.Cluster is null) { EnqueueFounding(); }
+        if (_store.Map.Cluster is null) { _queue.EnqueueFirst(MakeCluster); }
         ResetEvents();
-        BeginEra();
+        _oldStore.BeginEra();
     }
 
     void IStateMachine.OnNeedsStateTransfer(NodeId peer, LogIndex peerLast) => StartStateTransfer(peer);
@@ -98,17 +96,17 @@ internal sealed partial class MonServer
 
     void IStateMachine.OnIteration()
     {
-        Pump();
+        _queue.Pump();
         FlushDisk();
-        PumpWatchesSoon(0); // applying a large pool was enough work for one turn
+        _watches.PumpSoon(0); // applying a large pool was enough work for one turn
     }
 
     private void FlushDisk()
     {
         _ = _disk.TryFlush();
-        if (_releaseWanted > 0 && _disk.DurableApplied > 0 && _group is not null && _installing is null)
+        if (_releaseWanted > 0 && _disk.DurableApplied > 0 && Group is not null && _installing is null)
         {
-            _group.ReleaseLog(new LogIndex(System.Math.Min(_releaseWanted, _disk.DurableApplied)));
+            Group.ReleaseLog(new LogIndex(System.Math.Min(_releaseWanted, _disk.DurableApplied)));
             if (_disk.DurableApplied >= _releaseWanted) { _releaseWanted = 0; }
         }
     }

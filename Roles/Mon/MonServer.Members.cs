@@ -6,7 +6,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
-using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
@@ -44,16 +43,16 @@ internal sealed partial class MonServer
     /// <summary>Does the leader's part of every tick.</summary>
     private MonChanges? FollowGroup()
     {
-        if (_group is not { IsReady: true } || _isTakingOver) { return null; }
+        if (!IsLeader || _isTakingOver) { return null; }
         SetTarget();
-        return MonList.Follow(_store, _group.CommittedMembers);
+        return MonList.Follow(_store, Group!.CommittedMembers);
     }
 
     /// <summary>Gives raft the wanted members as its target. Only a leader that has applied everything knows them. A
     /// monitor that no longer leads forgets the target.</summary>
     private void SetTarget()
     {
-        if (MonList.Wanted(_store.Map, _group!.Members, IsFit) is { } wanted) { _group.SetTarget(wanted); }
+        if (MonList.Wanted(_store.Map, Group!.Members, IsFit) is { } wanted) { Group.SetTarget(wanted); }
     }
 
     /// <summary>True if the monitor is connected and follows closely.</summary>
@@ -61,9 +60,9 @@ internal sealed partial class MonServer
     {
         NodeId id = new(mon.Id.Value);
         Span<NodeId> seen = stackalloc NodeId[ReplicationLimits.MaxMembers];
-        int count = _group!.CopyMembersSeen(seen);
-        return seen[..count].Contains(id) && _group.TryGetProgress(id, out LogIndex match, out bool needsState)
-            && !needsState && match >= _group.CommittedMembersIndex;
+        int count = Group!.CopyMembersSeen(seen);
+        return seen[..count].Contains(id) && Group.TryGetProgress(id, out LogIndex match, out bool needsState)
+            && !needsState && match >= Group.CommittedMembersIndex;
     }
 
     /// <summary>True if the monitor could help to decide the next change at once.</summary>
@@ -71,8 +70,8 @@ internal sealed partial class MonServer
     {
         NodeId id = new(mon.Id.Value);
         return IsFit(mon) && _host!.FindLink(id) is { IsUp: true }
-            && _group!.TryGetProgress(id, out LogIndex match, out _)
-            && match.Value + EntriesInFlight >= _group.Commit.Value;
+            && Group!.TryGetProgress(id, out LogIndex match, out _)
+            && match.Value + EntriesInFlight >= Group.Commit.Value;
     }
 
     // ---- orders on the device (docs/decisions/monitors-without-a-majority.md) ----
@@ -82,7 +81,7 @@ internal sealed partial class MonServer
     {
         _isTakingOver &= _orders!.Order.Alone is AloneState.Wanted;
         if (_orders.Order.Alone is not AloneState.Wanted || _isRemoved) { return; }
-        _isTakingOver |= _group!.Members.All is [NodeId only] && only.Value == Id.Value;
+        _isTakingOver |= Group!.Members.All is [NodeId only] && only.Value == Id.Value;
         if (!_isTakingOver)
         {
             // The monitors get the time of a few elections, also after a start.
@@ -93,11 +92,11 @@ internal sealed partial class MonServer
                 return;
             }
         }
-        _isTakingOver = _store.Map.Cluster?.FindMon(Id) is not null && _group.TryTakeOver();
+        _isTakingOver = _store.Map.Cluster?.FindMon(Id) is not null && Group.TryTakeOver();
         if (!_isTakingOver) { EndAlone(AloneState.Incomplete, "its store is incomplete"); }
-        else if (!_group.IsReady) { return; }
+        else if (!Group.IsReady) { return; }
         else if (MonList.KeepOnly(_store, Id, _movedTo) is null) { EndAlone(AloneState.Done, ""); }
-        else { _queue.AddFirst(new PendingCommand { Internal = () => MonList.KeepOnly(_store, Id, _movedTo) }); }
+        else { _queue.EnqueueFirst(() => MonList.KeepOnly(_store, Id, _movedTo)); }
     }
 
     private void EndAlone(AloneState outcome, string whyNot)
@@ -121,7 +120,7 @@ internal sealed partial class MonServer
         foreach (NetAddress other in Others())
         {
             ControlRequest request = new() { MonMove = new MonMoveRequest { Address = address.ToString() } };
-            AskPeerOnceAsync(other, request, _tellMoveAt).Forget();
+            _dialer.AskMonAsync(other, request, _tellMoveAt).Forget();
         }
     }
 
@@ -145,9 +144,9 @@ internal sealed partial class MonServer
         {
             Offer(_roster.Revision, MonList.Moved(_roster.Mons, id, address));
         }
-        if (_group is not { IsReady: true } || _queue.Count >= MonLimits.QueuedCommands) { return; }
+        if (!IsLeader || _queue.IsFull) { return; }
         _moves[id] = (address, _reactor.NowNanos);
-        _queue.AddLast(new PendingCommand { Internal = () => MonList.Move(_store, id, WishOf) });
+        _queue.Enqueue(() => MonList.Move(_store, id, WishOf));
 
         // A monitor repeats its wish each second.
         NetAddress? WishOf(MonId mon) => _moves.TryGetValue(mon, out (NetAddress To, long At) wish)
@@ -204,7 +203,7 @@ internal sealed partial class MonServer
             }
             SetPeers();
         }
-        if (_running && !_isRemoved && !_roster.Names(Id, _instance)) { EndRemovedAsync().Forget(); }
+        if (_leadership.IsRunning && !_isRemoved && !_roster.Names(Id, _instance)) { EndRemovedAsync().Forget(); }
     }
 
     /// <summary>Ends this monitor when the cluster continues without it. Records that on its device, then ends the
@@ -220,7 +219,7 @@ internal sealed partial class MonServer
             written.Sequence = sequence;
             _ = await written.Signal;
         }
-        if (_running) { OnRemoved?.Invoke(RemovedText); }
+        if (_leadership.IsRunning) { OnRemoved?.Invoke(RemovedText); }
     }
 
     private string RemovedText =>
@@ -233,7 +232,7 @@ internal sealed partial class MonServer
     /// have been replaced, or it may have been removed itself.</summary>
     private void SeekWhenAlone(long now)
     {
-        if (_group is null || _isSeeking || _isRemoved || now - _leaderSeen < _options.SeekNanos || now < _seekAt)
+        if (Group is null || _isSeeking || _isRemoved || now - _leaderSeen < _options.SeekNanos || now < _seekAt)
         {
             return;
         }
@@ -248,11 +247,11 @@ internal sealed partial class MonServer
         int others = known.Count, refusing = 0;
         foreach (NetAddress address in known)
         {
-            if (!_running || _isRemoved) { break; }
+            if (!_leadership.IsRunning || _isRemoved) { break; }
             Reached.Mark("mon: without a leader, asks who the monitors are");
-            ControlReply reply = await AskPeerOnceAsync(address,
+            ControlReply reply = await _dialer.AskMonAsync(address,
                 JoinRequest(), _reactor.NowNanos + Units.NanosPerSecond);
-            if (_running && TryReadMons(reply.MonJoinResult, out List<MonInfo> mons))
+            if (_leadership.IsRunning && TryReadMons(reply.MonJoinResult, out List<MonInfo> mons))
             {
                 Offer(reply.MonJoinResult!.Revision, mons);
             }
@@ -262,7 +261,7 @@ internal sealed partial class MonServer
         }
         // Where keys are required, a removed monitor may not even ask. The others have proved who they are, and a
         // majority of them knows every monitor that was ever added.
-        if (_running && !_isRemoved && 2 * refusing > others) { EndRemovedAsync().Forget(); }
+        if (_leadership.IsRunning && !_isRemoved && 2 * refusing > others) { EndRemovedAsync().Forget(); }
         _isSeeking = false;
     }
 
@@ -302,11 +301,11 @@ internal sealed partial class MonServer
     {
         _log.Info($"mon.{_identity.MonId} waits for the others to take it in");
         SetPeers(); // the map's list of monitors may be no newer than the one that this device was made with
-        while (_running)
+        while (_leadership.IsRunning)
         {
             // No monitor had this id before, so there is nothing that this one could have forgotten.
             Errno status = _host!.CreateJoining(GroupId, Incarnation, NodeId.None,
-                default, default, RaftMembers.Unknown, this, null, out _group);
+                default, default, RaftMembers.Unknown, this, null, out _leadership.Group);
             if (status is Errno.None) { return; }
             if (status is not Errno.Again)
             {

@@ -1,7 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Store;
@@ -21,9 +20,6 @@ internal sealed partial class MonServer
     private OverviewResult? _ownOverview;
     private long _ownOverviewNanos;
 
-    /// <summary>The leadership in which the own overview was queued: one is enough.</summary>
-    private ulong? _overviewReign;
-
     /// <summary>Term whose leader knows <see cref="Metrics"/>.</summary>
     private Term _metricsToldTerm;
     private long _nextMetricsNotice;
@@ -35,7 +31,7 @@ internal sealed partial class MonServer
     public async ReactorTask<ClusterSight> LookAsync()
     {
         ClusterSight sight = new() { Mon = _identity.MonId, Mons = _roster.Mons, Gap = SightGap.Busy };
-        if (!_running) { return sight; }
+        if (!_leadership.IsRunning) { return sight; }
         long began = _reactor.NowNanos;
         bool leads = IsLeader;
         OverviewResult? overview;
@@ -44,9 +40,9 @@ internal sealed partial class MonServer
             overview = await OwnOverviewAsync(began + LookNanos);
             began = _ownOverviewNanos;
         }
-        else if (LeaderAddress() is { } leader)
+        else if (_leadership.LeaderAddress is { } leader)
         {
-            ControlReply reply = await AskPeerOnceAsync(leader,
+            ControlReply reply = await _dialer.AskMonAsync(leader,
                 new ControlRequest { Overview = new OverviewRequest() }, began + LookNanos);
             overview = reply.OverviewResult;
             sight = sight with
@@ -56,7 +52,7 @@ internal sealed partial class MonServer
         }
         else
         {
-            bool isLong = _group is null || began - _leaderSeen > _options.LeaderlessNanos;
+            bool isLong = Group is null || began - _leaderSeen > _options.LeaderlessNanos;
             return sight with { Gap = isLong ? SightGap.NoQuorum : SightGap.Election };
         }
         if (overview is not { Status.Health: not null, Images.Total: not null }) { return sight; }
@@ -64,20 +60,11 @@ internal sealed partial class MonServer
         return sight with { Gap = SightGap.None, Leads = leads, Overview = overview, MadeNanos = began - age };
     }
 
-    /// <summary>Returns the address of the leader, if that is another monitor.</summary>
-    private NetAddress? LeaderAddress() =>
-        _group is null || _group.IsLeader || _group.LeaderHint.IsNone ? null : AddressOf(_group.LeaderHint);
-
     private async ReactorTask<OverviewResult?> OwnOverviewAsync(long deadline)
     {
         _ownOverview = null;
-        if (_overviewReign != _leadership)
-        {
-            _overviewReign = _leadership;
-            _queue.AddLast(new PendingCommand { LongWork = MakeOwnOverviewAsync });
-            Pump();
-        }
-        while (_ownOverview is null && IsLeader && _running && _reactor.NowNanos < deadline)
+        if (_queue.EnqueueOnce(MakeOwnOverviewAsync)) { _queue.Pump(); }
+        while (_ownOverview is null && IsLeader && _leadership.IsRunning && _reactor.NowNanos < deadline)
         {
             await _reactor.Delay(LookAgainNanos);
         }
@@ -86,12 +73,11 @@ internal sealed partial class MonServer
 
     private async ReactorTask<MonChanges?> MakeOwnOverviewAsync()
     {
-        _overviewReign = null;
         if (_store.Map.Cluster is null) { return null; }
         long began = _reactor.NowNanos;
         UpdateMonStatus();
         OverviewResult overview = await _reports.Overview.MakeAsync(began);
-        if (IsStoreOld) { overview.Status.Health = BehindHealth(); }
+        if (IsStoreOld) { overview.Status.Health = _oldStore.Health(); }
         (_ownOverview, _ownOverviewNanos) = (overview, began);
         return null;
     }
@@ -101,16 +87,18 @@ internal sealed partial class MonServer
     {
         if (Metrics is null) { return; }
         _facts.OwnMetrics ??= new MetricsTarget(Metrics) { Id = _identity.MonId };
-        if (_metricsToldTerm == _group!.Term || nowNanos < _nextMetricsNotice || LeaderAddress() is not { } leader)
+        if (_metricsToldTerm == Group!.Term || nowNanos < _nextMetricsNotice
+            || _leadership.LeaderAddress is not { } leader)
         {
             return;
         }
         _nextMetricsNotice = nowNanos + Units.NanosPerSecond;
-        TellAsync(_group.Term).Start();
+        TellAsync(Group.Term).Start();
 
         async ReactorTask TellAsync(Term term)
         {
-            ControlReply reply = await AskPeerOnceAsync(leader, new ControlRequest { MonMetrics = _facts.OwnMetrics },
+            ControlReply reply = await _dialer.AskMonAsync(leader,
+                new ControlRequest { MonMetrics = _facts.OwnMetrics },
                 _nextMetricsNotice);
             // An older leader does not know the request.
             if (reply.Status is ControlStatus.StatusOk or ControlStatus.StatusInvalid) { _metricsToldTerm = term; }

@@ -21,7 +21,7 @@ namespace Fastblock.Roles.Mon;
 /// stores them, then makes the replica. From then on, the uuids are fixed. A monitor that was erased and made again has
 /// a new uuid, which the others refuse. It then stays out instead of voting with an empty memory.</para>
 /// </summary>
-internal sealed partial class MonServer : IControlChannelOwner
+internal sealed partial class MonServer
 {
     private const long JoinRetryNanos = 200 * Units.NanosPerMilli;
 
@@ -42,7 +42,7 @@ internal sealed partial class MonServer : IControlChannelOwner
     {
         Learn(_identity.MonId, _instance);
         bool told = false;
-        while (_running && !IsSettled)
+        while (_leadership.IsRunning && !IsSettled)
         {
             foreach (MonIdentityMember member in _identity.Members.Clone())
             {
@@ -60,7 +60,7 @@ internal sealed partial class MonServer : IControlChannelOwner
             }
             if (!IsSettled) { await _reactor.Delay(JoinRetryNanos); }
         }
-        if (!_running) { return; }
+        if (!_leadership.IsRunning) { return; }
         DurableSignal written = new();
         if (_disk.WriteIdentity(_identity, written, out ulong sequence) is not Errno.None)
         {
@@ -69,7 +69,7 @@ internal sealed partial class MonServer : IControlChannelOwner
         }
         written.Sequence = sequence;
         Errno status = await written.Signal;
-        if (status is not Errno.None || !_running) { return; }
+        if (status is not Errno.None || !_leadership.IsRunning) { return; }
         List<GroupMember> voters = [];
         foreach (MonIdentityMember member in _identity.Members)
         {
@@ -80,12 +80,13 @@ internal sealed partial class MonServer : IControlChannelOwner
         GroupConfig config = new() { Incarnation = Incarnation, Voters = [.. voters] };
         _completeIndex = _disk.DurableApplied;
         bool hasState = _identity.Restored;
-        while (_running
-            && (status = _host!.CreateGroup(GroupId, config, this, null, out _group, hasState)) is Errno.Again)
+        while (_leadership.IsRunning
+            && (status = _host!.CreateGroup(GroupId, config, this, null, out _leadership.Group,
+            hasState)) is Errno.Again)
         {
             await _reactor.Delay(JoinRetryNanos);
         }
-        if (_running && status is not Errno.None)
+        if (_leadership.IsRunning && status is not Errno.None)
         {
             OnFailed?.Invoke($"cannot make the monitors' group: {ErrnoText.Of(status)}");
         }
@@ -94,7 +95,8 @@ internal sealed partial class MonServer : IControlChannelOwner
     /// <returns>Null, or why this monitor can never become a member.</returns>
     private async ReactorTask<string?> AskMemberAsync(NetAddress address)
     {
-        ControlReply reply = await AskPeerOnceAsync(address, JoinRequest(), _reactor.NowNanos + Units.NanosPerSecond);
+        ControlReply reply = await _dialer.AskMonAsync(address, JoinRequest(), _reactor.NowNanos
+            + Units.NanosPerSecond);
         if (reply.Status is not ControlStatus.StatusOk || reply.MonJoinResult is null)
         {
             return reply.Status is ControlStatus.StatusPermission ? reply.Text : null;
@@ -125,7 +127,7 @@ internal sealed partial class MonServer : IControlChannelOwner
         if (wrong.Length == 0) { Learn(request.Id, store); }
         ControlReply reply = wrong.Length == 0 ? new ControlReply()
             : ControlCodec.Reply(ControlStatus.StatusPermission, wrong);
-        reply.MonJoinResult = new MonJoinResult { Settled = _group is not null, Revision = _roster.Revision };
+        reply.MonJoinResult = new MonJoinResult { Settled = Group is not null, Revision = _roster.Revision };
         if (_roster.Revision > 0)
         {
             foreach (MonInfo mon in _roster.Mons) { reply.MonJoinResult.Mons.Add(mon.ToRecord()); }
@@ -166,83 +168,27 @@ internal sealed partial class MonServer : IControlChannelOwner
         }
     }
 
-    /// <summary>Asks a monitor one question over a connection of its own.</summary>
-    private async ReactorTask<ControlReply> AskPeerOnceAsync(NetAddress address, ControlRequest request, long deadline)
+    /// <summary>Makes the very first change: the cluster's own record.</summary>
+    private MonChanges? MakeCluster()
     {
-        ControlChannel channel = OpenPeerChannel(address);
-        PeerLine line = new();
-        _lines.Add((channel, line));
-        _reactor.Arm(line, deadline);
-        bool up = await line.Up;
-        ControlReply reply = up ? await channel.RequestAsync(request, deadline)
-            : ControlCodec.Reply(line.Detail.Length > 0 ? ControlStatus.StatusFailed : ControlStatus.StatusNoConnection,
-                line.Detail);
-        channel.Close(Errno.ShutDown);
-        return reply;
-    }
-
-    private ControlChannel OpenPeerChannel(NetAddress address) => new(_reactor, _transport, address, new Hello
-    {
-        Role = PeerRole.Mon,
-        NodeId = _identity.MonId,
-        Shard = PeerControlShard,
-        Cluster = _cluster,
-        Instance = _instance,
-    }, this);
-
-    // ---- events of the connections that this monitor opens ----
-
-    private readonly List<(ControlChannel Channel, PeerLine Line)> _lines = [];
-
-    /// <summary>Checks who answers before anything is said: monitors hand each other the secret of the
-    /// authority.</summary>
-    void IControlChannelOwner.OnChannelUp(ControlChannel channel)
-    {
-        if (LineOf(channel) is not { } line) { return; }
-        Hello peer = channel.PeerHello;
-        string? refusal = peer.Role != line.Role ? $"no {line.Role} answers at {channel.Address}"
-            : peer.Role is PeerRole.Mon ? _keys?.Judge(in peer) : null;
-        line.Settle(refusal is null, _reactor, refusal ?? "");
-    }
-
-    void IControlChannelOwner.OnPush(ControlChannel channel, ulong id, ControlPush push) { }
-
-    void IControlChannelOwner.OnChannelClosed(ControlChannel channel, Errno reason, string detail)
-    {
-        PeerLine? line = LineOf(channel);
-        _ = _lines.RemoveAll(entry => entry.Channel == channel);
-        line?.Settle(false, _reactor, detail);
-    }
-
-    private PeerLine? LineOf(ControlChannel channel)
-    {
-        foreach ((ControlChannel Channel, PeerLine Line) entry in _lines)
+        if (_store.Map.Cluster is not null) { return null; }
+        MonChanges changes = new(_store);
+        List<MonInfo> mons = [];
+        foreach (MonIdentityMember member in _identity.Members)
         {
-            if (entry.Channel == channel) { return entry.Line; }
+            if (AddressOf(new NodeId(member.Id)) is { } address)
+            {
+                mons.Add(new MonInfo(new MonId(member.Id), address, StoreOf(member.Id)));
+            }
         }
-        return null;
-    }
-
-    /// <summary>Signals whether a connection came up; the timer limits the wait.</summary>
-    private sealed class PeerLine : TimerEntry
-    {
-        /// <summary>Role of the node that has to answer.</summary>
-        public PeerRole Role { get; init; } = PeerRole.Mon;
-
-        public ReactorSignal<bool> Up { get; } = new();
-        public string Detail { get; private set; } = "";
-
-        public void Settle(bool up, Reactor reactor, string detail)
+        ClusterInfo cluster = new()
         {
-            reactor.Disarm(this);
-            if (Up.IsSet) { return; }
-            Detail = detail;
-            Up.Set(up);
-        }
-
-        public override void OnTimer(long nowNanos)
-        {
-            if (!Up.IsSet) { Up.Set(false); }
-        }
+            Uuid = _cluster,
+            Shards = (int)_identity.Shards,
+            CreatedMillis = _identity.CreatedMs,
+            Mons = mons,
+        };
+        changes.Put(MapKeys.Cluster, WithAuthority(changes, cluster).ToBytes());
+        return changes;
     }
 }

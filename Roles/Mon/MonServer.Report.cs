@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Raft;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
@@ -29,7 +30,7 @@ internal sealed partial class MonServer
     /// <summary>Changes whenever the leader forgets all reports: with an election, and with the last step of
     /// `mon recover`, which alone writes that key.</summary>
     private (ulong Term, ulong Recovery) LeaderMemory =>
-        (_group!.Term.Value, _store.TryGet(StoreKeys.LeastGeneration, out StoreValue value) ? value.Revision : 0);
+        (Group!.Term.Value, _store.TryGet(StoreKeys.LeastGeneration, out StoreValue value) ? value.Revision : 0);
 
     /// <summary>Applies the settings that can change at run time; from any thread, one call at a time.</summary>
     public void Tune(MonConfig config) => _facts.Options = _options.With(config);
@@ -50,8 +51,8 @@ internal sealed partial class MonServer
             return;
         }
         // The next leader, and this one after its next election, know nothing.
-        if (_group!.IsLeader || _group.LeaderHint.IsNone || AddressOf(_group.LeaderHint) is not { } leader) { return; }
-        if (_host!.FindLink(_group.LeaderHint)?.Features is not { } features || (features & HelloFeatures.Reports) == 0)
+        if (_leadership.LeaderAddress is not { } leader) { return; }
+        if (_host!.FindLink(Group!.LeaderHint)?.Features is not { } features || (features & HelloFeatures.Reports) == 0)
         {
             return;
         }
@@ -63,7 +64,7 @@ internal sealed partial class MonServer
     {
         (ulong, ulong) memory = LeaderMemory;
         _reportAt = long.MaxValue;
-        ControlReply reply = await AskPeerOnceAsync(leader, new ControlRequest { ServerReport = report },
+        ControlReply reply = await _dialer.AskMonAsync(leader, new ControlRequest { ServerReport = report },
             _reactor.NowNanos + ReportRetryNanos);
         if (reply.Status is ControlStatus.StatusOk) { (_reported, _reportedIn) = (report, memory); }
         bool isSoon = reply.Status is ControlStatus.StatusOk or ControlStatus.StatusNotLeader;

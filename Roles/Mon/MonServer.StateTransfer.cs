@@ -49,10 +49,10 @@ internal sealed partial class MonServer
         if (!_handingOverTo.IsNone || AddressOf(peer) is not { } address) { return; }
         // The newest entries may be the first ones of new leaders, which change nothing. A peer may have released its
         // log up to there.
-        if (!_parts.IsOpen) { _completeIndex = System.Math.Max(_completeIndex, _group!.Applied.Value); }
+        if (!_parts.IsOpen) { _completeIndex = System.Math.Max(_completeIndex, Group!.Applied.Value); }
         ulong index = _completeIndex;
-        if (!_group!.TryDescribeBase(new LogIndex(index), out RaftSnapshotMetadata? description)
-            || !_group.PinLog(new LogIndex(index)))
+        if (!Group!.TryDescribeBase(new LogIndex(index), out RaftSnapshotMetadata? description)
+            || !Group.PinLog(new LogIndex(index)))
         {
             return;
         }
@@ -64,22 +64,20 @@ internal sealed partial class MonServer
     {
         (ulong index, ulong term) = (description.Index.Value, description.Term.Value);
         ulong leaderLast = description.LeaderEnd.Index.Value;
-        ByteString described = UnsafeByteOperations.UnsafeWrap(description.EncodeForPeer(_group!.MembersIndex));
+        ByteString described = UnsafeByteOperations.UnsafeWrap(description.EncodeForPeer(Group!.MembersIndex));
         Counters.StateTransfers++;
         _log.Info($"hands the store over to mon.{peer.Value}, which is too far behind for the log");
         // The values are immutable, so the list is a consistent snapshot without copying them.
         List<KeyValuePair<string, StoreValue>> values = [.. _store.Values];
         ulong revision = _store.Revision;
-        ControlChannel channel = OpenPeerChannel(address);
-        PeerLine line = new();
-        _lines.Add((channel, line));
-        _reactor.Arm(line, _reactor.NowNanos + PageTimeoutNanos);
-        bool good = await line.Up;
+        NodeDialer.Call call =
+            _dialer.Dial(PeerRole.Mon, address, NodeDialer.MonShard, _reactor.NowNanos + PageTimeoutNanos);
+        bool good = await call.Up;
         int at = 0;
         bool isThere = false;
         for (uint page = 0; good && !isThere && (page == 0 || at < values.Count); page++)
         {
-            if (!_group.IsLeader) // the present leader may have sent the peer more
+            if (!Group.IsLeader) // the present leader may have sent the peer more
             {
                 good = false;
                 break;
@@ -106,22 +104,22 @@ internal sealed partial class MonServer
                 });
             }
             install.Last = at == values.Count;
-            ControlReply reply = await channel.RequestAsync(new ControlRequest { StoreInstall = install },
+            ControlReply reply = await call.Channel.RequestAsync(new ControlRequest { StoreInstall = install },
                 _reactor.NowNanos + PageTimeoutNanos);
             isThere = reply.Status is ControlStatus.StatusExists;
-            good = (isThere || reply.Status is ControlStatus.StatusOk) && _group.IsLeader;
+            good = (isThere || reply.Status is ControlStatus.StatusOk) && Group.IsLeader;
         }
-        channel.Close(Errno.ShutDown);
+        call.Channel.Close(Errno.ShutDown);
         _handingOverTo = NodeId.None;
-        _group.UnpinLog();
-        _group.OnStateTransferEnded(peer, good, new LogIndex(index));
+        Group.UnpinLog();
+        Group.OnStateTransferEnded(peer, good, new LogIndex(index));
     }
 
     // ---- follower ----
 
     private void OnStoreInstall(ControlSession session, ulong id, StoreInstallRequest request)
     {
-        if (session.Connection.PeerHello.Role is not PeerRole.Mon || _group is null || _group.IsLeader)
+        if (session.Connection.PeerHello.Role is not PeerRole.Mon || Group is null || Group.IsLeader)
         {
             session.Reply(id,
                 ControlCodec.Reply(ControlStatus.StatusPermission, "only the leading monitor may do this"));
@@ -139,17 +137,17 @@ internal sealed partial class MonServer
     /// store must be missing here.</summary>
     private ControlReply? RefusalOf(ControlSession session, StoreInstallRequest request)
     {
-        if (_group!.LeaderHint != new NodeId(session.Connection.PeerHello.NodeId))
+        if (Group!.LeaderHint != new NodeId(session.Connection.PeerHello.NodeId))
         {
             Reached.Mark("mon: store of somebody who does not lead refused");
             return ControlCodec.Reply(ControlStatus.StatusAgain, "this monitor does not know the sender as its leader");
         }
         // The answer to an earlier state transfer was late: entries that have come since may be part of a majority.
         LogIndex index = new(request.Index);
-        bool isThere = !_group.IsRecovering
-            && (index < _group.BaseIndex || (_group.TryGetTerm(index, out Term term) && term.Value == request.Term));
+        bool isThere = !Group.IsRecovering
+            && (index < Group.BaseIndex || (Group.TryGetTerm(index, out Term term) && term.Value == request.Term));
         if (isThere) { return ControlCodec.Reply(ControlStatus.StatusExists, "the store is there"); }
-        return _group.RefusesState(index, new Term(request.Term))
+        return Group.RefusesState(index, new Term(request.Term))
             ? ControlCodec.Reply(ControlStatus.StatusWrongState, "the store lacks what is committed here") : null;
     }
 
@@ -185,9 +183,9 @@ internal sealed partial class MonServer
             Busy = true,
         };
         _installing = install;
-        DropWatches();
+        _watches.DropAll();
         CommitSignal marked = new();
-        bool good = _group!.BeginRecovery(marked) is Errno.None && await marked.Signal;
+        bool good = Group!.BeginRecovery(marked) is Errno.None && await marked.Signal;
         install.Busy = false;
         if (!good)
         {
@@ -221,7 +219,7 @@ internal sealed partial class MonServer
         RaftSnapshotMetadata? described =
             RaftSnapshotMetadata.Decode(request.Base.Span, new LogIndex(install.Index), new Term(install.Term),
             new LogIndex(request.LeaderLast));
-        Errno status = described is null ? Errno.BadMessage : _group!.InstallBase(described, based);
+        Errno status = described is null ? Errno.BadMessage : Group!.InstallBase(described, based);
         if (status is not Errno.None || !await based.Signal)
         {
             return $"cannot install the log's new beginning: {ErrnoText.Of(status)}";

@@ -13,7 +13,6 @@ using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Kv;
@@ -31,9 +30,9 @@ namespace Fastblock.Roles.Mon;
 /// </code>
 /// The leader decides one command after another. A transaction carries the revision that it was decided at, and has no
 /// effect if another one was committed first. The command is then decided again. Other monitors answer commands with
-/// the leader's address, and serve watches themselves. Files: Commands and Deciding (the queue), Machine (raft's side),
-/// Watches, Peers (founding), Members, StateTransfer, Behind, Recover, Report and Overview.
-/// </summary>
+/// the leader's address, and serve watches themselves. Its parts are <see cref="CommandQueue"/>,
+/// <see cref="WatchService"/>, <see cref="OldStoreGuard"/> and <see cref="MapRecovery"/>. The partial files have
+/// founding, members, keys and state transfer. </summary>
 internal sealed partial class MonServer : IControlService, IConnectionAcceptor, IHelloGate, IStateMachine, IDisposable
 {
     /// <summary>The monitors' group.</summary>
@@ -41,9 +40,6 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
 
     /// <summary>Incarnation of the monitors' group. There is only ever one.</summary>
     private const ulong Incarnation = 1;
-
-    /// <summary>Hello.Shard of control connections between monitors; raft's own use shard 0.</summary>
-    internal const ushort PeerControlShard = 1;
 
     private readonly MonOptions _options;
     private readonly Reactor _reactor;
@@ -55,6 +51,12 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     private readonly MonUpkeep _upkeep;
     private readonly MonReports _reports;
     private readonly RequestDispatcher _commands;
+    private readonly Leadership _leadership;
+    private readonly NodeDialer _dialer;
+    private readonly CommandQueue _queue;
+    private readonly OldStoreGuard _oldStore;
+    private readonly MapRecovery _recovery;
+    private readonly WatchService _watches;
     private readonly KvStore _kv = new();
     private readonly RaftReplay _replay = new();
     private readonly MonDisk _disk;
@@ -67,8 +69,6 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     private DiskLog? _diskLog;
     private DeviceOrders? _orders;
     private RaftHost? _host;
-    private RaftGroup? _group;
-    private bool _running;
     private long _lastTick;
     private long _leaderSeen;
 
@@ -81,17 +81,23 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _log = log;
         _disk = new MonDisk(_kv);
         _events = new EventLog(_store);
-        _steps = new WorkSteps(reactor, options.ItemsPerStep, options.StepRestNanos, MayGoOn);
+        _leadership = new Leadership(_store, _roster);
+        _dialer = new NodeDialer(reactor, transport);
+        _queue = new CommandQueue(reactor, _store, _leadership, _events, options, Counters, log);
         _facts = new MonFacts(_store, options)
         {
-            Steps = _steps,
+            Steps = _queue.Steps,
             ListMons = ListMons,
-            AllMonsHave = features => _group!.CanAll(features),
+            AllMonsHave = features => Group!.CanAll(features),
             Self = () => (Id.Value, _keys?.Own?.Key.Secret.ToArray() ?? []),
         };
         _upkeep = new MonUpkeep(_facts);
         _reports = new MonReports(_facts, _upkeep);
         _commands = new RequestDispatcher(_facts, _upkeep, _reports, reactor.Prng.Fork());
+        _oldStore = new OldStoreGuard(reactor, _facts, _leadership, _queue, _commands.Access, log);
+        _recovery = new MapRecovery(reactor, _facts, _leadership, _queue, _oldStore, _dialer, log);
+        _watches = new WatchService(reactor, _store, _leadership, _commands.Access, _sessions,
+            mayPush: () => _installing is null && !_oldStore.IsStoreOld);
         _ticker = new CallbackTimer(OnTick);
         _tickTimer = new CallbackTimer(OnTickDue);
     }
@@ -107,8 +113,14 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     /// <summary>The replicated state, for tests and metrics.</summary>
     public MonStore Store => _store;
 
-    /// <summary>True if this monitor leads and holds everything that was ever acknowledged.</summary>
-    public bool IsLeader => _group is { IsReady: true };
+    /// <inheritdoc cref="Leadership.IsReady"/>
+    public bool IsLeader => _leadership.IsReady;
+
+    /// <inheritdoc cref="OldStoreGuard.IsStoreOld"/>
+    public bool IsStoreOld => _oldStore.IsStoreOld;
+
+    /// <summary>Number of times that long work has paused: for tests.</summary>
+    public long Rests => _queue.Steps.Rests;
 
     /// <summary>True if the device failed: nothing more is acknowledged.</summary>
     public bool HasFailed => _host is { Failure: not Errno.None };
@@ -126,6 +138,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     public Func<ControlRequest, ControlReply>? ProcessRequests { get; init; }
 
     public MonCounters Counters { get; } = new();
+
+    private RaftGroup? Group => _leadership.Group;
 
     /// <summary>Opens the device, listens and joins its peers.</summary>
     /// <returns>Null if the monitor runs, otherwise what is wrong and what to do.</returns>
@@ -150,7 +164,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         if (settled is not Errno.None) { return $"the log cannot be written: {ErrnoText.Of(settled)}"; }
         _diskLog!.StartCleaner(_host, mover: null);
         _host.OnFailed = error => OnFailed?.Invoke($"the device failed: {ErrnoText.Of(error)}");
-        _running = true;
+        _leadership.IsRunning = true;
         _host.Start();
         _lastTick = _leaderSeen = _reactor.NowNanos;
         _reactor.Arm(_ticker, _reactor.NowNanos + _options.TickNanos);
@@ -172,7 +186,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     public async ReactorTask StopAsync()
     {
         if (_host is not null) { await _host.RetireAsync(Units.NanosPerSecond); }
-        _running = false;
+        _leadership.IsRunning = false;
         _reactor.Disarm(_ticker);
         _reactor.Disarm(_tickTimer);
         _host?.Stop();
@@ -219,6 +233,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         }
         _cluster = found.Cluster;
         _instance = found.Device;
+        _leadership.Self = Id;
+        _dialer.Self = new Hello { Role = PeerRole.Mon, NodeId = Id.Value, Cluster = _cluster, Instance = _instance };
         _orders = new DeviceOrders(_reactor, _device, found.Device, _options.OrderPollNanos);
         await OpenKeysAsync(found);
         if (_options.OrderPollNanos > 0) { await _orders.LookAsync(); }
@@ -253,13 +269,13 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
 
     private void OnTick(long nowNanos)
     {
-        if (!_running) { return; }
+        if (!_leadership.IsRunning) { return; }
         // A tick that comes far too late shows that this process was stopped or overloaded. The silence of
         // others then means nothing.
         if (nowNanos - _lastTick > _options.TickNanos + Units.NanosPerSecond) { _facts.ExtendGrace(nowNanos); }
         _lastTick = nowNanos;
         _reactor.Arm(_ticker, nowNanos + _options.TickNanos);
-        if (_group is null) { return; }
+        if (Group is null) { return; }
         _orders!.OnTick();
         TendAlone(nowNanos);
         TendMove(nowNanos);
@@ -269,14 +285,14 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         TendReport(nowNanos);
         ReviewPeers(nowNanos);
         TendMetricsNotice(nowNanos);
-        if (_group.IsLeader || !_group.LeaderHint.IsNone) { _leaderSeen = nowNanos; }
-        if (_group.IsReady) { EnqueueTickSoon(); }
+        if (Group.IsLeader || !Group.LeaderHint.IsNone) { _leaderSeen = nowNanos; }
+        if (Group.IsReady) { EnqueueTickSoon(); }
         TendEvents(nowNanos);
-        Pump();
+        _queue.Pump();
         FlushDisk();
-        PumpWatches();
+        _watches.Pump();
         UpdateCounters();
-        if (nowNanos - _leaderSeen > _options.LeaderlessNanos) { DropWatches(); }
+        if (nowNanos - _leaderSeen > _options.LeaderlessNanos) { _watches.DropAll(); }
     }
 
     private void UpdateCounters()
@@ -289,7 +305,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         else if (_reactor.NowNanos >= _nextRecoveryCount)
         {
             _nextRecoveryCount = _reactor.NowNanos + Units.NanosPerSecond; // the count looks at every PG
-            EnqueueCount();
+            _ = _queue.EnqueueOnce(CountAsync);
         }
     }
 
@@ -334,15 +350,18 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         if (peer.Role is not (PeerRole.Client or PeerRole.Osd or PeerRole.Mon)) { return "unknown role"; }
         if (WhyNotByKey(in peer) is { } refusal) { return refusal; }
         // A monitor that is not a member, or no longer one, may ask for the list of members.
-        return peer.Role is PeerRole.Mon && peer.Shard != PeerControlShard && _roster.Find(peer.NodeId) is null
+        return peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && _roster.Find(peer.NodeId) is null
             ? $"mon.{peer.NodeId} is not a member of this cluster" : null;
     }
 
     IConnectionHandler? IConnectionAcceptor.OnAccepted(IConnection connection)
     {
         ref readonly Hello peer = ref connection.PeerHello;
-        if (!_running) { return null; }
-        if (peer.Role is PeerRole.Mon && peer.Shard != PeerControlShard) { return _host?.OnPeerConnection(connection); }
+        if (!_leadership.IsRunning) { return null; }
+        if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard)
+        {
+            return _host?.OnPeerConnection(connection);
+        }
         // OSDs and monitors are few, and must not be kept out by clients.
         if (_sessions.Count >= (peer.Role is PeerRole.Client ? MonLimits.Watchers : 2 * MonLimits.Watchers))
         {

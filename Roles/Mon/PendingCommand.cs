@@ -9,7 +9,9 @@ namespace Fastblock.Roles.Mon;
 
 /// <summary>A command that waits for its turn, or for its commit. A command without a session is the leader's
 /// own.</summary>
-internal sealed class PendingCommand
+/// <param name="decide">Makes the changes when the turn has come; null = none are needed. It is called again if another
+/// change was committed first.</param>
+internal sealed class PendingCommand(Func<PendingCommand, ReactorTask<MonChanges?>> decide)
 {
     public ControlSession? Session { get; init; }
     public ulong Id { get; init; }
@@ -18,15 +20,10 @@ internal sealed class PendingCommand
     /// <summary>The peer that asks; null for the leader's own work.</summary>
     public Caller? Caller { get; init; }
 
-    /// <summary>The leader's own work: makes the changes when its turn comes. Returns null if
-    /// none are needed (any more).</summary>
-    public Func<MonChanges?>? Internal { get; init; }
-
-    /// <summary>The same as <see cref="Internal"/>, in steps.</summary>
-    public Func<ReactorTask<MonChanges?>>? LongWork { get; init; }
-
     /// <summary>The answer, once it has been decided.</summary>
     public ControlReply? Reply { get; set; }
+
+    public ReactorTask<MonChanges?> DecideAsync() => decide(this);
 
     public void Answer(ControlReply reply, ulong revision)
     {

@@ -320,7 +320,7 @@ public sealed class MonServerTests
             {
                 Role = PeerRole.Mon,
                 NodeId = from.Id,
-                Shard = MonServer.PeerControlShard,
+                Shard = NodeDialer.MonShard,
                 Cluster = MonWorld.Cluster,
                 Instance = MonWorld.Store(from.Id),
             };

@@ -22,7 +22,8 @@ namespace Fastblock.Roles.Mon;
 /// The mark stays until the last step. After an interruption, requests are still refused, and the same command starts
 /// over.
 /// </summary>
-internal sealed partial class MonServer
+internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership leadership, CommandQueue queue,
+    OldStoreGuard guard, NodeDialer dialer, Log log)
 {
     /// <summary>Margin above the highest epoch that was reported. A client that is cut off, or an OSD that is down, may
     /// know a higher one.</summary>
@@ -35,15 +36,60 @@ internal sealed partial class MonServer
     private const int RecoverBytes = (int)Units.MiB;
 
     private const long HearOsdsNanos = 1500 * Units.NanosPerMilli;
+    private const long PageTimeoutNanos = 10 * Units.NanosPerSecond;
 
     private const string OsdsAwayText = "most OSDs have not come to these monitors: start them. If they run, they do "
         + "not believe a monitor that is new, or that the cluster had removed: restart them once with --new-monitors "
         + "('fastblock restart --force --new-monitors' on their hosts). If they are lost for good, give --without-osds";
 
+    private readonly MonStore _store = facts.Store;
+    private readonly SortedDictionary<uint, (NetAddress Address, ulong Epoch)> _refusedOsds = [];
     private bool _isRecovering;
 
     /// <summary>The command that recovered the map, and its answer: the command may be repeated.</summary>
     private (ByteString Client, ulong Sequence, ControlReply Reply)? _recovered;
+
+    /// <summary>Carries the request out, or says why it is not needed.</summary>
+    public void OnRequest(ControlSession session, ulong id, ControlRequest request)
+    {
+        if (guard.IsStoreOld) { RecoverAsync(session, id, request).Forget(); }
+        else { session.Reply(id, AnswerNotOld(request)); }
+    }
+
+    /// <summary>Notes the present addresses of the OSDs, which the store may not know.</summary>
+    public void NoteRefused(ControlRequest request)
+    {
+        OsdBootRequest boot = request.OsdBoot;
+        bool isOurs = UuidBytes.TryRead(boot.ClusterUuid, out Guid cluster) && cluster == dialer.Self.Cluster;
+        if (!isOurs || boot.Id >= ClusterLimits.IdsEnd
+            || !NetAddress.TryParse(boot.PublicAddress, 0, out NetAddress? address))
+        {
+            return;
+        }
+        if (_refusedOsds.Count < ClusterLimits.MaxOsds || _refusedOsds.ContainsKey(boot.Id))
+        {
+            _refusedOsds[boot.Id] = (address, request.KnownEpoch);
+        }
+    }
+
+    private ControlReply AnswerNotOld(ControlRequest request)
+    {
+        if (_recovered is { } last && last.Client == request.ClientInstance && last.Sequence == request.ClientSequence)
+        {
+            return last.Reply;
+        }
+        // Only OSDs can tell a restored monitor that it is behind.
+        if (_recovered is null && request.MonRecover is { Force: true, WithoutOsds: false }
+            && !facts.OsdReports.HasAny && AreMostOsdsAway(null))
+        {
+            return ControlCodec.Reply(ControlStatus.StatusWrongState, OsdsAwayText);
+        }
+        return new ControlReply
+        {
+            Revision = _store.Revision,
+            MonRecoverResult = new MonRecoverResult { Epoch = _store.Revision },
+        };
+    }
 
     private async ReactorTask RecoverAsync(ControlSession session, ulong id, ControlRequest request)
     {
@@ -62,25 +108,25 @@ internal sealed partial class MonServer
         }
         _recovered = (request.ClientInstance, request.ClientSequence, reply);
         // answered when everything before it is committed
-        _queue.AddLast(new PendingCommand { Session = session, Id = id, Reply = reply, Internal = () => null });
-        Pump();
+        queue.Enqueue(new PendingCommand(async _ => null) { Session = session, Id = id, Reply = reply });
+        queue.Pump();
     }
 
     /// <returns>The answer. If it says that the work is done, it may be sent only when the queue has reached this
     /// point.</returns>
     private async ReactorTask<ControlReply> TakeNewestMapAsync(MonRecoverRequest request)
     {
-        long deadline = _reactor.NowNanos + HearOsdsNanos;
-        while (NewestRefused() < Math.Max(Mark, _newestNamed) && _reactor.NowNanos < deadline)
+        long deadline = reactor.NowNanos + HearOsdsNanos;
+        while (NewestRefused() < guard.KnownEpoch && reactor.NowNanos < deadline)
         {
-            await _reactor.Delay(100 * Units.NanosPerMilli);
+            await reactor.Delay(100 * Units.NanosPerMilli);
         }
-        while (!request.WithoutOsds && AreMostOsdsAway(null) && _reactor.NowNanos < deadline + HearOsdsNanos)
+        while (!request.WithoutOsds && AreMostOsdsAway(null) && reactor.NowNanos < deadline + HearOsdsNanos)
         {
-            await _reactor.Delay(100 * Units.NanosPerMilli);
+            await reactor.Delay(100 * Units.NanosPerMilli);
         }
         MonMapCopy? newest = await FindCopyAsync();
-        if (!_running || _group is not { IsReady: true }) { return Redirect(); }
+        if (leadership is not { IsRunning: true, IsReady: true }) { return leadership.Redirect(); }
         if (newest is null && !request.Force)
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState,
@@ -94,7 +140,7 @@ internal sealed partial class MonServer
         if (newest is null)
         {
             string unknown = await FindUnknownAsync();
-            if (!_running || _group is not { IsReady: true }) { return Redirect(); }
+            if (leadership is not { IsRunning: true, IsReady: true }) { return leadership.Redirect(); }
             if (unknown.Length > 0)
             {
                 return ControlCodec.Reply(ControlStatus.StatusWrongState,
@@ -102,7 +148,7 @@ internal sealed partial class MonServer
             }
             newest = MonMapCopy.Of(_store);
         }
-        if (!request.Force && !_group.CanAll(HelloFeatures.RaisedRevisions))
+        if (!request.Force && !leadership.Group!.CanAll(HelloFeatures.RaisedRevisions))
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState,
                 "start all monitors, upgraded to this version, and try again; "
@@ -123,7 +169,7 @@ internal sealed partial class MonServer
                 + "('fastblock mon add --force'); --force continues without them, should all of them be lost for good");
         }
         MonRecoverResult result = newest.Compare(_store.Map);
-        (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, Math.Max(Mark, _newestNamed),
+        (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
         ControlReply reply = new() { Revision = _store.Revision, MonRecoverResult = result };
         if (!request.CheckOnly) { EnqueueMap(newest); }
@@ -157,7 +203,7 @@ internal sealed partial class MonServer
         MonMapCopy? best = null;
         foreach ((uint osd, NetAddress address, ulong epoch) in osds)
         {
-            if (!_running || best?.Epoch >= epoch) { break; }
+            if (!leadership.IsRunning || best?.Epoch >= epoch) { break; }
             MonMapCopy? copy = await FetchCopyAsync(osd, address);
             if (copy is not null && copy.Epoch > (best?.Epoch ?? 0)) { best = copy; }
         }
@@ -173,13 +219,13 @@ internal sealed partial class MonServer
             _refusedOsds))
         {
             if (!_store.Map.TryGetOsd(new OsdId(osd), out _)) { _ = unknown.Add($"osd.{osd}"); }
-            for (int shard = 0; shard < _store.Map.Cluster!.Shards && _running; shard++)
+            for (int shard = 0; shard < _store.Map.Cluster!.Shards && leadership.IsRunning; shard++)
             {
-                (ControlChannel channel, PeerLine line) = OpenOsdChannel(address, (ushort)shard);
+                NodeDialer.Call call = DialOsd(address, shard);
                 ControlRequest request = new() { ImageUsage = new ImageUsageRequest() };
-                ControlReply? reply = await line.Up
-                    ? await channel.RequestAsync(request, _reactor.NowNanos + Units.NanosPerSecond) : null;
-                channel.Close(Errno.ShutDown);
+                ControlReply? reply = await call.Up
+                    ? await call.Channel.RequestAsync(request, reactor.NowNanos + Units.NanosPerSecond) : null;
+                call.Channel.Close(Errno.ShutDown);
                 foreach (ulong pg in reply?.ImageUsageResult?.Pgs ?? [])
                 {
                     if (!_store.Map.TryGetPool(new PgId(pg).Pool, out _))
@@ -192,39 +238,26 @@ internal sealed partial class MonServer
         return string.Join(", ", unknown);
     }
 
-    private (ControlChannel Channel, PeerLine Line) OpenOsdChannel(NetAddress address, ushort shard)
-    {
-        Hello hello = new()
-        {
-            Role = PeerRole.Mon,
-            NodeId = _identity.MonId,
-            Shard = shard,
-            Cluster = _cluster,
-            Instance = _instance,
-        };
-        (ControlChannel Channel, PeerLine Line) opened =
-            (new ControlChannel(_reactor, _transport, address, hello, this), new PeerLine { Role = PeerRole.Osd });
-        _lines.Add(opened);
-        _reactor.Arm(opened.Line, _reactor.NowNanos + Units.NanosPerSecond);
-        return opened;
-    }
+    private NodeDialer.Call DialOsd(NetAddress address, int shard) =>
+        dialer.Dial(PeerRole.Osd, address, (ushort)shard, reactor.NowNanos + Units.NanosPerSecond);
 
     private async ReactorTask<MonMapCopy?> FetchCopyAsync(uint osd, NetAddress address)
     {
-        (ControlChannel channel, PeerLine line) = OpenOsdChannel(address, shard: 0);
+        NodeDialer.Call call = DialOsd(address, shard: 0);
         MonMapCopy copy = new(osd);
-        bool isGood = await line.Up;
+        bool isGood = await call.Up;
         bool more = isGood;
-        while (more && _running)
+        while (more && leadership.IsRunning)
         {
             ControlRequest request = new() { OsdMap = new OsdMapRequest { After = copy.LastKey } };
-            ControlReply reply = await channel.RequestAsync(request, _reactor.NowNanos + PageTimeoutNanos);
+            ControlReply reply = await call.Channel.RequestAsync(request, reactor.NowNanos + PageTimeoutNanos);
             isGood = reply.OsdMapResult is { } page && copy.TryAdd(page);
             more = isGood && reply.OsdMapResult!.More;
         }
-        channel.Close(Errno.ShutDown);
+        call.Channel.Close(Errno.ShutDown);
         // An OSD that had no copy before it contacted this store has nothing that this store lacks.
-        return isGood && copy.IsOf(_cluster) && MonEras.IsForeign(_store, copy.Epoch, copy.Era) ? copy : null;
+        return isGood && copy.IsOf(dialer.Self.Cluster) && MonEras.IsForeign(_store, copy.Epoch, copy.Era) ? copy
+            : null;
     }
 
     private void EnqueueMap(MonMapCopy newest)
@@ -232,12 +265,12 @@ internal sealed partial class MonServer
         if (newest.Osd is { } osd)
         {
             Reached.Mark("mon: newest map taken over from an OSD");
-            _log.Warn(
+            log.Warn(
                 $"takes the map of epoch {newest.Epoch} over from osd.{osd}: the store ended at epoch "
                     + $"{_store.Revision}");
         }
-        ulong raised = Math.Max(Math.Max(Mark, _newestNamed), Math.Max(_store.Revision, newest.Epoch)) + EpochMargin;
-        ulong era = _reactor.Prng.Next() | 1;
+        ulong raised = Math.Max(guard.KnownEpoch, Math.Max(_store.Revision, newest.Epoch)) + EpochMargin;
+        ulong era = reactor.Prng.Next() | 1;
         List<(string Key, byte[]? Value)> records = newest.RecordsFor(_store);
         ulong generation = newest.NewestGeneration(_store.Map) + GenerationMargin;
         // First, because the records have to be newer than those that replicas followed.
@@ -275,23 +308,18 @@ internal sealed partial class MonServer
         {
             newest.TakeNumbers(changes, IdMargin, ImageMargin, EpochMargin);
             _ = changes.Take(StoreKeys.LeastGeneration, first: generation, count: 0);
-            changes.Delete(StoreKeys.Behind);
-            _facts.Reset(_reactor.NowNanos);
+            guard.RemoveMark(changes);
+            facts.Reset(reactor.NowNanos);
             _refusedOsds.Clear();
-            (_newestNamed, _hasToldMark) = (0, false);
         });
     }
 
     /// <summary>Queues one step. It does nothing if an earlier command has ended the recovery.</summary>
-    private void Enqueue(Func<MonChanges> begin, Action<MonChanges> fill) =>
-        _queue.AddLast(new PendingCommand
-        {
-            Internal = () =>
-            {
-                if (!IsStoreOld) { return null; }
-                MonChanges changes = begin();
-                fill(changes);
-                return changes;
-            },
-        });
+    private void Enqueue(Func<MonChanges> begin, Action<MonChanges> fill) => queue.Enqueue(() =>
+    {
+        if (!guard.IsStoreOld) { return null; }
+        MonChanges changes = begin();
+        fill(changes);
+        return changes;
+    });
 }

@@ -1,0 +1,242 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Raft;
+using Fastblock.Roles.Mon.Events;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Replication;
+
+namespace Fastblock.Roles.Mon;
+
+/// <summary>The leader's queue of commands and of its own work. Each is decided after the changes of the last one are
+/// committed.
+/// <code>
+///   queued ──► deciding ──► changes: proposed ──► committed ──► answered
+///     ▲           │                                  │
+///     │           └──► none: leadership confirmed ───┼────────► answered
+///     └─────────────── another change came first ────┘
+/// </code>
+/// Work on every PG or image is done in <see cref="Steps"/>. Heartbeats and Raft continue in between, but commands
+/// wait: the map is the same from the first step to the last. Queued work begins with the next
+/// <see cref="Pump"/>.</summary>
+internal sealed class CommandQueue
+{
+    private readonly Reactor _reactor;
+    private readonly MonStore _store;
+    private readonly Leadership _leadership;
+    private readonly EventLog _events;
+    private readonly MonCounters _counters;
+    private readonly Log _log;
+    private readonly int _itemsPerStep;
+    private readonly LinkedList<PendingCommand> _queue = new();
+    private readonly HashSet<Delegate> _queuedOnce = []; // looked up only
+    private Proposal? _proposal;
+    private bool _isDeciding;
+    private ulong _decidingLeadership;
+
+    public CommandQueue(Reactor reactor, MonStore store, Leadership leadership, EventLog events, MonOptions options,
+        MonCounters counters, Log log)
+    {
+        (_reactor, _store, _leadership, _events, _counters, _log) = (reactor, store, leadership, events, counters, log);
+        _itemsPerStep = options.ItemsPerStep;
+        Steps = new WorkSteps(reactor, options.ItemsPerStep, options.StepRestNanos,
+            () => leadership is { IsRunning: true, IsReady: true } && leadership.Number == _decidingLeadership);
+    }
+
+    /// <summary>Splits a long decision. It is cancelled when the leadership ends.</summary>
+    public WorkSteps Steps { get; }
+
+    public int Count => _queue.Count;
+
+    /// <summary>True if no more requests of peers may be queued.</summary>
+    public bool IsFull => _queue.Count >= MonLimits.QueuedCommands;
+
+    /// <summary>True if the entry that was applied last has changed the store. Raft reports the commit of a proposal
+    /// right after it.</summary>
+    public bool HasLastEntryChanged { get; set; }
+
+    public static ControlReply Overloaded() =>
+        ControlCodec.Reply(ControlStatus.StatusAgain, "the monitor is overloaded");
+
+    public void Enqueue(PendingCommand command) => _queue.AddLast(command);
+
+    /// <summary>Queues work of the leader.</summary>
+    /// <param name="work">Returns the changes; null = none are needed any more.</param>
+    public void Enqueue(Func<MonChanges?> work) => _queue.AddLast(new PendingCommand(async _ => work()));
+
+    /// <summary>Queues work of the leader before all commands.</summary>
+    public void EnqueueFirst(Func<MonChanges?> work) => _queue.AddFirst(new PendingCommand(async _ => work()));
+
+    /// <summary>Queues a job of the leader, unless the same method of the same object still waits.</summary>
+    /// <returns>False if it does.</returns>
+    public bool EnqueueOnce(Func<ReactorTask<MonChanges?>> job, bool isFirst = false)
+    {
+        if (!_queuedOnce.Add(job)) { return false; }
+        PendingCommand command = new(begun =>
+        {
+            _ = _queuedOnce.Remove(job);
+            return job();
+        });
+        _ = isFirst ? _queue.AddFirst(command) : _queue.AddLast(command);
+        return true;
+    }
+
+    /// <summary>Decides commands until one has to wait for its next step or its commit.</summary>
+    public void Pump()
+    {
+        if (_proposal is { IsSent: false }) { SendProposal(); }
+        while (_proposal is null && !_isDeciding && _queue.First is { } first && _leadership.IsReady)
+        {
+            _queue.RemoveFirst();
+            DecideAsync(first.Value).Start();
+        }
+    }
+
+    /// <summary>Empties the queue when this monitor no longer leads. The callers ask the next leader.</summary>
+    public void RefuseQueued()
+    {
+        foreach (PendingCommand command in _queue) { Redirect(command); }
+        _queue.Clear();
+        _queuedOnce.Clear();
+        // Raft calls OnDropped for a proposal that was sent completely. One that was not has to be refused here.
+        if (_proposal is { IsSent: false } open) { OnDropped(open); }
+    }
+
+    private void Redirect(PendingCommand command) => command.Session?.Reply(command.Id, _leadership.Redirect());
+
+    private async ReactorTask DecideAsync(PendingCommand command)
+    {
+        if (command.Session is { IsUp: false }) { return; }
+        (_isDeciding, _decidingLeadership) = (true, _leadership.Number);
+        long rests = Steps.Rests;
+        StoreTransaction? transaction = null;
+        bool isReadable = true;
+        try
+        {
+            if (await command.DecideAsync() is { IsEmpty: false } changes)
+            {
+                _events.Note(changes, command.Request, command.Caller, _leadership.Self, _reactor.NowNanos,
+                    _reactor.Clock.WallMillis);
+                transaction = changes.ToTransaction();
+                isReadable = await MonStore.IsReadableAsync(transaction, Steps);
+                // handing it to raft is one more step
+                if (transaction.Changes.Count > _itemsPerStep) { await Steps.RestAsync(); }
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            Reached.Mark("mon: long work ended with the leadership");
+            Redirect(command);
+            return;
+        }
+        finally { _isDeciding = false; }
+        if (transaction is null) { Confirm(command); }
+        else { Propose(command, transaction, isReadable); }
+        if (Steps.Rests != rests) { Pump(); }
+    }
+
+    /// <summary>Sends the answer to a command that changes nothing, once the leadership is confirmed. A monitor that no
+    /// longer leads without knowing it may have missed changes.</summary>
+    private void Confirm(PendingCommand command)
+    {
+        if (command.Session is null) { return; }
+        switch (_leadership.Group!.TryBeginRead(new Confirmation(this, command)))
+        {
+            case ReadStatus.Ready:
+                command.Answer(command.Reply!, _store.Revision);
+                break;
+            case ReadStatus.Pending:
+                break;
+            case ReadStatus.NotLeader:
+                Redirect(command);
+                break;
+            default:
+                command.Answer(Overloaded(), _store.Revision);
+                break;
+        }
+    }
+
+    private void Propose(PendingCommand command, StoreTransaction transaction, bool isReadable)
+    {
+        if (transaction.CalculateSize() > MonLimits.TransactionBytes)
+        {
+            command.Answer(ControlCodec.Reply(ControlStatus.StatusFailed, "the change is too large"), _store.Revision);
+            return;
+        }
+        if (!isReadable)
+        {
+            _log.Error("a change is refused, because it has a record that no server could read: this is a bug");
+            command.Answer(ControlCodec.Reply(ControlStatus.StatusFailed,
+                "the change has a record that is too large or cannot be read back: nothing was changed"),
+                _store.Revision);
+            return;
+        }
+        _proposal = new Proposal(this, command, TransactionParts.Split(transaction));
+        SendProposal();
+    }
+
+    private void SendProposal()
+    {
+        Proposal proposal = _proposal!;
+        while (!proposal.IsSent)
+        {
+            Errno status = _leadership.Group!.TryPropose(proposal.Headers[proposal.Next], null, 0, default,
+                proposal.IsLastNext ? proposal : null, out _);
+            if (status is Errno.Again or Errno.Busy or Errno.NoSpace) { return; } // again at the next iteration or tick
+            if (status is not Errno.None)
+            {
+                OnDropped(proposal);
+                return;
+            }
+            proposal.Next++;
+        }
+    }
+
+    private void OnCommitted(Proposal proposal)
+    {
+        if (_proposal == proposal) { _proposal = null; }
+        if (HasLastEntryChanged)
+        {
+            proposal.Command.Answer(proposal.Command.Reply ?? new ControlReply(), _store.Revision);
+            return;
+        }
+        _counters.Conflicts++;
+        _queue.AddFirst(proposal.Command); // another change came first: decide again
+    }
+
+    private void OnDropped(Proposal proposal)
+    {
+        if (_proposal == proposal) { _proposal = null; }
+        Redirect(proposal.Command);
+    }
+
+    /// <summary>A transaction on its way; the waiter of its last part.</summary>
+    private sealed class Proposal(CommandQueue queue, PendingCommand command, List<byte[]> headers) : IProposalWaiter
+    {
+        public PendingCommand Command { get; } = command;
+        public List<byte[]> Headers { get; } = headers;
+
+        /// <summary>The next part to hand to raft.</summary>
+        public int Next { get; set; }
+
+        public bool IsLastNext => Next == Headers.Count - 1;
+        public bool IsSent => Next == Headers.Count;
+
+        public void OnCommitted(LogIndex index) => queue.OnCommitted(this);
+
+        public void OnDropped(LogIndex index) => queue.OnDropped(this);
+    }
+
+    /// <summary>An answer that waits for the confirmation that this monitor still leads.</summary>
+    private sealed class Confirmation(CommandQueue queue, PendingCommand command) : IReadWaiter
+    {
+        public void OnReadable(LogIndex index) => command.Answer(command.Reply!, queue._store.Revision);
+
+        public void OnReadFailed() => queue.Redirect(command);
+    }
+}

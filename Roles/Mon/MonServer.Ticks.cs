@@ -1,0 +1,49 @@
+using System;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Store;
+
+namespace Fastblock.Roles.Mon;
+
+/// <summary>The leader's regular work on the map.</summary>
+internal sealed partial class MonServer
+{
+    /// <summary>Pause after a tick that took long, as a multiple of its duration.</summary>
+    private const int RestPerTick = 3;
+
+    private long _nextTickAt;
+
+    /// <summary>Queues a tick. It runs immediately if there was none for a while. Otherwise it waits, and also covers
+    /// what heartbeats report until then.</summary>
+    private void EnqueueTickSoon()
+    {
+        if (_reactor.NowNanos >= _nextTickAt) { _ = _queue.EnqueueOnce(TickAsync); }
+        else if (!_tickTimer.IsArmed) { _reactor.Arm(_tickTimer, _nextTickAt); }
+    }
+
+    private void OnTickDue(long nowNanos)
+    {
+        if (!_leadership.IsRunning || !IsLeader) { return; }
+        _ = _queue.EnqueueOnce(TickAsync);
+        _queue.Pump();
+    }
+
+    private async ReactorTask<MonChanges?> TickAsync()
+    {
+        if (IsStoreOld) { return null; }
+        long began = _reactor.NowNanos;
+        _nextTickAt = began + MonLimits.TickSpacingNanos;
+        MonChanges? changes = FollowGroup() ?? MakeAuthorityLater()
+            ?? await _commands.ExpireAsync(_reactor.Clock.WallMillis) ?? await _upkeep.TickAsync(began);
+        _nextTickAt = Math.Max(_nextTickAt, _reactor.NowNanos + (RestPerTick * (_reactor.NowNanos - began)));
+        return changes;
+    }
+
+    /// <summary>Counts over every PG, for the metrics.</summary>
+    private async ReactorTask<MonChanges?> CountAsync()
+    {
+        await _reports.CountRecoveryAsync(Counters, _reactor.NowNanos);
+        return null;
+    }
+}
