@@ -15,16 +15,13 @@ internal sealed partial class ImageClient
 {
     private DataKey? _key;
 
-    /// <summary>Null for an image that is stored as it is written.</summary>
-    internal ImageCipher? Cipher { get; private set; }
-
     /// <summary>Finds the data key, before the image is taken from anybody.</summary>
     private async ReactorTask<ImageOpenResult> FindKeyAsync(ImageInfo image, long deadline)
     {
         if (image.Encryption is not { } how)
         {
-            (string? wrong, bool mayPass) = Options.Keys is null ? default
-                : await Options.Keys.WhyNotPlainAsync(Reactor, Name, deadline);
+            (string? wrong, bool mayPass) = _options.Keys is null ? default
+                : await _options.Keys.WhyNotPlainAsync(Reactor, Name, deadline);
             return new ImageOpenResult(wrong is null ? Errno.None : Errno.NotPermitted, wrong ?? "")
             {
                 MayPass = mayPass,
@@ -35,7 +32,7 @@ internal sealed partial class ImageClient
             return new ImageOpenResult(Errno.NotSupported,
                 $"it is encrypted in a way ({how.Cipher}) that this version does not know: upgrade fastblock here");
         }
-        if (Options.Keys is not { } keys) { return new ImageOpenResult(Errno.NotPermitted, "it is encrypted"); }
+        if (_options.Keys is not { } keys) { return new ImageOpenResult(Errno.NotPermitted, "it is encrypted"); }
         _key = keys.Find(image);
         if (_key is null)
         {
@@ -51,19 +48,13 @@ internal sealed partial class ImageClient
         return new ImageOpenResult(Errno.None, "");
     }
 
-    private void UseKey(DataKey? key)
-    {
-        _key = key;
-        Cipher = key is null ? null : new ImageCipher(key);
-    }
-
     /// <summary>Handles a comparison that found other contents. Zeros have two forms in an encrypted image: holes, and
     /// the ciphertext of zeros. If zeros are expected, the block is read, and compared again in the form that it
     /// has.</summary>
     /// <returns>False if the contents differ in any case.</returns>
     private bool TryCompareAgain(ImageIo io)
     {
-        if (Cipher is null || _fault != Errno.None || _isClosing) { return false; }
+        if (_image.Cipher is null || !_image.IsUsable) { return false; }
         Span<byte> expected = stackalloc byte[(int)io.LengthBytes];
         io.CopyDataTo(expected);
         bool hasZeros = false;
@@ -95,7 +86,7 @@ internal sealed partial class ImageClient
             comparison.CopyDataTo(expected);
             if (read.Status == Errno.None) { read.CopyTo(found); }
             Errno status = read.Status != Errno.None ? read.Status
-                : client.Generation != _generation || client._isClosing ? Errno.Stale
+                : client.Generation != _generation || client._image.IsClosing ? Errno.Stale
                 : expected.SequenceEqual(found) ? Errno.None : Errno.Differs;
             comparison.Progress.Holes = read.IsHole ? ulong.MaxValue : read.Progress.Holes;
             read.Reset();

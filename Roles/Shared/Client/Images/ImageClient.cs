@@ -14,53 +14,43 @@ namespace Fastblock.Roles.Shared.Client.Images;
 /// <summary>An open image. Splits I/O at object boundaries and sends each part to the leader of its PG, over the
 /// connection to its shard. Repeats each part until it is answered, then completes the I/O. I/Os have no order: a
 /// caller that needs one waits for the first before it submits the second.
+/// <para>Its parts are <see cref="ImageRouter"/>, <see cref="ImageOwnership"/> and <see cref="HoleFinder"/>.</para>
 /// <para>One client per reactor and image. On several cores one client opens the image and the others join it
 /// (<see cref="Share"/>). They have their own connections, and share only the numbers of their writes.</para></summary>
-internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
+internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, IRequestListener, IOwnershipListener
 {
-    /// <summary>Time for which requests wait for a map that an OSD has asked for.</summary>
-    private const long MapWaitNanos = Units.NanosPerSecond;
-
     private readonly IImageAuthority _authority;
-    private readonly List<OsdLink> _links = [];
-    private readonly Dictionary<(uint Osd, int Shard), OsdLink> _linkIndex = []; // looked up, never iterated
+    private readonly ImageClientOptions _options;
+    private readonly OpenImage _image = new();
+    private readonly ImageRouter _router;
+    private readonly HoleFinder _holes;
+    private readonly ImageOwnership _ownership;
     private readonly RingQueue<ImageIo> _stalled = new(64);
     private readonly RingQueue<ImageIo> _over = new(64);
-    private readonly RingQueue<PgRequests> _unsentSessions = new(2);
     private readonly IoCounts _counts = new();
-
-    /// <summary>Sums of all cores, for the renewals; null until the image is opened or joined.</summary>
-    private IoMeter? _meter;
-    private string _faultText = "";
-    private PgRequests[] _pgs = [];
-    private PoolInfo? _pool;
-    private RequestScratch? _scratch;
-    private Errno _fault;
     private bool _isRunQueued;
-    private long _awaitedSinceNanos;
-    private ulong _sizeGeneration;
     private long _openIos;
+    private int _openChanges;
 
     /// <param name="prng">Randomises the pauses.</param>
     public ImageClient(Reactor reactor, ITransport transport, IImageAuthority authority,
         ImageClientOptions options, Prng prng)
     {
-        Reactor = reactor;
-        Transport = transport;
-        _authority = authority;
-        Options = options;
-        Prng = prng;
-        Requests = new RequestTable(options.MaxRequests);
-        _renewTimer = new CallbackTimer(_ => RenewAsync().Forget());
-        _deadlineTimer = new CallbackTimer(_ => OnDeadline());
-        _keyTimer = new CallbackTimer(_ => OnKeyTimer());
-        _signTimer = new CallbackTimer(_ => SendSignOfLife());
+        (Reactor, _authority, _options) = (reactor, authority, options);
+        _router = new ImageRouter(reactor, transport, authority, options, prng, _image, listener: this);
+        _holes = new HoleFinder(_router, resume: IssueParts);
+        _ownership = new ImageOwnership(authority, _router, _holes, listener: this);
     }
 
-    public string Name { get; private set; } = "";
-    public long SizeBytes { get; private set; }
-    public bool IsReadOnly { get; private set; } = true;
-    public ImageClientStats Stats { get; init; } = new();
+    public Reactor Reactor { get; }
+    public string Name => _image.Name;
+    public ImageId ImageId => _image.Id;
+    public long SizeBytes => _image.SizeBytes;
+    public bool IsReadOnly => _image.IsReadOnly;
+    public ImageClientStats Stats { get => _image.Stats; init => _image.Stats = value; }
+
+    /// <summary>The owner generation, or 0 for a reader.</summary>
+    public ulong Generation => _image.Generation;
 
     /// <summary>Called once, when the image can no longer be used.</summary>
     public IImageFaultListener? FaultListener { get; set; }
@@ -68,30 +58,19 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     /// <summary>I/Os submitted and not handed back.</summary>
     public long Outstanding => _openIos;
 
-    internal Reactor Reactor { get; }
-    internal ITransport Transport { get; }
-    internal ImageClientOptions Options { get; }
-    internal Prng Prng { get; }
-    internal ClusterMap Map => _authority.Map;
-    internal ImageId ImageId { get; private set; }
+    /// <inheritdoc cref="ImageRouter.HeardNanos"/>
+    public long HeardNanos => _router.HeardNanos;
 
-    /// <summary>The owner generation, or 0 for a reader.</summary>
-    internal ulong Generation { get; private set; }
+    /// <summary>Size up to which a write is atomic, in bytes: all of it is applied or nothing, whatever fails, and a
+    /// read sees all of it or nothing. Neither may cross a multiple of this size.</summary>
+    public long AtomicBytes => _router.Pool is { } pool ? AtomicBytesOf(pool) : 0;
 
-    /// <summary>Epoch that a PG waits for before it sends again.</summary>
-    internal Epoch AwaitedEpoch { get; private set; }
+    int IOwnershipListener.OpenChanges => _openChanges;
 
-    /// <summary>True if the awaited map has not come in time. Requests then go by the old one.</summary>
-    internal bool IsMapOverdue => AwaitedEpoch != default && Reactor.NowNanos - _awaitedSinceNanos >= MapWaitNanos
-        && !Sabotage.Is(SabotageKind.MapAwaitedForEver);
+    private ClusterMap Map => _authority.Map;
 
-    /// <summary>Time of the last log line about a PG that no OSD serves.</summary>
-    internal long WaitLoggedNanos { get; set; } = long.MinValue;
-
-    internal RequestScratch Scratch => _scratch!;
-
-    /// <summary>Every request of the image, whatever PG it is for.</summary>
-    internal RequestTable Requests { get; }
+    /// <summary>Returns <see cref="AtomicBytes"/> of a pool's images.</summary>
+    public static long AtomicBytesOf(PoolInfo pool) => Math.Min(pool.ObjectBytes, NetLimits.MaxPayloadBytes);
 
     public void Submit(ImageIo io)
     {
@@ -107,46 +86,10 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
             EndLater(io);
             return;
         }
-        if (io.Op == ImageOp.BlockMap)
-        {
-            if (TrySeek(io)) { return; }
-            LimitMap(io, isListed: MaySkipHoles(io) && MayTrustLists);
-        }
-        IssueParts(io);
+        if (io.Op != ImageOp.BlockMap || _holes.TryPrepareMap(io)) { IssueParts(io); }
     }
 
-    /// <summary>Same as <see cref="ClientLocation.DistanceTo"/>.</summary>
-    internal int DistanceTo(OsdId osd) =>
-        Options.Place is { } place && Map.TryGetOsd(osd, out OsdInfo? info) ? place.DistanceTo(info)
-            : ClientLocation.Elsewhere;
-
-    /// <summary>Returns the connection to one shard of one OSD; made at the first call.</summary>
-    internal OsdLink LinkOf(OsdId osd, int shard)
-    {
-        if (!_linkIndex.TryGetValue((osd.Value, shard), out OsdLink? link))
-        {
-            link = new OsdLink(this, osd, shard);
-            _linkIndex.Add((osd.Value, shard), link);
-            _links.Add(link);
-        }
-        return link;
-    }
-
-    /// <summary>Names an OSD in the next renewal as one that this client does not reach.</summary>
-    internal void ReportCutOff(OsdId osd) => _meter!.OnCutOff(osd);
-
-    internal void OnLinkUp(OsdLink link)
-    {
-        foreach (PgRequests pg in _pgs) { pg.OnLinkUp(link); }
-    }
-
-    internal void OnLinkDown(OsdLink link)
-    {
-        foreach (PgRequests pg in _pgs) { pg.OnLinkDown(link); }
-    }
-
-    /// <summary>Called when one part has its final outcome.</summary>
-    internal void OnFinished(ObjectOp op, Errno status)
+    void IRequestListener.OnFinished(ObjectOp op, Errno status)
     {
         ImageIo? io = op.Io;
         PgRequests pg = op.Pg;
@@ -154,23 +97,23 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         uint next = op.ObjectIndex;
         if (status == Errno.None) { Account(op); }
         if (io is { IsZeroFill: true }) { OnZerosWritten(); }
-        Requests.Free(op);
-        if (!_unsentSessions.IsEmpty) { SendSessions(); }
+        _router.Requests.Free(op);
+        _ownership.Sessions.SendMore();
         if (kind == DataOp.BlockMap && io is null)
         {
-            _signsUnderWay--;
+            _ownership.OnSignOfLifeDone();
             ServeStalled();
             return;
         }
         if (kind == DataOp.ListObjects)
         {
-            OnListed(pg, next, status);
+            _holes.OnListed(pg, next, status);
             ServeStalled();
             return;
         }
         if (io is null)
         {
-            OnSessionRequestDone(pg, kind, status);
+            _ownership.OnSessionRequestDone(pg, kind, status);
             return;
         }
         io.Progress.PartsInFlight--;
@@ -180,7 +123,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
             return;
         }
         if (status != Errno.None) { io.Fail(status); }
-        // A stalled I/O is cut by ServeStalled. It may have ended there and belong to its owner again.
+        // A stalled I/O is continued by ServeStalled. It may have ended there and belong to its owner again.
         bool waits = io.Progress.IsStalled;
         ServeStalled();
         if (!waits) { IssueParts(io); }
@@ -189,7 +132,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     /// <summary>Gives free requests to the I/Os that have waited longest.</summary>
     private void ServeStalled()
     {
-        while (Requests.HasFree && _stalled.TryPopFront(out ImageIo? waiting))
+        while (_router.Requests.HasFree && _stalled.TryPopFront(out ImageIo? waiting))
         {
             waiting.Progress.IsStalled = false;
             IssueParts(waiting);
@@ -197,81 +140,78 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         ResumeZeroFills();
     }
 
-    /// <summary>Called when the rights of this client's key do not cover a request.</summary>
-    internal void OnNotPermitted(bool isRead)
+    void IRequestListener.OnNotPermitted(bool isRead)
     {
-        string who = Transport.Keys?.Own?.Certificate.Name ?? "a client without a key";
+        string who = _router.Transport.Keys?.Own?.Certificate.Name ?? "a client without a key";
         string text = $"{who} may not {(isRead ? "read" : "write to")} {Name}: "
-            + _authority.Advice(RightTo(isRead));
-        // a client that may still read goes on with that
-        if (!isRead && Options.ReadsAfterTakeover && _isOpened) { OnStale(text); }
-        else { Fence(Errno.NotPermitted, text); }
+            + _authority.Advice(_image.RightTo(isRead));
+        if (isRead) { Fence(Errno.NotPermitted, text); } else { _ownership.OnWriteNotPermitted(text); }
     }
 
-    /// <summary>Returns the option of 'auth rights' that allows I/O to this image.</summary>
-    private string RightTo(bool isRead) => $"--{(isRead ? "read" : "write")} {Name}";
+    void IRequestListener.OnStale(string text) => _ownership.OnStale(text);
 
-    /// <summary>Returns the other reason for a lost ownership: the monitors end it with the right to write.</summary>
-    private string OrNoRight() => _authority.Unseen(RightTo(isRead: false), "write to it any more");
+    void IRequestListener.OnRemoved() => Fence(Errno.NotFound, "the image was removed");
 
-    /// <summary>Ends all I/O, now and later, with <paramref name="status"/>.</summary>
-    internal void Fence(Errno status, string text)
+    void IOwnershipListener.OnTakenOver(string text) => FaultListener?.OnImageFault(Errno.Stale, text);
+
+    void IOwnershipListener.Fence(Errno status, string text) => Fence(status, text);
+
+    void IOwnershipListener.EndChanges(Errno status)
     {
-        if (_fault != Errno.None) { return; }
-        _fault = status;
-        _unsentSessions.Clear(); // they would take the requests that become free
+        for (int i = _stalled.Count; i > 0 && _stalled.TryPopFront(out ImageIo? io); i--)
+        {
+            if (io.Op == ImageOp.Read) { _stalled.PushBack(io); } else { EndStalled(io, status); }
+        }
+        while (_stalledZeroFills.TryPopFront(out ImageIo? io)) { EndStalled(io, status); }
+        foreach (PgRequests pg in _router.Pgs) { pg.EndAllButReads(status); }
+    }
+
+    void IRouteListener.OnRoutesChanged(bool imagesOnly) => FollowMap(imagesOnly);
+
+    private void FollowMap(bool imagesOnly)
+    {
+        if (_router.Pool is null || _image.Fault != Errno.None) { return; }
+        if (!Map.TryGetImage(ImageId, out ImageInfo? image) || image.State == ImageState.Purging)
+        {
+            Fence(Errno.NotFound, "the image was removed" + _authority.Unseen(_image.RightTo(IsReadOnly)));
+            return;
+        }
+        if (_image.GrantedGeneration != 0 && image.OwnerGeneration > _image.GrantedGeneration)
+        {
+            string or = image.Owned ? "" : _ownership.OrNoRight;
+            _ownership.OnStale($"another client owns the image now: {image.OwnerDescription}{or}");
+            if (_image.Fault != Errno.None) { return; }
+        }
+        _image.Follow(image);
+        _router.OnMapChanged(imagesOnly);
+    }
+
+    /// <inheritdoc cref="IOwnershipListener.Fence"/>
+    private void Fence(Errno status, string text)
+    {
+        if (_image.Fault != Errno.None) { return; }
+        (_image.Fault, _image.FaultText) = (status, text);
+        _ownership.Sessions.DropUnsent();
         FailAll(status);
-        OnFenced(status, text);
+        _ownership.StopRenewals();
+        FaultListener?.OnImageFault(status, text);
+        _ownership.Sessions.End(status);
     }
 
     /// <summary>Ends all I/O. Stalled I/Os come first: they would take the requests that
     /// become free, and send more.</summary>
     private void FailAll(Errno status)
     {
-        while (_stalled.TryPopFront(out ImageIo? io) || _stalledZeroFills.TryPopFront(out io))
-        {
-            io.Progress.IsStalled = false;
-            io.Fail(status);
-            IssueParts(io);
-        }
-        foreach (PgRequests pg in _pgs) { pg.FailAll(status); }
+        while (_stalled.TryPopFront(out ImageIo? io)
+            || _stalledZeroFills.TryPopFront(out io)) { EndStalled(io, status); }
+        foreach (PgRequests pg in _router.Pgs) { pg.FailAll(status); }
     }
 
-    void IRouteListener.OnRoutesChanged(bool imagesOnly)
+    private void EndStalled(ImageIo io, Errno status)
     {
-        if (_pool is null || _fault != Errno.None) { return; }
-        if (!Map.TryGetImage(ImageId, out ImageInfo? image) || image.State == ImageState.Purging)
-        {
-            Fence(Errno.NotFound, "the image was removed" + _authority.Unseen(RightTo(IsReadOnly)));
-            return;
-        }
-        if (GrantedGeneration != 0 && image.OwnerGeneration > GrantedGeneration)
-        {
-            OnStale($"another client owns the image now: {image.OwnerDescription}{(image.Owned ? "" : OrNoRight())}");
-            if (_fault != Errno.None) { return; }
-        }
-        TakeSize(image);
-        // Every open of an image anywhere changes the map, and there may be many PGs.
-        if (imagesOnly && (AwaitedEpoch == default || Map.Epoch < AwaitedEpoch)) { return; }
-        AwaitedEpoch = default;
-        foreach (OsdLink link in _links) { link.OnMapChanged(); }
-        foreach (PgRequests pg in _pgs) { pg.OnRoutesChanged(); }
-    }
-
-    /// <summary>Notes that an OSD has asked for a newer map.</summary>
-    internal void AwaitMap(Epoch epoch)
-    {
-        if (AwaitedEpoch == default) { _awaitedSinceNanos = Reactor.NowNanos; }
-        AwaitedEpoch = epoch;
-    }
-
-    /// <summary>Takes the image's size from the map. A new monitor may be behind the previous one: within one
-    /// generation the larger size is the newer one.</summary>
-    private void TakeSize(ImageInfo image)
-    {
-        if (image.SizeGeneration < _sizeGeneration) { return; }
-        SizeBytes = image.SizeGeneration > _sizeGeneration ? image.SizeBytes : Math.Max(SizeBytes, image.SizeBytes);
-        _sizeGeneration = image.SizeGeneration;
+        io.Progress.IsStalled = false;
+        io.Fail(status);
+        IssueParts(io);
     }
 
     /// <summary>Hands back the I/Os that ended before their Submit returned.</summary>
@@ -283,8 +223,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
 
     private Errno Check(ImageIo io)
     {
-        if (_fault != Errno.None) { return _fault; }
-        if (_pool is null || _isClosing) { return Errno.ShutDown; }
+        if (_image.Fault != Errno.None) { return _image.Fault; }
+        if (_router.Pool is null || _image.IsClosing) { return Errno.ShutDown; }
         if (io.Op == ImageOp.Flush) { return Errno.None; }
         if (io.OffsetBytes < 0 || io.LengthBytes <= 0 || io.OffsetBytes > SizeBytes
             || io.LengthBytes > SizeBytes - io.OffsetBytes
@@ -324,16 +264,16 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         if (progress.IsIssuing) { return; } // a part ended while it was being submitted: the loop below continues
         progress.IsIssuing = true;
         while (io.Status == Errno.None && progress.IssuedBytes < io.LengthBytes
-            && progress.PartsInFlight < Options.MaxRequestsPerIo)
+            && progress.PartsInFlight < _options.MaxRequestsPerIo)
         {
-            if (_fault != Errno.None)
+            if (_image.Fault != Errno.None)
             {
-                io.Fail(_fault);
+                io.Fail(_image.Fault);
                 break;
             }
-            if (MaySkipHoles(io))
+            if (_holes.MaySkipHoles(io))
             {
-                SkipHoles(io, ref progress);
+                _holes.SkipHoles(io, ref progress);
                 if (progress.IssuedBytes == io.LengthBytes) { break; }
             }
             if (io.IsZeroFill && !MayFillMore)
@@ -342,7 +282,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
                 _stalledZeroFills.PushBack(io);
                 break;
             }
-            if (!Requests.TryTake(out ObjectOp? op))
+            if (!_router.Requests.TryTake(out ObjectOp? op))
             {
                 progress.IsStalled = true;
                 _stalled.PushBack(io);
@@ -352,7 +292,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
             PgRequests pg = FillNextPart(op, io, ref progress);
             pg.Submit(op);
         }
-        ListIfDue();
+        _holes.ListIfDue();
         progress.IsIssuing = false;
         bool isIssued = progress.IssuedBytes == io.LengthBytes || io.Status != Errno.None;
         if (isIssued && progress.PartsInFlight == 0 && !progress.IsStalled) { End(io); }
@@ -361,7 +301,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
     private PgRequests FillNextPart(ObjectOp op, ImageIo io, ref ImageIoProgress progress)
     {
         long at = io.OffsetBytes + progress.IssuedBytes;
-        int objectBytes = _pool!.ObjectBytes;
+        int objectBytes = _router.Pool!.ObjectBytes;
         uint index = (uint)(at / objectBytes);
         int within = (int)(at % objectBytes);
         long end = objectBytes;
@@ -386,7 +326,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         if (progress.OnlyAsks) { op.Op = DataOp.BlockMap; }
         else if (op.Op is DataOp.Write or DataOp.CompareAndWrite && !Sabotage.Is(SabotageKind.ObjectsUnnoted))
         {
-            _stored.Add(index);
+            _image.Stored.Add(index);
         }
         op.Flags = DataFlags.None;
         op.ObjectIndex = index;
@@ -394,7 +334,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         op.LengthBytes = (int)Math.Min(end - within, io.LengthBytes - progress.IssuedBytes);
         op.IoOffsetBytes = progress.IssuedBytes;
         op.PieceIndex = progress.PartsMade;
-        op.Pg = _pgs[Placement.PgNumber(new ObjectId(ImageId, index), _pool.PgCount)];
+        op.Pg = _router.PgOf(index);
         progress.IssuedBytes += op.LengthBytes;
         progress.PartsMade++;
         progress.PartsInFlight++;
@@ -430,8 +370,29 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener
         _openIos--;
         if (io.IsChange) { _openChanges--; }
         if (io.IsChange || io.Op == ImageOp.Read) { Count(io); }
-        if (io.Op == ImageOp.BlockMap && Generation == 0) { NoteMap(io); }
+        if (io.Op == ImageOp.BlockMap && Generation == 0) { _holes.NoteMap(io); }
         io.Complete();
-        if (_openIos == 0 && _isClosing && !_drained.IsSet) { _drained.Set(true); }
+        if (_openIos == 0 && _image.IsClosing && !_drained.IsSet) { _drained.Set(true); }
+    }
+
+    // Zeros that keep their space are written like data, from one shared block:
+    // docs/decisions/zeros-that-keep-their-space.md. A request of a few bytes can ask for gigabytes of zeros. All such
+    // requests together therefore have only a few parts in flight, and take turns.
+
+    private readonly RingQueue<ImageIo> _stalledZeroFills = new(4);
+    private int _zeroFills;
+
+    private bool MayFillMore => _zeroFills < _options.MaxZeroFills;
+
+    private void OnZerosWritten() => _zeroFills--;
+
+    /// <summary>Gives the free slot to the I/O that has waited longest.</summary>
+    private void ResumeZeroFills()
+    {
+        while (MayFillMore && _router.Requests.HasFree && _stalledZeroFills.TryPopFront(out ImageIo? waiting))
+        {
+            waiting.Progress.IsStalled = false;
+            IssueParts(waiting);
+        }
     }
 }

@@ -5,7 +5,7 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
 /// <summary>Tends a link while it is cut off: sends large probes, and tells the log and the monitors.</summary>
-internal sealed class LinkWatch(ImageClient client, OsdLink link) : TimerEntry
+internal sealed class LinkWatch(ImageRouter router, OsdLink link) : TimerEntry
 {
     private const long LookNanos = 500 * Units.NanosPerMilli;
 
@@ -23,7 +23,7 @@ internal sealed class LinkWatch(ImageClient client, OsdLink link) : TimerEntry
     {
         if (!Trust.IsCutOff) { return false; }
         _wantedNanos = nowNanos;
-        if (!IsArmed) { client.Reactor.Arm(this, nowNanos); }
+        if (!IsArmed) { router.Reactor.Arm(this, nowNanos); }
         return true;
     }
 
@@ -32,7 +32,7 @@ internal sealed class LinkWatch(ImageClient client, OsdLink link) : TimerEntry
     {
         _probedNanos = null;
         Trust.OnProbeFailed();
-        if (Trust.IsCutOff && link.IsUp) { Probe(client.Reactor.NowNanos); }
+        if (Trust.IsCutOff && link.IsUp) { Probe(router.Reactor.NowNanos); }
     }
 
     /// <returns>False if no probe was under way.</returns>
@@ -40,31 +40,34 @@ internal sealed class LinkWatch(ImageClient client, OsdLink link) : TimerEntry
     {
         if (_probedNanos is not { } sent) { return false; }
         _probedNanos = null;
-        Trust.OnProbePassed(sent, client.Reactor.NowNanos);
-        if (!Trust.IsCutOff) { client.OnLinkUp(link); }
+        Trust.OnProbePassed(sent, router.Reactor.NowNanos);
+        if (!Trust.IsCutOff) { router.OnLinkUp(link); }
         return true;
     }
 
     public override void OnTimer(long nowNanos)
     {
-        bool isUp = client.Map.TryGetOsd(link.Osd, out OsdInfo? osd) && osd.Up;
+        bool isUp = router.Map.TryGetOsd(link.Osd, out OsdInfo? osd) && osd.Up;
         if (!isUp) { Trust.OnOsdDown(nowNanos); }
         if (!isUp && nowNanos - _wantedNanos >= UnwantedNanos) { Trust.Reset(); }
         if (!Trust.IsCutOff)
         {
-            if (_isLogged && isUp) { client.Options.Log?.Info($"{client.Name} reaches osd.{link.Osd.Value} again"); }
+            if (_isLogged && isUp)
+            {
+                router.Options.Log?.Info($"{router.Image.Name} reaches osd.{link.Osd.Value} again");
+            }
             _isLogged = false;
             return;
         }
-        client.Reactor.Arm(this, nowNanos + LookNanos);
+        router.Reactor.Arm(this, nowNanos + LookNanos);
         if (_probedNanos is not null || link.Ensure(nowNanos) != LinkState.Up) { Trust.OnProbeFailed(); }
         else { Probe(nowNanos); }
         if (!isUp || !Trust.IsWorthReporting(nowNanos)) { return; }
-        client.ReportCutOff(link.Osd);
+        router.Image.Meter!.OnCutOff(link.Osd); // for the next renewal
         if (_isLogged) { return; }
         _isLogged = true;
         Reached.Mark("client: cut off from an OSD");
-        client.Options.Log?.Warn($"{client.Name}: this client does not reach osd.{link.Osd.Value} at "
+        router.Options.Log?.Warn($"{router.Image.Name}: this client does not reach osd.{link.Osd.Value} at "
             + $"{osd!.PublicAddress}, or not with large packets");
     }
 

@@ -4,7 +4,7 @@ using Fastblock.Net.Codec;
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
 /// <summary>One request to one PG: a part of an <see cref="ImageIo"/>, or the opening or closing of a
-/// session. Pooled by the <see cref="ImageClient"/>. Always in exactly one list: the free list, its PG's
+/// session. Pooled by the <see cref="RequestTable"/>. Always in exactly one list: the free list, its PG's
 /// queue, or its PG's sent requests.</summary>
 internal sealed class ObjectOp(int slot)
 {

@@ -15,7 +15,7 @@ internal sealed class OsdLink : IConnectionHandler
     /// <summary>Several packets at every MTU in use. The OSD sends them back.</summary>
     private static readonly ByteString Padding = ByteString.CopyFrom(new byte[16 * Units.KiB]);
 
-    private readonly ImageClient _client;
+    private readonly ImageRouter _router;
     private IConnection? _connection;
     private NetAddress? _address;
     private OwnKey? _key;
@@ -24,10 +24,10 @@ internal sealed class OsdLink : IConnectionHandler
     private int _failures;
     private long? _suspectSinceNanos;
 
-    public OsdLink(ImageClient client, OsdId osd, int shard)
+    public OsdLink(ImageRouter router, OsdId osd, int shard)
     {
-        (_client, Osd, Shard) = (client, osd, shard);
-        Watch = new LinkWatch(client, this);
+        (_router, Osd, Shard) = (router, osd, shard);
+        Watch = new LinkWatch(router, this);
     }
 
     public OsdId Osd { get; }
@@ -42,7 +42,7 @@ internal sealed class OsdLink : IConnectionHandler
     public bool IsSuspect => _suspectSinceNanos is { } since && AnsweredNanos <= since;
 
     /// <summary>Time until which PGs wait for a connection that is being made.</summary>
-    public long ConnectDeadlineNanos => _connectingSinceNanos + _client.Options.ConnectWaitNanos;
+    public long ConnectDeadlineNanos => _connectingSinceNanos + _router.Options.ConnectWaitNanos;
 
     /// <summary>Time at which the OSD was last heard, signs of life included; 0 without a connection.</summary>
     public long HeardNanos => _connection?.HeardNanos ?? 0;
@@ -63,11 +63,11 @@ internal sealed class OsdLink : IConnectionHandler
         {
             // A silent OSD (host down, process stopped) costs one wait, not one wait for each PG.
             return _connection.IsUp ? LinkState.Up
-                : nowNanos - _connectingSinceNanos < _client.Options.ConnectWaitNanos ? LinkState.Connecting
+                : nowNanos - _connectingSinceNanos < _router.Options.ConnectWaitNanos ? LinkState.Connecting
                     : LinkState.Unreachable;
         }
         if (nowNanos < _retryAtNanos) { return LinkState.Unreachable; }
-        if (!_client.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress is null)
+        if (!_router.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress is null)
         {
             return LinkState.Unreachable;
         }
@@ -76,12 +76,12 @@ internal sealed class OsdLink : IConnectionHandler
         {
             Role = PeerRole.Client,
             Shard = (ushort)Shard,
-            Cluster = _client.Map.Cluster?.Uuid ?? Guid.Empty,
-            Instance = _client.Options.Instance,
+            Cluster = _router.Map.Cluster?.Uuid ?? Guid.Empty,
+            Instance = _router.Options.Instance,
         };
         _connectingSinceNanos = nowNanos;
-        _key = KeyRules.KeyFor(_client.Transport.Keys, _address);
-        _connection = _client.Transport.Connect(_address, in hello, this);
+        _key = KeyRules.KeyFor(_router.Transport.Keys, _address);
+        _connection = _router.Transport.Connect(_address, in hello, this);
         return LinkState.Connecting;
     }
 
@@ -115,7 +115,7 @@ internal sealed class OsdLink : IConnectionHandler
     /// of an OSD that has moved.</summary>
     public void OnMapChanged()
     {
-        if (!_client.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress == _address) { return; }
+        if (!_router.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress == _address) { return; }
         _retryAtNanos = 0;
         _failures = 0;
         Close(Errno.HostUnreachable);
@@ -124,7 +124,7 @@ internal sealed class OsdLink : IConnectionHandler
     /// <summary>True if this process would now connect with another key, since it has got its first one or a new one,
     /// or would encrypt the connection.</summary>
     public bool IsOutdated =>
-        IsUp && KeyRules.IsOutdated(_client.Transport.Keys, _address!, _key, in _connection!.PeerHello);
+        IsUp && KeyRules.IsOutdated(_router.Transport.Keys, _address!, _key, in _connection!.PeerHello);
 
     public void Close(Errno reason) => _connection?.Close(reason);
 
@@ -140,7 +140,7 @@ internal sealed class OsdLink : IConnectionHandler
         _failures = 0;
         _suspectSinceNanos = null;
         Watch.OnConnectionChanged();
-        _client.OnLinkUp(this);
+        _router.OnLinkUp(this);
     }
 
     void IConnectionHandler.OnFrame(IConnection connection, in Frame frame)
@@ -149,7 +149,7 @@ internal sealed class OsdLink : IConnectionHandler
         _suspectSinceNanos = null;
         if (frame.Type == FrameType.Control && Watch.OnProbeAnswered()) { return; }
         Watch.Trust.OnReply();
-        if (frame.Type != FrameType.DataReply || !_client.Requests.TryHandleReply(this, in frame))
+        if (frame.Type != FrameType.DataReply || !_router.Requests.TryHandleReply(this, in frame))
         {
             connection.Close(Errno.Protocol);
         }
@@ -160,10 +160,10 @@ internal sealed class OsdLink : IConnectionHandler
         if (connection != _connection) { return; }
         _connection = null;
         _suspectSinceNanos = null;
-        _retryAtNanos = _client.Reactor.NowNanos
-            + BackOff.After(_failures, _client.Options.ReconnectMinNanos, _client.Options.ReconnectMaxNanos);
+        _retryAtNanos = _router.Reactor.NowNanos
+            + BackOff.After(_failures, _router.Options.ReconnectMinNanos, _router.Options.ReconnectMaxNanos);
         _failures++;
         Watch.OnConnectionChanged();
-        _client.OnLinkDown(this);
+        _router.OnLinkDown(this);
     }
 }

@@ -20,21 +20,21 @@ internal sealed partial class PgRequests
             op.Sequence = op.Op == DataOp.CompareAndWrite ? Window.TryTakeTwo() : Window.TryTake();
             if (op.Sequence == 0) { return Errno.Again; }
         }
-        if (op.Bounce is null && (op.WantsBounce || (_client.Cipher is not null && op.HasData)) && !op.IsZeroFill)
+        if (op.Bounce is null && (op.WantsBounce || (_image.Cipher is not null && op.HasData)) && !op.IsZeroFill)
         {
             TryBounce(op);
-            if (op.Bounce is null && _client.Cipher is not null) { return Errno.Again; } // never the plain text
+            if (op.Bounce is null && _image.Cipher is not null) { return Errno.Again; } // never the plain text
         }
         op.Attempt = unchecked((byte)(op.Attempt + 1));
         int parts = 0;
         ReadOnlySpan<uint> crcs = default;
-        if (op.IsZeroFill) { crcs = _client.Scratch.GatherZeros(op.OffsetBytes, op.LengthBytes, out parts); }
+        if (op.IsZeroFill) { crcs = _router.Scratch.GatherZeros(op.OffsetBytes, op.LengthBytes, out parts); }
         else if (op.Op == DataOp.Write)
         {
             parts = GatherPayload(op);
             crcs = op.Io!.HasCrcs && !op.WantsBounce && op.Bounce is null
                 ? op.Io.CrcsOf(op.IoOffsetBytes, DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes))
-                : _client.Scratch.ComputeCrcs(op.OffsetBytes, op.LengthBytes, parts);
+                : _router.Scratch.ComputeCrcs(op.OffsetBytes, op.LengthBytes, parts);
             // Data that vanishes after this check no longer matches its checksums. The timer ends a lost write.
             if (op.Io.Source is { IsLost: true }) { return Errno.Again; }
         }
@@ -45,24 +45,24 @@ internal sealed partial class PgRequests
             Op = op.Op,
             Flags = op.Flags | RouteFlags(link, now),
             Pg = Id,
-            Epoch = _client.Map.Epoch,
-            Image = _client.ImageId,
+            Epoch = _router.Map.Epoch,
+            Image = _image.Id,
             ObjectIndex = op.ObjectIndex,
             OffsetBytes = op.OffsetBytes,
             LengthBytes = (uint)op.LengthBytes,
-            OwnerGeneration = op.IsSessionOp ? _client.GrantedGeneration : _client.Generation,
+            OwnerGeneration = op.IsSessionOp ? _image.GrantedGeneration : _image.Generation,
             Sequence = op.Sequence,
             LowestUnfinished = op.Sequence == 0 ? 0 : Window.LowestUnfinished,
-            ImageSizeBytes = (ulong)_client.SizeBytes,
+            ImageSizeBytes = (ulong)_image.SizeBytes,
             BlockCrcs = crcs,
         };
-        int bodyBytes = request.Write(_client.Scratch.Body);
-        Errno status = link.TrySend(_client.Scratch.Body.AsSpan(0, bodyBytes), _client.Scratch.Parts.AsSpan(0, parts));
+        int bodyBytes = request.Write(_router.Scratch.Body);
+        Errno status = link.TrySend(_router.Scratch.Body.AsSpan(0, bodyBytes), _router.Scratch.Parts.AsSpan(0, parts));
         if (status != Errno.None) { return status; }
         op.Link = link;
         op.SentNanos = now;
         op.SentAs = request.OwnerGeneration;
-        _client.Stats.Sent++;
+        _image.Stats.Sent++;
         return Errno.None;
     }
 
@@ -72,7 +72,7 @@ internal sealed partial class PgRequests
     {
         int lead = (int)(op.OffsetBytes % Units.BlockBytes);
         int tail = (int)Units.RoundUp(lead + op.LengthBytes, Units.BlockBytes) - lead - op.LengthBytes;
-        RequestScratch scratch = _client.Scratch;
+        RequestScratch scratch = _router.Scratch;
         scratch.Reserve(op.Io!.Data.Length + 2);
         int count = 0;
         if (lead > 0) { scratch.Parts[count++] = new PayloadPart(scratch.ZeroBlock, 0, lead); }
@@ -85,17 +85,17 @@ internal sealed partial class PgRequests
     /// <summary>Assembles the two blocks of a comparison: the new data, then the expected data.</summary>
     private ReadOnlySpan<uint> GatherComparison(ObjectOp op, out int parts)
     {
-        _client.Scratch.Reserve(2 * (op.Io!.Data.Length + 2));
+        _router.Scratch.Reserve(2 * (op.Io!.Data.Length + 2));
         parts = 0;
         uint written = GatherBlock(op, op.LengthBytes, ref parts);
-        return _client.Scratch.PairOfCrcs(written, GatherBlock(op, 0, ref parts));
+        return _router.Scratch.PairOfCrcs(written, GatherBlock(op, 0, ref parts));
     }
 
     /// <summary>Adds one block of a comparison, with the data from <paramref name="from"/> on.</summary>
     /// <returns>CRC-32C of the data.</returns>
     private uint GatherBlock(ObjectOp op, int from, ref int parts)
     {
-        RequestScratch scratch = _client.Scratch;
+        RequestScratch scratch = _router.Scratch;
         int lead = (int)(op.OffsetBytes % Units.BlockBytes), tail = Units.BlockBytes - lead - op.LengthBytes;
         if (lead > 0) { scratch.Parts[parts++] = new PayloadPart(scratch.ZeroBlock, 0, lead); }
         int first = parts;
@@ -115,12 +115,12 @@ internal sealed partial class PgRequests
     /// the original is sent again. The copy for an encrypted image is its ciphertext.</summary>
     private void TryBounce(ObjectOp op)
     {
-        PooledBuffer? bounce = _client.Reactor.Buffers.TryRent(op.DataBytes);
+        PooledBuffer? bounce = _router.Reactor.Buffers.TryRent(op.DataBytes);
         if (bounce is null) { return; }
-        RequestScratch scratch = _client.Scratch;
+        RequestScratch scratch = _router.Scratch;
         scratch.Reserve(op.Io!.Data.Length + 2);
         int count = op.Io.SliceData(op.IoOffsetBytes, op.DataBytes, scratch.Parts, 0);
-        ImageCipher? cipher = _client.Cipher;
+        ImageCipher? cipher = _image.Cipher;
         long place = op.Io.OffsetBytes + op.IoOffsetBytes;
         bool isOneStep = cipher is not null && op.Op == DataOp.Write && AreWholeSectors(scratch.Parts.AsSpan(0, count));
         int at = 0;
@@ -182,7 +182,7 @@ internal sealed partial class PgRequests
                 Finish(op, Errno.None); // the session is closed, as requested
                 break;
             case DataStatus.StaleOwner or DataStatus.UnknownSession when !op.IsSessionOp
-                && (!isNewest || op.SentAs != _client.Generation):
+                && (!isNewest || op.SentAs != _image.Generation):
                 // The client has gained or lost the image since it sent the request, which is then a read.
                 if (isNewest) { Requeue(op); }
                 break;
@@ -191,22 +191,22 @@ internal sealed partial class PgRequests
                 Finish(op, Errno.Stale);
                 break;
             case DataStatus.StaleOwner:
-            case DataStatus.UnknownSession when _client.GrantedGeneration != 0:
-                _client.OnStale(reply.Status == DataStatus.StaleOwner
+            case DataStatus.UnknownSession when _image.GrantedGeneration != 0:
+                _router.Listener.OnStale(reply.Status == DataStatus.StaleOwner
                     ? $"another client owns the image now (generation {reply.OwnerGeneration}, ours was "
-                        + $"{_client.Generation})"
-                    : $"PG {Id} has closed the session of generation {_client.Generation}");
-                if (op is not { Op: DataOp.Read, State: ObjectOpState.Sent } || op.SentAs == _client.Generation)
+                        + $"{_image.Generation})"
+                    : $"PG {Id} has closed the session of generation {_image.Generation}");
+                if (op is not { Op: DataOp.Read, State: ObjectOpState.Sent } || op.SentAs == _image.Generation)
                 {
                     return;
                 }
                 Requeue(op); // the client reads on without the image, and no other answer will come
                 break;
             case DataStatus.NotPermitted:
-                _client.OnNotPermitted(isRead: op.Op is DataOp.Read or DataOp.BlockMap or DataOp.ListObjects);
+                _router.Listener.OnNotPermitted(isRead: op.Op is DataOp.Read or DataOp.BlockMap or DataOp.ListObjects);
                 return;
             case DataStatus.NoSuchImage:
-                _client.Fence(Errno.NotFound, "the image was removed");
+                _router.Listener.OnRemoved();
                 return;
             case DataStatus.Differs when op.Op == DataOp.CompareAndWrite:
                 OnAnswered(op);
@@ -237,13 +237,13 @@ internal sealed partial class PgRequests
         bool fromTarget = op.Link == _link;
         if ((reply.Flags & (DataReplyFlags.Shunned | DataReplyFlags.Forwarded)) == DataReplyFlags.Shunned)
         {
-            op.Link!.ShunnedUntilNanos = _client.Reactor.NowNanos + ShunnedPauseNanos;
+            op.Link!.ShunnedUntilNanos = _router.Reactor.NowNanos + ShunnedPauseNanos;
         }
         Requeue(op);
         switch (reply.Status)
         {
             case DataStatus.NotLeader:
-                _client.Stats.Redirected++;
+                _image.Stats.Redirected++;
                 if ((reply.Flags & DataReplyFlags.HasHint) != 0) { NoteLeader(in reply, DataReplyFlags.HasHint); }
                 if (fromTarget) { FailOver(reply.LeaderHint, (reply.Flags & DataReplyFlags.HasHint) != 0); }
                 break;
@@ -251,20 +251,20 @@ internal sealed partial class PgRequests
                 if (fromTarget) { FailOver(default, hasHint: false); }
                 break;
             case DataStatus.StaleEpoch:
-                if (reply.Epoch > _client.Map.Epoch) { _client.AwaitMap(_needsEpoch = reply.Epoch); }
-                PauseAbout(_client.Options.BackOffMaxNanos);
+                if (reply.Epoch > _router.Map.Epoch) { _router.AwaitMap(_needsEpoch = reply.Epoch); }
+                PauseAbout(_router.Options.BackOffMaxNanos);
                 break;
             case DataStatus.BadChecksum:
-                _client.Stats.WriteChecksumErrors++;
+                _image.Stats.WriteChecksumErrors++;
                 op.WantsBounce = true;
                 break;
             case DataStatus.Again when _avoided is not null || _isLeaderUnknown:
-                PauseAbout(_client.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
+                PauseAbout(_router.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
                 break;
             default:
                 _failures++;
-                PauseAbout(BackOff.After(_failures, _client.Options.BackOffMinNanos,
-                    _client.Options.BackOffMaxNanos));
+                PauseAbout(BackOff.After(_failures, _router.Options.BackOffMinNanos,
+                    _router.Options.BackOffMaxNanos));
                 break;
         }
     }
@@ -275,7 +275,7 @@ internal sealed partial class PgRequests
             || (op.Op == DataOp.ListObjects && !TryTakeList(op, in reply, in frame)))
         {
             // The replica checks its stored bytes, so these were damaged on the way. Ask again.
-            _client.Stats.ReadChecksumErrors++;
+            _image.Stats.ReadChecksumErrors++;
             if (op.State == ObjectOpState.Sent) { Requeue(op); }
             return;
         }
@@ -285,9 +285,9 @@ internal sealed partial class PgRequests
             return;
         }
         OnAnswered(op);
-        if (_client.Stats.StagesOf(op.Op) is { } stages)
+        if (_image.Stats.StagesOf(op.Op) is { } stages)
         {
-            stages.Record(op.SentNanos - op.QueuedNanos, _client.Reactor.NowNanos - op.SentNanos, in reply.Times);
+            stages.Record(op.SentNanos - op.QueuedNanos, _router.Reactor.NowNanos - op.SentNanos, in reply.Times);
         }
         Finish(op, Errno.None);
     }
@@ -303,7 +303,7 @@ internal sealed partial class PgRequests
             return true;
         }
         if (!IsIntact(in reply, in frame) || reply.BlockCrcs.Length != blocks) { return false; }
-        if (_client.Cipher is { } cipher) { Decrypt(cipher, op, frame.Payload!, blocks); }
+        if (_image.Cipher is { } cipher) { Decrypt(cipher, op, frame.Payload!, blocks); }
         else if (op.Io!.WantsCrcs) { reply.BlockCrcs.CopyTo(op.Io.CrcsOf(op.IoOffsetBytes, blocks)); }
         frame.Payload!.Retain();
         op.Io!.SetPiece(op.PieceIndex,
@@ -351,7 +351,7 @@ internal sealed partial class PgRequests
         {
             return false;
         }
-        foreach (uint index in list.Slice(2, (int)list[0])) { _client.Stored.Add(index); }
+        foreach (uint index in list.Slice(2, (int)list[0])) { _image.Stored.Add(index); }
         op.ObjectIndex = list[1];
         return true;
     }

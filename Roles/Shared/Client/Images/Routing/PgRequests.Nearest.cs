@@ -26,7 +26,7 @@ internal sealed partial class PgRequests
     {
         bool isNearer = _near is not null && _nearDistance < _targetDistance;
         if (!isNearer || op.Op != DataOp.Read || (op.Flags & DataFlags.Resent) != 0 || now < _nearPausedUntilNanos
-            || now < _near!.ShunnedUntilNanos || _client.IsMapOverdue)
+            || now < _near!.ShunnedUntilNanos || _router.IsMapOverdue)
         {
             return _link!;
         }
@@ -36,16 +36,16 @@ internal sealed partial class PgRequests
 
     private void FindNearest(PgInfo info)
     {
-        if (_client.Options.Place is null) { return; }
+        if (_router.Options.Place is null) { return; }
         _near = null;
         _nearDistance = ClientLocation.Elsewhere;
         foreach (PgMember member in info.Voters)
         {
-            int distance = _client.DistanceTo(member.Osd);
+            int distance = _router.DistanceTo(member.Osd);
             if (distance >= _nearDistance) { continue; }
-            _near = _client.LinkOf(member.Osd, info.Shard);
+            _near = _router.LinkOf(member.Osd, info.Shard);
             _nearDistance = distance;
         }
-        _targetDistance = _client.DistanceTo(_target);
+        _targetDistance = _router.DistanceTo(_target);
     }
 }

@@ -35,7 +35,7 @@ internal sealed partial class PgRequests
                 if (quietSince + _timeoutNanos <= now) { link.Suspect(quietSince, now); }
                 isSilent |= isOver && link == _link;
                 isLost |= wasLost && !isOver;
-                _client.Stats.TimedOut++;
+                _image.Stats.TimedOut++;
                 Requeue(op);
             }
             else if (link.ProbedNanos <= quietSince && quietSince + (_timeoutNanos / 2) <= now)
@@ -46,13 +46,13 @@ internal sealed partial class PgRequests
         }
         if (isSilent)
         {
-            _timeoutNanos = Math.Min(_timeoutNanos * 2, _client.Options.RequestTimeoutMaxNanos);
+            _timeoutNanos = Math.Min(_timeoutNanos * 2, _router.Options.RequestTimeoutMaxNanos);
             FailOver(default, hasHint: false);
         }
         if (isLost)
         {
             Reached.Mark("client: an OSD that lives was asked again");
-            _lostNanos = Math.Min(_lostNanos * 2, _client.Options.RequestLostMaxNanos);
+            _lostNanos = Math.Min(_lostNanos * 2, _router.Options.RequestLostMaxNanos);
         }
     }
 
@@ -60,12 +60,12 @@ internal sealed partial class PgRequests
     private void LogLongWait(long now)
     {
         if ((_failures == 0 && _needsEpoch == default) || _queue.First is not { } op
-            || now - op.QueuedNanos < LongWaitNanos || op.QueuedNanos <= _client.WaitLoggedNanos)
+            || now - op.QueuedNanos < LongWaitNanos || op.QueuedNanos <= _router.WaitLoggedNanos)
         {
             return;
         }
-        _client.WaitLoggedNanos = now;
-        _client.Options.Log?.Warn($"{_client.Name}: I/O waits, since no OSD that this client knows serves "
+        _router.WaitLoggedNanos = now;
+        _router.Options.Log?.Warn($"{_image.Name}: I/O waits, since no OSD that this client knows serves "
             + $"{Describe()}; if the PG has moved, only a monitor can tell where");
     }
 
@@ -84,12 +84,12 @@ internal sealed partial class PgRequests
     private void OnAnswered(ObjectOp op)
     {
         _failures = 0;
-        _timeoutNanos = _client.Options.RequestTimeoutNanos;
+        _timeoutNanos = _router.Options.RequestTimeoutNanos;
         // An answer that was late itself does not count. Otherwise an even slower OSD would get each request twice,
         // forever.
-        if (_client.Reactor.NowNanos - op.SentNanos < _client.Options.RequestLostNanos / 2)
+        if (_router.Reactor.NowNanos - op.SentNanos < _router.Options.RequestLostNanos / 2)
         {
-            _lostNanos = _client.Options.RequestLostNanos;
+            _lostNanos = _router.Options.RequestLostNanos;
         }
     }
 

@@ -19,7 +19,8 @@ namespace Fastblock.Roles.Shared.Client.Images.Routing;
 /// means "unknown", never "failed". Any reply that is not final only leads to another sending.</summary>
 internal sealed partial class PgRequests : TimerEntry
 {
-    private readonly ImageClient _client;
+    private readonly ImageRouter _router;
+    private readonly OpenImage _image;
     private readonly ObjectOpList _queue = new();
     private readonly ObjectOpList _sent = new();
     private PgInfo? _info;
@@ -38,13 +39,13 @@ internal sealed partial class PgRequests : TimerEntry
     private Epoch _needsEpoch;
     private int _failures;
 
-    public PgRequests(ImageClient client, PgId id, SequenceWindow window)
+    public PgRequests(ImageRouter router, PgId id, SequenceWindow window)
     {
-        _client = client;
+        (_router, _image) = (router, router.Image);
         Id = id;
         Window = window;
-        _timeoutNanos = client.Options.RequestTimeoutNanos;
-        _lostNanos = client.Options.RequestLostNanos;
+        _timeoutNanos = router.Options.RequestTimeoutNanos;
+        _lostNanos = router.Options.RequestLostNanos;
     }
 
     public PgId Id { get; }
@@ -63,7 +64,7 @@ internal sealed partial class PgRequests : TimerEntry
     public void Submit(ObjectOp op)
     {
         op.State = ObjectOpState.Queued;
-        op.QueuedNanos = _client.Reactor.NowNanos;
+        op.QueuedNanos = _router.Reactor.NowNanos;
         if (op.Op == DataOp.OpenSession) { _queue.AddFirst(op); } else { _queue.AddLast(op); }
         Pump();
     }
@@ -71,7 +72,7 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Sends from the queue as long as the leader is known, connected, and the window has room.</summary>
     public void Pump()
     {
-        long now = _client.Reactor.NowNanos;
+        long now = _router.Reactor.NowNanos;
         while (_queue.First is { } op && MaySend(op) && EnsureLink(now))
         {
             if ((op.Op == DataOp.ListObjects && (_link!.Features & HelloFeatures.ObjectLists) == 0)
@@ -92,7 +93,7 @@ internal sealed partial class PgRequests : TimerEntry
             if (sent != Errno.None)
             {
                 _queue.AddFirst(op);
-                if (sent == Errno.Again) { Pause(now, _client.Options.BackOffMinNanos); }
+                if (sent == Errno.Again) { Pause(now, _router.Options.BackOffMinNanos); }
                 break;
             }
             op.State = ObjectOpState.Sent;
@@ -123,10 +124,10 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Applies a change of the map.</summary>
     public void OnRoutesChanged()
     {
-        if (!_client.Map.TryGetPg(Id, out PgInfo? info)) { return; }
+        if (!_router.Map.TryGetPg(Id, out PgInfo? info)) { return; }
         if (!ReferenceEquals(info, _info))
         {
-            if (_info is not null && info.Incarnation != _info.Incarnation) { _client.Stored.Invalidate(); }
+            if (_info is not null && info.Incarnation != _info.Incarnation) { _image.Stored.Invalidate(); }
             bool keepTarget = _info is not null && info.Has(_target) && info.Shard == _info.Shard;
             _info = info;
             if (!keepTarget)
@@ -136,7 +137,7 @@ internal sealed partial class PgRequests : TimerEntry
             }
         }
         FindNearest(info);
-        if (_client.Map.Epoch >= _needsEpoch && _needsEpoch != default)
+        if (_router.Map.Epoch >= _needsEpoch && _needsEpoch != default)
         {
             _needsEpoch = default;
             _pausedUntilNanos = 0;
@@ -195,7 +196,7 @@ internal sealed partial class PgRequests : TimerEntry
         // At most one round through the members, then a pause is due.
         while (now >= _pausedUntilNanos)
         {
-            _link ??= _client.LinkOf(_target, _info.Shard);
+            _link ??= _router.LinkOf(_target, _info.Shard);
             LinkState state = _link.Ensure(now);
             if (state == LinkState.Unreachable || _link.IsSuspect) { _link.Watch.Trust.OnFailed(now, now); }
             switch (IsAvoided(_link, now) ? LinkState.Unreachable : state)
@@ -203,7 +204,7 @@ internal sealed partial class PgRequests : TimerEntry
                 // The other replicas may name a suspect as leader until they miss it themselves. Asking it again
                 // would cost another silence.
                 case LinkState.Up when _link.IsSuspect:
-                    if (now - _link.ProbedNanos >= _client.Options.RequestTimeoutNanos / 2) { _link.Probe(now); }
+                    if (now - _link.ProbedNanos >= _router.Options.RequestTimeoutNanos / 2) { _link.Probe(now); }
                     break;
                 case LinkState.Up:
                     _waitsForLink = false;
@@ -232,7 +233,7 @@ internal sealed partial class PgRequests : TimerEntry
     {
         if (link != _link) { return DataFlags.AnyReplica; }
         if (_avoided is not null && !_avoided.Watch.IsCutOff(now)) { _avoided = null; }
-        bool isMapOld = _client.IsMapOverdue;
+        bool isMapOld = _router.IsMapOverdue;
         _isLeaderUnknown &= isMapOld;
         if ((link.Features & HelloFeatures.HalfFailures) == 0) { return DataFlags.None; }
         return (isMapOld ? DataFlags.OldMap : DataFlags.None)
@@ -242,7 +243,7 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Learns from an answer whether the leader is an OSD that the map does not name for this PG.</summary>
     /// <param name="naming">Flag by which the answer names a leader other than its sender.</param>
     private void NoteLeader(in DataReply reply, DataReplyFlags naming) =>
-        _isLeaderUnknown = (reply.Flags & naming) != 0 && _client.IsMapOverdue && !_info!.Has(reply.LeaderHint)
+        _isLeaderUnknown = (reply.Flags & naming) != 0 && _router.IsMapOverdue && !_info!.Has(reply.LeaderHint)
             && !Sabotage.Is(SabotageKind.UnknownLeaderAwaited);
 
     /// <summary>Learns from the target's answer whether the avoided OSD still leads.</summary>
@@ -259,7 +260,7 @@ internal sealed partial class PgRequests : TimerEntry
         if (_info is null) { return; }
         _failures++;
         if (hasHint && hint != _target && _info.Has(hint)
-            && !IsAvoided(_client.LinkOf(hint, _info.Shard), _client.Reactor.NowNanos))
+            && !IsAvoided(_router.LinkOf(hint, _info.Shard), _router.Reactor.NowNanos))
         {
             Aim(hint);
         }
@@ -274,8 +275,8 @@ internal sealed partial class PgRequests : TimerEntry
         }
         if (_failures >= _info.Holders.Count)
         {
-            PauseAbout(BackOff.After(_failures - _info.Holders.Count, _client.Options.BackOffMinNanos,
-                _client.Options.BackOffMaxNanos));
+            PauseAbout(BackOff.After(_failures - _info.Holders.Count, _router.Options.BackOffMinNanos,
+                _router.Options.BackOffMaxNanos));
         }
     }
 
@@ -284,23 +285,23 @@ internal sealed partial class PgRequests : TimerEntry
         _target = target;
         _link = null;
         _waitsForLink = false;
-        _targetDistance = _client.DistanceTo(target);
+        _targetDistance = _router.DistanceTo(target);
     }
 
     private void PauseAbout(long nanos) =>
-        Pause(_client.Reactor.NowNanos, nanos / 2 + _client.Prng.Between(0, nanos / 2 + 1));
+        Pause(_router.Reactor.NowNanos, nanos / 2 + _router.Prng.Between(0, nanos / 2 + 1));
 
     private void Pause(long now, long nanos) => _pausedUntilNanos = Math.Max(_pausedUntilNanos, now + nanos);
 
     private void Requeue(ObjectOp op)
     {
-        if (op.Link == _near && op.Link != _link) { _nearPausedUntilNanos = _client.Reactor.NowNanos + NearPauseNanos; }
+        if (op.Link == _near && op.Link != _link) { _nearPausedUntilNanos = _router.Reactor.NowNanos + NearPauseNanos; }
         _sent.Remove(op);
         op.State = ObjectOpState.Queued;
         op.Flags |= DataFlags.Resent;
         op.Link = null;
         _queue.AddFirst(op);
-        _client.Stats.Resent++;
+        _image.Stats.Resent++;
     }
 
     private void Finish(ObjectOp op, Errno status)
@@ -311,7 +312,7 @@ internal sealed partial class PgRequests : TimerEntry
             Window.Finish(op.Sequence);
             if (op.Op == DataOp.CompareAndWrite) { Window.Finish(op.Sequence + 1); }
         }
-        _client.OnFinished(op, status);
+        _router.Listener.OnFinished(op, status);
     }
 
     /// <summary>Arms the timer for the next event that can come due. A timer that fires
@@ -325,11 +326,11 @@ internal sealed partial class PgRequests : TimerEntry
             long retry = _waitsForLink ? _link!.ConnectDeadlineNanos : _pausedUntilNanos;
             due = Math.Min(due, Math.Max(retry, _pausedUntilNanos));
         }
-        else if (_queue.First is not null && IsOpen && _client.IsShared)
+        else if (_queue.First is not null && IsOpen && _router.IsShared)
         {
             // no event tells when another client has made room
-            due = Math.Min(due, _client.Reactor.NowNanos + _client.Options.BackOffMinNanos);
+            due = Math.Min(due, _router.Reactor.NowNanos + _router.Options.BackOffMinNanos);
         }
-        if (due != long.MaxValue && (!IsArmed || DueNanos > due)) { _client.Reactor.Arm(this, due); }
+        if (due != long.MaxValue && (!IsArmed || DueNanos > due)) { _router.Reactor.Arm(this, due); }
     }
 }

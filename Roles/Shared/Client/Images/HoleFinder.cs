@@ -7,7 +7,8 @@ namespace Fastblock.Roles.Shared.Client.Images;
 
 /// <summary>Skips objects that certainly hold no data. The cost of trims, write zeroes and block maps then depends on
 /// the data in their range, not on its size. docs/decisions/what-is-not-stored.md says why that is safe.</summary>
-internal sealed partial class ImageClient
+/// <param name="resume">Continues a block map that has waited for lists.</param>
+internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
 {
     /// <summary>Pause after a list that was refused or not answered, most likely by an
     /// OSD of an older version.</summary>
@@ -18,7 +19,7 @@ internal sealed partial class ImageClient
 
     private const int MaxLists = 64;
 
-    private StoredObjects _stored = new();
+    private readonly OpenImage _image = router.Image;
     private int _askedForNothing; // parts sent since the last lists that complete lists might have avoided
     private int _nextList;
     private int _listsUnderWay;
@@ -30,17 +31,27 @@ internal sealed partial class ImageClient
     private uint _listFrom;
     private ImageIo? _seeking; // for a read-only client: the map that waits for the lists
 
-    /// <summary>The objects that may hold data.</summary>
-    internal StoredObjects Stored => _stored;
-
     /// <summary>True if objects that are not listed hold nothing. An old map does not show that a PG has been recovered
     /// from a replica with more objects.</summary>
-    private bool MayTrustLists => _stored.IsComplete && !IsMapOverdue;
+    private bool MayTrustLists => _image.Stored.IsComplete && !router.IsMapOverdue;
 
     /// <summary>True if the I/O has no effect and no result where nothing is stored, and
     /// this client owns the image.</summary>
-    private bool MaySkipHoles(ImageIo io) =>
-        Generation != 0 && io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap && !io.IsZeroFill;
+    public bool MaySkipHoles(ImageIo io) =>
+        _image.Generation != 0 && io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap && !io.IsZeroFill;
+
+    /// <summary>Begins with what a new owner knows. Lists that are under way do not count for it.</summary>
+    public void StartOver(StoredObjects stored) => (_image.Stored, _hasListFailed, _askedForNothing) =
+        (stored, true, 0);
+
+    /// <summary>Prepares a block map before its parts are issued.</summary>
+    /// <returns>False if it has to wait for lists, and is resumed then.</returns>
+    public bool TryPrepareMap(ImageIo io)
+    {
+        if (TrySeek(io)) { return false; }
+        LimitMap(io, isListed: MaySkipHoles(io) && MayTrustLists);
+        return true;
+    }
 
     /// <summary>Limits a block map to one range: up to the next object that may hold data, or as much as a bitmap
     /// covers.</summary>
@@ -55,7 +66,7 @@ internal sealed partial class ImageClient
 
     /// <summary>Skips what is not stored. Each I/O still makes one request: the answer proves that this client owned
     /// the image after the I/O had begun.</summary>
-    private void SkipHoles(ImageIo io, ref ImageIoProgress progress)
+    public void SkipHoles(ImageIo io, ref ImageIoProgress progress)
     {
         if (!MayTrustLists)
         {
@@ -66,7 +77,7 @@ internal sealed partial class ImageClient
         long to = Math.Min(end, NextStoredBytes(at, end));
         if (to == end && progress.PartsMade == 0)
         {
-            to = Math.Max(at, (end - 1) / _pool!.ObjectBytes * _pool.ObjectBytes);
+            to = Math.Max(at, (end - 1) / router.Pool!.ObjectBytes * router.Pool.ObjectBytes);
             progress.OnlyAsks = true;
         }
         if (to > at) { Reached.Mark("client: objects without data left out"); }
@@ -76,26 +87,26 @@ internal sealed partial class ImageClient
     /// <summary>Returns the start of the first object at or after <paramref name="at"/> that may hold data.</summary>
     private long NextStoredBytes(long at, long end)
     {
-        long objectBytes = _pool!.ObjectBytes;
-        long index = _stored.FindFrom(at / objectBytes, ((end - 1) / objectBytes) + 1);
+        long objectBytes = router.Pool!.ObjectBytes;
+        long index = _image.Stored.FindFrom(at / objectBytes, ((end - 1) / objectBytes) + 1);
         return Math.Max(at, index * objectBytes);
     }
 
     /// <summary>True if the number of requests that found nothing has reached the cost of new lists.</summary>
     private bool AreListsDue =>
-        _askedForNothing >= _pgs.Length && !_isListing && !_isClosing && _fault == Errno.None
-            && Reactor.NowNanos >= _listAgainNanos;
+        _askedForNothing >= router.Pgs.Length && !_isListing && _image.IsUsable
+            && router.Reactor.NowNanos >= _listAgainNanos;
 
     /// <summary>Starts new lists if they are due. The owner's I/O does not wait for them.</summary>
-    private void ListIfDue()
+    public void ListIfDue()
     {
-        if (Generation != 0 && AreListsDue) { List(from: 0); }
+        if (_image.Generation != 0 && AreListsDue) { List(from: 0); }
     }
 
     private void List(uint from)
     {
         (_isListing, _hasListFailed, _nextList, _askedForNothing) = (true, false, 0, 0);
-        (_listFrom, _listEra) = (from, _stored.Era);
+        (_listFrom, _listEra) = (from, _image.Stored.Era);
         SendLists();
     }
 
@@ -103,10 +114,10 @@ internal sealed partial class ImageClient
     /// does not hear of new objects, so its lists are good only for I/O that began before them.</summary>
     private bool TrySeek(ImageIo io)
     {
-        if (Generation != 0 || io.LengthBytes <= ImageIo.MaxMapRangeBytes || !AreListsDue) { return false; }
+        if (_image.Generation != 0 || io.LengthBytes <= ImageIo.MaxMapRangeBytes || !AreListsDue) { return false; }
         Reached.Mark("client: reader looks for the next object");
-        (_seeking, _stored) = (io, new StoredObjects());
-        List((uint)(io.OffsetBytes / _pool!.ObjectBytes));
+        (_seeking, _image.Stored) = (io, new StoredObjects());
+        List((uint)(io.OffsetBytes / router.Pool!.ObjectBytes));
         return true;
     }
 
@@ -114,11 +125,11 @@ internal sealed partial class ImageClient
     {
         LimitMap(io, isListed);
         if (io.IsMapHole) { io.Progress.IssuedBytes = io.LengthBytes; } // no other part is needed
-        IssueParts(io);
+        resume(io);
     }
 
     /// <summary>Counts requests in a row that found nothing, for a read-only client.</summary>
-    private void NoteMap(ImageIo io)
+    public void NoteMap(ImageIo io)
     {
         if (io.Status != Errno.None) { return; }
         bool isHole = io.FindRunEnd(io.OffsetBytes, out bool hasData) == io.OffsetBytes + io.LengthBytes && !hasData;
@@ -129,16 +140,17 @@ internal sealed partial class ImageClient
     {
         if (_isSendingLists) { return; } // a list ended while it was being submitted: the loop below continues
         _isSendingLists = true;
-        while (_listsUnderWay < MaxLists && _nextList < _pgs.Length && !_isClosing && _fault == Errno.None
-            && Requests.TryTake(out ObjectOp? op))
+        while (_listsUnderWay < MaxLists && _nextList < router.Pgs.Length && _image.IsUsable
+            && router.Requests.TryTake(out ObjectOp? op))
         {
-            SendList(op, _pgs[_nextList++], _listFrom);
+            SendList(op, router.Pgs[_nextList++], _listFrom);
         }
         _isSendingLists = false;
         if (_listsUnderWay > 0) { return; } // this method runs again when the next list ends
         _isListing = false;
-        bool isListed = _nextList == _pgs.Length && !_hasListFailed;
-        if (isListed) { _stored.Complete(_listEra); } else { _listAgainNanos = Reactor.NowNanos + ListAgainNanos; }
+        bool isListed = _nextList == router.Pgs.Length && !_hasListFailed;
+        if (isListed) { _image.Stored.Complete(_listEra); }
+        else { _listAgainNanos = router.Reactor.NowNanos + ListAgainNanos; }
         if (_seeking is not { } io) { return; }
         _seeking = null;
         EndSeek(io, isListed);
@@ -156,7 +168,7 @@ internal sealed partial class ImageClient
     }
 
     /// <param name="next">Index from which the PG continues; 0 = it has no more objects.</param>
-    private void OnListed(PgRequests pg, uint next, Errno status)
+    public void OnListed(PgRequests pg, uint next, Errno status)
     {
         _listsUnderWay--;
         if (_seeking is not null)
@@ -164,33 +176,12 @@ internal sealed partial class ImageClient
             next = 0; // the first object of each PG is enough
             if (status is not (Errno.None or Errno.NotSupported)) { _seeking.Fail(status); } // like any part of an I/O
         }
-        if (status == Errno.None && next != 0 && !_isClosing && Requests.TryTake(out ObjectOp? op))
+        if (status == Errno.None && next != 0 && !_image.IsClosing && router.Requests.TryTake(out ObjectOp? op))
         {
             SendList(op, pg, next);
             return;
         }
         _hasListFailed |= status != Errno.None || next != 0;
         SendLists();
-    }
-
-    // Zeros that keep their space are written like data, from one shared block:
-    // docs/decisions/zeros-that-keep-their-space.md. A request of a few bytes can ask for gigabytes of zeros. All such
-    // requests together therefore have only a few parts in flight, and take turns.
-
-    private readonly RingQueue<ImageIo> _stalledZeroFills = new(4);
-    private int _zeroFills;
-
-    private bool MayFillMore => _zeroFills < Options.MaxZeroFills;
-
-    private void OnZerosWritten() => _zeroFills--;
-
-    /// <summary>Gives the free slot to the I/O that has waited longest.</summary>
-    private void ResumeZeroFills()
-    {
-        while (MayFillMore && Requests.HasFree && _stalledZeroFills.TryPopFront(out ImageIo? waiting))
-        {
-            waiting.Progress.IsStalled = false;
-            IssueParts(waiting);
-        }
     }
 }

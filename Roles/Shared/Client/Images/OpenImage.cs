@@ -1,0 +1,70 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.ImageKeys;
+using Fastblock.Roles.Shared.Metrics;
+
+namespace Fastblock.Roles.Shared.Client.Images;
+
+/// <summary>What all parts of an <see cref="ImageClient"/> know about their image. It decides nothing.</summary>
+internal sealed class OpenImage
+{
+    private ulong _sizeGeneration;
+
+    /// <summary>POOL/IMAGE, as it was opened.</summary>
+    public string Name { get; set; } = "";
+
+    /// <summary>The newest record of the image that the map has shown.</summary>
+    public ImageInfo Info { get; private set; } = new();
+
+    public ImageId Id { get; private set; }
+    public long SizeBytes { get; private set; }
+    public ClientState State { get; set; }
+    public bool IsClosing { get; set; }
+
+    /// <summary>Status with which all I/O ends from now on; None = the image serves.</summary>
+    public Errno Fault { get; set; }
+
+    public string FaultText { get; set; } = "";
+
+    /// <summary>True if the client is neither closing nor has a fault.</summary>
+    public bool IsUsable => Fault == Errno.None && !IsClosing;
+
+    public bool IsReadOnly { get; set; } = true;
+
+    /// <summary>The owner generation, or 0 for a reader. Requests for data carry it.</summary>
+    public ulong Generation { get; set; }
+
+    /// <summary>Owner generation that the monitors have granted, or 0. Session requests carry it. After a change of
+    /// roles, <see cref="Generation"/> follows once every PG has the session.</summary>
+    public ulong GrantedGeneration { get; set; }
+
+    /// <summary>True if another client of this process has opened the image, and holds ownership and
+    /// sessions.</summary>
+    public bool HasJoined { get; set; }
+
+    /// <summary>Null for an image that is stored as it is written.</summary>
+    public ImageCipher? Cipher { get; set; }
+
+    /// <summary>The objects that may hold data.</summary>
+    public StoredObjects Stored { get; set; } = new();
+
+    /// <summary>Sums of all cores, for the renewals; null until the image is opened or joined.</summary>
+    public IoMeter? Meter { get; set; }
+
+    public ImageClientStats Stats { get; set; } = new();
+
+    /// <summary>Takes the image's record from the map. A new monitor may be behind the previous one: within one
+    /// generation the larger size is the newer one.</summary>
+    public void Follow(ImageInfo image)
+    {
+        Id = image.Id;
+        if (image.Changed >= Info.Changed) { Info = image; }
+        if (image.SizeGeneration < _sizeGeneration) { return; }
+        SizeBytes = image.SizeGeneration > _sizeGeneration ? image.SizeBytes : Math.Max(SizeBytes, image.SizeBytes);
+        _sizeGeneration = image.SizeGeneration;
+    }
+
+    /// <summary>Returns the option of 'auth rights' that allows I/O to this image.</summary>
+    public string RightTo(bool isRead) => $"--{(isRead ? "read" : "write")} {Name}";
+}

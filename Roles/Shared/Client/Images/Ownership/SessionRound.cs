@@ -1,0 +1,70 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Client.Images.Routing;
+
+namespace Fastblock.Roles.Shared.Client.Images.Ownership;
+
+/// <summary>Opens or closes the owner's session on every PG, and waits for all answers. One round at a time.</summary>
+internal sealed class SessionRound
+{
+    private readonly ImageRouter _router;
+    private readonly ReactorSignal<Errno> _ended = new();
+    private readonly RingQueue<PgRequests> _unsent = new(2);
+    private readonly CallbackTimer _deadline;
+    private int _pending;
+    private DataOp _op;
+
+    public SessionRound(ImageRouter router)
+    {
+        _router = router;
+        _deadline = new CallbackTimer(_ => End(Errno.TimedOut));
+    }
+
+    /// <summary>True if the last round has its outcome.</summary>
+    public bool HasEnded => _ended.IsSet;
+
+    /// <summary>Names one PG that has not opened the session, and the OSD that it was waiting for.</summary>
+    public string WaitingText => $"{_pending} of {_router.Pgs.Length} PGs of the pool did not answer in time: "
+        + Array.Find(_router.Pgs, pg => !pg.HasSession)?.Describe();
+
+    public async ReactorTask<Errno> AskAllAsync(DataOp op, long deadlineNanos)
+    {
+        _ended.Reset();
+        (_pending, _op) = (_router.Pgs.Length, op);
+        foreach (PgRequests pg in _router.Pgs) { _unsent.PushBack(pg); }
+        SendMore();
+        if (_router.Image.Fault != Errno.None || _pending <= 0) { return _router.Image.Fault; }
+        _router.Reactor.Arm(_deadline, deadlineNanos);
+        Errno outcome = await _ended;
+        _router.Reactor.Disarm(_deadline);
+        return outcome;
+    }
+
+    /// <summary>Sends as far as the table of requests has room. The others follow as requests end.</summary>
+    public void SendMore()
+    {
+        while (!_unsent.IsEmpty && _router.Requests.TryTake(out ObjectOp? op))
+        {
+            (op.Op, op.Pg) = (_op, _unsent.PopFront());
+            (op.ObjectIndex, op.OffsetBytes, op.LengthBytes) = (0, 0, 0);
+            op.Pg.Submit(op);
+        }
+    }
+
+    /// <summary>Sends no more. Call it before requests are ended: the unsent ones would take their places.</summary>
+    public void DropUnsent() => _unsent.Clear();
+
+    /// <summary>Counts one PG that has done what it was asked.</summary>
+    public void OnAgreed()
+    {
+        if (--_pending == 0 || Sabotage.Is(SabotageKind.SessionsHalfOpen)) { End(Errno.None); }
+    }
+
+    /// <summary>Ends the wait, unless it has ended.</summary>
+    public void End(Errno outcome)
+    {
+        if (!HasEnded) { _ended.Set(outcome); }
+    }
+}
