@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Bench;
 

@@ -6,6 +6,7 @@ using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
 

@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Tls;
 
 namespace Fastblock.Roles.Nbd;

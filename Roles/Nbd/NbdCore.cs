@@ -3,6 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Nbd;

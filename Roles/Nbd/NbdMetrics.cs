@@ -1,6 +1,6 @@
 using System.Collections.Generic;
 using Fastblock.Roles.Shared.Client.Images;
-using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Nbd;

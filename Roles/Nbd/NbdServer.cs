@@ -7,6 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Tls;
 
 namespace Fastblock.Roles.Nbd;

@@ -1,5 +1,5 @@
 using Fastblock.Native.Base;
-using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Nbd;
 

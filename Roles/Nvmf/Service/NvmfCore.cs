@@ -10,6 +10,7 @@ using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Nvmf.Service;
 

@@ -5,7 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Images;
-using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Nvmf.Target;
 

@@ -2,7 +2,7 @@ using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Wire;
-using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Nvmf.Target;
 

@@ -10,6 +10,7 @@ using Fastblock.Net.Transport.Tls;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Tls;
 
 namespace Fastblock.Roles.Nvmf.Target;

@@ -1,6 +1,6 @@
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
-using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Vhost.Block;
 

@@ -5,6 +5,7 @@ using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Vhost.Block;
 
 namespace Fastblock.Roles.Vhost.Management;

@@ -7,8 +7,9 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Errors;
-using Fastblock.Roles.Shared.Management;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Management;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 

@@ -13,6 +13,7 @@ using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Vhost.Block;
 using Fastblock.Roles.Vhost.Session;

@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Vhost.Block;
 using Fastblock.Roles.Vhost.Session;

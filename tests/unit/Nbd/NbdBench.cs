@@ -6,6 +6,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Tls;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;

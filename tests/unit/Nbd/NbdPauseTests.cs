@@ -1,7 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Nbd;
-using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.FrontEnd;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Nbd;

@@ -32,7 +32,7 @@ public sealed class TidyTests
     /// <summary>The folders whose code runs in the simulator.</summary>
     private static readonly string[] Deterministic =
         ["Native/", "Raft/", "Storage/", "Net/", "Roles/Shared/Cluster/", "Roles/Shared/Client/",
-            "Roles/Shared/Replication/", "Roles/Osd/", "Roles/Mon/", "Roles/Nbd/"];
+            "Roles/Shared/FrontEnd/", "Roles/Shared/Replication/", "Roles/Osd/", "Roles/Mon/", "Roles/Nbd/"];
 
     /// <summary>The thin production edges inside those folders.</summary>
     private static readonly (string File, string Why)[] Edges =

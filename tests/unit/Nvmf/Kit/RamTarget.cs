@@ -13,6 +13,7 @@ using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Tests.Unit.Nvmf.Kit;

@@ -4,7 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Hosting;
 
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>Buffers of each core of a process that serves images, and the budget that its clients share.</summary>
 internal static class FrontEndBuffers

@@ -5,7 +5,7 @@ using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Metrics;
 
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>Registers the client metrics of an image, the same for every front end.
 /// docs/reference/metrics.md lists the names.</summary>

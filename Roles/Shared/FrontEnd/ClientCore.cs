@@ -4,9 +4,10 @@ using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Monitors;
+using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Hosting;
 
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>An additional core of a client: a reactor on its own thread, with its own connections to monitors and OSDs.
 /// The command's own reactor is the first core.</summary>

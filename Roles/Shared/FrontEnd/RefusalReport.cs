@@ -2,7 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Monitors;
 
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>Logs when the cluster refuses a running server, for example because its key was removed. Otherwise the
 /// clients of the server would wait without a reason to be found.</summary>

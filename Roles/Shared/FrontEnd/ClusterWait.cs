@@ -3,9 +3,10 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Hosting;
 
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>The start of a front end under a service manager: it waits for the monitors without a limit. After
 /// --timeout it reports itself as started, so that the boot goes on. docs/decisions/units.md.</summary>

@@ -1,7 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>Buffer bytes that all disks, or all connections, of a core share. Each has a guaranteed share. Beyond that
 /// they take turns, and none gets more than a quarter. Otherwise a client that never reads its replies, or a PG without

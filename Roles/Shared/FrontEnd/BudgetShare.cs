@@ -1,6 +1,6 @@
 using Fastblock.Native.Base;
 
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>Share of one disk or connection in a core's <see cref="ByteBudget"/>, which updates it.</summary>
 internal sealed class BudgetShare(ByteBudget budget)

@@ -1,4 +1,4 @@
-namespace Fastblock.Roles.Shared.Client.Sessions;
+namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>Work that needs room in a <see cref="ByteBudget"/> before it can start.</summary>
 internal interface IBudgetWaiter
