@@ -8,6 +8,7 @@ using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
@@ -30,7 +31,7 @@ internal static class RwBench
         };
         ImageClient image = new(session.Reactor, session.Transport,
             authority, session.ImageOptions with { IsShared = options.MoreCores.Count > 0 }, session.Reactor.Prng);
-        string who = $"bench on {Environment.MachineName}, pid {Environment.ProcessId}";
+        string who = ClientDescription.Of("bench");
         ImageOpenMode mode = options.Writes || options.Fill ? ImageOpenMode.Write : ImageOpenMode.ReadOnly;
         ImageOpenResult opened = await image.OpenAsync(spec.Pool, spec.Image, mode, who, session.LeftNanos);
         if (!opened.IsOk)

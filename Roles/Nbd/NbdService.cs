@@ -1,4 +1,3 @@
-using System;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
@@ -8,6 +7,7 @@ using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.FrontEnd;
@@ -155,7 +155,7 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
     private async ReactorTask OpenAsync(ImageClient image)
     {
         ImageOpenResult result = await image.OpenAsync(_options.Image.Pool, _options.Image.Image, Mode,
-            $"nbd on {Environment.MachineName}, pid {Environment.ProcessId}", _session.LeftNanos);
+            ClientDescription.Of("nbd"), _session.LeftNanos);
         if (!_opened.IsSet) { _opened.Set(result); }
     }
 

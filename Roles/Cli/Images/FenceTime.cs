@@ -49,7 +49,8 @@ internal sealed record FenceTime(long? Millis, string Host, bool OnlyClient)
         else if (OnlyClient) { ban.Instance = UuidBytes.ToBytes(before.OwnerInstance); }
         else
         {
-            ban.Host = before.OwnerHost.Length > 0 ? before.OwnerHost : ImageInfo.HostIn(before.OwnerDescription);
+            ban.Host = before.OwnerHost.Length > 0 ? before.OwnerHost
+                : ClientDescription.HostIn(before.OwnerDescription);
             if (ban.Host.Length == 0)
             {
                 throw new OperatorException(ExitCode.WrongState,

@@ -95,7 +95,7 @@ internal static class ImageOwnerCommands
         };
         ImageClient image = new(session.Reactor, session.Transport, authority,
             session.ImageOptions, session.Reactor.Prng);
-        string who = $"image fence on {Environment.MachineName}, pid {Environment.ProcessId}";
+        string who = ClientDescription.Of("image fence");
         ImageOpenResult opened = await image.OpenAsync(spec.Pool, spec.Image, ImageOpenMode.Fence, who,
             session.LeftNanos);
         if (!opened.IsOk)

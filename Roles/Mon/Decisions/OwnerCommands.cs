@@ -190,7 +190,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
     {
         long left = image.BannedUntilMillis - wallMillis;
         if (left <= 0 || Sabotage.Is(SabotageKind.FenceForgotten)) { return null; }
-        string host = request.Host.Length > 0 ? request.Host : ImageInfo.HostIn(request.Description);
+        string host = request.Host.Length > 0 ? request.Host : ClientDescription.HostIn(request.Description);
         bool isMeant = image.BannedHost.Length > 0
             ? HostName.IsNameOf(image.BannedHost, host) || HostName.IsNameOf(host, image.BannedHost)
             : image.BannedInstance == instance;

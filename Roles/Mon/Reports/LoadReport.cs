@@ -82,7 +82,7 @@ internal sealed class LoadReport(MonFacts facts)
         Id = image.Id.Value,
         Name = $"{(Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "")}/{image.Name}",
         Load = new IoLoad(),
-        Host = ImageInfo.HostIn(first.Generation == 0 ? first.Description : image.OwnerDescription),
+        Host = ClientDescription.HostIn(first.Generation == 0 ? first.Description : image.OwnerDescription),
     };
 
     /// <summary>Keeps the rows with the highest ranks. Equal ones stay in the order of their offers.</summary>

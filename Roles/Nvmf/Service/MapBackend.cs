@@ -122,7 +122,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Vol
         }
         ClusterVolume opened = new(cores);
         ImageOpenResult result = await opened.OpenAsync(pool.Name, image.Name,
-            $"nvmf on {Environment.MachineName}, pid {Environment.ProcessId}", OpenNanos);
+            ClientDescription.Of("nvmf"), OpenNanos);
         return (result.IsOk ? opened : null, result);
     }
 }

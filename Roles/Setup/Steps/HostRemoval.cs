@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -193,9 +192,7 @@ internal sealed class HostRemoval(ThisHost host)
 
     /// <summary>Looks at the process, too, since machines may have the same name.</summary>
     private bool IsOwnFrontEnd(string description) =>
-        description.Split($" on {Environment.MachineName}, pid ") is [_, .., string number]
-        && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int pid)
-        && DetachedServers.IsFrontEnd(pid, Files);
+        ClientDescription.LocalPidIn(description) is int pid && DetachedServers.IsFrontEnd(pid, Files);
 
     /// <returns>Null if the other monitors can do without that of this host.</returns>
     private string? WhyNoMajority(ClusterMap map)

@@ -66,15 +66,6 @@ internal sealed record ImageInfo
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
-    /// <summary>Returns the machine in a client's description, "nbd on HOST, pid N". Older
-    /// clients name it nowhere else.</summary>
-    public static string HostIn(string description)
-    {
-        int from = description.LastIndexOf(" on ", StringComparison.Ordinal),
-            to = description.LastIndexOf(", pid ", StringComparison.Ordinal);
-        return from >= 0 && to > from + 4 ? description[(from + 4)..to] : "";
-    }
-
     /// <returns>False if the bytes are no valid record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, Epoch changed, out ImageInfo info)
     {

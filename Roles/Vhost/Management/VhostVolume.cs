@@ -237,7 +237,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         };
         _opening = client;
         ImageOpenResult opened = await client.OpenAsync(Spec.Image.Pool, Spec.Image.Image,
-            mode, $"vhost '{Spec.Name}' on {Environment.MachineName}, pid {Environment.ProcessId}", timeoutNanos);
+            mode, ClientDescription.Of($"vhost '{Spec.Name}'"), timeoutNanos);
         _opening = null;
         if (opened.IsOk && Spec.ImageId != 0 && client.ImageId.Value != Spec.ImageId)
         {
