@@ -6,11 +6,11 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Shared.Client.Images;
-using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Bench;
@@ -25,12 +25,8 @@ internal static class RwBench
     public static async ReactorTask<BenchResult> RunAsync(ClusterSession session, ImageSpec spec, RwOptions options,
         bool showProgress)
     {
-        MonImageAuthority authority = new(session.Reactor, session.Mon, session.Instance)
-        {
-            Processes = OwnerProcesses.Instance,
-        };
-        ImageClient image = new(session.Reactor, session.Transport,
-            authority, session.ImageOptions with { IsShared = options.MoreCores.Count > 0 }, session.Reactor.Prng);
+        using ClientCore first = new(session);
+        MultiCoreImage image = new(first.Images, isShared: options.MoreCores.Count > 0);
         string who = ClientDescription.Of("bench");
         ImageOpenMode mode = options.Writes || options.Fill ? ImageOpenMode.Write : ImageOpenMode.ReadOnly;
         ImageOpenResult opened = await image.OpenAsync(spec.Pool, spec.Image, mode, who, session.LeftNanos);
@@ -40,29 +36,30 @@ internal static class RwBench
                 $"image '{spec}' cannot be opened: {opened.Text}");
         }
         if (opened.Text.Length > 0) { Console.Error.WriteLine($"fastblock: image '{spec}': {opened.Text}"); }
-        List<RwCore> others = [];
+        List<ClientCore> others = [];
         try
         {
             foreach (int core in options.MoreCores)
             {
-                RwCore other = new(session, core);
+                ClientCore other = new(session, core, $"bench-{core}");
                 others.Add(other);
-                if (await other.JoinAsync(image.Share(), session.LeftNanos) is string wrong)
+                other.Start();
+                if (await image.JoinAsync(other.Images, session.LeftNanos) is string wrong)
                 {
                     throw new OperatorException(ExitCode.Failed,
                         $"image '{spec}' cannot be used on core {core}: {wrong}");
                 }
             }
-            return await MeasureAsync([image, .. others.Select(other => other.Image)], spec, options, showProgress);
+            return await MeasureAsync([.. image.Clients], spec, options, showProgress);
         }
         finally
         {
-            foreach (RwCore other in others)
+            await image.CloseAsync();
+            foreach (ClientCore other in others)
             {
-                _ = await other.CloseAsync();
+                await other.DisconnectAsync();
                 other.Dispose();
             }
-            await image.CloseAsync();
         }
     }
 

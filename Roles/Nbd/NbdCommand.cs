@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.Text;
 using Fastblock.Net.Transport.Tcp;
-using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.FrontEnd;
@@ -97,10 +96,7 @@ internal static class NbdCommand
                 throw new OperatorException(ExitCode.Usage,
                     "--take-over makes no sense with --read-only, which owns nothing");
             }
-            CoreMask.Require(options.CoreMask);
-            FrontEndBuffers.Fit("nbd", options.CoreMask);
-            return ClusterSession.Run(config, json: false, CommonOptions.TimeoutOf(parsed),
-                session => NbdService.RunAsync(session, options), FrontEndBuffers.Classes);
+            return FrontEndProcess.Run(parsed, options, process => NbdService.RunAsync(process, options));
         });
     }
 

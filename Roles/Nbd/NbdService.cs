@@ -1,17 +1,12 @@
-using System.Numerics;
-using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
-using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Images;
-using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.FrontEnd;
-using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Shared.Tls.Keys;
 
@@ -19,7 +14,7 @@ namespace Fastblock.Roles.Nbd;
 
 /// <summary>One run of `fastblock nbd`: listens, opens the image, and serves until a signal or until another client
 /// takes the image over. Shuts down cleanly.</summary>
-internal sealed class NbdService : IImageFaultListener, IRunnable
+internal sealed class NbdService : IImageFaultListener
 {
     /// <summary>Maximum time for a clean shutdown: finishing the I/O in flight, then giving the image back.</summary>
     private const long StopNanos = 5 * Units.NanosPerSecond;
@@ -27,79 +22,62 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
     /// <summary>Maximum time for a cancelled open to give back what it has taken.</summary>
     private const long CancelNanos = 500 * Units.NanosPerMilli;
 
+    private readonly FrontEndProcess _process;
     private readonly ClusterSession _session;
     private readonly NbdServeOptions _options;
-    private readonly ReactorSignal<Errno> _ended = new();
     private readonly ReactorSignal<ImageOpenResult> _opened = new();
-    private ImageClient? _image;
     private NbdTls? _tls;
     private string _why = "";
 
-    private NbdService(ClusterSession session, NbdServeOptions options)
-    {
-        _session = session;
-        _options = options;
-    }
+    private NbdService(FrontEndProcess process, NbdServeOptions options) =>
+        (_process, _session, _options) = (process, process.Session, options);
 
-    public static ReactorTask<ExitCode> RunAsync(ClusterSession session, NbdServeOptions options) =>
-        new NbdService(session, options).RunAsync();
+    public static ReactorTask<ExitCode> RunAsync(FrontEndProcess process, NbdServeOptions options) =>
+        new NbdService(process, options).RunAsync();
 
     void IImageFaultListener.OnImageFault(Errno status, string text)
     {
         _why = text;
-        End(status);
+        _process.End(status);
     }
-
-    /// <summary>Handles a signal, on the reactor.</summary>
-    void IRunnable.Run() => End(Errno.None);
 
     private async ReactorTask<ExitCode> RunAsync()
     {
         Reactor reactor = _session.Reactor;
-        Log log = new("nbd", reactor.Clock, new StderrLogOutput(), _session.Config.Log.Level);
+        Log log = _process.Log;
         _tls = NbdTls.TryCreate(_options, _session.Config.Nbd.TlsClients, log);
         _options.Reload.Follow(log, _session.MonNames,
             ("nbd.tls_clients", config => _tls?.Change(config.Nbd.TlsClients)));
-        ServerReporter.StartFor(_session, _options.Reload, $"nbd.{_options.Image}");
-        bool hasOthers = BitOperations.PopCount(_options.CoreMask) > 1;
+        _process.StartReports(_options.Image.ToString());
         NbdStrangers? strangers = _tls is null && _options.Tls != TlsMode.Off ? new(_options.Listen, log) : null;
         if (strangers is not null) { _session.Mon.AddListener(strangers); }
+        using ClientCores cores = new(_session, _options);
         NbdServer server = new(reactor, log)
         {
-            Orphans = hasOthers ? new NbdOrphans() : null,
+            Orphans = cores.HasOthers ? new NbdOrphans() : null,
             Tls = _tls,
             Strangers = strangers,
         };
-        MonImageAuthority authority = new(reactor, _session.Mon, _session.Instance)
-        {
-            Processes = OwnerProcesses.Instance,
-        };
-        using NbdCores others = new(server);
-        ImageClient image = new(reactor, _session.Transport, authority,
-            _session.ImageOptions with { IsShared = hasOthers }, reactor.Prng.Fork());
-        using MetricsRegistry metrics = new();
-        NbdMetrics.Register(metrics, core: 0, server, image);
-        using ClusterWait wait = new(_session, log);
-        using MetricsServer? endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, metrics, wait.Before(Health),
-            _session.Config.Nbd.MetricsKeys, log);
-        // after the metrics thread has started: a thread inherits the core of the thread that creates it
-        if (NbdCores.FirstOf(_options.CoreMask) is int core) { _ = CoreSet.PinThisThread(core); }
-        using EndSignals signals = new(OnSignal);
+        NbdCores others = new(_process, cores, server);
+        MultiCoreImage image = new(cores.First.Images, isShared: cores.HasOthers);
+        NbdMetrics.Register(_process.Metrics, core: 0, server, image.First);
+        _process.OnEnding = () => CancelOpen(image);
+        _process.Start(_session.Config.Nbd.MetricsKeys, Health);
+        cores.PinFirst();
         // Before the wait, which may report the server as started: clients that follow it must find the socket.
         StreamAddress[] bound = await ListenAsync(server);
-        if (!await wait.RunAsync(_ended))
+        if (!await _process.WaitForClusterAsync())
         {
             await server.QuiesceAsync();
             await server.EndAsync();
             return ExitCode.Ok;
         }
-        _image = image;
         OpenAsync(image).Start();
         ImageOpenResult opened = await _opened;
-        if (_ended.IsSet)
+        if (_process.IsEnding)
         {
             log.Info("stopping before the image was open");
-            if (await WithinAsync(StopAsync(server, others, opened.IsOk ? image : null))) { await server.EndAsync(); }
+            if (await StopInTimeAsync(server, others, opened.IsOk ? image : null)) { await server.EndAsync(); }
             return ExitCode.Ok;
         }
         if (!opened.IsOk)
@@ -113,76 +91,54 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
         }
         if (opened.Text.Length > 0) { log.Info($"image {_options.Image}: {opened.Text}"); }
         image.FaultListener = this;
-        if (hasOthers && await others.OpenAsync(_session, image, _options, this, metrics, log) is string wrong)
+        if (await others.OpenAsync(image, _options) is string wrong)
         {
-            if (await WithinAsync(StopAsync(server, others, image))) { await server.EndAsync(); }
-            if (_ended.IsSet && await _ended == Errno.None) { return ExitCode.Ok; } // stopped by a signal meanwhile
+            if (await StopInTimeAsync(server, others, image)) { await server.EndAsync(); }
+            if (_process.IsEnding && _process.Fault == Errno.None) { return ExitCode.Ok; } // a signal came meanwhile
             throw new OperatorException(ExitCode.Failed,
                 $"image '{_options.Image}' cannot be served on all cores: {wrong}");
         }
         server.PassOn = fd => others.TryServe(fd, server.Load);
-        server.Open(new NbdExport(_options.ExportName, image, _options.ReadOnly));
+        server.Open(new NbdExport(_options.ExportName, image.First, _options.ReadOnly));
         foreach (StreamAddress address in bound)
         {
-            log.Info($"export '{_options.ExportName}' of image {_options.Image}, {SizeText.Format(image.SizeBytes)}"
-                + $"{(_options.ReadOnly ? ", read-only" : "")}, at {address}");
+            log.Info($"export '{_options.ExportName}' of image {_options.Image}, "
+                + $"{SizeText.Format(image.First.SizeBytes)}{(_options.ReadOnly ? ", read-only" : "")}, at {address}");
         }
         if (_tls is not null) { new TlsExpiryCheck(reactor, _tls.Keys, log).Start(); }
-        new RefusalReport(reactor, _session.Mon, log).Start();
-        if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
-        FrontEndBuffers.LogReduced(log);
-        Errno outcome;
-        using (wait.Ready([reactor, .. others.Reactors], Health)) { outcome = await _ended; }
-        if (outcome == Errno.None) { log.Info("stopping"); }
-        bool inTime = await WithinAsync(StopAsync(server, others, image));
+        _process.WatchRefusals();
+        await _process.ServeAsync(cores);
+        bool inTime = await StopInTimeAsync(server, others, image);
         if (inTime)
         {
             await server.EndAsync(); // the image is free already, so a slow client does not delay its next owner
             await others.EndAsync();
         }
-        if (outcome == Errno.None)
+        if (_process.Fault == Errno.None)
         {
-            return inTime ? ExitCode.Ok
-                : throw new OperatorException(ExitCode.Timeout, $"the cluster did not answer within "
-                + $"{StopNanos / Units.NanosPerSecond} s: {image.Outstanding + others.Outstanding} I/Os of image "
-                + $"'{_options.Image}' were given up, done or not");
+            return inTime ? ExitCode.Ok : throw FrontEndProcess.LateStop(StopNanos,
+                $"{image.Outstanding} I/Os of image '{_options.Image}' were given up, done or not");
         }
-        throw new OperatorException(OperatorException.CodeOf(outcome),
+        throw new OperatorException(OperatorException.CodeOf(_process.Fault),
             $"the export of image '{_options.Image}' has ended: {_why}. Every unanswered write may or may not have "
                 + $"been done; nothing of it is done later");
     }
 
-    private async ReactorTask OpenAsync(ImageClient image)
+    private async ReactorTask OpenAsync(MultiCoreImage image)
     {
         ImageOpenResult result = await image.OpenAsync(_options.Image.Pool, _options.Image.Image, Mode,
             ClientDescription.Of("nbd"), _session.LeftNanos);
         if (!_opened.IsSet) { _opened.Set(result); }
     }
 
-    private static async ReactorTask StopAsync(NbdServer server, NbdCores others, ImageClient? image)
+    private ReactorTask<bool> StopInTimeAsync(NbdServer server, NbdCores others, MultiCoreImage? image) =>
+        _process.StopInTimeAsync(StopAsync(server, others, image), StopNanos);
+
+    private static async ReactorTask StopAsync(NbdServer server, NbdCores others, MultiCoreImage? image)
     {
         await server.QuiesceAsync();
         await others.QuiesceAsync();
         if (image is not null) { await image.CloseAsync(); }
-    }
-
-    /// <summary>Waits a limited time for the work to end.</summary>
-    /// <returns>True if the work ended in time.</returns>
-    private async ReactorTask<bool> WithinAsync(ReactorTask work)
-    {
-        ReactorSignal<bool> done = new();
-        CallbackTimer late = new(_ => done.Set(false));
-        _session.Reactor.Arm(late, _session.Reactor.NowNanos + StopNanos);
-        FinishAsync().Start();
-        bool inTime = await done;
-        _session.Reactor.Disarm(late);
-        return inTime;
-
-        async ReactorTask FinishAsync()
-        {
-            await work;
-            if (!done.IsSet) { done.Set(true); }
-        }
     }
 
     private ImageOpenMode Mode => _options.ReadOnly ? ImageOpenMode.ReadOnly
@@ -205,29 +161,16 @@ internal sealed class NbdService : IImageFaultListener, IRunnable
         return bound;
     }
 
-    private void OnSignal(PosixSignalContext context)
+    private void CancelOpen(MultiCoreImage image)
     {
-        if (_ended.IsSet) { return; } // a second signal ends the process at once
-        context.Cancel = true;
-        _session.Reactor.Post(this);
-    }
-
-    private void End(Errno status)
-    {
-        if (_ended.IsSet) { return; }
-        bool wasOpening = !_opened.IsSet;
-        _ended.Set(status);
-        if (!wasOpening) { return; }
+        if (_opened.IsSet) { return; }
         _session.Reactor.Arm(new CallbackTimer(_ =>
         {
             if (!_opened.IsSet) { _opened.Set(new ImageOpenResult(Errno.Canceled, "stopped")); }
         }), _session.Reactor.NowNanos + CancelNanos);
-        _image?.CancelOpen();
+        image.First.CancelOpen();
     }
 
-    /// <summary>Returns the answer to /health.</summary>
-    public (bool IsHealthy, string Text) Health() =>
-        _ended.IsSet ? (false, "ending")
-            : (true, $"serving {_options.Image}"
-                + ((_tls?.Keys.Trouble ?? _tls?.Keys.Warning) is string warning ? $"; {warning}" : ""));
+    private (bool IsHealthy, string Text) Health() => (true, $"serving {_options.Image}"
+        + ((_tls?.Keys.Trouble ?? _tls?.Keys.Warning) is string warning ? $"; {warning}" : ""));
 }

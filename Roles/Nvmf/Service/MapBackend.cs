@@ -9,13 +9,14 @@ using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Nvmf.Service;
 
 /// <summary>The images of the cluster, as its map has them.</summary>
 /// <param name="instance">Uuid of this process, under which it owns images.</param>
 /// <param name="isReadOnly">True if no host may write.</param>
-internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<VolumeCore> cores, bool isReadOnly)
+internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<ImageCore> cores, bool isReadOnly)
     : IVolumeBackend
 {
     private const long OpenNanos = 10 * Units.NanosPerSecond;

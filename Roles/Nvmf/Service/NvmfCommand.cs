@@ -6,7 +6,6 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
-using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -110,10 +109,7 @@ internal static class NvmfCommand
                 throw new OperatorException(ExitCode.Usage,
                     "--block-size needs an image: volumes of subsystems get theirs from 'fastblock subsystem add'");
             }
-            CoreMask.Require(options.CoreMask);
-            FrontEndBuffers.Fit("nvmf", options.CoreMask);
-            return ClusterSession.Run(config, json: false, CommonOptions.TimeoutOf(parsed),
-                session => NvmfService.RunAsync(session, options), FrontEndBuffers.Classes);
+            return FrontEndProcess.Run(parsed, options, process => NvmfService.RunAsync(process, options));
         });
     }
 

@@ -2,12 +2,12 @@ using System.Collections.Generic;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.CommandLine;
-using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Nvmf.Service;
 
 /// <summary>Options of `fastblock nvmf`.</summary>
-internal sealed record NvmfServeOptions
+internal sealed record NvmfServeOptions() : FrontEndOptions("nvmf")
 {
     /// <summary>The only image to serve, without any record; null = what the cluster's records say.</summary>
     public ImageSpec? Image { get; init; }
@@ -30,17 +30,8 @@ internal sealed record NvmfServeOptions
     /// <summary>The same for RDMA. Both lists together have at least one.</summary>
     public IReadOnlyList<NetAddress> RdmaListen { get; init; } = [];
 
-    /// <summary>Cores that serve, one bit each; 0 = one reactor that the kernel may place.</summary>
-    public ulong CoreMask { get; init; }
-
     public WaitStrategy Poll { get; init; } = WaitStrategy.Adaptive;
 
     /// <summary>Path of the management socket; empty = none.</summary>
     public string RpcSocket { get; init; } = "";
-
-    /// <summary>HTTP endpoint, or empty.</summary>
-    public string MetricsAddress { get; init; } = "";
-
-    /// <summary>The settings, which may change while it runs.</summary>
-    public required ConfigReload Reload { get; init; }
 }

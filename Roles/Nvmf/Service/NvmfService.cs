@@ -1,8 +1,6 @@
 using System.Collections.Generic;
 using System.Net;
-using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
-using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
@@ -20,14 +18,12 @@ using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Management;
-using Fastblock.Roles.Shared.Metrics;
-using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Nvmf.Service;
 
 /// <summary>One run of `fastblock nvmf`: listens, follows the cluster's records or serves one image, and ends
 /// cleanly.</summary>
-internal sealed class NvmfService : IRunnable
+internal sealed class NvmfService
 {
     /// <summary>Maximum time of a clean end: I/O in flight, then giving the volumes back.</summary>
     private const long StopNanos = 5 * Units.NanosPerSecond;
@@ -35,116 +31,96 @@ internal sealed class NvmfService : IRunnable
     /// <summary>Port that hosts ask for discovery.</summary>
     private const int DiscoveryPort = 8009;
 
+    private readonly FrontEndProcess _process;
     private readonly ClusterSession _session;
     private readonly NvmfServeOptions _options;
-    private readonly ReactorSignal<bool> _ended = new();
     private readonly List<RdmaListener> _rdma = [];
     private Registration? _registration;
     private volatile Gateway? _gateway;
     private string _lost = "";
 
-    private NvmfService(ClusterSession session, NvmfServeOptions options) => (_session, _options) = (session, options);
+    private NvmfService(FrontEndProcess process, NvmfServeOptions options) =>
+        (_process, _session, _options) = (process, process.Session, options);
 
-    public static ReactorTask<ExitCode> RunAsync(ClusterSession session, NvmfServeOptions options) =>
-        new NvmfService(session, options).RunAsync();
-
-    /// <summary>Handles a signal, on the reactor.</summary>
-    void IRunnable.Run()
-    {
-        _registration?.GiveUp();
-        if (!_ended.IsSet) { _ended.Set(true); }
-    }
+    public static ReactorTask<ExitCode> RunAsync(FrontEndProcess process, NvmfServeOptions options) =>
+        new NvmfService(process, options).RunAsync();
 
     private async ReactorTask<ExitCode> RunAsync()
     {
-        Log log = new("nvmf", _session.Reactor.Clock, new StderrLogOutput(), _session.Config.Log.Level);
+        Log log = _process.Log;
         _session.Reactor.Strategy = _options.Poll;
-        using ClusterWait wait = new(_session, log);
-        using MetricsRegistry metrics = new();
-        using MetricsServer? endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, metrics,
-            wait.Before(Health), _session.Config.Nvmf.MetricsKeys, log);
-        using EndSignals signals = new(OnSignal);
-        if (!await wait.RunAsync(_ended)) { return ExitCode.Ok; }
+        _process.OnEnding = () => _registration?.GiveUp();
+        _process.Start(_session.Config.Nvmf.MetricsKeys, Health);
+        if (!await _process.WaitForClusterAsync()) { return ExitCode.Ok; }
         ClusterMap map = await _session.MapAsync();
         _session.ImageKeys.ServesManyImages = _options.Image is null;
         _session.ImageKeys.PatienceNanos = KeyAttempt.HungNanos; // then the health names the volume
         SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(await SubsystemForAsync(map, spec)) : null;
-        List<NvmfCore> cores = NvmfCore.CreateAll(_session, _options.CoreMask, _options.Poll, log,
-            hasRdma: _options.RdmaListen.Count > 0);
-        _options.Reload.Follow(log, _session.MonNames,
-            ("nvmf.poll", config => cores.ForEach(core => core.Reactor.Strategy = config.Nvmf.Poll)));
-        new RefusalReport(_session.Reactor, _session.Mon, log).Start();
-        ServerReporter.StartFor(_session, _options.Reload, $"nvmf.{_options.Name}", AddUnavailable);
-        try
+        using ClientCores clients = new(_session, _options);
+        List<NvmfCore> cores = clients.StartAll(core => new NvmfCore(core, _process, _options.RdmaListen.Count > 0));
+        _options.Reload.Follow(log, _session.MonNames, ("nvmf.poll", config => clients.SetStrategy(config.Nvmf.Poll)));
+        _process.WatchRefusals();
+        _process.StartReports(_options.Name, AddUnavailable);
+        MapBackend backend = new(_session.Mon, _session.Instance, cores.ConvertAll(core => core.Volumes),
+            _options.ReadOnly)
         {
-            MapBackend backend = new(_session.Mon, _session.Instance, cores.ConvertAll(core => core.Volumes),
-                _options.ReadOnly)
-            {
-                FollowsRecords = only is null,
-            };
-            Gateway gateway = new(cores.ConvertAll(core => core.Target),
-                new GatewayOptions { Version = ThisAssembly.Version }, backend, log)
-            {
-                Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true),
-            };
-            gateway.Keeper = new PathKeeper(_session.Reactor, _session.Mon, _session.Instance, gateway, log);
-            _gateway = gateway;
-            List<PortRecord> ports = Listen(cores[0], gateway);
-            for (int i = 0; i < _options.RdmaListen.Count; i++)
-            {
-                _rdma.Add(new RdmaListener(gateway, _options.RdmaListen[i], log));
-                ReactorSignal<bool> started = new();
-                string? failure = null;
-                _rdma[i].Start(why => started.Set((failure = why) is null));
-                _ = await started;
-                ports.Add(PortOf(_rdma[i], ports.Count + 1, failure));
-            }
-            List<PortRecord> offered = OfferedOf(ports);
-            RpcServer? rpc = Manage(cores[0], gateway); // before the monitors hear of a gateway that cannot start
-            if (only is null)
-            {
-                WarnIfOnlyLocal(offered, log);
-                _registration = new Registration(_session, _options.Name, offered, number =>
-                {
-                    gateway.Options = gateway.Options with { Number = number };
-                    log.Info($"gateway '{_options.Name}' has number {number}");
-                }, OnLost, log);
-                await _registration.StartAsync();
-                if (_ended.IsSet) { return await StopAsync(gateway, cores); }
-            }
-            NvmfMetrics counters = new(metrics, gateway);
-            counters.RegisterCores();
-            RecordWatcher records = new(_session.Reactor, _session.Mon, gateway, counters,
-                new SecretWatcher(_session.Reactor, _session.Mon, gateway, log), only, offered);
-            records.Start();
-            foreach (PortRecord port in ports) { log.Info($"listening at {port.Text}"); }
-            if (only is not null)
-            {
-                log.Info($"image {_options.Image}: {ConnectLine(offered[0], only.Nqn)}");
-                WarnIfInUse(map, only, log);
-                if (only.Namespaces[0].IsReused)
-                {
-                    log.Warn($"this NQN has stood for another image: {NamespaceInfo.ReuseDanger}");
-                }
-            }
-            if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
-            if (endpoint is not null) { log.Info($"metrics at {endpoint.Url}"); }
-            FrontEndBuffers.LogReduced(log);
-            using (wait.Ready(cores.ConvertAll(core => core.Reactor), Health)) { _ = await _ended; }
-            log.Info("stopping");
-            records.Stop();
-            rpc?.Close();
-            ExitCode outcome = await StopAsync(gateway, cores);
-            return _lost.Length == 0 ? outcome : throw new OperatorException(ExitCode.WrongState, _lost);
-        }
-        finally
+            FollowsRecords = only is null,
+        };
+        Gateway gateway = new(cores.ConvertAll(core => core.Target),
+            new GatewayOptions { Version = ThisAssembly.Version }, backend, log)
         {
-            foreach (NvmfCore core in cores) { core.Dispose(); }
+            Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true),
+        };
+        gateway.Keeper = new PathKeeper(_session.Reactor, _session.Mon, _session.Instance, gateway, log);
+        _gateway = gateway;
+        List<PortRecord> ports = Listen(cores[0], gateway);
+        for (int i = 0; i < _options.RdmaListen.Count; i++)
+        {
+            _rdma.Add(new RdmaListener(gateway, _options.RdmaListen[i], log));
+            ReactorSignal<bool> started = new();
+            string? failure = null;
+            _rdma[i].Start(why => started.Set((failure = why) is null));
+            _ = await started;
+            ports.Add(PortOf(_rdma[i], ports.Count + 1, failure));
         }
+        List<PortRecord> offered = OfferedOf(ports);
+        RpcServer? rpc = Manage(cores[0], gateway); // before the monitors hear of a gateway that cannot start
+        if (only is null)
+        {
+            WarnIfOnlyLocal(offered, log);
+            _registration = new Registration(_session, _options.Name, offered, number =>
+            {
+                gateway.Options = gateway.Options with { Number = number };
+                log.Info($"gateway '{_options.Name}' has number {number}");
+            }, OnLost, log);
+            await _registration.StartAsync();
+            if (_process.IsEnding) { return await StopAsync(gateway, cores); }
+        }
+        NvmfMetrics counters = new(_process.Metrics, gateway);
+        counters.RegisterCores();
+        RecordWatcher records = new(_session.Reactor, _session.Mon, gateway, counters,
+            new SecretWatcher(_session.Reactor, _session.Mon, gateway, log), only, offered);
+        records.Start();
+        foreach (PortRecord port in ports) { log.Info($"listening at {port.Text}"); }
+        if (only is not null)
+        {
+            log.Info($"image {_options.Image}: {ConnectLine(offered[0], only.Nqn)}");
+            WarnIfInUse(map, only, log);
+            if (only.Namespaces[0].IsReused)
+            {
+                log.Warn($"this NQN has stood for another image: {NamespaceInfo.ReuseDanger}");
+            }
+        }
+        if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
+        await _process.ServeAsync(clients);
+        records.Stop();
+        rpc?.Close();
+        ExitCode outcome = await StopAsync(gateway, cores);
+        return _lost.Length == 0 ? outcome : throw new OperatorException(ExitCode.WrongState, _lost);
     }
 
-    private (bool IsHealthy, string Text) Health() => _ended.IsSet ? (false, "ending")
-        : _registration?.WhyNot is { Length: > 0 } why ? (false, $"not registered: {why}")
+    private (bool IsHealthy, string Text) Health() =>
+        _registration?.WhyNot is { Length: > 0 } why ? (false, $"not registered: {why}")
         : _gateway?.Trouble is { Length: > 0 } trouble ? (false, trouble) : (true, "serving");
 
     private void AddUnavailable(ServerReport report)
@@ -290,36 +266,22 @@ internal sealed class NvmfService : IRunnable
     private void OnLost(string text)
     {
         _lost = text;
-        ((IRunnable)this).Run();
+        _process.End();
     }
 
     private async ReactorTask<ExitCode> StopAsync(Gateway gateway, List<NvmfCore> cores)
     {
         foreach (RdmaListener listener in _rdma) { listener.Close(); }
-        ReactorSignal<bool> done = new();
-        CallbackTimer late = new(_ => done.Set(false));
-        _session.Reactor.Arm(late, _session.Reactor.NowNanos + StopNanos);
-        EndAsync().Start();
-        bool inTime = await done;
-        _session.Reactor.Disarm(late);
-        foreach (NvmfCore core in cores) { core.Reactor.Post(new Posted(core.Stop)); }
+        bool inTime = await _process.StopInTimeAsync(EndAsync(), StopNanos);
+        foreach (NvmfCore core in cores) { core.Client.DisconnectAsync().Start(); }
         return inTime ? ExitCode.Ok
-            : throw new OperatorException(ExitCode.Timeout, $"the cluster did not answer within "
-                + $"{StopNanos / Units.NanosPerSecond} s: some I/O was given up, done or not; hosts repeat it");
+            : throw FrontEndProcess.LateStop(StopNanos, "some I/O was given up, done or not; hosts repeat it");
 
         async ReactorTask EndAsync()
         {
             await gateway.StopAsync();
             if (_registration is not null) { await _registration.StopAsync(); }
-            if (!done.IsSet) { done.Set(true); }
         }
-    }
-
-    private void OnSignal(PosixSignalContext context)
-    {
-        if (_ended.IsSet) { return; } // a second signal ends the process immediately
-        context.Cancel = true;
-        _session.Reactor.Post(this);
     }
 
     /// <summary>A listening socket, which all hosts begin with.</summary>

@@ -28,7 +28,7 @@ internal sealed class ClusterWait(ClusterSession session, Log log) : IDisposable
     /// without a service manager.</summary>
     /// <param name="ended">Set when a signal asks the process to end.</param>
     /// <returns>False if the process is to end.</returns>
-    public async ReactorTask<bool> RunAsync<T>(ReactorSignal<T> ended)
+    public async ReactorTask<bool> RunAsync(ReactorSignal<bool> ended)
     {
         if (!ServiceManager.IsPresent) { return true; }
         _isWaiting = true;

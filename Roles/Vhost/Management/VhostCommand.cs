@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.IO;
 using System.Text;
 using Fastblock.Net.Transport.Tcp;
-using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.FrontEnd;
@@ -67,10 +66,7 @@ internal static class VhostCommand
                 Reload = reload,
                 MetricsAddress = parsed.GetValue(metrics) ?? config.Vhost.MetricsAddress,
             };
-            CoreMask.Require(options.CoreMask);
-            FrontEndBuffers.Fit("vhost", options.CoreMask);
-            return ClusterSession.Run(config, json: false, CommonOptions.TimeoutOf(parsed),
-                session => VhostService.RunAsync(session, options), FrontEndBuffers.Classes);
+            return FrontEndProcess.Run(parsed, options, process => VhostService.RunAsync(process, options));
         });
     }
 

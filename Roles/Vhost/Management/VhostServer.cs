@@ -212,14 +212,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         await CloseAllAsync();
         while (_busy.Count > 0) { await session.Reactor.Delay(Units.NanosPerMilli); }
         await CloseAllAsync(); // a change that was in progress may have opened another image
-        foreach (VhostCore core in cores)
-        {
-            _ = await ReactorCall.RunAsync(session.Reactor, core.Reactor, () =>
-            {
-                core.Stop();
-                return null;
-            });
-        }
+        foreach (VhostCore core in cores) { await core.Client.DisconnectAsync(); }
     }
 
     /// <summary>Closes all volumes in parallel: some may wait for PGs that do not answer.</summary>

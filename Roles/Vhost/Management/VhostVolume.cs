@@ -1,10 +1,12 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Vhost.Block;
 using Fastblock.Roles.Vhost.Session;
 
@@ -22,8 +24,8 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private readonly Log _log;
     private readonly Func<VhostVolume, ReactorTask> _onChanged;
     private readonly int _first;
-    private ImageClient? _client;
-    private ImageClient? _opening;
+    private MultiCoreImage? _image;
+    private MultiCoreImage? _opening;
     private bool _isBusy; // true while the image is being opened, joined or given back
     private bool _isClosed;
 
@@ -36,7 +38,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         (_cores, _first, _log, Spec, _onChanged) = (cores, first, log, spec, onChanged);
         _ports = new ImageChannel?[cores.Count];
         Device = new BlkDevice(spec.Name, 0, spec.IsReadOnly, spec.BlockBytes);
-        _ports[0] = new ImageChannel(Core, Core, Device);
+        _ports[0] = new ImageChannel(Core, Device);
     }
 
     public VolumeSpec Spec { get; set; }
@@ -44,7 +46,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     public BlkDevice Device { get; }
 
     /// <summary>True if the image can be used.</summary>
-    public bool IsOpen => _client is not null;
+    public bool IsOpen => _image is not null;
 
     /// <summary>Reason why the image cannot be used now, or empty.</summary>
     public string Problem { get; set; } = "it is being opened";
@@ -100,14 +102,14 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     public async ReactorTask<string?> OpenAsync(long timeoutNanos)
     {
         if (await TryOpenAsync(Spec.IsReadOnly || Spec.IsIncoming ? ImageOpenMode.ReadOnly : ImageOpenMode.Write,
-            timeoutNanos) is not { } client)
+            timeoutNanos) is not { } image)
         {
             return Problem;
         }
-        Use(client);
+        Use(image);
         if (Spec.IsIncoming) { ReadAsync().Start(); }
         string how = Spec.IsReadOnly ? ", read-only" : Spec.IsIncoming ? ", waits for its guest" : "";
-        _log.Info($"volume '{Spec.Name}': image {Spec.Image}, {SizeText.Format(client.SizeBytes)}{how}");
+        _log.Info($"volume '{Spec.Name}': image {Spec.Image}, {SizeText.Format(image.First.SizeBytes)}{how}");
         return null;
     }
 
@@ -115,7 +117,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     public async ReactorTask CloseAsync()
     {
         _isClosed = true;
-        _opening?.CancelOpen();
+        _opening?.First.CancelOpen();
         while (_isBusy) { await Core.Reactor.Delay(Units.NanosPerMilli); }
         await CloseImageAsync();
         Problem = "it was closed";
@@ -124,7 +126,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     BlkChannel IVhostDisk.PortOf(int queue)
     {
         int index = queue % _cores.Count;
-        ImageChannel port = _ports[index] ??= new ImageChannel(Core, _cores[(_first + index) % _cores.Count], Device);
+        ImageChannel port = _ports[index] ??= new ImageChannel(_cores[(_first + index) % _cores.Count], Device);
         return port.Port;
     }
 
@@ -140,11 +142,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
             {
                 _isBusy = true;
                 string? wrong = Spec.IsIncoming ? await TakeAsync() : null;
-                if (wrong is null)
-                {
-                    wrong = _client is not { } client ? "it is not open"
-                        : wanted == _ports[0] ? null : await wanted.JoinAsync(client.Share());
-                }
+                wrong ??= _image is { } image ? await wanted.JoinAsync(image) : "it is not open";
                 _isBusy = false;
                 if (wrong is null) { break; }
                 if (told is null) { _log.Info($"volume '{Spec.Name}': its guest waits for the image: {wrong}"); }
@@ -194,7 +192,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     /// <summary>Reads the image's size while the guest is on another host, because the guest may come back.</summary>
     private async ReactorTask ReadAsync()
     {
-        while (!_isClosed && Spec.IsIncoming && (_client is null || (OwnerNow() is { } image && IsOurs(image))))
+        while (!_isClosed && Spec.IsIncoming && (_image is null || (OwnerNow() is { } image && IsOurs(image))))
         {
             if (!_isBusy)
             {
@@ -202,7 +200,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
                 // The monitors may not know that the image was given back, and the guest waits
                 // for it on the other host.
                 if (OwnerNow() is { } owned && IsOurs(owned)) { await LetGoAsync(owned); }
-                if (_client is null && await TryOpenAsync(ImageOpenMode.ReadOnly, TakeNanos) is { } reader)
+                if (_image is null && await TryOpenAsync(ImageOpenMode.ReadOnly, TakeNanos) is { } reader)
                 {
                     Use(reader);
                 }
@@ -219,7 +217,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
             _ = await Core.Authority.ReleaseAsync(owned.Id, owned.OwnerGeneration, Core.Reactor.NowNanos + TakeNanos);
         }
         // owned by an earlier process: only an owner can give the image back
-        else if (await TryOpenAsync(ImageOpenMode.Write, TakeNanos) is { } client) { await client.CloseAsync(); }
+        else if (await TryOpenAsync(ImageOpenMode.Write, TakeNanos) is { } owner) { await owner.CloseAsync(); }
     }
 
     private ImageInfo? OwnerNow() =>
@@ -228,33 +226,30 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private bool IsOurs(ImageInfo image) => image.OwnerInstance == Core.ImageOptions.Instance
         || (image.OwnerInstance == Spec.GivenBackBy && Spec.GivenBackBy != Guid.Empty);
 
-    private async ReactorTask<ImageClient?> TryOpenAsync(ImageOpenMode mode, long timeoutNanos)
+    private async ReactorTask<MultiCoreImage?> TryOpenAsync(ImageOpenMode mode, long timeoutNanos)
     {
-        ImageClient client = new(Core.Reactor, Core.Transport,
-            Core.Authority, Core.ImageOptions with { IsShared = _cores.Count > 1 }, Core.Reactor.Prng.Fork())
-        {
-            Stats = _ports[0]!.ClientStats,
-        };
-        _opening = client;
-        ImageOpenResult opened = await client.OpenAsync(Spec.Image.Pool, Spec.Image.Image,
+        MultiCoreImage image = new(_ports[0]!.Images, isShared: _cores.Count > 1) { ClosesInParallel = true };
+        _opening = image;
+        ImageOpenResult opened = await image.OpenAsync(Spec.Image.Pool, Spec.Image.Image,
             mode, ClientDescription.Of($"vhost '{Spec.Name}'"), timeoutNanos);
         _opening = null;
-        if (opened.IsOk && Spec.ImageId != 0 && client.ImageId.Value != Spec.ImageId)
+        if (opened.IsOk && Spec.ImageId != 0 && image.First.ImageId.Value != Spec.ImageId)
         {
-            await client.CloseAsync();
+            await image.CloseAsync();
             opened = new ImageOpenResult(Errno.NotFound, $"image {Spec.Image} is another one than the guest had");
         }
         (Status, Problem) = (opened.Status, opened.Text);
         if (!opened.IsOk) { return null; }
         if (opened.Text.Length > 0) { _log.Info($"volume '{Spec.Name}': {opened.Text}"); }
-        return client;
+        return image;
     }
 
-    private void Use(ImageClient client)
+    private void Use(MultiCoreImage image)
     {
+        ImageClient client = image.First;
         Spec = Spec with { ImageId = client.ImageId.Value };
-        client.FaultListener = this;
-        (_client, _ports[0]!.Port.Image) = (client, client);
+        client.FaultListener = this; // of this client only: the others would report the same fault again
+        (_image, _ports[0]!.Port.Image) = (image, client);
         Device.SizeBytes = client.SizeBytes;
         Core.Authority.AddListener(this);
         Problem = "";
@@ -262,24 +257,11 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
 
     private async ReactorTask CloseImageAsync()
     {
-        if (_client is not { } client) { return; }
-        _client = null;
+        if (_image is not { } image) { return; }
+        _image = null;
         Problem = "it is being opened";
         Core.Authority.RemoveListener(this);
-        int left = 0;
-        foreach (ImageChannel? port in _ports)
-        {
-            if (port is not null) { CloseAsync(port).Start(); }
-        }
-        while (left > 0) { await Core.Reactor.Delay(100 * Units.NanosPerMicro); }
-        await client.CloseAsync();
-
-        async ReactorTask CloseAsync(ImageChannel port)
-        {
-            left++;
-            await port.CloseAsync();
-            left--;
-        }
+        await image.CloseAsync();
     }
 
     /// <summary>Fails all I/O from now on, so that the guest notices. It must not continue on a disk that another
@@ -299,17 +281,20 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
 
     void IRunnable.Run()
     {
-        if (_client is { } client && client.SizeBytes != Device.SizeBytes) { TakeSizeAsync(client.SizeBytes).Start(); }
+        if (_image is { } image && image.First.SizeBytes != Device.SizeBytes)
+        {
+            TakeSizeAsync(image.First.SizeBytes).Start();
+        }
     }
 
     /// <summary>Takes a new size of the image. All cores must know it first: the guest may use the whole disk as soon
     /// as it learns the size.</summary>
     private async ReactorTask TakeSizeAsync(long sizeBytes)
     {
-        while (!Array.TrueForAll(_ports, port => port is null || port.Knows(sizeBytes)))
+        while (_image!.Clients.Any(client => client.SizeBytes != sizeBytes))
         {
             await Core.Reactor.Delay(Units.NanosPerMilli);
-            if (_client?.SizeBytes != sizeBytes) { return; }
+            if (_image?.First.SizeBytes != sizeBytes) { return; }
         }
         if (Device.SizeBytes == sizeBytes) { return; }
         Device.SizeBytes = sizeBytes;

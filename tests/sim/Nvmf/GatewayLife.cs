@@ -8,6 +8,7 @@ using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
@@ -20,7 +21,7 @@ namespace Fastblock.Tests.Sim.Nvmf;
 internal sealed class GatewayLife : IPathTarget
 {
     private readonly GatewayScenario _scenario;
-    private readonly List<VolumeCore> _cores = [];
+    private readonly List<ImageCore> _cores = [];
     private readonly List<GatewayVolume> _volumes = [];
     private readonly MonClientOptions _options;
     private bool _isKnown;
@@ -33,14 +34,13 @@ internal sealed class GatewayLife : IPathTarget
         {
             MonClient mon = new(seat.Reactor, seat.Transport, _options, scenario.World.Prng.Fork());
             mons.Add(mon);
-            _cores.Add(new VolumeCore(seat.Reactor, seat.Transport,
+            _cores.Add(new ImageCore(seat.Reactor, seat.Transport,
                 new MonImageAuthority(seat.Reactor, mon, _options.Instance),
                 new ImageClientOptions
                 {
                     Instance = _options.Instance,
                     MaxRequests = 256,
                     ReadsAfterTakeover = true,
-                    IsShared = process.Seats.Count > 1,
                 }));
             seat.Do(mon.Start);
         }

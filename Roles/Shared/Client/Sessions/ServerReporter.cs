@@ -22,19 +22,7 @@ internal sealed class ServerReporter(Reactor reactor, MonClient mons, ConfigRelo
     private uint? _known;
 
     /// <summary>Adds to each report the images that the server cannot open.</summary>
-    private Action<ServerReport>? AddTroubles { get; init; }
-
-    /// <summary>Starts the reports of a front end, which name its key programs that hang.</summary>
-    /// <param name="addMore">Adds its other troubles.</param>
-    public static void StartFor(ClusterSession session, ConfigReload settings, string name,
-        Action<ServerReport>? addMore = null) => new ServerReporter(session.Reactor, session.Mon, settings, name)
-        {
-            AddTroubles = report =>
-            {
-                ImageTroubles.AddHungPrograms(report, session.ImageKeys);
-                addMore?.Invoke(report);
-            },
-        }.Start();
+    public Action<ServerReport>? AddTroubles { get; init; }
 
     public void Start() => reactor.Arm(this, reactor.NowNanos);
 

@@ -1,0 +1,14 @@
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
+
+namespace Fastblock.Roles.Shared.FrontEnd;
+
+/// <summary>The parts of one core that the client of an image needs.</summary>
+internal sealed record ImageCore(Reactor Reactor, ITransport Transport, IImageAuthority Authority,
+    ImageClientOptions Options)
+{
+    /// <summary>Counters that outlive the clients; null = each client has its own.</summary>
+    public ImageClientStats? Stats { get; init; }
+}
