@@ -11,13 +11,6 @@ internal static class RepositoryFiles
 
     public static string PathOf(params string[] parts) => Path.Combine([Root, .. parts]);
 
-    /// <summary>The project's shared folder beside the repository, or null where it does not exist.</summary>
-    public static string? Shared(params string[] parts)
-    {
-        string path = Path.Combine([Root, "..", "shared", .. parts]);
-        return Path.Exists(path) ? path : null;
-    }
-
     private static string FindRoot()
     {
         for (DirectoryInfo? at = new(AppContext.BaseDirectory); at is not null; at = at.Parent)

@@ -25,10 +25,10 @@ public sealed class TomlConformanceTests
         Assert.True(cases >= 12, $"only {cases} cases");
     }
 
-    [SharedDataFact("testdata/toml-test")]
+    [TomlSuiteFact]
     public void The_conformance_suite_passes_where_it_is_at_hand()
     {
-        string suite = RepositoryFiles.Shared("testdata", "toml-test")!;
+        string suite = TomlSuiteFactAttribute.Folder;
         List<string> failures = [];
         int cases = 0;
         foreach (string name in File.ReadAllLines(Path.Combine(suite, "files-toml-1.0.0")))
