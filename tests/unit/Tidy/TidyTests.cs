@@ -198,7 +198,7 @@ public sealed class TidyTests
 
     /// <summary>A protection that can be switched off, and that no test misses then, may as well be gone.</summary>
     [Fact]
-    public void Every_deliberate_defect_has_a_test_and_is_in_the_documentation()
+    public void Every_deliberate_defect_has_a_test_and_a_description()
     {
         StringBuilder tests = new();
         foreach ((string path, string text) in SourceFiles.Everything())
@@ -206,13 +206,12 @@ public sealed class TidyTests
             if (path.StartsWith("tests/", StringComparison.Ordinal)) { _ = tests.Append(text); }
         }
         string all = tests.ToString();
-        string page = File.ReadAllText(RepositoryFiles.PathOf("docs", "internals", "simulator.md"));
+        string source = File.ReadAllText(RepositoryFiles.PathOf("Native", "Base", "SabotageKind.cs"));
         foreach (SabotageKind kind in Enum.GetValues<SabotageKind>())
         {
             if (kind == SabotageKind.None) { continue; }
             Assert.True(Regex.IsMatch(all, $@"SabotageKind\.{kind}\b"), $"{kind}: no test");
-            bool isNamed = page.Contains($"`{kind}`", StringComparison.Ordinal);
-            Assert.True(isNamed, $"{kind}: not in docs/internals/simulator.md");
+            Assert.True(Regex.IsMatch(source, $@"</summary>\s+{kind}\b"), $"{kind}: no description");
         }
     }
 }
