@@ -20,7 +20,7 @@ public sealed class OwnUnitsTests
     {
         string released = TestPackages.Released("0.1.0");
         using DebianGuest guest = new(disks: 2, TestPackages.Deb, released,
-            RepositoryFiles.PathOf("docs", "fastblock-vhost.service"));
+            RepositoryFiles.PathOf("tests", "e2e", "Packages", "testdata", "fastblock-vhost.service"));
         MakeByHand(guest, Path.GetFileName(released));
         ForgeSignatures(guest);
         SteadyLoad load = guest.Load("/var/lib/fastblock/vhost/vm");

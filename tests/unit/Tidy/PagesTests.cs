@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Text.RegularExpressions;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Tests.Unit.Config;
 using Xunit;
 
@@ -11,6 +12,9 @@ namespace Fastblock.Tests.Unit.Tidy;
 public sealed class PagesTests
 {
     private const int CellMax = 80, LinesMax = 400;
+
+    /// <summary>This version without its patch number and suffix, such as 0.3.0 for 0.3.1-rc1.</summary>
+    private static string Release => $"{string.Join('.', ThisAssembly.Version.Split('.')[..2])}.0";
 
     [Fact]
     public void Every_link_leads_to_a_file_and_a_heading()
@@ -60,6 +64,30 @@ public sealed class PagesTests
             }
         }
         Assert.True(wrong.Count == 0, string.Join("\n", wrong));
+    }
+
+    [Fact]
+    public void Only_the_page_on_upgrades_tells_operators_of_older_versions()
+    {
+        List<string> wrong = [];
+        foreach ((string path, string text) in Pages())
+        {
+            if (!Regex.IsMatch(path, @"^(README|docs/(overview|operate/(?!upgrade).*))\.md$")) { continue; }
+            foreach (Match remark in Regex.Matches(text,
+                @"(?<![\d.])0\.\d+\.0(?!\.?\d)|first\s+release|(older|earlier)\s+(version|release)"))
+            {
+                if (remark.Value != Release) { wrong.Add($"{path}: {remark.Value}"); }
+            }
+        }
+        Assert.True(wrong.Count == 0, $"these belong in docs/operate/upgrade.md:\n{string.Join("\n", wrong)}");
+    }
+
+    [Fact]
+    public void The_release_notes_begin_with_this_release_and_each_says_whether_a_downgrade_works()
+    {
+        string[] releases = File.ReadAllText(RepositoryFiles.PathOf("docs", "release-notes.md")).Split("\n## ")[1..];
+        Assert.StartsWith($"{Release}\n", releases[0], StringComparison.Ordinal);
+        Assert.All(releases, notes => Assert.Contains("\n**Downgrade", notes, StringComparison.Ordinal));
     }
 
     /// <summary>Looked up, not read: may be long.</summary>
