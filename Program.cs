@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
-using System.CommandLine.Help;
 using System.IO;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Bench;
@@ -55,7 +54,7 @@ internal static class Program
     {
         RootCommand root = CreateRoot();
         ParseResult parsed = root.Parse(args);
-        IReadOnlyList<string> mistakes = parsed.Action is HelpAction or ManualHelp ? [] : UsageErrors.Describe(parsed);
+        IReadOnlyList<string> mistakes = parsed.Action is ManualHelp ? [] : UsageErrors.Describe(parsed);
         if (mistakes.Count > 0) { return Tell(mistakes, args, ExitCode.Usage); }
         return parsed.Invoke(new InvocationConfiguration
         {
@@ -64,31 +63,34 @@ internal static class Program
         });
     }
 
-    /// <summary>All commands, in the order in which `--help` lists them.</summary>
+    /// <summary>Returns the tree of all commands.</summary>
     internal static RootCommand CreateRoot()
     {
-        RootCommand root = new("fastblock: a replicated block store for all-flash clusters, in one executable.");
+        GroupedRoot root = new("fastblock: a replicated block store for all-flash clusters, in one executable.",
+            Groups());
         foreach (Option option in (Option[])[CommonOptions.Config, CommonOptions.Mon, CommonOptions.Key,
             CommonOptions.Json, CommonOptions.Timeout])
         {
             root.Options.Add(option);
         }
-        foreach (Command command in Commands()) { root.Subcommands.Add(command); }
         ManualHelp.Install(root);
         return root;
     }
 
-    private static Command[] Commands() =>
+    /// <summary>All commands, in the groups and the order in which `--help` lists them.</summary>
+    private static CommandGroup[] Groups() =>
     [
-        InitCommand.Create(), JoinCommand.Create(), JoinCommand.CreateToken(), RestartCommand.Create(),
-        LeaveCommand.Create(), HostCommand.Create(),
-        VstartCommand.Create(), MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
-        NbdCommand.Create(), VhostCommand.Create(), NvmfCommand.Create(), BenchCommand.Create(),
-        StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),
-        ClusterCommand.Create(), PoolCommand.Create(), ImageCommand.Create(), SubsystemCommand.Create(),
-        SessionCommand.Create(), PgCommand.Create(), AuthCommand.Create(), ConfigCommand.Create(), LogCommand.Create(),
-        InspectCommand.Create(), FsckCommand.Create(), ManPagesCommand.Create(), CompleteCommand.Create(),
-        OkToStopCommand.Create(), VersionsCommand.Create(),
-        DoctorCommand.Create(), EventsCommand.Create(),
+        new("Set-up", [VstartCommand.Create(), InitCommand.Create(), JoinCommand.CreateToken(), JoinCommand.Create(),
+            LeaveCommand.Create(), HostCommand.Create(), AuthCommand.Create(), ClusterCommand.Create(),
+            ConfigCommand.Create()]),
+        new("Servers", [MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
+            VhostCommand.Create(), NvmfCommand.Create(), NbdCommand.Create(), RestartCommand.Create(),
+            OkToStopCommand.Create()]),
+        new("Images", [PoolCommand.Create(), ImageCommand.Create(), SubsystemCommand.Create(),
+            SessionCommand.Create()]),
+        new("Watching", [StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),
+            EventsCommand.Create(), VersionsCommand.Create(), LogCommand.Create()]),
+        new("Repair", [DoctorCommand.Create(), PgCommand.Create(), FsckCommand.Create(), InspectCommand.Create()]),
+        new("Tools", [BenchCommand.Create(), ManPagesCommand.Create(), CompleteCommand.Create()]),
     ];
 }

@@ -20,7 +20,7 @@ internal static class PgCommand
 {
     public static Command Create()
     {
-        ManualCommand pg = new("pg", "Show placement groups.");
+        ManualCommand pg = new("pg", "List, locate, scrub and recover placement groups (PGs).");
         Argument<string?> pool = new("POOL") { Description = "Only this pool.", Arity = ArgumentArity.ZeroOrOne };
         ManualCommand list = new("ls", "List the PGs with their state, leader and members.", "fastblock pg ls",
             "fastblock pg ls vol --json");

@@ -29,8 +29,8 @@ internal static class JoinCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         ManualCommand join = new("join",
-            "Add this host to a cluster: its key, configuration, OSDs, and a monitor while there are fewer than three. "
-                + "Repeat it to add disks, or when the host has got another address.",
+            "Add this host to a cluster. It gets its key, configuration, OSDs, and a monitor while there are fewer "
+                + "than three. Repeat it to add disks, or when the host has got another address.",
             "fastblock join TOKEN", "fastblock join - --disks free --yes",
             "fastblock join --disks /dev/nvme3n1");
         join.Arguments.Add(token);

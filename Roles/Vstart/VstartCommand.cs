@@ -51,7 +51,7 @@ internal static class VstartCommand
             Description = "Return when the cluster is ready; end it with 'fastblock vstart stop'.",
         };
         ManualCommand vstart = new("vstart",
-            "Start a whole cluster on this machine: monitors, OSDs and an NBD export as separate processes, "
+            "Start a whole cluster on this machine. It has monitors, OSDs and an NBD export as separate processes, "
             + "with a pool 'vol' and an image 'vol/demo'. Run again on the same folder it comes back with the same "
             + "data and starts whatever is missing. Needs no root, no configuration.",
             "fastblock vstart", "fastblock vstart --osds 5 --mons 3 --size 20G --dir /data/fb",

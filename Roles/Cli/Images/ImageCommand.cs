@@ -17,7 +17,7 @@ internal static class ImageCommand
 {
     public static Command Create()
     {
-        ManualCommand image = new("image", "Make, list, inspect, resize, rename and remove images (volumes).");
+        ManualCommand image = new("image", "Make, list, resize, rename, fence and remove images.");
         image.Subcommands.Add(CreateCreate());
         foreach (Command show in ImageShowCommands.Create()) { image.Subcommands.Add(show); }
         foreach (Command owner in ImageOwnerCommands.Create()) { image.Subcommands.Add(owner); }

@@ -40,7 +40,8 @@ internal static class MonCommand
 
     public static Command Create()
     {
-        ManualCommand mon = new("mon", "Run one monitor: keeps the cluster map.",
+        ManualCommand mon = new("mon",
+            "Run a monitor, or list, add, remove, back up and recover monitors. Monitors keep the cluster map.",
             "fastblock mon mkfs --device /var/lib/fastblock/mon --mons 10.0.0.1:7300",
             "fastblock mon --device /var/lib/fastblock/mon");
         foreach (Option option in (Option[])[DeviceOption, ListenOption, MetricsOption]) { mon.Options.Add(option); }

@@ -67,7 +67,8 @@ internal static class OsdCommand
 
     public static Command Create()
     {
-        ManualCommand osd = new("osd", "Run one OSD: holds replicas of placement groups on one device.",
+        ManualCommand osd = new("osd",
+            "Run an OSD, or make, list, take out and remove OSDs. Each holds replicas of PGs on one device.",
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd --device /dev/nvme1n1 --core-mask 0x3 --public-address 10.0.0.11:7400");
         foreach (Option option in (Option[])[DeviceOption, CoreMaskOption, PublicOption, ClusterOption,

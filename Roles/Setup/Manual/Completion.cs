@@ -4,6 +4,7 @@ using System.CommandLine;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Manual;
@@ -63,7 +64,7 @@ internal sealed class Completion
         {
             foreach (Command sub in _command.Subcommands)
             {
-                if (_arguments.Count == 0) { Offer(sub.Name, Roff.Summary(sub.Description)); }
+                if (_arguments.Count == 0) { Offer(sub.Name, CommandText.Summary(sub.Description)); }
             }
             if (NextArgument() is { } argument)
             {
@@ -72,7 +73,7 @@ internal sealed class Completion
             }
             if (Words.Count > 0) { return; }
         }
-        foreach (Option option in _options) { Offer(option.Name, Roff.Summary(option.Description)); }
+        foreach (Option option in _options) { Offer(option.Name, CommandText.Summary(option.Description)); }
     }
 
     /// <summary>Splits a line as shells do. The last word may be empty, or have an open quote.</summary>
@@ -224,7 +225,7 @@ internal sealed class Completion
         {
             if (RunTimeSettings.Find(role, key.FullName, out _) is null) { continue; }
             bool isShort = key.Section == role && !_word.Contains('.', StringComparison.Ordinal);
-            Offer(isShort ? key.Name : key.FullName, Roff.Summary(key.Help));
+            Offer(isShort ? key.Name : key.FullName, CommandText.Summary(key.Help));
         }
     }
 

@@ -38,23 +38,30 @@ internal static class ManPages
     private static string CommandPage(Command command, string path, List<Option> options)
     {
         bool isRoot = command is RootCommand;
-        Roff page = new(PageName(path), 1, isRoot ? "replicated block store" : Roff.Summary(command.Description));
+        Roff page = new(PageName(path), 1,
+            isRoot ? "replicated block store" : CommandText.Summary(command.Description));
         page.Section("SYNOPSIS");
         if (command.Action is not null) { page.Code(Synopsis(command, path)); }
         if (command.Subcommands.Count > 0) { page.Code($"{path} COMMAND ..."); }
         page.Section("DESCRIPTION");
         page.Paragraph(command.Description ?? "");
         if (command.Subcommands.Count > 0) { page.Section("COMMANDS"); }
-        foreach (Command sub in command.Subcommands)
+        if (command is GroupedRoot root)
         {
-            page.Item(sub.Name, "", $"{Roff.Summary(sub.Description)}. See {PageName(path)}-{sub.Name}(1).");
+            foreach (CommandGroup group in root.Groups)
+            {
+                page.Subsection(group.Title);
+                AddCommands(page, path, group.Commands);
+            }
         }
+        else { AddCommands(page, path, command.Subcommands); }
         if (command.Arguments.Count > 0) { page.Section("ARGUMENTS"); }
         foreach (Argument argument in command.Arguments) { page.Item(argument.Name, "", argument.Description ?? ""); }
         page.Section("OPTIONS");
         foreach (Option option in options)
         {
-            page.Item(string.Join(", ", [option.Name, .. option.Aliases]), option.HelpName ?? "", TextOf(option));
+            page.Item(string.Join(", ", [option.Name, .. option.Aliases]), option.HelpName ?? "",
+                CommandText.Describe(option));
         }
         page.Paragraph(isRoot ? "Every command takes these options, except --version."
             : "fastblock(1) explains the options that every command takes, and the exit codes.");
@@ -68,6 +75,14 @@ internal static class ManPages
         page.Paragraph(isRoot ? $"{Settings}(5), and the manual in /usr/share/doc/fastblock/docs"
             : $"{PageName(path[..path.LastIndexOf(' ')])}(1), {Settings}(5)");
         return page.ToString();
+    }
+
+    private static void AddCommands(Roff page, string path, IEnumerable<Command> commands)
+    {
+        foreach (Command sub in commands)
+        {
+            page.Item(sub.Name, "", $"{CommandText.Summary(sub.Description)}. See {PageName(path)}-{sub.Name}(1).");
+        }
     }
 
     private static void AddCommonParts(Roff page)
@@ -99,13 +114,6 @@ internal static class ManPages
             if (option.Required) { words.Add($"{option.Name} {option.HelpName}".TrimEnd()); }
         }
         return string.Join(' ', words) + " [OPTION...]";
-    }
-
-    private static string TextOf(Option option)
-    {
-        string normally = option.HasDefaultValue
-            ? string.Create(CultureInfo.InvariantCulture, $"{option.GetDefaultValue()}") : "";
-        return option.Description + (normally is "" or "False" ? "" : $" Default: {normally}.");
     }
 
     private static string SettingsPage()

@@ -1,4 +1,3 @@
-using System;
 using System.Text;
 using Fastblock.Roles.Shared.CommandLine;
 
@@ -22,6 +21,8 @@ internal sealed class Roff
     }
 
     public void Section(string title) => Line($".SH {Escape(title)}");
+
+    public void Subsection(string title) => Line($".SS {Escape(title)}");
 
     public void Paragraph(string text) => Line($".PP\n{Escape(text)}");
 
@@ -54,14 +55,6 @@ internal sealed class Roff
             };
         }
         return escaped.ToString();
-    }
-
-    /// <summary>Returns the first sentence of a description, without its full stop.</summary>
-    public static string Summary(string? description)
-    {
-        string text = description ?? "";
-        int end = text.IndexOf(". ", StringComparison.Ordinal);
-        return end < 0 ? text.TrimEnd('.') : text[..end];
     }
 
     private void Line(string text) => _page.Append(text).Append('\n');

@@ -41,9 +41,8 @@ internal static class CommonOptions
 
     public static readonly Option<string?> Key = new("--key")
     {
-        Description = "Key file of this client; none = connect without a key. Without it: $FASTBLOCK_KEY, else key in "
-            + "section [cluster] of the configuration, else fastblock.key beside the configuration, in ., "
-            + "./fastblock-data, ~/.fastblock (any name.key) or /etc/fastblock.",
+        Description = "Key file of this client; none = connect without a key. Without it: $FASTBLOCK_KEY, else the "
+            + "places that docs/operate/access.md lists.",
         HelpName = "FILE",
         Recursive = true,
     };

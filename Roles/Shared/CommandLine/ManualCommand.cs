@@ -10,7 +10,7 @@ internal sealed class ManualCommand : Command
     public ManualCommand(string name, string description, params string[] examples) : base(name, description) =>
         Examples = examples;
 
-    /// <summary>Examples of one shell line each, printed unchanged.</summary>
+    /// <summary>Examples of one shell line each.</summary>
     public string[] Examples { get; }
 
     /// <summary>Sets the action of the command. It runs on the main thread, and throws <see cref="OperatorException"/>

@@ -28,7 +28,10 @@ internal static class UsageErrors
         }
         if (lines.Count == 0)
         {
-            if (Missing(parsed) is { Length: > 0 } missing) { lines.Add($"'{PathOf(command)}' needs {missing}"); }
+            if (Missing(parsed) is { Length: > 0 } missing)
+            {
+                lines.Add($"'{CommandText.PathOf(command)}' needs {missing}");
+            }
             foreach (ParseError error in parsed.Errors)
             {
                 if (lines.Count > 0 && IsMissing(error)) { continue; }
@@ -36,7 +39,7 @@ internal static class UsageErrors
                 if (!lines.Contains(line)) { lines.Add(line); }
             }
         }
-        if (lines.Count > 0) { lines.Add($"see '{PathOf(command)} --help'"); }
+        if (lines.Count > 0) { lines.Add($"see '{CommandText.PathOf(command)} --help'"); }
         return lines;
     }
 
@@ -112,7 +115,7 @@ internal static class UsageErrors
         {
             List<string> names = [];
             foreach (Command sub in command.Subcommands) { names.Add(sub.Name); }
-            return $"'{PathOf(command)}' needs a command: {string.Join(", ", names)}";
+            return $"'{CommandText.PathOf(command)}' needs a command: {string.Join(", ", names)}";
         }
         return error.Message;
     }
@@ -130,7 +133,7 @@ internal static class UsageErrors
             foreach (Command sub in command.Subcommands) { names.Add(sub.Name); }
         }
         string kind = isOption ? "option" : command.Subcommands.Count > 0 ? "command" : "argument";
-        return $"unknown {kind} '{token}' for '{PathOf(command)}'{NearestName.Hint(token, names)}";
+        return $"unknown {kind} '{token}' for '{CommandText.PathOf(command)}'{NearestName.Hint(token, names)}";
     }
 
     private static IEnumerable<Option> AllOptions(Command command)
@@ -144,15 +147,5 @@ internal static class UsageErrors
                 if (option.Recursive) { yield return option; }
             }
         }
-    }
-
-    private static string PathOf(Command command)
-    {
-        if (command is RootCommand) { return "fastblock"; }
-        foreach (Symbol parent in command.Parents)
-        {
-            if (parent is Command above) { return $"{PathOf(above)} {command.Name}"; }
-        }
-        return command.Name;
     }
 }
