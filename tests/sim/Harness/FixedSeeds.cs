@@ -67,8 +67,9 @@ internal static class FixedSeeds
     private static readonly Dictionary<string, ulong[]> Found = new()
     {
         ["cluster"] = [108, 120, 167, 187], // logs are full while the cleaner works
-        // a follower that is not heard; a leader's entry waits behind others; a late return to the preferred leader
-        ["halves"] = [10201, 10598, 20538],
+        // a follower that is not heard; a leader's entry waits behind others; a late return to the preferred leader;
+        // an OSD that leads no object of the client
+        ["halves"] = [10201, 10598, 20538, 20879],
         ["restores"] = [10996, 20687, 21469], // the recovered map does not name a PG's leader
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
     };

@@ -73,7 +73,8 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
         _ = _waits.TakeMean();
         World.RunFor(4 * Second);
         long usual = _waits.TakeMean();
-        OsdNode[] leaders = [.. Osds.Where(Leads)];
+        bool isOfClient = _fault is HalfFault.ClientCut or HalfFault.ClientLosesLarge;
+        OsdNode[] leaders = [.. Osds.Where(isOfClient ? LeadsAnObject : Leads)];
         _victim = leaders[Prng.Below(leaders.Length)];
         World.RunFor(Prng.Between(0, Second));
         Note(_victim.Host, $"fault: {_fault}");
@@ -292,6 +293,11 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
         osd.IsStarted ? osd.Server!.Shards.SelectMany(shard => shard.Pgs).Where(pg => pg.Group is not null) : [];
 
     private static bool Leads(OsdNode osd) => ReplicasOf(osd).Any(pg => pg.Group!.IsLeader);
+
+    /// <summary>A client cannot notice a cut from an OSD that leads only PGs without objects of its image.</summary>
+    private bool LeadsAnObject(OsdNode osd) => ReplicasOf(osd).Any(pg => pg.Group!.IsLeader
+        && Enumerable.Range(0, Draw.HotSpots).Any(index => pg.Id.Number
+            == Placement.PgNumber(new ObjectId(_admin.Map.Images.First().Id, (uint)index), (int)Draw.PgCount)));
 
     private Dictionary<PgId, ulong> Terms() => Osds.SelectMany(ReplicasOf).GroupBy(pg => pg.Id)
         .ToDictionary(pg => pg.Key, pg => pg.Max(replica => replica.Group!.Term.Value));
