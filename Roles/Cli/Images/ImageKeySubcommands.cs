@@ -7,6 +7,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -99,7 +100,7 @@ internal static class ImageKeySubcommands
         {
             ImageCreateEncrypted = new ImageCreateRequest { Pool = image.Pool, Name = image.Image },
         }, session.LeftNanos);
-        if (trial.Status is not ControlStatus.StatusInvalid || ClusterSession.IsUnknown(trial))
+        if (trial.Status is not ControlStatus.StatusInvalid || UnknownRequest.Is(trial))
         {
             ClusterSession.Require(trial, refused);
         }

@@ -1,5 +1,6 @@
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -13,7 +14,7 @@ internal static class NewRequest
     public static async ReactorTask<ControlReply> AskAsync(ClusterSession session, ControlRequest request, string doing)
     {
         ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
-        if (ClusterSession.IsUnknown(reply))
+        if (UnknownRequest.Is(reply))
         {
             throw new OperatorException(ExitCode.Permission,
                 $"{doing}: the leading monitor runs {ProductVersion.Unreported}, this command {ThisAssembly.Version}: "

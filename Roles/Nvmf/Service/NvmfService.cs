@@ -3,6 +3,7 @@ using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nvmf.Pages;
@@ -149,7 +150,7 @@ internal sealed class NvmfService
         {
             ClusterSession.Require(reply, $"image '{_options.Image}' is not served");
         }
-        bool isReused = reply.SubsystemResult?.Reused ?? !ClusterSession.IsUnknown(reply);
+        bool isReused = reply.SubsystemResult?.Reused ?? !UnknownRequest.Is(reply);
         return only with { Namespaces = [volume with { IsReused = isReused }] };
     }
 

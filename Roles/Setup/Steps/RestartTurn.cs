@@ -3,6 +3,7 @@ using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
@@ -39,7 +40,7 @@ internal sealed class RestartTurn(ClusterCalls cluster, string host, Guid holder
     /// </summary>
     internal string? WhyNot(ControlReply reply)
     {
-        if (!ClusterSession.IsUnknown(reply))
+        if (!UnknownRequest.Is(reply))
         {
             ClusterSession.Require(reply, cluster.Doing);
             _last = reply.TurnResult;

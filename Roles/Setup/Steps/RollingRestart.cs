@@ -7,6 +7,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -264,7 +265,7 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         OkToStopRequest request = new();
         (server.IsOsd ? request.Osds : request.Mons).Add(id);
         ControlReply reply = await ClusterCalls.TryAsync(session, new ControlRequest { OkToStop = request });
-        if (ClusterSession.IsUnknown(reply))
+        if (UnknownRequest.Is(reply))
         {
             // An old monitor cannot tell which PGs would stop, so none may lack a replica.
             (_hasOldLeader, _before) = (true, []);

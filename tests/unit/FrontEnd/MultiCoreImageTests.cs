@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Tests.Unit.Client;
 using Fastblock.Tests.Unit.Kit;
@@ -73,7 +74,7 @@ public sealed class MultiCoreImageTests : IImageFaultListener, IDisposable
         MultiCoreImage image = OpenOnAll(ImageOpenMode.Write);
         image.FaultListener = this;
         _running = 2;
-        image.Clients[2].Fence(Errno.NotFound, "the image was removed");
+        ((IRequestListener)image.Clients[2]).OnRemoved();
         Step(0, 1, 2);
         Assert.Equal([(0, Errno.NotFound)], _faults);
     }

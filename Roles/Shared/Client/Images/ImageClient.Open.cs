@@ -193,6 +193,7 @@ internal sealed partial class ImageClient
         _authority.RemoveListener(this);
         _image.Meter!.Leave(_counts);
         _ownership.StopRenewals();
+        _ownership.StopSignsOfLife();
         _router.Stop();
         _image.Cipher?.Dispose();
     }

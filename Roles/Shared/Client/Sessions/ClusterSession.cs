@@ -169,10 +169,6 @@ internal sealed class ClusterSession
     public static ExitCode CodeOf(ControlStatus status) =>
         Enum.IsDefined((ExitCode)status) ? (ExitCode)status : ExitCode.Failed;
 
-    /// <summary>True if the leading monitor is too old for a request.</summary>
-    public static bool IsUnknown(ControlReply reply) => reply.Status is ControlStatus.StatusInvalid
-        && reply.Text.Contains("does not know the command", StringComparison.Ordinal);
-
     /// <summary>Turns a refusal into an exception.</summary>
     public static void Require(ControlReply reply, string doing)
     {

@@ -175,11 +175,9 @@ internal sealed class ImageOwnership
     public async ReactorTask WithdrawReaderAsync() => _ = await _authority.AnnounceReaderAsync(_image.Id, Description,
         isOpen: false, _image.Meter!.Take(_reactor.NowNanos), _reactor.NowNanos + _router.Options.ReaderCloseNanos);
 
-    public void StopRenewals()
-    {
-        _reactor.Disarm(_renewTimer);
-        _reactor.Disarm(_signTimer);
-    }
+    public void StopRenewals() => _reactor.Disarm(_renewTimer);
+
+    public void StopSignsOfLife() => _reactor.Disarm(_signTimer);
 
     /// <summary>Called when another client owns the image.</summary>
     public void OnStale(string text)
