@@ -99,9 +99,7 @@ internal sealed partial class MonServer
         {
             caller = caller with { EarlyRights = early };
         }
-        _queue.Enqueue(new PendingCommand(DecideAsync) { Session = session, Id = id, Request = request, Caller =
-            caller });
-        _queue.Pump();
+        Enqueue(DecideAsync, session, id, request, caller);
     }
 
     /// <summary>Answers only what helps to recover.</summary>
@@ -122,10 +120,7 @@ internal sealed partial class MonServer
                 session.Reply(id, new ControlReply { Revision = _store.Revision, HealthResult = _oldStore.Health() });
                 return;
             case ControlRequest.CommandOneofCase.Status or ControlRequest.CommandOneofCase.Overview:
-                _queue.Enqueue(
-                    new PendingCommand(DecideOldStatusAsync) { Session = session, Id = id, Request = request, Caller =
-                    caller });
-                _queue.Pump();
+                Enqueue(DecideOldStatusAsync, session, id, request, caller);
                 return;
             case ControlRequest.CommandOneofCase.OsdBoot:
                 _recovery.NoteRefused(request);
@@ -134,6 +129,13 @@ internal sealed partial class MonServer
                 break;
         }
         session.Reply(id, _oldStore.Refusal());
+    }
+
+    private void Enqueue(Func<PendingCommand, ReactorTask<MonChanges?>> decide, ControlSession session, ulong id,
+        ControlRequest request, Caller caller)
+    {
+        _queue.Enqueue(new PendingCommand(decide) { Session = session, Id = id, Request = request, Caller = caller });
+        _queue.Pump();
     }
 
     private async ReactorTask<MonChanges?> DecideAsync(PendingCommand command)

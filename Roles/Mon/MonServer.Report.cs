@@ -2,7 +2,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
-using Fastblock.Raft;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;

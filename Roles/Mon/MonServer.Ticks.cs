@@ -1,6 +1,5 @@
 using System;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 

@@ -79,7 +79,7 @@ internal static class HostList
                 + $"<td class=\"wide\">{(osd.SizeBytes > 0 ? SizeText.Format(osd.SizeBytes) : "-")}"
                 + $"<td>{(osd.Load is null ? "-" : Loads.IopsText(iops))}"
                 + $"<td>{Loads.LatencyText(load.ReadWait + load.WriteWait, iops)}"
-                + $"<td class=\"text wide\">{(osd.Disk.Length > 0 ? Html.Of(osd.Disk) : "-")}");
+                + $"<td class=\"text wide disk\">{(osd.Disk.Length > 0 ? Html.Of(osd.Disk) : "-")}");
         }
         _ = html.Append("</table>");
         if (shown < osds.Count)

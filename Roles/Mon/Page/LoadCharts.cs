@@ -23,11 +23,13 @@ internal static class LoadCharts
                 + Chart("IOPS", hour, load => (load.Reads, 1), load => (load.Writes, 1), Loads.IopsText)
                 + Chart("Throughput", hour, load => (load.ReadBytes, 1), load => (load.WriteBytes, 1), Loads.BytesText)
                 + Chart("Latency", hour, load => (load.ReadWait, load.Reads), load => (load.WriteWait, load.Writes),
-                    seconds => Loads.LatencyText(seconds, 1))
+                    seconds => Loads.LatencyText(seconds, 1), zero: "too short to measure")
                 + "</div>")
         + "</section>";
 
-    private static string Chart(string name, IoLoad?[] hour, Figure read, Figure write, Func<double, string> text)
+    /// <param name="zero">Text for a line whose values are all 0.</param>
+    private static string Chart(string name, IoLoad?[] hour, Figure read, Figure write, Func<double, string> text,
+        string zero = "none")
     {
         Line reads = new(hour, read), writes = new(hour, write);
         double top = Math.Max(reads.Peak, writes.Peak);
@@ -36,8 +38,8 @@ internal static class LoadCharts
             + $"viewBox=\"0 0 {hour.Length - 1} {Height}\" preserveAspectRatio=\"none\">"
             + $"<path class=\"reads\" d=\"{reads.Path(top)}\"/><path class=\"writes\" d=\"{writes.Path(top)}\"/></svg>"
             + "<p class=\"axis dim\" aria-hidden=\"true\"><span>1 h ago</span><span>30 min</span><span>now</span></p>"
-            + $"<p><i class=\"reads\"></i>Reads: {reads.Describe(text)}</p>"
-            + $"<p><i class=\"writes\"></i>Writes: {writes.Describe(text)}</p></figure>";
+            + $"<p><i class=\"reads\"></i>Reads: {reads.Describe(text, zero)}</p>"
+            + $"<p><i class=\"writes\"></i>Writes: {writes.Describe(text, zero)}</p></figure>";
     }
 
     private sealed class Line
@@ -63,10 +65,10 @@ internal static class LoadCharts
 
         public double Peak { get; }
 
-        public string Describe(Func<double, string> text)
+        public string Describe(Func<double, string> text, string zero)
         {
             long minutes = (_values.Length - 1 - _peakAt) * LoadHistory.StepNanos / (60 * Units.NanosPerSecond);
-            return Peak == 0 ? "none"
+            return Array.TrueForAll(_values, value => value is null) ? "none" : Peak == 0 ? zero
                 : $"mean {text(_mean)}, peak {text(Peak)} ({(minutes == 0 ? "now" : $"{minutes} min ago")})";
         }
 

@@ -6,7 +6,7 @@ internal static class PageAssets
 {
     /// <summary>Allows this style, this script and requests to the same monitor, and nothing else.</summary>
     public const string Policy = "default-src 'none'; "
-        + "style-src 'sha256-IckAmB0rNzokCB/uDT6J/WoCRcrL4ojpMYIhbjZ5+0I='; "
+        + "style-src 'sha256-3uq8FKZ0Tyo+/L9kam1m1aSXlP8g7raO2EoGGEUvlWk='; "
         + "script-src 'sha256-W4/arycl3p7EyUjiIdm9yEq9MPjm2SNS5JYUmiXN6nY='; "
         + "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -69,6 +69,7 @@ internal static class PageAssets
         thead th{color:var(--dim);font-size:.85rem;border:0}
         th:first-child,.text{text-align:left;white-space:normal}
         th:first-child{padding-left:0}
+        .disk{width:40%}
         details,.host{border-top:1px solid var(--line)}
         summary,.host{padding:.5rem 0}
         summary{cursor:pointer}

@@ -88,10 +88,10 @@ internal static class StatusPage
         int stalled = 0;
         foreach (ImageLoad image in overview.Images.Images) { stalled += image.Load.Stalled ? 1 : 0; }
         string more = items.Count > 1 ? $", and {items.Count - 1} more below" : "";
-        string volumes = stalled == 1 ? "1 volume"
-            : $"{stalled}{(stalled == MonLimits.ImagesWatched ? " or more" : "")} volumes";
+        string images = stalled == 1 ? "1 image"
+            : $"{stalled}{(stalled == MonLimits.ImagesWatched ? " or more" : "")} images";
         return (items.Count == 0 ? "" : $"<b>{Title(items[0])}</b>{more}<br>")
-            + (stalled == 0 ? "" : $"<b>The I/O of {volumes} is stalled</b><br>");
+            + (stalled == 0 ? "" : $"<b>The I/O of {images} is stalled</b><br>");
     }
 
     /// <summary>Returns the summary of a problem. The most common headline gets its singular.</summary>
@@ -225,7 +225,7 @@ internal static class StatusPage
 
     private static string Images(TopResult top)
     {
-        StringBuilder html = new("<section id=\"volumes\"><h2>Busiest volumes</h2>");
+        StringBuilder html = new("<section id=\"volumes\"><h2>Busiest images</h2>");
         if (top.Images.Count == 0) { return $"{html}<p class=\"dim\">No client reports an open image.</p></section>"; }
         _ = html.Append("<table><thead><tr><th>Pool/image<th class=\"text wide\">Host<th>IOPS<th>Data<th>Latency"
             + "<tbody>");

@@ -94,6 +94,7 @@ internal sealed class NvmfService
                 gateway.Options = gateway.Options with { Number = number };
                 log.Info($"gateway '{_options.Name}' has number {number}");
             }, OnLost, log);
+            if (_process.IsEnding) { _registration.GiveUp(); }
             await _registration.StartAsync();
             if (_process.IsEnding) { return await StopAsync(gateway, cores); }
         }

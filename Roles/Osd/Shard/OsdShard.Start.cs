@@ -145,8 +145,7 @@ internal sealed partial class OsdShard
         Self = Self,
         Instance = Identity.Device,
         Features = _options.Features,
-        MemberFeatures = HelloFeatures.MemberChanges | HelloFeatures.Rewrites,
-            // the log may hold entries of these kinds
+        MemberFeatures = HelloFeatures.MemberChanges | HelloFeatures.Rewrites, // the log may hold such entries
         Role = PeerRole.Osd,
         Cluster = Identity.Cluster,
         Shard = (ushort)Index,

@@ -31,9 +31,6 @@ internal sealed class MultiCoreImage : IImageFaultListener
     /// <summary>Gets the faults of all clients, on the first client's reactor. Several may report the same.</summary>
     public IImageFaultListener? FaultListener { get; set; }
 
-    /// <summary>True to close the joined clients all at once; false = one by one, the last one first.</summary>
-    public bool ClosesInParallel { get; init; }
-
     /// <summary>Number of I/Os in flight on all cores, at most a moment old.</summary>
     public long Outstanding
     {
@@ -95,15 +92,12 @@ internal sealed class MultiCoreImage : IImageFaultListener
         }
     }
 
-    /// <summary>Closes the joined clients, then the first one, which gives the image back.</summary>
+    /// <summary>Closes the joined clients, then the first one, which gives the image back. The joined ones close all
+    /// at once: each may wait for stuck I/O, and a stop has a time limit.</summary>
     public async ReactorTask CloseAsync()
     {
         List<ReactorTask> pending = [];
-        for (int i = _clients.Count - 1; i > 0; i--)
-        {
-            ReactorTask closing = RunAsync(i, client => client.CloseAsync());
-            if (ClosesInParallel) { pending.Add(closing); } else { await closing; }
-        }
+        for (int i = _clients.Count - 1; i > 0; i--) { pending.Add(RunAsync(i, client => client.CloseAsync())); }
         foreach (ReactorTask closing in pending) { await closing; }
         await First.CloseAsync();
     }

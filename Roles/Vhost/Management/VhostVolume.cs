@@ -228,7 +228,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
 
     private async ReactorTask<MultiCoreImage?> TryOpenAsync(ImageOpenMode mode, long timeoutNanos)
     {
-        MultiCoreImage image = new(_ports[0]!.Images, isShared: _cores.Count > 1) { ClosesInParallel = true };
+        MultiCoreImage image = new(_ports[0]!.Images, isShared: _cores.Count > 1);
         _opening = image;
         ImageOpenResult opened = await image.OpenAsync(Spec.Image.Pool, Spec.Image.Image,
             mode, ClientDescription.Of($"vhost '{Spec.Name}'"), timeoutNanos);

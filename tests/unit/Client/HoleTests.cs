@@ -16,8 +16,8 @@ public sealed class HoleTests
     private const int Objects = 64;
     private const long ImageBytes = (long)Objects * FakeCluster.ObjectBytes;
 
-    private static ClientBench Opened(HelloFeatures features = HelloFeatures.ObjectLists, ImageClientOptions? options =
-        null) =>
+    private static ClientBench Opened(HelloFeatures features = HelloFeatures.ObjectLists,
+        ImageClientOptions? options = null) =>
         ClientBench.Opened(new FakeCluster(ImageBytes) { Features = features }, options);
 
     /// <summary>Lists are only asked for when they pay.</summary>

@@ -91,15 +91,13 @@ public sealed class MultiCoreImageTests : IImageFaultListener, IDisposable
         Assert.All(image.Clients, client => Assert.True(client.IsReadOnly));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void The_image_is_given_back_after_the_slowest_core_has_closed_it(bool inParallel)
+    [Fact]
+    public void The_image_is_given_back_after_the_slowest_core_has_closed_it()
     {
-        MultiCoreImage image = OpenOnAll(ImageOpenMode.Write, inParallel);
+        MultiCoreImage image = OpenOnAll(ImageOpenMode.Write);
         ReactorTask closing = image.CloseAsync();
         for (int i = 0; i < 100; i++) { Step(0, 1); }
-        Assert.Equal(inParallel, IsClosed(image.Clients[1]));
+        Assert.True(IsClosed(image.Clients[1]));
         Assert.False(IsClosed(image.First));
         Run(closing);
         Assert.All(image.Clients, client => Assert.True(IsClosed(client)));
@@ -112,16 +110,16 @@ public sealed class MultiCoreImageTests : IImageFaultListener, IDisposable
 
     void IImageFaultListener.OnImageFault(Errno status, string text) => _faults.Add((_running, status));
 
-    private MultiCoreImage Open(ImageOpenMode mode, bool inParallel = false)
+    private MultiCoreImage Open(ImageOpenMode mode)
     {
-        MultiCoreImage image = new(_cores[0], isShared: true) { ClosesInParallel = inParallel };
+        MultiCoreImage image = new(_cores[0], isShared: true);
         Assert.True(Run(image.OpenAsync("vol", "demo", mode, "test", TimeoutNanos)).IsOk);
         return image;
     }
 
-    private MultiCoreImage OpenOnAll(ImageOpenMode mode, bool inParallel = false)
+    private MultiCoreImage OpenOnAll(ImageOpenMode mode)
     {
-        MultiCoreImage image = Open(mode, inParallel);
+        MultiCoreImage image = Open(mode);
         foreach (ImageCore core in _cores) { Assert.Null(Run(image.JoinAsync(core, TimeoutNanos))); }
         return image;
     }

@@ -75,6 +75,11 @@ public sealed class LoadHistoryTests
         Assert.Contains("no I/O", LoadCharts.Write(history.Read(LoadHistory.StepNanos)), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Reads_without_a_measurable_wait_are_not_called_none() =>
+        Assert.Contains("Reads: too short to measure", LoadCharts.Write([new IoLoad { Reads = 250 }]),
+            StringComparison.Ordinal);
+
     private static OverviewResult Overview(float reads, bool isLeaderNew)
     {
         OsdLoad osd = new() { Load = new IoLoad { Reads = reads } };

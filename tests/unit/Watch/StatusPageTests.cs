@@ -113,7 +113,7 @@ public sealed class StatusPageTests
         overview.Status.Recovery = new RecoveryStatus { PgsMoving = 2, BytesLeft = 3L << 30, SecondsLeft = 600 };
         overview.Images.Images[0].Load.Stalled = true;
         string page = Page(overview);
-        Assert.Matches("I/O of 1 volume is stalled", page);
+        Assert.Matches("I/O of 1 image is stalled", page);
         Assert.Matches("(?s)<title>Error.*banner err.*PG_NO_QUORUM.*OSD_DOWN.*osd.5 on 0002n.*Notes.*PG_MISPLACED",
             page);
         Assert.Contains("<code>fastblock pg map</code>", page, StringComparison.Ordinal);

@@ -41,8 +41,8 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
         _image.Generation != 0 && io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap && !io.IsZeroFill;
 
     /// <summary>Begins with what a new owner knows. Lists that are under way do not count for it.</summary>
-    public void StartOver(StoredObjects stored) => (_image.Stored, _hasListFailed, _askedForNothing) =
-        (stored, true, 0);
+    public void StartOver(StoredObjects stored) =>
+        (_image.Stored, _hasListFailed, _askedForNothing) = (stored, true, 0);
 
     /// <summary>Prepares a block map before its parts are issued.</summary>
     /// <returns>False if it has to wait for lists, and is resumed then.</returns>

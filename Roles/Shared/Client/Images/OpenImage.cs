@@ -6,7 +6,8 @@ using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 
-/// <summary>What all parts of an <see cref="ImageClient"/> know about their image. It decides nothing.</summary>
+/// <summary>What all parts of an <see cref="ImageClient"/> know about their image. It decides nothing
+/// (docs/decisions/parts-of-large-classes.md).</summary>
 internal sealed class OpenImage
 {
     private ulong _sizeGeneration;
