@@ -20,10 +20,10 @@ internal readonly record struct Hello
     /// <summary>Shard that this connection is for.</summary>
     public ushort Shard { get; init; }
 
-    /// <summary>Optional abilities; unknown bits are ignored.</summary>
+    /// <summary>Optional features; unknown bits are ignored.</summary>
     public HelloFeatures Features { get; init; }
 
-    /// <summary>Abilities that the sender requires; a peer that does not know one of the bits refuses.</summary>
+    /// <summary>Features that the sender requires; a peer that does not know one of the bits refuses.</summary>
     public HelloFeatures RequiredFeatures { get; init; }
 
     /// <summary>Uuid of the cluster; Guid.Empty = not known yet (a first client contact),

@@ -23,7 +23,7 @@ namespace Fastblock.Roles.Mon;
 /// </code>
 /// Work on every PG or image is done in <see cref="Steps"/>. Heartbeats and Raft continue in between, but commands
 /// wait: the map is the same from the first step to the last. Queued work begins with the next
-/// <see cref="Pump"/>.</summary>
+/// <see cref="Pump"/> of a leader that is ready.</summary>
 internal sealed class CommandQueue
 {
     private readonly Reactor _reactor;

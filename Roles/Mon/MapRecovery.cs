@@ -14,7 +14,7 @@ using Google.Protobuf;
 namespace Fastblock.Roles.Mon;
 
 /// <summary>
-/// `mon recover`: brings a store that is behind up to date with the newest copy of the map on any OSD's device.
+/// `mon recover`: brings an old store up to date with the newest copy of the map on any OSD's device.
 /// <code>
 ///   ask the OSDs ──► revision raised above all that is known ──► the map's records, in parts ──►
 ///   counters raised, mark taken away
@@ -78,7 +78,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         {
             return last.Reply;
         }
-        // Only OSDs can tell a restored monitor that it is behind.
+        // Only OSDs can tell a restored monitor that its store is old.
         if (_recovered is null && request.MonRecover is { Force: true, WithoutOsds: false }
             && !facts.OsdReports.HasAny && AreMostOsdsAway(null))
         {

@@ -23,8 +23,8 @@ internal sealed partial class MonServer
     /// lacks some that it has.</summary>
     private void TendEvents(long nowNanos)
     {
-        if (!IsLeader || nowNanos < _nextReviewAt || nowNanos - _leadership.ReadyNanos < _options.OsdDownAfterNanos
-            + ReviewNanos)
+        if (!IsLeader || nowNanos < _nextReviewAt
+            || nowNanos - _leadership.ReadyNanos < _options.OsdDownAfterNanos + ReviewNanos)
         {
             return;
         }

@@ -80,10 +80,10 @@ internal sealed partial class MonServer
         GroupConfig config = new() { Incarnation = Incarnation, Voters = [.. voters] };
         _completeIndex = _disk.DurableApplied;
         bool hasState = _identity.Restored;
-        while (_leadership.IsRunning
-            && (status = _host!.CreateGroup(GroupId, config, this, null, out _leadership.Group,
-            hasState)) is Errno.Again)
+        while (_leadership.IsRunning)
         {
+            status = _host!.CreateGroup(GroupId, config, this, null, out _leadership.Group, hasState);
+            if (status is not Errno.Again) { break; }
             await _reactor.Delay(JoinRetryNanos);
         }
         if (_leadership.IsRunning && status is not Errno.None)
@@ -95,8 +95,8 @@ internal sealed partial class MonServer
     /// <returns>Null, or why this monitor can never become a member.</returns>
     private async ReactorTask<string?> AskMemberAsync(NetAddress address)
     {
-        ControlReply reply = await _dialer.AskMonAsync(address, JoinRequest(), _reactor.NowNanos
-            + Units.NanosPerSecond);
+        ControlReply reply =
+            await _dialer.AskMonAsync(address, JoinRequest(), _reactor.NowNanos + Units.NanosPerSecond);
         if (reply.Status is not ControlStatus.StatusOk || reply.MonJoinResult is null)
         {
             return reply.Status is ControlStatus.StatusPermission ? reply.Text : null;

@@ -32,7 +32,8 @@ namespace Fastblock.Roles.Mon;
 /// effect if another one was committed first. The command is then decided again. Other monitors answer commands with
 /// the leader's address, and serve watches themselves. Its parts are <see cref="CommandQueue"/>,
 /// <see cref="WatchService"/>, <see cref="OldStoreGuard"/> and <see cref="MapRecovery"/>. The partial files have
-/// founding, members, keys and state transfer. </summary>
+/// founding, members, keys and state transfer.
+/// </summary>
 internal sealed partial class MonServer : IControlService, IConnectionAcceptor, IHelloGate, IStateMachine, IDisposable
 {
     /// <summary>The monitors' group.</summary>

@@ -17,8 +17,8 @@ namespace Fastblock.Roles.Mon;
 /// of monitors, or of the only one, were restored from a copy. A client or OSD has then seen a map that was never made
 /// here, and each number given out now could be a duplicate.
 /// <code>
-///   a request names a newer map ──► mark, committed like any change ──► all but status, health and mon
-///   recover refused, no map sent
+///   a request names a newer map ──► mark, committed like any change ──► no map is sent, and
+///                                                                       only status, health and mon recover work
 /// </code>
 /// Only a leader whose log has everything that was ever committed can commit the mark at the revision that it has
 /// compared. A monitor that merely lags, or no longer leads, never does.

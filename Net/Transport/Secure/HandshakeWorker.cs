@@ -7,7 +7,7 @@ namespace Fastblock.Net.Transport.Secure;
 /// <summary>The one thread of a process that computes handshakes, so that strangers cost a share of it and nothing of a
 /// shard. Connections that this process makes go first. Others are served in turn by their address: a crowd at one
 /// address does not keep those at others out.</summary>
-/// <remarks>The number of visits is bounded by the transports, which let few connections greet at
+/// <remarks>The number of handshakes is bounded by the transports, which let few connections greet at
 /// once.</remarks>
 internal sealed class HandshakeWorker
 {
@@ -21,18 +21,18 @@ internal sealed class HandshakeWorker
     private Thread? _thread;
     private long _turns;
 
-    /// <summary>The worker of this process. Its thread starts with the first visit.</summary>
+    /// <summary>The worker of this process. Its thread starts with the first handshake.</summary>
     public static HandshakeWorker Shared { get; } = new();
 
-    /// <summary>Adds a visit that has a step to compute; from any thread.</summary>
-    public void Enter(PendingHandshake visit)
+    /// <summary>Adds a handshake that has a step to compute; from any thread.</summary>
+    public void Enter(PendingHandshake handshake)
     {
         lock (_gate)
         {
-            (visit.Connects ? _dialling : _accepted).Add(visit);
+            (handshake.Connects ? _dialling : _accepted).Add(handshake);
             if (_thread is null)
             {
-                _thread = new Thread(Work) { Name = "door", IsBackground = true };
+                _thread = new Thread(Work) { Name = "handshakes", IsBackground = true };
                 _thread.Start();
             }
             Monitor.Pulse(_gate);
@@ -68,5 +68,5 @@ internal sealed class HandshakeWorker
         return next;
     }
 
-    private ref long LastTurn(PendingHandshake visit) => ref _lastTurn[(visit.Origin & int.MaxValue) % Origins];
+    private ref long LastTurn(PendingHandshake handshake) => ref _lastTurn[(handshake.Origin & int.MaxValue) % Origins];
 }

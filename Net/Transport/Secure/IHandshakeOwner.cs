@@ -4,5 +4,5 @@ namespace Fastblock.Net.Transport.Secure;
 internal interface IHandshakeOwner
 {
     /// <summary>Takes the outcome of one step, on the connection's reactor.</summary>
-    void OnHandshakeStep(PendingHandshake visit);
+    void OnHandshakeStep(PendingHandshake handshake);
 }

@@ -50,7 +50,7 @@ internal sealed class PendingHandshake(Reactor reactor, IKeyRing keys, OwnKey ow
         return admission;
     }
 
-    /// <summary>Ends the visit; idempotent. OnHandshakeStep does not come any more.</summary>
+    /// <summary>Ends the handshake; idempotent. OnHandshakeStep does not come any more.</summary>
     public void Leave()
     {
         // If the worker is at work, it gives back what it holds.

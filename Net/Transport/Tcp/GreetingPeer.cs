@@ -13,7 +13,7 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
     IHandshakeOwner
 {
     private TcpStream _stream = null!;
-    private PendingHandshake? _visit;
+    private PendingHandshake? _handshake;
     private Admission? _admission; // after a handshake
     private bool _isAtWorker;
 
@@ -22,7 +22,7 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
 
     /// <summary>True if the peer keeps this process waiting: it has said nothing at all, or has stopped in the
     /// handshake.</summary>
-    internal bool IsIdle => !_isAtWorker && (_visit is null
+    internal bool IsIdle => !_isAtWorker && (_handshake is null
         || transport.Reactor.NowNanos - _stream.LastReceivedNanos > transport.Options.HandshakePauseNanos);
 
     internal void Begin(TcpStream stream)
@@ -42,37 +42,37 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
     void IStreamHandler.OnFilled(TcpStream stream) { }
 
     int IStreamHandler.OnReceived(TcpStream stream, ReadOnlySpan<byte> bytes) =>
-        _admission is null && (_visit is not null || bytes[0] is TlsRecord.Handshake)
+        _admission is null && (_handshake is not null || bytes[0] is TlsRecord.Handshake)
             ? TakeRecords(stream, bytes) : TakeHello(stream, bytes);
 
     void IStreamHandler.OnClosed(TcpStream stream, Errno reason)
     {
-        if (_visit is not null && _admission is null) { KeyCounters.OfProcess.AddFailed(); }
+        if (_handshake is not null && _admission is null) { KeyCounters.OfProcess.AddFailed(); }
         transport.Reactor.Disarm(this);
         transport.OnGreeted(this);
-        _visit?.Leave();
+        _handshake?.Leave();
         _admission?.Dispose();
     }
 
-    void IHandshakeOwner.OnHandshakeStep(PendingHandshake visit)
+    void IHandshakeOwner.OnHandshakeStep(PendingHandshake handshake)
     {
         _isAtWorker = false;
         if (!_stream.IsOpen) { return; }
-        if (visit.ToSend.Length > 0) { _ = _stream.TrySend(visit.ToSend); }
+        if (handshake.ToSend.Length > 0) { _ = _stream.TrySend(handshake.ToSend); }
         _stream.Resume();
-        if (visit.Failure is not null)
+        if (handshake.Failure is not null)
         {
-            transport.LogRefusal(From, visit.Failure);
+            transport.LogRefusal(From, handshake.Failure);
             _stream.CloseWhenSent(Errno.ConnectionRefused); // an alert may be under way
             return;
         }
-        _admission = visit.TakeAdmission();
-        if (_admission is not null) { visit.Leave(); }
+        _admission = handshake.TakeAdmission();
+        if (_admission is not null) { handshake.Leave(); }
     }
 
     private int TakeRecords(TcpStream stream, ReadOnlySpan<byte> bytes)
     {
-        if (_visit is null)
+        if (_handshake is null)
         {
             if (transport.Keys is not { Own: { } own } keys)
             {
@@ -80,7 +80,7 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
                 return bytes.Length;
             }
             int origin = From?.Address.GetHashCode() ?? 0;
-            _visit = new PendingHandshake(transport.Reactor, keys, own, connects: false, origin, this);
+            _handshake = new PendingHandshake(transport.Reactor, keys, own, connects: false, origin, this);
         }
         int records = TlsRecord.WholeBytes(bytes, out bool isBroken);
         if (isBroken || (records == 0 && bytes[0] is FrameHeader.FirstByte))
@@ -91,7 +91,7 @@ internal sealed class GreetingPeer(TcpTransport transport, IHelloGate gate) : Ti
         if (records == 0) { return 0; }
         _isAtWorker = true;
         stream.Pause();
-        _visit.Enter(bytes[..records]);
+        _handshake.Enter(bytes[..records]);
         return records;
     }
 

@@ -27,7 +27,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     private Stage _stage;
     private IKeyRing? _keys;       // of this process, when the connection was begun
     private OwnKey? _key;          // to show to the other side; null = a plain connection
-    private PendingHandshake? _visit;
+    private PendingHandshake? _handshake;
     private Admission? _admission; // keys of this connection; null = a plain one
     private string _detail = "";
     private long _seenReceivedNanos;
@@ -111,8 +111,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         }
         _stage = Stage.Proving;
         stream.Pause(); // the server has nothing to say yet
-        _visit = new PendingHandshake(_transport.Reactor, _keys!, _key, connects: true, origin: 0, this);
-        _visit.Enter(default);
+        _handshake = new PendingHandshake(_transport.Reactor, _keys!, _key, connects: true, origin: 0, this);
+        _handshake.Enter(default);
     }
 
     int IStreamHandler.OnReceived(TcpStream stream, ReadOnlySpan<byte> bytes)
@@ -141,7 +141,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         _transport.Reactor.Disarm(this);
         _transport.OnClosed(this);
         _reader.Clear();
-        _visit?.Leave();
+        _handshake?.Leave();
         _admission?.Dispose();
         _handler?.OnClosed(this, reason, _detail);
     }
@@ -181,21 +181,21 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         }
     }
 
-    void IHandshakeOwner.OnHandshakeStep(PendingHandshake visit)
+    void IHandshakeOwner.OnHandshakeStep(PendingHandshake handshake)
     {
         if (!_stream.IsOpen) { return; }
-        if (visit.ToSend.Length > 0) { _ = _stream.TrySend(visit.ToSend); }
+        if (handshake.ToSend.Length > 0) { _ = _stream.TrySend(handshake.ToSend); }
         _stream.Resume();
-        if (visit.Failure is not null)
+        if (handshake.Failure is not null)
         {
-            _detail = visit.Failure;
-            if (visit.ToSend.Length == 0) { Close(Errno.NotPermitted); }
+            _detail = handshake.Failure;
+            if (handshake.ToSend.Length == 0) { Close(Errno.NotPermitted); }
             else { _stream.CloseWhenSent(Errno.NotPermitted); } // an alert is under way
             return;
         }
-        _admission = visit.TakeAdmission();
+        _admission = handshake.TakeAdmission();
         if (_admission is null) { return; }
-        visit.Leave();
+        handshake.Leave();
         _reader.Seal = _admission.Receives;
         _stage = Stage.Greeting;
         SendHello();
@@ -334,7 +334,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         }
         if (records == 0) { return 0; }
         _stream.Pause();
-        _visit!.Enter(bytes[..records]);
+        _handshake!.Enter(bytes[..records]);
         return records;
     }
 

@@ -78,6 +78,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
             OwnerProcess = request.Process,
             OwnerHost = request.Host,
             OwnerClient = client,
+            OwnerFeatures = (HelloFeatures)request.MoreFeatures,
             AcquiredMillis = wallMillis,
         });
         facts.ImageUsers.Renewed(image!.Id, nowNanos);

@@ -45,7 +45,7 @@ internal static class ServerList
         foreach (MonStatus mon in facts.Mons) { mon.Host = HostOf(facts, mon) ?? ""; }
     }
 
-    /// <summary>Returns the host that joined with the monitor's address, or that has an OSD there, or else the
+    /// <summary>Returns the host that joined with the monitor's address, or that has all OSDs there, or else the
     /// monitor's machine. A restored monitor has not joined.</summary>
     private static string? HostOf(MonFacts facts, MonStatus mon)
     {
@@ -57,9 +57,10 @@ internal static class ServerList
             _ = joined.Add(host);
         }
         IPAddress? address = NetAddress.TryParse(mon.Address, 0, out NetAddress? own) ? own.Address : null;
-        OsdInfo? beside = facts.Map.Osds.Find(
-            osd => joined.Contains(osd.Host) && osd.PublicAddress?.Address.Equals(address) is true);
-        return beside?.Host ?? facts.Servers.OfNode($"mon.{mon.Id}")?.Host;
+        List<OsdInfo> beside = facts.Map.Osds.FindAll(osd => osd.PublicAddress?.Address.Equals(address) is true);
+        bool isClear = beside.Count > 0 && joined.Contains(beside[0].Host)
+            && beside.TrueForAll(osd => osd.Host == beside[0].Host);
+        return isClear ? beside[0].Host : facts.Servers.OfNode($"mon.{mon.Id}")?.Host;
     }
 
     private static async ReactorTask<List<Row>> ListAsync(MonFacts facts, bool onlyOld, long nowNanos)
@@ -73,7 +74,7 @@ internal static class ServerList
             newest = Newer(newest, Of(facts, osd).Version);
         }
         List<Row> rows = [];
-        foreach (MonStatus mon in facts.Mons) { Add(Of(facts, mon)); }
+        foreach (MonStatus mon in facts.Mons) { Add(Of(facts, mon), mon); }
         foreach (OsdInfo osd in facts.Map.Osds)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
@@ -92,7 +93,7 @@ internal static class ServerList
         }
         return rows;
 
-        void Add(Seen seen)
+        void Add(Seen seen, MonStatus? mon = null)
         {
             bool isReplaced = seen.Report is { Replaced: true };
             bool isOld = isReplaced || (seen.Version.Length > 0 && ProductVersion.IsOlder(seen.Version, newest));
@@ -100,7 +101,7 @@ internal static class ServerList
             ServerVersion server = new()
             {
                 Name = seen.Name,
-                Host = seen.Host,
+                Host = (mon is null ? null : HostOf(facts, mon)) ?? seen.Host,
                 Version = seen.Version,
                 Running = seen.IsRunning,
                 Replaced = isReplaced,
@@ -119,7 +120,7 @@ internal static class ServerList
         bool isRunning = mon.InQuorum || mon.UpToDate;
         ServerReport? report = isRunning && mon.Reports ? facts.Servers.OfNode(name) : null;
         string version = isRunning && !mon.Reports ? ProductVersion.Unreported : report?.Version ?? "";
-        return new Seen(name, HostOf(facts, mon) ?? mon.Address, version, isRunning, report);
+        return new Seen(name, report?.Host ?? mon.Address, version, isRunning, report);
     }
 
     private static Seen Of(MonFacts facts, OsdInfo osd)

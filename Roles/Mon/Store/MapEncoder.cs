@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Store;
@@ -37,7 +38,7 @@ internal sealed class MapEncoder(MonStore store)
     public EncodedChange ChangeSince(ulong revision, WatchScope scope)
     {
         ulong from = NeedsWhole(revision) ? 0 : revision;
-        string signature = $"{scope.Features} ";
+        string signature = scope.Features == AnnouncedFeatures.OfClient ? "" : $"{(ulong)scope.Features} ";
         ChangeGroups? groups = null;
         if (scope.View.SeesAll) { signature += "all"; }
         else if (from == 0) { signature += scope.View.Signature; }

@@ -136,8 +136,7 @@ internal abstract class PgShard
         if ((request.Flags & DataFlags.Forward) != 0 && TryForward(link, pg, in request, payload)) { return; }
         switch (request.Op)
         {
-            case DataOp.Read:
-            case DataOp.BlockMap:
+            case DataOp.Read or DataOp.BlockMap or DataOp.ListObjects:
                 pg.Reads.OnReadRequest(link, in request);
                 break;
             default:

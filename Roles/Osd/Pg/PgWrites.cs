@@ -33,11 +33,6 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     /// payload if it is needed later.</summary>
     public void OnWriteRequest(ClientLink link, in DataRequest request, PooledBuffer? payload)
     {
-        if (request.Op == DataOp.ListObjects) // the shard sends here what it does not recognise as a read
-        {
-            _pg.Reads.OnReadRequest(link, in request);
-            return;
-        }
         if (!_pg.IsServing)
         {
             _pg.RefuseNotServing(link, request.Tag);

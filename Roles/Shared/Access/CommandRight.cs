@@ -3,7 +3,7 @@ namespace Fastblock.Roles.Shared.Access;
 /// <summary>Right that a control request needs.</summary>
 internal enum CommandRight
 {
-    /// <summary>No right of its own. The answer has only what the asker may see.</summary>
+    /// <summary>No right of its own. The answer has only what the caller may see.</summary>
     None,
 
     /// <summary>AuthRight.SeeStatus.</summary>

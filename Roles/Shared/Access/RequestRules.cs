@@ -38,18 +38,18 @@ internal static class RequestRules
         Case.MonBackup => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonRecover => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
-        // all pools; or a host
+        // Turn needs the right to all pools, or the key of a host.
         Case.Turn => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.OkToStop => new(Right.SeeServers, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.Versions => new(Right.SeeServers, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // about itself
+        // A server reports only about itself.
         Case.ServerReport => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ConfigSet => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ConfigList => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
         Case.PoolCreate => new(Right.Admin, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
-        Case.PoolCreateOfClass => new(Right.Admin, By.Leader, Needs.DeviceClasses, TakesId: true, ListsPeers: false),
-        // its decision needs DeviceClasses for a class, and to shrink
+        // The next two decisions ask for DeviceClasses themselves, where they need them.
+        Case.PoolCreateOfClass => new(Right.Admin, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
         Case.PoolSet => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PgRecover => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
@@ -57,7 +57,7 @@ internal static class RequestRules
         Case.ImageCreate => new(Right.Manage, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
         Case.ImageCreateEncrypted =>
             new(Right.Manage, By.Leader, Needs.EncryptedImages, TakesId: true, ListsPeers: false),
-        // who opens the image needs them
+        // Each client that opens an image needs its key slots.
         Case.ImageKeys => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ImageKeyChange => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ImageResize => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
@@ -65,20 +65,20 @@ internal static class RequestRules
         Case.ImageRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ImageAcquire => new(Right.Write, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
         Case.ImageRelease => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // an owner's: to write
+        // The renewal of an owner needs the right to write.
         Case.ImageRenew => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
         Case.SubsystemCreate => new(Right.Manage, By.Leader, Needs.FabricsRecords, TakesId: false, ListsPeers: false),
         Case.SubsystemRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SubsystemHost => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.HostSecret => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // to all volumes of the subsystem
+        // HostSecrets needs the right to all volumes of the subsystem.
         Case.HostSecrets => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.NamespaceAdd => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.NamespaceRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.GatewayForget => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.GatewayAnnounce => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // a gateway may serve it read-only
+        // A gateway may offer an image read-only.
         Case.ImageOffer => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.HostView => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.Reservation => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
@@ -98,17 +98,17 @@ internal static class RequestRules
         Case.MonMetrics => new(Right.Monitor, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
         Case.HostToken => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // or a token, or the host itself
+        // A token, or the host itself, may send HostJoin, too.
         Case.HostJoin => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
         Case.NodeKey => new(Right.Node, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.AuthAdd => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.AuthRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.AuthRights => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // an OSD answers it, too, for its own key
+        // An OSD answers AuthRotate, too, for its own key.
         Case.AuthRotate => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: true),
         Case.AuthRecover => new(Right.Monitor, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // its decision needs KeyRecords to make an authority
+        // AuthMode asks for KeyRecords itself, if it makes an authority.
         Case.AuthMode => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: true),
         Case.AuthStatus => new(Right.SeeStatus, By.Leader, Needs.None, TakesId: false, ListsPeers: true),
         Case.AuthList => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: true),

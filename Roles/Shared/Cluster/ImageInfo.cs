@@ -56,6 +56,10 @@ internal sealed record ImageInfo
     /// <summary>Name of the key that the newest owner came with; empty = none.</summary>
     public string OwnerClient { get; init; } = "";
 
+    /// <summary>Features that the newest owner has announced, except <see cref="HelloFeatures.EncryptedImages"/>. A
+    /// setting that an owner must obey can be made while that has its bit.</summary>
+    public HelloFeatures OwnerFeatures { get; init; }
+
     public long AcquiredMillis { get; init; }
 
     /// <summary>End of a fence, by the wall clock. Until then <see cref="BannedHost"/> or <see cref="BannedInstance"/>
@@ -103,6 +107,7 @@ internal sealed record ImageInfo
             OwnerProcess = record.OwnerProcess,
             OwnerHost = record.OwnerHost,
             OwnerClient = record.OwnerClient,
+            OwnerFeatures = record.OwnerFeaturesOf == record.OwnerGeneration ? (HelloFeatures)record.OwnerFeatures : 0,
             AcquiredMillis = record.AcquiredMs,
             BannedUntilMillis = record.BannedUntilMs,
             BannedHost = record.BannedHost,
@@ -178,6 +183,8 @@ internal sealed record ImageInfo
         OwnerProcess = OwnerProcess,
         OwnerHost = OwnerHost,
         OwnerClient = OwnerClient,
+        OwnerFeatures = (ulong)OwnerFeatures,
+        OwnerFeaturesOf = OwnerFeatures == 0 ? 0 : OwnerGeneration,
         AcquiredMs = AcquiredMillis,
         BannedUntilMs = BannedUntilMillis,
         BannedHost = BannedHost,

@@ -19,24 +19,24 @@ internal sealed unsafe class OverlayTable : IDisposable
     private readonly uint* _bucketHead; // heads of the log's buckets; those of units are in _direct
     private readonly uint _bucketBlocks;
     private readonly DirectUnits _direct;
-    private readonly uint _placedFrom; // the data region's first block on the device
+    private readonly uint _directFrom; // the data region's first block on the device
     private readonly uint _unitBlocks;
 
     /// <param name="bucketBytes">Length of a bucket of the log, ideally its segment size.</param>
     /// <param name="expected">Number of entries to hold without growing.</param>
     /// <param name="data">The data region, which lies after the log.</param>
-    /// <param name="placed">Units of the data region that large writes went to.</param>
-    public OverlayTable(OnodeTable onodes, long bucketBytes, int expected, in BlobGeometry data, DirectUnits placed)
+    /// <param name="direct">Units of the data region that large writes went to.</param>
+    public OverlayTable(OnodeTable onodes, long bucketBytes, int expected, in BlobGeometry data, DirectUnits direct)
     {
         _onodes = onodes;
-        _direct = placed;
+        _direct = direct;
         _byKey = new UnmanagedMap<BlockKey, uint>(expected / 2 * 3); // at most half full: see BlockKey
         Invariant.Require((data.OffsetBytes + data.SizeBytes) / Units.BlockBytes < uint.MaxValue);
-        _placedFrom = (uint)(data.OffsetBytes / Units.BlockBytes);
+        _directFrom = (uint)(data.OffsetBytes / Units.BlockBytes);
         _unitBlocks = (uint)data.PagesPerAu;
         _bucketBlocks = (uint)(bucketBytes / Units.BlockBytes);
         Invariant.Require(_bucketBlocks > 0);
-        uint buckets = (_placedFrom + _bucketBlocks - 1) / _bucketBlocks;
+        uint buckets = (_directFrom + _bucketBlocks - 1) / _bucketBlocks;
         _bucketHead = (uint*)NativeMemory.Alloc(buckets, sizeof(uint));
         new Span<uint>(_bucketHead, (int)buckets).Fill(ChunkedSlab.None);
     }
@@ -62,12 +62,12 @@ internal sealed unsafe class OverlayTable : IDisposable
     {
         BlockKey key = Key(onode, block);
         OverlayEntry* entry;
-        TellPlaced(logBlock, 1);
+        TellDirect(logBlock, 1);
         if (_byKey.TryGet(key, out uint number))
         {
             entry = this[number];
             UnlinkFromBucket(entry);
-            TellPlaced(entry->LogBlock, -1);
+            TellDirect(entry->LogBlock, -1);
         }
         else
         {
@@ -96,7 +96,7 @@ internal sealed unsafe class OverlayTable : IDisposable
     {
         OverlayEntry* entry = this[number];
         UnlinkFromBucket(entry);
-        TellPlaced(entry->LogBlock, -1);
+        TellDirect(entry->LogBlock, -1);
         Onode* owner = _onodes[entry->Onode];
         if (entry->NextOfObject != ChunkedSlab.None) { this[entry->NextOfObject]->PrevOfObject = entry->PrevOfObject; }
         if (entry->PrevOfObject != ChunkedSlab.None) { this[entry->PrevOfObject]->NextOfObject = entry->NextOfObject; }
@@ -147,7 +147,7 @@ internal sealed unsafe class OverlayTable : IDisposable
 
     /// <summary>Notes that a move home starts (+) or stops (-) needing this many blocks of the block's unit. The unit
     /// then stays, whatever becomes of its overlay entries. Has no effect for blocks of the log.</summary>
-    public void Hold(uint block, int change) => TellPlaced(block, change);
+    public void Hold(uint block, int change) => TellDirect(block, change);
 
     public void Dispose()
     {
@@ -156,21 +156,21 @@ internal sealed unsafe class OverlayTable : IDisposable
         NativeMemory.Free(_bucketHead);
     }
 
-    private void TellPlaced(uint block, int change)
+    private void TellDirect(uint block, int change)
     {
-        if (block >= _placedFrom) { _direct.OnOverlay(UnitOf(block), change); }
+        if (block >= _directFrom) { _direct.OnOverlay(UnitOf(block), change); }
     }
 
-    private uint UnitOf(uint block) => (block - _placedFrom) / _unitBlocks;
+    private uint UnitOf(uint block) => (block - _directFrom) / _unitBlocks;
 
     /// <summary>Head of the list of the bucket that a block of the device lies in.</summary>
     private uint* HeadOf(uint block) =>
-        block < _placedFrom ? _bucketHead + (block / _bucketBlocks) : _direct.OverlayHeadOf(UnitOf(block));
+        block < _directFrom ? _bucketHead + (block / _bucketBlocks) : _direct.OverlayHeadOf(UnitOf(block));
 
     /// <summary>First block after the bucket that a block of the device lies in.</summary>
-    public uint EndOfBucket(uint block) => block < _placedFrom
-        ? Math.Min(_placedFrom, (block / _bucketBlocks * _bucketBlocks) + _bucketBlocks)
-        : _placedFrom + ((UnitOf(block) + 1) * _unitBlocks);
+    public uint EndOfBucket(uint block) => block < _directFrom
+        ? Math.Min(_directFrom, (block / _bucketBlocks * _bucketBlocks) + _bucketBlocks)
+        : _directFrom + ((UnitOf(block) + 1) * _unitBlocks);
 
     private void UnlinkFromBucket(OverlayEntry* entry)
     {

@@ -201,8 +201,10 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     /// become free, and send more.</summary>
     private void FailAll(Errno status)
     {
-        while (_stalled.TryPopFront(out ImageIo? io)
-            || _stalledZeroFills.TryPopFront(out io)) { EndStalled(io, status); }
+        while (_stalled.TryPopFront(out ImageIo? io) || _stalledZeroFills.TryPopFront(out io))
+        {
+            EndStalled(io, status);
+        }
         foreach (PgRequests pg in _router.Pgs) { pg.FailAll(status); }
     }
 

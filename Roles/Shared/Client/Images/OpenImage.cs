@@ -18,7 +18,7 @@ internal sealed class OpenImage
     /// <summary>The newest record of the image that the map has shown.</summary>
     public ImageInfo Info { get; private set; } = new();
 
-    public ImageId Id { get; private set; }
+    public ImageId Id => Info.Id;
     public long SizeBytes { get; private set; }
     public ClientState State { get; set; }
     public bool IsClosing { get; set; }
@@ -59,7 +59,6 @@ internal sealed class OpenImage
     /// generation the larger size is the newer one.</summary>
     public void Follow(ImageInfo image)
     {
-        Id = image.Id;
         if (image.Changed >= Info.Changed) { Info = image; }
         if (image.SizeGeneration < _sizeGeneration) { return; }
         SizeBytes = image.SizeGeneration > _sizeGeneration ? image.SizeBytes : Math.Max(SizeBytes, image.SizeBytes);

@@ -85,6 +85,7 @@ internal sealed class GuestNode(ClusterScenario scenario, string name, string im
         ImageIo io = new(one);
         io.Prepare(isWrite ? ImageOp.Write : ImageOp.Read, 0, Units.BlockBytes);
         PooledBuffer? buffer = isWrite ? seat.Buffers.TryRent(Units.BlockBytes) : null;
+        buffer?.Span(0, Units.BlockBytes).Clear(); // what an earlier run left there would show in the trace
         if (buffer is not null) { io.AddData(buffer, 0, Units.BlockBytes); }
         seat.Reactor.Arm(one, seat.Reactor.NowNanos + PatienceNanos);
         client.Submit(io);

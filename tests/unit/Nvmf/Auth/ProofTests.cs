@@ -8,7 +8,7 @@ using Fastblock.Roles.Shared.HostKeys;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Xunit;
 
-namespace Fastblock.Tests.Unit.Nvmf.Proof;
+namespace Fastblock.Tests.Unit.Nvmf.Auth;
 
 /// <summary>Goal: a host with a secret gets nothing without it, on any of its connections, and cannot be disturbed by
 /// those that only know its name.</summary>

@@ -7,7 +7,7 @@ using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon;
 using Xunit;
 
-namespace Fastblock.Tests.Unit.Nvmf.Proof;
+namespace Fastblock.Tests.Unit.Nvmf.Auth;
 
 /// <summary>Secrets of NVMe hosts: the map says who has one, and nothing else does.</summary>
 public sealed class SecretStoreTests

@@ -5,7 +5,7 @@ using Fastblock.Roles.Nvmf.Auth;
 using Fastblock.Roles.Shared.HostKeys;
 using Xunit;
 
-namespace Fastblock.Tests.Unit.Nvmf.Proof;
+namespace Fastblock.Tests.Unit.Nvmf.Auth;
 
 /// <summary>Keys and answers as other programs compute them: the expected values come from Python's hashlib and hmac,
 /// the text of the first TLS key from libnvme's tests.</summary>

@@ -9,7 +9,7 @@ using Fastblock.Roles.Shared.HostKeys;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Xunit;
 
-namespace Fastblock.Tests.Unit.Nvmf.Proof;
+namespace Fastblock.Tests.Unit.Nvmf.Auth;
 
 /// <summary>Goal: a host with a TLS key connects only by TLS, with its own key and under its own name.</summary>
 public sealed class TlsTests
