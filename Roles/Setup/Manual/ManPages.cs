@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
+using System.Linq;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Settings;
 
@@ -60,7 +61,8 @@ internal static class ManPages
         page.Section("OPTIONS");
         foreach (Option option in options)
         {
-            page.Item(string.Join(", ", [option.Name, .. option.Aliases]), option.HelpName ?? "",
+            page.Item(string.Join(", ", [option.Name, .. option.Aliases.Where(alias => alias[0] == '-')]),
+                option.HelpName ?? "",
                 CommandText.Describe(option));
         }
         page.Paragraph(isRoot ? "Every command takes these options, except --version."

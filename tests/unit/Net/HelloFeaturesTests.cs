@@ -46,7 +46,7 @@ public sealed class HelloFeaturesTests
         {
             Match summary = Regex.Match(source, $@"<summary>(.{{1,80}})</summary>\s+{bit} =");
             Assert.True(summary.Success, $"{bit} needs a summary of at most 80 characters");
-            string roles = AnnouncedFeatures.RolesOf(bit) is [_, ..] always ? string.Join(", ", always) : "if so";
+            string roles = AnnouncedFeatures.RolesOf(bit) is [_, ..] always ? string.Join(", ", always) : "see above";
             _ = table.Append($"| {BitOperations.Log2((ulong)bit)} | {roles} | {summary.Groups[1].Value} |\n");
         }
         GeneratedParts.CheckPart(RepositoryFiles.PathOf("docs/internals/wire-protocol.md"), "features",
