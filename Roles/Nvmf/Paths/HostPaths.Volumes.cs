@@ -91,8 +91,9 @@ internal sealed partial class HostPaths
             volume.Mode = PathMode.Reader;
             bool isOthers = result.Status is Errno.Busy or Errno.Stale;
             if (isOthers && volume.Place.Kind == PathOwnerKind.Gateway) { volume.LostNanos = now; }
-            volume.Refusal = result.Status == Errno.NotFound || isOthers && volume.Place.Kind == PathOwnerKind.Client
-                ? result.Text : "";
+            bool lasts = result.Status == Errno.NotFound || (isOthers && volume.Place.Kind == PathOwnerKind.Client)
+                || (result.Status == Errno.NotPermitted && volume.Place.Kind != PathOwnerKind.Gateway);
+            volume.Refusal = lasts ? result.Text : "";
             volume.RetryNanos = now + (volume.Refusal.Length > 0 ? limits.RetryMaxNanos
                 : BackOff.After(volume.Failures++, limits.RetryNanos, limits.RetryMaxNanos));
         }

@@ -494,6 +494,15 @@ public sealed class ImageClientTests
     }
 
     [Fact]
+    public void Close_gives_the_image_back_although_a_session_cannot_be_closed()
+    {
+        ClientBench bench = ClientBench.Opened();
+        bench.Cluster.Script = (_, op, _) => op == DataOp.CloseSession ? DataStatus.Io : null;
+        bench.Close();
+        Assert.Equal(1, bench.Cluster.Releases);
+    }
+
+    [Fact]
     public void Never_leaves_the_sequence_window_however_late_one_answer_is()
     {
         ClientBench bench = ClientBench.Opened();

@@ -177,6 +177,15 @@ public sealed class HostPathsTests
     }
 
     [Fact]
+    public void A_gateway_that_may_only_read_refuses_writes()
+    {
+        PathBench bench = new();
+        PathController a = bench.Connect("a");
+        Assert.Equal("Take nobody", bench.Write(a));
+        Assert.Equal("Refuse a", bench.Taken(Errno.NotPermitted, "k may not write to vol/a"));
+    }
+
+    [Fact]
     public void An_image_that_cannot_be_acquired_is_tried_again()
     {
         PathBench bench = new();

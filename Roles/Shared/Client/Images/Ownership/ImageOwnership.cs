@@ -204,7 +204,8 @@ internal sealed class ImageOwnership
     public void OnSessionRequestDone(PgRequests pg, DataOp op, Errno status)
     {
         if (_image.Fault != Errno.None || _image.GrantedGeneration == 0) { return; }
-        if (status == Errno.None)
+        // A session that stays open must not keep a closing client from giving the image back.
+        if (status == Errno.None || (op == DataOp.CloseSession && _image.IsClosing))
         {
             if (op == DataOp.OpenSession) { pg.IsOpen = pg.HasSession = true; }
             Sessions.OnAgreed();
