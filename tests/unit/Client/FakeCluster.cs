@@ -77,7 +77,10 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     public ClusterMap Map { get; } = new();
     public uint[] Leaders { get; } = new uint[PgCount];
     public byte[] Data { get; }
+
+    /// <summary>True for each block that was ever written; a discard does not clear it.</summary>
     public bool[] Written { get; }
+
     public RingQueue<FakeFrame> Requests { get; } = new(64);
     public HashSet<uint> Down { get; } = [];
 

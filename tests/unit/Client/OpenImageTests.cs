@@ -9,6 +9,15 @@ namespace Fastblock.Tests.Unit.Client;
 public sealed class OpenImageTests
 {
     [Fact]
+    public void A_front_end_sees_a_change_of_the_record()
+    {
+        ClientBench bench = ClientBench.Opened();
+        bench.Cluster.PutImage(2 * Units.GiB, new Epoch(11));
+        bench.Cluster.NotifyMapChanged();
+        Assert.Equal(2 * Units.GiB, ((IImage)bench.Client).Info?.SizeBytes);
+    }
+
+    [Fact]
     public void The_record_and_the_size_never_go_back()
     {
         ImageInfo old = new() { Id = new ImageId(7), Name = "a", SizeBytes = Units.MiB, Changed = new Epoch(5) };

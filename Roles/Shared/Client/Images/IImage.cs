@@ -1,3 +1,5 @@
+using Fastblock.Roles.Shared.Cluster;
+
 namespace Fastblock.Roles.Shared.Client.Images;
 
 /// <summary>An open image, as front ends see it. Belongs to one reactor's thread.</summary>
@@ -10,6 +12,9 @@ internal interface IImage
     long SizeBytes { get; }
 
     bool IsReadOnly { get; }
+
+    /// <summary>The newest record of the image, with its settings; null = it is in no cluster.</summary>
+    ImageInfo? Info => null;
 
     /// <summary>Size up to which a write is atomic, in bytes; 0 = unknown. See
     /// <see cref="ImageClient.AtomicBytes"/>.</summary>

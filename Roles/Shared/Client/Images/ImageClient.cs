@@ -43,6 +43,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     public Reactor Reactor { get; }
     public string Name => _image.Name;
+    public ImageInfo Info => _image.Info;
     public ImageId ImageId => _image.Id;
     public long SizeBytes => _image.SizeBytes;
     public bool IsReadOnly => _image.IsReadOnly;
