@@ -115,6 +115,9 @@ class Host:
 
     def lose_monitor(self) -> None:
         self.kill("mon")
+        # The kernel ends the ring of a process, and with it the listening socket, a moment after the process.
+        listening = ["ss", "--net", self.space, "-Hltn", "sport", "=", ":7300"]
+        until("the monitor's port to close", lambda: not subprocess.check_output(listening))
         os.remove(self.path("var/lib/fastblock/mon.img"))
 
 
