@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -36,7 +37,6 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     private const int RecoverBytes = (int)Units.MiB;
 
     private const long HearOsdsNanos = 1500 * Units.NanosPerMilli;
-    private const long PageTimeoutNanos = 10 * Units.NanosPerSecond;
 
     private const string OsdsAwayText = "most OSDs have not come to these monitors: start them. If they run, they do "
         + "not believe a monitor that is new, or that the cluster had removed: restart them once with --new-monitors "
@@ -250,7 +250,8 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         while (more && leadership.IsRunning)
         {
             ControlRequest request = new() { OsdMap = new OsdMapRequest { After = copy.LastKey } };
-            ControlReply reply = await call.Channel.RequestAsync(request, reactor.NowNanos + PageTimeoutNanos);
+            ControlReply reply =
+                await call.Channel.RequestAsync(request, reactor.NowNanos + MonLimits.PageTimeoutNanos);
             isGood = reply.OsdMapResult is { } page && copy.TryAdd(page);
             more = isGood && reply.OsdMapResult!.More;
         }

@@ -26,8 +26,6 @@ namespace Fastblock.Roles.Mon;
 /// </summary>
 internal sealed partial class MonServer
 {
-    private const long PageTimeoutNanos = 10 * Units.NanosPerSecond;
-
     private NodeId _handingOverTo = NodeId.None;
     private Installation? _installing;
 
@@ -71,7 +69,7 @@ internal sealed partial class MonServer
         List<KeyValuePair<string, StoreValue>> values = [.. _store.Values];
         ulong revision = _store.Revision;
         NodeDialer.Call call =
-            _dialer.Dial(PeerRole.Mon, address, NodeDialer.MonShard, _reactor.NowNanos + PageTimeoutNanos);
+            _dialer.Dial(PeerRole.Mon, address, NodeDialer.MonShard, _reactor.NowNanos + MonLimits.PageTimeoutNanos);
         bool good = await call.Up;
         int at = 0;
         bool isThere = false;
@@ -105,7 +103,7 @@ internal sealed partial class MonServer
             }
             install.Last = at == values.Count;
             ControlReply reply = await call.Channel.RequestAsync(new ControlRequest { StoreInstall = install },
-                _reactor.NowNanos + PageTimeoutNanos);
+                _reactor.NowNanos + MonLimits.PageTimeoutNanos);
             isThere = reply.Status is ControlStatus.StatusExists;
             good = (isThere || reply.Status is ControlStatus.StatusOk) && Group.IsLeader;
         }
@@ -208,7 +206,7 @@ internal sealed partial class MonServer
             _disk.AddValue(entry.Key, entry.Value.Span, entry.Revision);
         }
         if (request.Last) { _disk.AddState(install.Revision, install.Index); }
-        long deadline = _reactor.NowNanos + PageTimeoutNanos;
+        long deadline = _reactor.NowNanos + MonLimits.PageTimeoutNanos;
         while (!_disk.TryFlush() || !_disk.IsDurable)
         {
             if (_disk.HasFailed || _reactor.NowNanos > deadline) { return "the device takes no writes"; }

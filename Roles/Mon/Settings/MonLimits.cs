@@ -116,4 +116,7 @@ internal static class MonLimits
 
     /// <summary>Images per transaction when they are freed: keeps each one short.</summary>
     public const int ImagesPerTransaction = 1024;
+
+    /// <summary>Time limit of one page of a store or a map that another node sends or takes.</summary>
+    public const long PageTimeoutNanos = 10 * Units.NanosPerSecond;
 }
