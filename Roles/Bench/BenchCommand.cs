@@ -38,10 +38,21 @@ internal static class BenchCommand
             Description = "What to do; without it and without --fill nothing is written (randread).",
             HelpName = "randwrite|randread|write|read|randrw",
         };
+        Option<int?> writePercent = new("--write-percent")
+        {
+            Description = "Share of the writes in --rw randrw; 50 when not given.",
+            HelpName = "P",
+        };
+        Option<int?> images = new("--images")
+        {
+            Description = "Load the images POOL/IMAGE-1 to POOL/IMAGE-N at once, in place of POOL/IMAGE. They must "
+                + "exist. --qd and --range hold for each, and the result is their sum.",
+            HelpName = "N",
+        };
         Option<string> blockSize = Text("--bs", "Bytes of one I/O, a multiple of 512.", "SIZE", "4k");
         Option<int> depth = new("--qd")
         {
-            Description = "I/Os in flight.",
+            Description = "I/Os in flight on each image.",
             HelpName = "N",
             DefaultValueFactory = _ => 32,
         };
@@ -85,10 +96,11 @@ internal static class BenchCommand
         };
         ManualCommand rw = new("rw", "Measure reads and writes on an image, in this process over the network.",
             "fastblock bench rw vol/demo --rw randwrite --bs 4k --qd 32 --time 10 --verify",
-            "fastblock bench rw vol/demo --rw randread --qd 1 --fill --json");
+            "fastblock bench rw vol/demo --rw randread --qd 1 --fill --json",
+            "fastblock bench rw vol/vm --images 32 --qd 4 --rw randrw --write-percent 30");
         rw.Arguments.Add(spec);
-        foreach (Option option in (Option[])[mode, blockSize, depth, time, verify, fill, range, seed,
-            cpuOf, core, poll, rdma, CommonOptions.ImageKey])
+        foreach (Option option in (Option[])[mode, writePercent, images, blockSize, depth, time, verify, fill, range,
+            seed, cpuOf, core, poll, rdma, CommonOptions.ImageKey])
         {
             rw.Options.Add(option);
         }
@@ -99,6 +111,8 @@ internal static class BenchCommand
             RwOptions options = Checked(new RwOptions
             {
                 Mode = ModeOf(parsed.GetValue(mode), parsed.GetValue(fill)),
+                WritePercent = parsed.GetValue(writePercent) ?? 50,
+                Images = parsed.GetValue(images),
                 BlockBytes = (int)Math.Min(int.MaxValue, SizeText.Parse(parsed.GetRequiredValue(blockSize), "--bs")),
                 QueueDepth = parsed.GetValue(depth),
                 DurationNanos = Seconds(parsed.GetValue(time)),
@@ -110,6 +124,10 @@ internal static class BenchCommand
                 CpuOf = Pids(parsed.GetValue(cpuOf)),
                 MoreCores = cores.Length > 1 ? cores[1..] : [],
             });
+            if (parsed.GetValue(writePercent) is not null && options.Mode != RwMode.RandRw)
+            {
+                throw new OperatorException(ExitCode.Usage, "--write-percent: needs --rw randrw");
+            }
             // This thread runs the first core's reactor.
             if (cores.Length > 0) { _ = CoreSet.PinThisThread(cores[0]); }
             WaitStrategy strategy = PollOf(parsed, poll);
@@ -183,6 +201,9 @@ internal static class BenchCommand
             || options.BlockBytes > ImageIo.MaxDataBytes
             ? $"--bs: must be a multiple of 512 up to {SizeText.Format(ImageIo.MaxDataBytes)}"
             : options.QueueDepth is < 1 or > 4096 ? "--qd: must be 1 to 4096"
+            : options.WritePercent is < 0 or > 100 ? "--write-percent: must be 0 to 100"
+            : options.Images is < 1 or > 1024 ? "--images: must be 1 to 1024"
+            : options.Images * options.QueueDepth > 4096 ? "--images times --qd: must be at most 4096"
             : options.QueueDepth <= options.MoreCores.Count ? "--qd: must be at least the number of cores" : null;
         return whyNot is null ? options : throw new OperatorException(ExitCode.Usage, whyNot);
     }

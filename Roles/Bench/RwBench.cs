@@ -15,7 +15,7 @@ using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Bench;
 
-/// <summary>`bench rw` on the cluster: opens the image in this process, over TCP, with the
+/// <summary>`bench rw` on the cluster: opens the images in this process, over TCP, with the
 /// client that the front ends use.</summary>
 internal static class RwBench
 {
@@ -26,6 +26,43 @@ internal static class RwBench
         bool showProgress)
     {
         using ClientCore first = new(session);
+        ImageSpec[] specs = options.Images is int count
+            ? [.. Enumerable.Range(1, count).Select(n => spec with { Image = $"{spec.Image}-{n}" })] : [spec];
+        List<MultiCoreImage> images = [];
+        List<ClientCore> others = [];
+        try
+        {
+            foreach (ImageSpec one in specs) { images.Add(await OpenAsync(session, first, one, options)); }
+            foreach (int core in options.MoreCores)
+            {
+                ClientCore other = new(session, core, $"bench-{core}");
+                others.Add(other);
+                other.Start();
+                foreach (MultiCoreImage image in images)
+                {
+                    if (await image.JoinAsync(other.Images, session.LeftNanos) is string wrong)
+                    {
+                        throw new OperatorException(ExitCode.Failed,
+                            $"image '{image.First.Name}' cannot be used on core {core}: {wrong}");
+                    }
+                }
+            }
+            return await MeasureAsync(session, images, options, showProgress);
+        }
+        finally
+        {
+            foreach (MultiCoreImage image in images) { await image.CloseAsync(); }
+            foreach (ClientCore other in others)
+            {
+                await other.DisconnectAsync();
+                other.Dispose();
+            }
+        }
+    }
+
+    private static async ReactorTask<MultiCoreImage> OpenAsync(ClusterSession session, ClientCore first,
+        ImageSpec spec, RwOptions options)
+    {
         MultiCoreImage image = new(first.Images, isShared: options.MoreCores.Count > 0);
         string who = ClientDescription.Of("bench");
         ImageOpenMode mode = options.Writes || options.Fill ? ImageOpenMode.Write : ImageOpenMode.ReadOnly;
@@ -36,55 +73,47 @@ internal static class RwBench
                 $"image '{spec}' cannot be opened: {opened.Text}");
         }
         if (opened.Text.Length > 0) { Console.Error.WriteLine($"fastblock: image '{spec}': {opened.Text}"); }
-        List<ClientCore> others = [];
-        try
-        {
-            foreach (int core in options.MoreCores)
-            {
-                ClientCore other = new(session, core, $"bench-{core}");
-                others.Add(other);
-                other.Start();
-                if (await image.JoinAsync(other.Images, session.LeftNanos) is string wrong)
-                {
-                    throw new OperatorException(ExitCode.Failed,
-                        $"image '{spec}' cannot be used on core {core}: {wrong}");
-                }
-            }
-            return await MeasureAsync([.. image.Clients], spec, options, showProgress);
-        }
-        finally
-        {
-            await image.CloseAsync();
-            foreach (ClientCore other in others)
-            {
-                await other.DisconnectAsync();
-                other.Dispose();
-            }
-        }
+        session.RenewTimeout(); // for the next image
+        return image;
     }
 
-    private static async ReactorTask<BenchResult> MeasureAsync(ImageClient[] clients, ImageSpec spec,
-        RwOptions options, bool showProgress)
+    /// <summary>Returns an engine for each core of an image.</summary>
+    private static IEnumerable<RwEngine> EnginesOf(MultiCoreImage image, RwOptions options, BlockContent content)
     {
-        ImageClient image = clients[0];
-        Reactor reactor = image.Reactor;
-        long range = options.RangeBytes > 0 ? options.RangeBytes : image.SizeBytes;
-        long blocks = Math.Min(range, image.SizeBytes) / options.BlockBytes;
-        if (range > image.SizeBytes || blocks / clients.Length
-            <= options.PartOf(clients.Length - 1, clients.Length, blocks).QueueDepth * 2L || blocks > BlocksMax)
+        long size = image.First.SizeBytes, range = options.RangeBytes > 0 ? options.RangeBytes : size;
+        long blocks = Math.Min(range, size) / options.BlockBytes;
+        int cores = image.Clients.Count;
+        if (range > size || blocks / cores <= options.PartOf(cores - 1, cores, blocks).QueueDepth * 2L
+            || blocks > BlocksMax)
         {
             throw new OperatorException(ExitCode.Usage,
-                $"image '{spec}' has {SizeText.Format(image.SizeBytes)}: the range must fit into it and hold "
+                $"image '{image.First.Name}' has {SizeText.Format(size)}: the range must fit into it and hold "
                 + $"more than twice as many blocks as I/Os in flight, and at most {BlocksMax} blocks");
         }
-        RwEngines engines = new([.. clients.Select(
-            (client, core) => new RwEngine(client.Reactor, client, options.PartOf(core, clients.Length, blocks)))]);
+        return image.Clients.Select(
+            (client, core) => new RwEngine(client.Reactor, client, options.PartOf(core, cores, blocks), content));
+    }
+
+    private static string NameOf(RwOptions options) => string.Create(CultureInfo.InvariantCulture,
+        $"{ConfigKey.Lower(options.Mode)} {SizeText.FormatExact(options.BlockBytes)} QD{options.QueueDepth}")
+        + (options.WritePercent != 50 ? $" with {options.WritePercent} % writes" : "")
+        + (options.Images > 1 ? $" on each of {options.Images} images" : "")
+        + (options.MoreCores.Count > 0 ? $" on {options.MoreCores.Count + 1} cores" : "");
+
+    private static async ReactorTask<BenchResult> MeasureAsync(ClusterSession session, List<MultiCoreImage> images,
+        RwOptions options, bool showProgress)
+    {
+        Reactor reactor = session.Reactor;
+        ImageClient[] clients = [.. images.SelectMany(image => image.Clients)];
+        BlockContent content = new(options.BlockBytes, options.Seed);
+        RwEngines engines = new([.. images.SelectMany((image, i) => EnginesOf(image, options.OfImage(i), content))]);
         Progress progress = new(reactor, engines, showProgress);
         if (options.Fill)
         {
             progress.Begin("filling");
             await engines.RunAsync(engine => engine.FillAsync());
         }
+        DeviceWork before = await DeviceWork.AskAsync(session);
         progress.Begin("running");
         foreach (ImageClient client in clients)
         {
@@ -101,21 +130,21 @@ internal static class RwBench
         ProcessUsage used = meter.Stop();
         BenchStage[] stages = [.. BenchStage.Of("read", clients.Select(client => client.Stats.ReadStages)),
             .. BenchStage.Of("write", clients.Select(client => client.Stats.WriteStages))];
+        DeviceWork devices = await before.AskSinceAsync(session);
         if (options.Verify)
         {
             progress.Begin("verifying");
             await engines.RunAsync(engine => engine.CheckAsync());
         }
         progress.End();
-        if (engines.Failure is string failure)
+        if (engines.Failed is { } failed)
         {
-            throw new OperatorException(ExitCode.Failed, $"bench on '{spec}': {failure} (--seed {options.Seed})");
+            throw new OperatorException(ExitCode.Failed,
+                $"bench on '{failed.ImageName}': {failed.Failure} (--seed {options.Seed})");
         }
         return new BenchResult
         {
-            Name = string.Create(CultureInfo.InvariantCulture,
-                $"{ConfigKey.Lower(options.Mode)} {SizeText.FormatExact(options.BlockBytes)} "
-                    + $"QD{options.QueueDepth}{(clients.Length > 1 ? $" on {clients.Length} cores" : "")}"),
+            Name = NameOf(options),
             Operations = engines.Operations,
             Bytes = engines.Operations * options.BlockBytes,
             Nanos = nanos,
@@ -123,6 +152,7 @@ internal static class RwBench
             CpuNanos = used.CpuNanos,
             CpuProcesses = used.Processes,
             WrittenBytes = options.Mode is RwMode.Write or RwMode.RandWrite ? used.WrittenBytes : 0,
+            Devices = devices,
             Stages = stages,
             Seed = options.Seed,
             VerifiedBlocks = options.Verify ? engines.Verified : null,

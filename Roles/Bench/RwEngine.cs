@@ -38,7 +38,8 @@ internal sealed class RwEngine : IImageIoListener
     private uint _lastVersion;
     private string? _failure;
 
-    public RwEngine(Reactor reactor, IImage image, RwOptions options)
+    /// <param name="content">Contents whose memory all engines of a run share; null = this one is alone.</param>
+    public RwEngine(Reactor reactor, IImage image, RwOptions options, BlockContent? content = null)
     {
         _reactor = reactor;
         _image = image;
@@ -46,7 +47,8 @@ internal sealed class RwEngine : IImageIoListener
         long range = options.RangeBytes > 0 ? Math.Min(options.RangeBytes, image.SizeBytes) : image.SizeBytes;
         _versions = new BlockVersions(range / options.BlockBytes);
         Invariant.Require(_versions.Count > options.QueueDepth); // checked by the command
-        _content = new BlockContent(options.BlockBytes, options.Seed);
+        _content = content is null ? new BlockContent(options.BlockBytes, options.Seed)
+            : new BlockContent(content, options.Seed);
         _prng = new Prng(options.Seed ^ (ulong)options.FirstBlock);
         _slots = new Slot[options.QueueDepth];
         _starved = new Slot[options.QueueDepth];
@@ -54,6 +56,9 @@ internal sealed class RwEngine : IImageIoListener
     }
 
     public Reactor Reactor => _reactor;
+
+    /// <summary>POOL/IMAGE.</summary>
+    public string ImageName => _image.Name;
 
     /// <summary>Number of I/Os completed in the measured run so far.</summary>
     public long Operations { get; private set; }
@@ -123,7 +128,7 @@ internal sealed class RwEngine : IImageIoListener
             Phase.Fill => true,
             Phase.Check => false,
             _ => _options.Mode is RwMode.RandWrite or RwMode.Write
-                || (_options.Mode is RwMode.RandRw && _prng.Chance(500_000)),
+                || (_options.Mode is RwMode.RandRw && _prng.Chance(_options.WritePercent * 10_000)),
         };
         if (slot.TryStart(_options.FirstBlock + block, isWrite,
             isWrite ? ++_lastVersion : _versions.VersionOf(block), now))

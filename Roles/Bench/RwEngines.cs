@@ -7,13 +7,15 @@ using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Bench;
 
-/// <summary>The engines of one run, one for each core. No two engines share a block, so each knows what its reads must
-/// find. Used from the first engine's reactor; the sums are at most a moment old.</summary>
+/// <summary>The engines of one run, one for each image and core. No two engines share a block, so each knows what its
+/// reads must find. Used from the first engine's reactor; the sums are at most a moment old.</summary>
 internal sealed class RwEngines(IReadOnlyList<RwEngine> engines)
 {
     public long Operations => engines.Sum(engine => engine.Operations);
     public long Verified => engines.Sum(engine => engine.Verified);
-    public string? Failure => engines.Select(engine => engine.Failure).FirstOrDefault(failure => failure is not null);
+
+    /// <summary>The first engine that has a failure; null = none.</summary>
+    public RwEngine? Failed => engines.FirstOrDefault(engine => engine.Failure is not null);
 
     public LatencyHistogram Latency()
     {
@@ -22,7 +24,7 @@ internal sealed class RwEngines(IReadOnlyList<RwEngine> engines)
         return sum;
     }
 
-    /// <summary>Starts a phase on all cores at once, and waits until the last core has finished.</summary>
+    /// <summary>Starts a phase in all engines at once, and waits until the last has finished.</summary>
     public async ReactorTask RunAsync(Func<RwEngine, ReactorTask> phase)
     {
         ReactorSignal<bool> ended = new();

@@ -10,7 +10,13 @@ internal sealed record RwOptions
     public RwMode Mode { get; init; } = RwMode.RandWrite;
     public int BlockBytes { get; init; } = Units.BlockBytes;
 
-    /// <summary>Number of I/Os in flight.</summary>
+    /// <summary>Share of the writes in <see cref="RwMode.RandRw"/>.</summary>
+    public int WritePercent { get; init; } = 50;
+
+    /// <summary>Number of images, named IMAGE-1 and so on; null = the one that the command names.</summary>
+    public int? Images { get; init; }
+
+    /// <summary>Number of I/Os in flight on each image.</summary>
     public int QueueDepth { get; init; } = 32;
 
     public long DurationNanos { get; init; } = 10 * Units.NanosPerSecond;
@@ -44,6 +50,9 @@ internal sealed record RwOptions
         RangeBytes = blocks / cores * BlockBytes,
         QueueDepth = (QueueDepth + core) / cores,
     };
+
+    /// <summary>Returns the options of one of several images: offsets and contents of its own.</summary>
+    public RwOptions OfImage(int index) => this with { Seed = Seed ^ ((ulong)index << 40) };
 
     public bool Writes => Mode is RwMode.RandWrite or RwMode.Write or RwMode.RandRw;
     public bool IsRandom => Mode is RwMode.RandWrite or RwMode.RandRead or RwMode.RandRw;

@@ -45,6 +45,17 @@ public sealed class VstartTests
         // all of the range: each core has filled its half
         Assert.Equal(128, both.GetProperty("verified_blocks").GetInt64());
         Assert.EndsWith("QD5 on 2 cores", both.GetProperty("name").GetString(), StringComparison.Ordinal);
+        // Each of three replicas has written what the client has.
+        Assert.True(first.GetProperty("device_per_op").GetProperty("written_bytes").GetDouble() >= 2 * 65536);
+        cluster.Cli("image", "create", "vol/vm-1", "--size", "1M").Ok();
+        cluster.Cli("image", "create", "vol/vm-2", "--size", "2M").Ok();
+        JsonElement two = cluster.Cli("bench", "rw", "vol/vm", "--images", "2", "--qd", "4", "--rw", "randrw",
+            "--write-percent", "0", "--fill", "--time", "0.1", "--verify", "--json").Json();
+        Assert.EndsWith("QD4 with 0 % writes on each of 2 images", two.GetProperty("name").GetString(),
+            StringComparison.Ordinal);
+        Assert.Equal(two.GetProperty("operations").GetInt64() + 768, two.GetProperty("verified_blocks").GetInt64());
+        cluster.Cli("image", "rm", "vol/vm-1").Ok();
+        cluster.Cli("image", "rm", "vol/vm-2").Ok();
         // Each run has offsets of its own, unless it is to repeat one.
         Assert.NotEqual(first.GetProperty("seed").GetUInt32(), both.GetProperty("seed").GetUInt32());
         Assert.Contains("\n  seed: 77\n",

@@ -27,6 +27,9 @@ internal sealed record BenchResult
     /// blocks that moved home from the log.</summary>
     public long WrittenBytes { get; init; }
 
+    /// <summary>Requests to the devices of the OSDs during the run; null = the run has no OSDs.</summary>
+    public DeviceWork? Devices { get; init; }
+
     /// <summary>Time of the requests by stage; empty if none went to OSDs.</summary>
     public IReadOnlyList<BenchStage> Stages { get; init; } = [];
 
@@ -64,6 +67,7 @@ internal sealed record BenchResult
             output.WriteLine(
                 string.Create(plain, $"  devices: {written:0.00} bytes written per byte, all replicas together"));
         }
+        if (Devices is not null) { output.WriteLine($"  {Devices.Describe(Operations)}"); }
         if (Seed is ulong seed) { output.WriteLine(string.Create(plain, $"  seed: {seed}")); }
         if (VerifiedBlocks is long blocks)
         {
@@ -94,6 +98,7 @@ internal sealed record BenchResult
         json.WriteNumber("cpu_us_per_op", Rounded(CpuMicrosPerOperation));
         json.WriteNumber("cpu_processes", CpuProcesses);
         if (WrittenPerByte is double written) { json.WriteNumber("device_bytes_per_byte", Rounded(written)); }
+        Devices?.WriteJson(json, Operations);
         json.WriteNumber("operations", Operations);
         json.WriteNumber("bytes", Bytes);
         json.WriteNumber("seconds", Rounded(Nanos / 1e9));

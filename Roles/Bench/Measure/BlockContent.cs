@@ -28,6 +28,10 @@ internal sealed class BlockContent
         for (int i = 0; i < words.Length; i++) { words[i] = prng.Next(); }
     }
 
+    /// <summary>Makes other contents from the memory of <paramref name="first"/>, for another image.</summary>
+    public BlockContent(BlockContent first, ulong seed) =>
+        (_pool, _blockBytes, _seed) = (first._pool, first._blockBytes, seed);
+
     /// <summary>Produces version <paramref name="version"/> of block <paramref name="block"/>, or a part of
     /// it.</summary>
     /// <param name="offset">Offset of the part in the block, in bytes; a multiple of the sector size.</param>

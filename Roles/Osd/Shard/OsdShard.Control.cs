@@ -64,7 +64,7 @@ internal sealed partial class OsdShard
         if (!known.Clients.TryFind(peer.Key, out ClientInfo? client)) { return false; }
         return client.IsAdmin || RequestRules.Of(request.CommandCase).Right switch
         {
-            CommandRight.None => true,
+            CommandRight.None => request.Probe is not { CountDevice: true }, // which shows the load of other clients
             CommandRight.Read => Map.TryGetImage(new ImageId(request.ImageUsage?.Image ?? 0), out ImageInfo? image)
                 && client.Allows(AuthLevel.Read, image.Pool, image.Id),
             _ => false,
@@ -103,6 +103,7 @@ internal sealed partial class OsdShard
             result.NeverSleeps = Reactor.Strategy is WaitStrategy.Busy;
             result.TrustsClock = _options.Lease && !_options.ClockMayStop;
         }
+        if (request.CountDevice && reply.ProbeResult is not null) { reply.ProbeResult.Device = _counted?.Snapshot(); }
         return reply;
     }
 
