@@ -328,6 +328,24 @@ internal enum SabotageKind
     /// <summary>A link counts as sound when small frames have passed it.</summary>
     SmallPingsTrusted,
 
+    /// <summary>A PG may take all that an OSD holds for a link which several images use.</summary>
+    LinkWithoutShares,
+
+    /// <summary>Requests that no image awaits any more take nothing of their PG's share.</summary>
+    GivenUpBytesForgotten,
+
+    /// <summary>A link stays although repeated reads fill the OSD's room for it.</summary>
+    CloggedLinkKept,
+
+    /// <summary>An image that closes ends links that other images use.</summary>
+    SharedLinkClosed,
+
+    /// <summary>Only one of its images learns that a link has ended.</summary>
+    LostLinkToldOnce,
+
+    /// <summary>A late reply counts for the request that has its slot now.</summary>
+    LateReplyTaken,
+
     /// <summary>Followers pass no request on to their leader.</summary>
     NeverForwarded,
 

@@ -21,4 +21,7 @@ internal static class NetLimits
 
     /// <summary>Maximum number of bytes queued on one connection before TrySend returns Again.</summary>
     public const int MaxSendQueueBytes = (int)(8 * Units.MiB);
+
+    /// <summary>Bytes that an OSD reads for one connection at a time. Clients count on it.</summary>
+    public const int MaxAnswerBytes = MaxSendQueueBytes / 2;
 }

@@ -80,7 +80,7 @@ internal sealed record OsdOptions
 
     /// <summary>Maximum bytes of data that are read, or wait to be sent, for one client connection. Half of what the
     /// connection holds: answers without data always find room.</summary>
-    public int MaxAnswerBytes { get; init; } = NetLimits.MaxSendQueueBytes / 2;
+    public int MaxAnswerBytes { get; init; } = NetLimits.MaxAnswerBytes;
 
     /// <summary>Duration from which a client's operation gets a line in the log; 0 = none does.</summary>
     public long SlowOpNanos { get; init; } = Units.NanosPerSecond;

@@ -2,6 +2,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 
 namespace Fastblock.Roles.Shared.FrontEnd;
 
@@ -9,6 +10,9 @@ namespace Fastblock.Roles.Shared.FrontEnd;
 internal sealed record ImageCore(Reactor Reactor, ITransport Transport, IImageAuthority Authority,
     ImageClientOptions Options)
 {
+    /// <summary>The core's connections to OSDs. Copies of this record have the same.</summary>
+    public OsdLinks Links { get; } = new(Reactor, Transport, Authority, Options);
+
     /// <summary>Counters that outlive the clients; null = each client has its own.</summary>
     public ImageClientStats? Stats { get; init; }
 }

@@ -107,7 +107,7 @@ internal sealed class MultiCoreImage : IImageFaultListener
     private static ImageClient CreateClient(ImageCore core, bool isShared)
     {
         ImageClientOptions options = core.Options with { IsShared = isShared };
-        return new ImageClient(core.Reactor, core.Transport, core.Authority, options, core.Reactor.Prng.Fork())
+        return new ImageClient(core.Links, options, core.Reactor.Prng.Fork())
         {
             Stats = core.Stats ?? new ImageClientStats(),
         };

@@ -1,7 +1,9 @@
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
@@ -10,13 +12,17 @@ using Fastblock.Tests.Unit.Kit;
 
 namespace Fastblock.Tests.Sim.Cluster;
 
-/// <summary>A client machine with one image: opens it, works on it, loses it to another client,
-/// opens it again, for ever.</summary>
+/// <summary>The client of one image: opens it, works on it, loses it to another client, opens it again, for ever. It
+/// has a machine of its own, or shares process and links with the clients of other images.</summary>
 internal sealed class ClientNode : ISimNode
 {
     private readonly ClusterScenario _scenario;
     private readonly SimImage _image;
     private readonly ClientLocation? _place;
+
+    /// <summary>All clients of the machine. The first one keeps what they share.</summary>
+    private readonly List<ClientNode> _mates = [];
+    private (MonClientOptions Options, MonClient Mon, OsdLinks Links)? _shared;
     private ImageLife? _life;
     private ImageWorkload? _work;
     private ImageWorkload? _secondWork;
@@ -35,7 +41,19 @@ internal sealed class ClientNode : ISimNode
             ? new ClientLocation($"osd{number % scenario.Draw.Osds}", "") : null;
         Prng prng = scenario.World.Prng;
         Host = scenario.World.AddHost($"client{number}", prng.Between(-scenario.Draw.DriftPpm, scenario.Draw.DriftPpm));
+        _mates.Add(this);
     }
+
+    /// <summary>Makes a client in the process of another one, before that starts.</summary>
+    public ClientNode(ClientNode mate, SimImage image, bool isReader)
+    {
+        (_scenario, _image, IsReader, _place, Host) = (mate._scenario, image, isReader, mate._place, mate.Host);
+        _mates = mate._mates;
+        _mates.Add(this);
+    }
+
+    /// <inheritdoc cref="ImageClientOptions.LinkBytes"/>
+    public int LinkBytes { get; init; } = OsdNode.MaxAnswerBytes;
 
     public SimHost Host { get; }
 
@@ -62,21 +80,26 @@ internal sealed class ClientNode : ISimNode
 
     public void Start()
     {
-        SimSeat seat = Host.Start(IsOnTwoCores ? 2 : 1).Seats[0];
-        (_work, _secondWork, _isSecondBusy) = (null, null, false);
-        (IsAtRest, IsOpening) = (false, false);
-        seat.Do(() => RunAsync(seat).Forget());
+        SimSeat seat = Host.Start(_mates[0].IsOnTwoCores ? 2 : 1).Seats[0];
+        foreach (ClientNode mate in _mates)
+        {
+            (mate._work, mate._secondWork, mate._isSecondBusy, mate._shared) = (null, null, false, null);
+            (mate.IsAtRest, mate.IsOpening) = (false, false);
+        }
+        foreach (ClientNode mate in _mates) { seat.Do(() => mate.RunAsync(seat).Forget()); }
     }
 
     /// <summary>The process dies: what it had under way may still happen until somebody else owns the image.</summary>
     public void Kill()
     {
         if (!Host.IsRunning) { return; }
-        Count();
-        _life?.History.ForgetReads(_opening);
+        foreach (ClientNode mate in _mates)
+        {
+            mate.Count();
+            mate._life?.History.ForgetReads(mate._opening);
+            mate.IsAtRest = true;
+        }
         Host.Kill();
-        (_work, _secondWork) = (null, null);
-        IsAtRest = true;
     }
 
     /// <summary>Ends the work: everything under way is waited for, then the image is closed.</summary>
@@ -85,10 +108,7 @@ internal sealed class ClientNode : ISimNode
     private async ReactorTask RunAsync(SimSeat seat)
     {
         Prng prng = _scenario.World.Prng;
-        MonClientOptions options = _scenario.ClientOptions();
-        var mon = new MonClient(seat.Reactor, seat.Transport, options, prng.Fork());
-        var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance);
-        mon.Start();
+        (MonClientOptions options, MonClient mon, OsdLinks shared) = _mates[0].Connect(seat);
         bool first = true;
         while (!_stopped)
         {
@@ -100,8 +120,7 @@ internal sealed class ClientNode : ISimNode
             ImageOpenMode mode = IsReader ? ImageOpenMode.ReadOnly
                 : first && prng.Below(2) == 0 && Host.Incarnation == 1 ? ImageOpenMode.Write : ImageOpenMode.TakeOver;
             first = false;
-            var client = new ImageClient(seat.Reactor, seat.Transport, authority,
-                Options(options) with { IsShared = IsOnTwoCores }, prng.Fork());
+            var client = new ImageClient(shared, Options(options) with { IsShared = IsOnTwoCores }, prng.Fork());
             IsOpening = true;
             ImageOpenResult opened = await client.OpenAsync(ClusterScenario.PoolName, _image.Name, mode,
                 Host.Name, 30 * Units.NanosPerSecond);
@@ -115,8 +134,23 @@ internal sealed class ClientNode : ISimNode
             await UseAsync(seat, client);
             await seat.Reactor.Delay(prng.Between(1, 2 * 1000) * Units.NanosPerMilli);
         }
-        mon.Stop();
         IsAtRest = true;
+        if (!_mates.TrueForAll(mate => mate.IsAtRest)) { return; }
+        mon.Stop();
+        if (shared.Count > 0) { throw new SimFailure($"{Host.Name} keeps {shared.Count} links without an image"); }
+    }
+
+    /// <summary>Returns what the clients of the process share; made at the first call.</summary>
+    private (MonClientOptions, MonClient, OsdLinks) Connect(SimSeat seat)
+    {
+        if (_shared is { } made) { return made; }
+        MonClientOptions options = _scenario.ClientOptions();
+        var mon = new MonClient(seat.Reactor, seat.Transport, options, _scenario.World.Prng.Fork());
+        var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance);
+        mon.Start();
+        _shared = (options, mon, new OsdLinks(seat.Reactor, seat.Transport, authority,
+            Options(options) with { LinkBytes = LinkBytes }));
+        return _shared.Value;
     }
 
     private async ReactorTask UseAsync(SimSeat seat, ImageClient client)

@@ -29,6 +29,9 @@ internal sealed class OsdNode : ISimNode
 {
     private const ushort Port = 6800;
 
+    /// <summary>Half of the smallest queue that the scenarios give a connection.</summary>
+    public const int MaxAnswerBytes = (int)(128 * Units.KiB);
+
     private readonly ClusterScenario _scenario;
     private readonly SimDisk _disk;
     private Guid _device;
@@ -203,7 +206,7 @@ internal sealed class OsdNode : ISimNode
             Lease = _scenario.Draw.Lease,
             ClockMayStop = _scenario.Draw.AreMachinesVirtual,
             MaxOps = _scenario.Draw.MaxOps,
-            MaxAnswerBytes = (int)(128 * Units.KiB), // half of the smallest queue that the scenarios give a connection
+            MaxAnswerBytes = MaxAnswerBytes,
             ScrubIntervalNanos = _scenario.ScrubIntervalNanos,
             ScrubBytesPerSecond = _scenario.ScrubBytesPerSecond,
             Features = Features,

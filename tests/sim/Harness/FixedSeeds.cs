@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Groups;
 using Fastblock.Tests.Sim.Lanes;
+using Fastblock.Tests.Sim.Links;
 using Fastblock.Tests.Sim.Nvmf;
 using Fastblock.Tests.Sim.Protocol;
 using Fastblock.Tests.Sim.Restores;
@@ -37,6 +38,8 @@ internal static class FixedSeeds
         ["differ"] = new Entry(12, world => new DifferenceScenario(world)),
         ["disk"] = new Entry(12, world => new BadDiskScenario(world)),
         ["halves"] = new Entry(28, world => new HalvesScenario(world)),
+        ["links"] = new Entry(12, world => new LinksScenario(world)),
+        ["stalls"] = new Entry(6, world => new StallScenario(world)),
         ["busy"] = new Entry(4, world => new BusyPgScenario(world)),
         ["starved"] = new Entry(4, world => new StarvedStateTransferScenario(world)),
         ["small"] = new Entry(6, world => new SmallOsdScenario(world)),

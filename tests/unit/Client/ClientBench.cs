@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
@@ -17,7 +18,8 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
         Cluster = cluster ?? new FakeCluster();
         Buffers = new BufferPool([(4096, 128), (65536, 32), (512 * 1024, 8), (4 << 20, 2)], poison: true);
         Reactor = new Reactor(0, Clock, new Prng(1), new NullEventSource(), Buffers);
-        Client = new ImageClient(Reactor, Cluster, Cluster, options ?? new ImageClientOptions(), new Prng(2));
+        Links = new OsdLinks(Reactor, Cluster, Cluster, options ?? new ImageClientOptions());
+        Client = new ImageClient(Links, Links.Options, new Prng(2));
         Client.FaultListener = this;
         Cluster.NowNanos = () => Reactor.NowNanos;
     }
@@ -26,6 +28,7 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
     public FakeCluster Cluster { get; }
     public BufferPool Buffers { get; }
     public Reactor Reactor { get; }
+    public OsdLinks Links { get; }
     public ImageClient Client { get; }
     public List<ImageIo> Completed { get; } = [];
     public Errno Fault { get; private set; }
@@ -47,9 +50,9 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
         return task.TakeResult();
     }
 
-    public void Close()
+    public void Close(ImageClient? other = null)
     {
-        ReactorTask task = Client.CloseAsync();
+        ReactorTask task = (other ?? Client).CloseAsync();
         for (int i = 0; i < 100_000 && !task.IsCompleted; i++) { Step(); }
         Assert.True(task.IsCompleted);
         task.Start();

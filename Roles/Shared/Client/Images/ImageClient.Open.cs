@@ -47,7 +47,7 @@ internal sealed partial class ImageClient
             deadline += Reactor.NowNanos - began; // a slow key must not use up the time of the monitors
             if (Map.TryGetImage(info.Id, out ImageInfo? now)) { info = now; } // it may have been resized meanwhile
         }
-        if (!_router.TryRentScratch()) { return NoBuffer; }
+        if (!_router.TryStart()) { return NoBuffer; }
         _image.Follow(info);
         _image.IsReadOnly = mode == ImageOpenMode.ReadOnly;
         _image.Meter = new IoMeter(_counts, Reactor.Clock.NowNanos);
@@ -114,7 +114,7 @@ internal sealed partial class ImageClient
         {
             return new ImageOpenResult(Errno.NotFound, "the image was removed");
         }
-        if (!_router.TryRentScratch()) { return NoBuffer; }
+        if (!_router.TryStart()) { return NoBuffer; }
         _image.Follow(image);
         (_image.Generation, _image.GrantedGeneration) = (open.Generation, open.Generation);
         (_image.IsReadOnly, _image.Stored, _image.Meter, _key) =
@@ -137,7 +137,7 @@ internal sealed partial class ImageClient
     }
 
     /// <summary>Waits for the I/O in flight, closes the sessions and gives the ownership back, each within a time
-    /// limit. Then drops the connections. Later I/O ends with ShutDown.</summary>
+    /// limit. Then leaves the links. Later I/O ends with ShutDown.</summary>
     public async ReactorTask CloseAsync()
     {
         if (_router.Pool is null || _image.IsClosing) { return; }

@@ -15,7 +15,8 @@ namespace Fastblock.Roles.Shared.Client.Images;
 /// caller that needs one waits for the first before it submits the second.
 /// <para>Its parts are <see cref="ImageRouter"/>, <see cref="ImageOwnership"/> and <see cref="HoleFinder"/>.</para>
 /// <para>One client per reactor and image. On several cores one client opens the image and the others join it
-/// (<see cref="Share"/>). They have their own connections, and share only the numbers of their writes.</para></summary>
+/// (<see cref="Share"/>). They use the links of their cores, and share only the numbers of their
+/// writes.</para></summary>
 internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, IRequestListener, IOwnershipListener
 {
     private readonly IImageAuthority _authority;
@@ -31,14 +32,19 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     private long _openIos;
     private int _openChanges;
 
-    /// <param name="prng">Randomises the pauses.</param>
+    /// <summary>Makes a client with links of its own.</summary>
     public ImageClient(Reactor reactor, ITransport transport, IImageAuthority authority,
         ImageClientOptions options, Prng prng)
+        : this(new OsdLinks(reactor, transport, authority, options), options, prng) { }
+
+    /// <param name="links">Shared with the other images of their reactor.</param>
+    /// <param name="prng">Randomises the pauses.</param>
+    public ImageClient(OsdLinks links, ImageClientOptions options, Prng prng)
     {
-        (Reactor, _authority, _options) = (reactor, authority, options);
-        _router = new ImageRouter(reactor, transport, authority, options, prng, _image, listener: this);
+        (Reactor, _authority, _options) = (links.Reactor, links.Authority, options);
+        _router = new ImageRouter(links, options, prng, _image, listener: this);
         _holes = new HoleFinder(_router, resume: IssueParts);
-        _ownership = new ImageOwnership(authority, _router, _holes, listener: this);
+        _ownership = new ImageOwnership(_authority, _router, _holes, listener: this);
     }
 
     public Reactor Reactor { get; }
@@ -57,9 +63,6 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     /// <summary>I/Os submitted and not handed back.</summary>
     public long Outstanding => _openIos;
-
-    /// <inheritdoc cref="ImageRouter.HeardNanos"/>
-    public long HeardNanos => _router.HeardNanos;
 
     /// <summary>Size up to which a write is atomic, in bytes: all of it is applied or nothing, whatever fails, and a
     /// read sees all of it or nothing. Neither may cross a multiple of this size.</summary>

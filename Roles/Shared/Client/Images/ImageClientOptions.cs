@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.ImageKeys;
 
 namespace Fastblock.Roles.Shared.Client.Images;
@@ -29,6 +30,10 @@ internal sealed record ImageClientOptions
     /// <summary>Maximum number of requests to OSDs at a time; further I/O waits in the client. Enough for 16 MiB of 4
     /// KiB I/O.</summary>
     public int MaxRequests { get; init; } = 4096;
+
+    /// <summary>Bytes of reads, and as many of writes, that the PGs on one link share while several images are open.
+    /// No more than an OSD reads for one connection at a time.</summary>
+    public int LinkBytes { get; init; } = NetLimits.MaxAnswerBytes;
 
     /// <summary>Maximum requests in flight for one I/O: a discard of a whole image must not fill the table.</summary>
     public int MaxRequestsPerIo { get; init; } = 64;

@@ -254,7 +254,7 @@ internal partial class ClusterScenario : Scenario
         World.RunFor(Units.NanosPerSecond);
     }
 
-    private void ScheduleClientKill() => World.Schedule(World.Prng.Between(500, 6000) * Units.NanosPerMilli, () =>
+    protected void ScheduleClientKill() => World.Schedule(World.Prng.Between(500, 6000) * Units.NanosPerMilli, () =>
     {
         if (_stopped) { return; }
         if (HoldsStill)
@@ -292,6 +292,13 @@ internal partial class ClusterScenario : Scenario
     {
         _clients.Add(client);
         client.Start();
+    }
+
+    /// <summary>Starts the clients of one machine.</summary>
+    protected void AddClients(params ClientNode[] clients)
+    {
+        _clients.AddRange(clients);
+        clients[0].Start();
     }
 
     /// <summary>It belongs to the cluster from now on.</summary>

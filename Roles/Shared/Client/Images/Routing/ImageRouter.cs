@@ -1,54 +1,45 @@
-using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
-using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
 /// <summary>The ways from one image to the PGs of its pool: the PG of each object, the requests of each PG, and the
-/// connections to OSDs. It follows the map, and reports outcomes to its listener.</summary>
+/// links that it uses. It follows the map, and reports outcomes to its listener.</summary>
 internal sealed class ImageRouter
 {
     /// <summary>Time for which requests wait for a map that an OSD has asked for.</summary>
     private const long MapWaitNanos = Units.NanosPerSecond;
 
-    private const long KeyCheckNanos = Units.NanosPerSecond;
-
-    private readonly IImageAuthority _authority;
-    private readonly List<OsdLink> _links = [];
-    private readonly Dictionary<(uint Osd, int Shard), OsdLink> _linkIndex = []; // looked up, never iterated
-    private readonly CallbackTimer _keyTimer;
-    private RequestScratch? _scratch;
+    private readonly OsdLinks _links;
+    private readonly List<OsdLink> _used = [];
+    private readonly Dictionary<(uint Osd, int Shard), OsdLink> _usedIndex = []; // looked up, never iterated
 
     /// <summary>Epoch that a PG waits for before it sends again.</summary>
     private Epoch _awaitedEpoch;
     private long _awaitedSinceNanos;
-    private long _heardNanos;
 
     /// <param name="prng">Randomises the pauses.</param>
-    public ImageRouter(Reactor reactor, ITransport transport, IImageAuthority authority, ImageClientOptions options,
-        Prng prng, OpenImage image, IRequestListener listener)
+    public ImageRouter(OsdLinks links, ImageClientOptions options, Prng prng, OpenImage image,
+        IRequestListener listener)
     {
-        (Reactor, Transport, _authority, Options, Prng) = (reactor, transport, authority, options, prng);
-        (Image, Listener) = (image, listener);
-        Requests = new RequestTable(options.MaxRequests);
-        _keyTimer = new CallbackTimer(_ => RenewOneLink());
+        (_links, Reactor, Options, Prng, Image, Listener) = (links, links.Reactor, options, prng, image, listener);
+        Requests = new ImageRequests(links.Requests, options.MaxRequests);
     }
 
     public Reactor Reactor { get; }
-    public ITransport Transport { get; }
+    public ITransport Transport => _links.Transport;
     public ImageClientOptions Options { get; }
     public Prng Prng { get; }
     public OpenImage Image { get; }
     public IRequestListener Listener { get; }
-    public ClusterMap Map => _authority.Map;
-    public RequestScratch Scratch => _scratch!;
+    public ClusterMap Map => _links.Map;
+    public RequestScratch Scratch => _links.Scratch;
 
     /// <summary>Every request of the image, whatever PG it is for.</summary>
-    public RequestTable Requests { get; }
+    public ImageRequests Requests { get; }
 
     /// <summary>Null before <see cref="UsePool"/>.</summary>
     public PoolInfo? Pool { get; private set; }
@@ -66,23 +57,9 @@ internal sealed class ImageRouter
     /// <summary>Time of the last log line about a PG that no OSD serves.</summary>
     public long WaitLoggedNanos { get; set; } = long.MinValue;
 
-    /// <summary>Time at which an OSD was last heard.</summary>
-    public long HeardNanos
-    {
-        get
-        {
-            foreach (OsdLink link in _links) { _heardNanos = Math.Max(_heardNanos, link.HeardNanos); }
-            return _heardNanos;
-        }
-    }
-
-    /// <summary>Takes the one buffer that is kept until <see cref="Stop"/>.</summary>
-    /// <returns>False if none is free.</returns>
-    public bool TryRentScratch()
-    {
-        _scratch = Reactor.Buffers.TryRent(Units.BlockBytes) is { } zeros ? new RequestScratch(zeros) : null;
-        return _scratch is not null;
-    }
+    /// <summary>Takes part in the links until <see cref="Stop"/>.</summary>
+    /// <returns>False if no buffer is free.</returns>
+    public bool TryStart() => _links.TryJoin();
 
     /// <summary>Makes the PGs. They send after the next <see cref="OnMapChanged"/>.</summary>
     /// <param name="areOpen">True if they need no session first.</param>
@@ -94,20 +71,14 @@ internal sealed class ImageRouter
         {
             Pgs[i] = new PgRequests(this, new PgId(pool.Id, (uint)i), windows[i]) { IsOpen = areOpen };
         }
-        WatchKey();
+        _links.WatchKey();
     }
 
-    /// <summary>Drops the connections, and gives the buffer back. No request may be left.</summary>
+    /// <summary>Leaves the links. No request may be left.</summary>
     public void Stop()
     {
-        Reactor.Disarm(_keyTimer);
-        foreach (PgRequests pg in Pgs) { Reactor.Disarm(pg); }
-        foreach (OsdLink link in _links)
-        {
-            Reactor.Disarm(link.Watch);
-            link.Close(Errno.ShutDown);
-        }
-        Scratch.ZeroBlock.Release();
+        foreach (PgRequests pg in Pgs) { pg.Stop(); }
+        _links.Leave(this, _used);
     }
 
     public PgRequests PgOf(uint objectIndex) =>
@@ -119,8 +90,9 @@ internal sealed class ImageRouter
         // Every open of an image anywhere changes the map, and there may be many PGs.
         if (imagesOnly && (_awaitedEpoch == default || Map.Epoch < _awaitedEpoch)) { return; }
         _awaitedEpoch = default;
-        foreach (OsdLink link in _links) { link.OnMapChanged(); }
-        foreach (PgRequests pg in Pgs) { pg.OnRoutesChanged(); }
+        foreach (OsdLink link in _used) { link.OnMapChanged(); }
+        // A request that ends here may let the image close, which must take no link after that.
+        for (int i = 0; i < Pgs.Length && Image.Fault == Errno.None; i++) { Pgs[i].OnRoutesChanged(); }
     }
 
     /// <summary>Notes that an OSD has asked for a newer map.</summary>
@@ -135,14 +107,14 @@ internal sealed class ImageRouter
         Options.Place is { } place && Map.TryGetOsd(osd, out OsdInfo? info) ? place.DistanceTo(info)
             : ClientLocation.Elsewhere;
 
-    /// <summary>Returns the connection to one shard of one OSD; made at the first call.</summary>
+    /// <summary>Returns the link to one shard of one OSD, which the image uses from now on.</summary>
     public OsdLink LinkOf(OsdId osd, int shard)
     {
-        if (!_linkIndex.TryGetValue((osd.Value, shard), out OsdLink? link))
+        if (!_usedIndex.TryGetValue((osd.Value, shard), out OsdLink? link))
         {
-            link = new OsdLink(this, osd, shard);
-            _linkIndex.Add((osd.Value, shard), link);
-            _links.Add(link);
+            link = _links.Use(this, osd, shard);
+            _usedIndex.Add((osd.Value, shard), link);
+            _used.Add(link);
         }
         return link;
     }
@@ -155,18 +127,5 @@ internal sealed class ImageRouter
     public void OnLinkDown(OsdLink link)
     {
         foreach (PgRequests pg in Pgs) { pg.OnLinkDown(link); }
-    }
-
-    private void WatchKey()
-    {
-        if (Transport.Keys is not null) { Reactor.Arm(_keyTimer, Reactor.NowNanos + KeyCheckNanos); }
-    }
-
-    /// <summary>Renews a connection when this process has got another key, or has to encrypt. One at a time: what was
-    /// sent over a closed one is repeated, which must not happen to all of it at once.</summary>
-    private void RenewOneLink()
-    {
-        if (_links.Find(static link => link.IsOutdated) is { } old) { old.Close(Errno.Stale); }
-        WatchKey();
     }
 }

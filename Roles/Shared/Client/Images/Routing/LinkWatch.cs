@@ -5,7 +5,7 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
 /// <summary>Tends a link while it is cut off: sends large probes, and tells the log and the monitors.</summary>
-internal sealed class LinkWatch(ImageRouter router, OsdLink link) : TimerEntry
+internal sealed class LinkWatch(OsdLinks links, OsdLink link) : TimerEntry
 {
     private const long LookNanos = 500 * Units.NanosPerMilli;
 
@@ -18,12 +18,15 @@ internal sealed class LinkWatch(ImageRouter router, OsdLink link) : TimerEntry
 
     public LinkTrust Trust { get; } = new();
 
+    private string Names =>
+        link.Users[0].Image.Name + (link.Users.Count > 1 ? $" (one of {link.Users.Count} images)" : "");
+
     /// <summary>Returns true if requests should avoid the link. Begins to tend it then.</summary>
     public bool IsCutOff(long nowNanos)
     {
         if (!Trust.IsCutOff) { return false; }
         _wantedNanos = nowNanos;
-        if (!IsArmed) { router.Reactor.Arm(this, nowNanos); }
+        if (!IsArmed) { links.Reactor.Arm(this, nowNanos); }
         return true;
     }
 
@@ -32,7 +35,7 @@ internal sealed class LinkWatch(ImageRouter router, OsdLink link) : TimerEntry
     {
         _probedNanos = null;
         Trust.OnProbeFailed();
-        if (Trust.IsCutOff && link.IsUp) { Probe(router.Reactor.NowNanos); }
+        if (Trust.IsCutOff && link.IsUp) { Probe(links.Reactor.NowNanos); }
     }
 
     /// <returns>False if no probe was under way.</returns>
@@ -40,34 +43,34 @@ internal sealed class LinkWatch(ImageRouter router, OsdLink link) : TimerEntry
     {
         if (_probedNanos is not { } sent) { return false; }
         _probedNanos = null;
-        Trust.OnProbePassed(sent, router.Reactor.NowNanos);
-        if (!Trust.IsCutOff) { router.OnLinkUp(link); }
+        Trust.OnProbePassed(sent, links.Reactor.NowNanos);
+        if (!Trust.IsCutOff) { link.TellUp(); }
         return true;
     }
 
     public override void OnTimer(long nowNanos)
     {
-        bool isUp = router.Map.TryGetOsd(link.Osd, out OsdInfo? osd) && osd.Up;
+        bool isUp = links.Map.TryGetOsd(link.Osd, out OsdInfo? osd) && osd.Up;
         if (!isUp) { Trust.OnOsdDown(nowNanos); }
         if (!isUp && nowNanos - _wantedNanos >= UnwantedNanos) { Trust.Reset(); }
         if (!Trust.IsCutOff)
         {
             if (_isLogged && isUp)
             {
-                router.Options.Log?.Info($"{router.Image.Name} reaches osd.{link.Osd.Value} again");
+                links.Options.Log?.Info($"{Names} reaches osd.{link.Osd.Value} again");
             }
             _isLogged = false;
             return;
         }
-        router.Reactor.Arm(this, nowNanos + LookNanos);
+        links.Reactor.Arm(this, nowNanos + LookNanos);
         if (_probedNanos is not null || link.Ensure(nowNanos) != LinkState.Up) { Trust.OnProbeFailed(); }
         else { Probe(nowNanos); }
         if (!isUp || !Trust.IsWorthReporting(nowNanos)) { return; }
-        router.Image.Meter!.OnCutOff(link.Osd); // for the next renewal
+        foreach (ImageRouter user in link.Users) { user.Image.Meter!.OnCutOff(link.Osd); } // for the next renewal
         if (_isLogged) { return; }
         _isLogged = true;
         Reached.Mark("client: cut off from an OSD");
-        router.Options.Log?.Warn($"{router.Image.Name}: this client does not reach osd.{link.Osd.Value} at "
+        links.Options.Log?.Warn($"{Names}: this client does not reach osd.{link.Osd.Value} at "
             + $"{osd!.PublicAddress}, or not with large packets");
     }
 

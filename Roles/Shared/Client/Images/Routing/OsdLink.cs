@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -8,14 +9,15 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
-/// <summary>The connection to one shard of one OSD, shared by all PGs on that shard. Connects when a PG wants to send,
-/// and retries after a growing pause. The PGs repeat what was sent over a lost connection.</summary>
+/// <summary>The connection to one shard of one OSD, shared by all PGs on that shard and by all images of a reactor.
+/// Connects when a PG wants to send, and retries after a growing pause. The PGs repeat what was sent over a lost
+/// connection.</summary>
 internal sealed class OsdLink : IConnectionHandler
 {
     /// <summary>Several packets at every MTU in use. The OSD sends them back.</summary>
     private static readonly ByteString Padding = ByteString.CopyFrom(new byte[16 * Units.KiB]);
 
-    private readonly ImageRouter _router;
+    private readonly OsdLinks _links;
     private IConnection? _connection;
     private NetAddress? _address;
     private OwnKey? _key;
@@ -24,15 +26,22 @@ internal sealed class OsdLink : IConnectionHandler
     private int _failures;
     private long? _suspectSinceNanos;
 
-    public OsdLink(ImageRouter router, OsdId osd, int shard)
+    public OsdLink(OsdLinks links, OsdId osd, int shard)
     {
-        (_router, Osd, Shard) = (router, osd, shard);
-        Watch = new LinkWatch(router, this);
+        (_links, Osd, Shard) = (links, osd, shard);
+        Watch = new LinkWatch(links, this);
+        (Reads, Writes) = (new LinkRoom(links), new LinkRoom(links));
     }
 
     public OsdId Osd { get; }
     public int Shard { get; }
     public LinkWatch Watch { get; }
+    public LinkRoom Reads { get; }
+    public LinkRoom Writes { get; }
+
+    /// <summary>The images that use the link.</summary>
+    public List<ImageRouter> Users { get; } = [];
+
     public bool IsUp => _connection is { IsUp: true };
 
     /// <summary>Features that the OSD has announced; 0 without a connection.</summary>
@@ -42,10 +51,7 @@ internal sealed class OsdLink : IConnectionHandler
     public bool IsSuspect => _suspectSinceNanos is { } since && AnsweredNanos <= since;
 
     /// <summary>Time until which PGs wait for a connection that is being made.</summary>
-    public long ConnectDeadlineNanos => _connectingSinceNanos + _router.Options.ConnectWaitNanos;
-
-    /// <summary>Time at which the OSD was last heard, signs of life included; 0 without a connection.</summary>
-    public long HeardNanos => _connection?.HeardNanos ?? 0;
+    public long ConnectDeadlineNanos => _connectingSinceNanos + _links.Options.ConnectWaitNanos;
 
     /// <summary>Time of the last reply or answer to a probe; 0 without a connection.</summary>
     public long AnsweredNanos => _connection?.AnsweredNanos ?? 0;
@@ -63,11 +69,11 @@ internal sealed class OsdLink : IConnectionHandler
         {
             // A silent OSD (host down, process stopped) costs one wait, not one wait for each PG.
             return _connection.IsUp ? LinkState.Up
-                : nowNanos - _connectingSinceNanos < _router.Options.ConnectWaitNanos ? LinkState.Connecting
+                : nowNanos - _connectingSinceNanos < _links.Options.ConnectWaitNanos ? LinkState.Connecting
                     : LinkState.Unreachable;
         }
         if (nowNanos < _retryAtNanos) { return LinkState.Unreachable; }
-        if (!_router.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress is null)
+        if (!_links.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress is null)
         {
             return LinkState.Unreachable;
         }
@@ -76,12 +82,12 @@ internal sealed class OsdLink : IConnectionHandler
         {
             Role = PeerRole.Client,
             Shard = (ushort)Shard,
-            Cluster = _router.Map.Cluster?.Uuid ?? Guid.Empty,
-            Instance = _router.Options.Instance,
+            Cluster = _links.Map.Cluster?.Uuid ?? Guid.Empty,
+            Instance = _links.Options.Instance,
         };
         _connectingSinceNanos = nowNanos;
-        _key = KeyRules.KeyFor(_router.Transport.Keys, _address);
-        _connection = _router.Transport.Connect(_address, in hello, this);
+        _key = KeyRules.KeyFor(_links.Transport.Keys, _address);
+        _connection = _links.Transport.Connect(_address, in hello, this);
         return LinkState.Connecting;
     }
 
@@ -115,7 +121,7 @@ internal sealed class OsdLink : IConnectionHandler
     /// of an OSD that has moved.</summary>
     public void OnMapChanged()
     {
-        if (!_router.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress == _address) { return; }
+        if (!_links.Map.TryGetOsd(Osd, out OsdInfo? info) || info.PublicAddress == _address) { return; }
         _retryAtNanos = 0;
         _failures = 0;
         Close(Errno.HostUnreachable);
@@ -124,9 +130,22 @@ internal sealed class OsdLink : IConnectionHandler
     /// <summary>True if this process would now connect with another key, since it has got its first one or a new one,
     /// or would encrypt the connection.</summary>
     public bool IsOutdated =>
-        IsUp && KeyRules.IsOutdated(_router.Transport.Keys, _address!, _key, in _connection!.PeerHello);
+        IsUp && KeyRules.IsOutdated(_links.Transport.Keys, _address!, _key, in _connection!.PeerHello);
 
     public void Close(Errno reason) => _connection?.Close(reason);
+
+    /// <summary>Notes an answer of a PG to a sending that no image awaits.</summary>
+    public void OnLateReply(PgId pg)
+    {
+        Reads.OnLateReply(pg);
+        Writes.OnLateReply(pg);
+    }
+
+    /// <summary>Lets all images send again. One may close another meanwhile.</summary>
+    public void TellUp()
+    {
+        foreach (ImageRouter user in Users.ToArray()) { user.OnLinkUp(this); }
+    }
 
     void IConnectionHandler.OnUp(IConnection connection)
     {
@@ -140,7 +159,7 @@ internal sealed class OsdLink : IConnectionHandler
         _failures = 0;
         _suspectSinceNanos = null;
         Watch.OnConnectionChanged();
-        _router.OnLinkUp(this);
+        TellUp();
     }
 
     void IConnectionHandler.OnFrame(IConnection connection, in Frame frame)
@@ -149,7 +168,7 @@ internal sealed class OsdLink : IConnectionHandler
         _suspectSinceNanos = null;
         if (frame.Type == FrameType.Control && Watch.OnProbeAnswered()) { return; }
         Watch.Trust.OnReply();
-        if (frame.Type != FrameType.DataReply || !_router.Requests.TryHandleReply(this, in frame))
+        if (frame.Type != FrameType.DataReply || !_links.Requests.TryHandleReply(this, in frame))
         {
             connection.Close(Errno.Protocol);
         }
@@ -160,10 +179,16 @@ internal sealed class OsdLink : IConnectionHandler
         if (connection != _connection) { return; }
         _connection = null;
         _suspectSinceNanos = null;
-        _retryAtNanos = _router.Reactor.NowNanos
-            + BackOff.After(_failures, _router.Options.ReconnectMinNanos, _router.Options.ReconnectMaxNanos);
+        _retryAtNanos = _links.Reactor.NowNanos
+            + BackOff.After(_failures, _links.Options.ReconnectMinNanos, _links.Options.ReconnectMaxNanos);
         _failures++;
         Watch.OnConnectionChanged();
-        _router.OnLinkDown(this);
+        foreach (ImageRouter user in Users.ToArray())
+        {
+            user.OnLinkDown(this);
+            if (Sabotage.Is(SabotageKind.LostLinkToldOnce)) { break; }
+        }
+        Reads.OnClosed();
+        Writes.OnClosed();
     }
 }

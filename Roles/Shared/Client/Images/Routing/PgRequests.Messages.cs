@@ -192,11 +192,13 @@ internal sealed partial class PgRequests
                 break;
             case DataStatus.StaleOwner:
             case DataStatus.UnknownSession when _image.GrantedGeneration != 0:
+                uint use = op.Generation; // the listener may end the request, and another one may take its slot
                 _router.Listener.OnStale(reply.Status == DataStatus.StaleOwner
                     ? $"another client owns the image now (generation {reply.OwnerGeneration}, ours was "
                         + $"{_image.Generation})"
                     : $"PG {Id} has closed the session of generation {_image.Generation}");
-                if (op is not { Op: DataOp.Read, State: ObjectOpState.Sent } || op.SentAs == _image.Generation)
+                if (op.Generation != use || op is not { Op: DataOp.Read, State: ObjectOpState.Sent }
+                    || op.SentAs == _image.Generation)
                 {
                     return;
                 }

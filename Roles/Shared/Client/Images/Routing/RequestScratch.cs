@@ -6,8 +6,8 @@ using Fastblock.Net.Transport;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
-/// <summary>Working memory for assembling one request, shared by all PGs of a client. The connection copies or retains
-/// what it sends, so nothing here outlives the call.</summary>
+/// <summary>Working memory for assembling one request, shared by all images of a reactor. The connection copies or
+/// retains what it sends, so nothing here outlives the call.</summary>
 internal sealed class RequestScratch
 {
     public static readonly uint ZeroBlockCrc = Crc32C.Compute(new byte[Units.BlockBytes]);

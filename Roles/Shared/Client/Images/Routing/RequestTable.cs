@@ -1,31 +1,27 @@
-using System.Diagnostics.CodeAnalysis;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
-/// <summary>The requests of an image, each in a slot that its tag names. A reply finds its request here, and goes
-/// straight to that request's PG.</summary>
+/// <summary>The requests of a reactor's images, each in a slot that its tag names. A reply finds its request here, and
+/// goes straight to that request's PG. The table doubles when it is full; <see cref="ImageRequests"/> has the
+/// limit.</summary>
 internal sealed class RequestTable
 {
-    private readonly ObjectOp[] _requests;
-    private readonly RingQueue<ObjectOp> _free;
+    private readonly List<ObjectOp> _requests = [];
 
-    public RequestTable(int size)
+    /// <summary>The request that has ended last is used first: it is still in the processor's cache.</summary>
+    private readonly Stack<ObjectOp> _free = new();
+
+    public RequestTable(int size) => Grow(size);
+
+    public ObjectOp Take()
     {
-        _requests = new ObjectOp[size];
-        _free = new RingQueue<ObjectOp>(size);
-        for (int i = 0; i < size; i++)
-        {
-            _requests[i] = new ObjectOp(i);
-            _free.PushBack(_requests[i]);
-        }
+        if (_free.Count == 0) { Grow(_requests.Count); }
+        return _free.Pop();
     }
-
-    public bool HasFree => !_free.IsEmpty;
-
-    public bool TryTake([NotNullWhen(true)] out ObjectOp? op) => _free.TryPopFront(out op);
 
     /// <summary>Takes back a request that has ended.</summary>
     public void Free(ObjectOp op)
@@ -40,23 +36,44 @@ internal sealed class RequestTable
         op.Flags = DataFlags.None;
         op.Io = null;
         op.Link = null;
-        _free.PushBack(op);
+        op.Share = null;
+        op.Pg = null!; // a closed image must not stay in memory
+        _free.Push(op);
     }
 
-    /// <summary>Handles a frame that should be a reply. Late replies, to requests that were
-    /// answered long ago, are dropped.</summary>
+    /// <summary>Handles a frame that should be a reply. Late replies are dropped: their requests were answered
+    /// long ago, or their image was closed or fenced.</summary>
     /// <returns>False if no correct OSD would send such a frame.</returns>
     public bool TryHandleReply(OsdLink link, in Frame frame)
     {
         if (!DataReply.TryRead(frame.Body, frame.PayloadBytes, out DataReply reply)) { return false; }
         int slot = ObjectOp.SlotOf(reply.Tag);
-        if (slot >= _requests.Length) { return false; }
+        if (slot >= _requests.Count) { return false; }
         ObjectOp op = _requests[slot];
-        if (op.State == ObjectOpState.Free || op.Generation != ObjectOp.GenerationOf(reply.Tag)) { return true; }
+        bool hasMoved = reply.Status != DataStatus.Again; // which a stalled PG says, too
+        if (op.State == ObjectOpState.Free
+            || (op.Generation != ObjectOp.GenerationOf(reply.Tag) && !Sabotage.Is(SabotageKind.LateReplyTaken)))
+        {
+            if (hasMoved) { link.OnLateReply(reply.Pg); }
+            return true;
+        }
         if (reply.Pg != op.Pg.Id) { return false; }
         bool isNewest = op.State == ObjectOpState.Sent && op.Link == link
             && op.Attempt == ObjectOp.AttemptOf(reply.Tag);
+        if (isNewest) { op.Share?.OnAnswered(op, hasMoved); }
+        else if (hasMoved) { link.OnLateReply(reply.Pg); }
         op.Pg.OnReply(op, isNewest, in reply, in frame);
         return true;
+    }
+
+    private void Grow(int more)
+    {
+        Invariant.Require(_requests.Count + more <= ObjectOp.MaxSlots); // gigabytes: the front ends admit far fewer
+        for (int i = 0; i < more; i++)
+        {
+            _requests.Add(new ObjectOp(_requests.Count));
+            _free.Push(_requests[^1]);
+        }
+        _ = _free.EnsureCapacity(_requests.Count);
     }
 }
