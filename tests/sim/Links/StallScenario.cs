@@ -161,7 +161,10 @@ internal sealed class StallScenario(SimWorld world) : ClusterScenario(world, dra
             old.Host.Process!.Seats[0].Do(() => _ = GroupOn(old).TransferLeadership(new NodeId(leader.Id!.Value)));
             Await("a new leader", () => GroupOn(leader).IsLeader, Second);
         }
-        foreach (OsdNode osd in Osds.Where(osd => osd != leader)) { osd.Disk.Faults = new DiskFaults { IsHung = true }; }
+        foreach (OsdNode osd in Osds.Where(osd => osd != leader))
+        {
+            osd.Disk.Faults = new DiskFaults { IsHung = true };
+        }
         return leader;
     }
 

@@ -69,7 +69,8 @@ public sealed class SharedLinkTests
         for (int at = 0; at < 8 << 20; at += FakeCluster.ObjectBytes) { bench.Finish(Read(bench, other, at)); }
         _ = bench.Cluster.Mute.Add(0);
         for (int at = 0; at < 8 << 20; at += FakeCluster.ObjectBytes) { _ = Read(bench, bench.Client, at); }
-        for (long end = bench.Clock.NowNanos + (7 * Units.NanosPerSecond); bench.Clock.NowNanos < end;) { bench.Step(); }
+        long end = bench.Clock.NowNanos + (7 * Units.NanosPerSecond);
+        while (bench.Clock.NowNanos < end) { bench.Step(); }
         bench.Close(other); // which was idle meanwhile
         Assert.Equal([0u], bench.Cluster.Load!.CutOff);
     }
