@@ -7,7 +7,8 @@ namespace Fastblock.Native.Base;
 
 /// <summary>CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of everything on disk and wire. The CPU's crc32
 /// instruction takes one 8-byte word per cycle but needs three cycles for its result. So long inputs are cut into three
-/// streams, which are computed side by side and joined. That is twice as fast on a 4 KiB block.</summary>
+/// streams, which are computed side by side and joined. That is twice as fast on a 4 KiB block. Processors that
+/// can use <see cref="WideCrc32C"/> do so instead.</summary>
 internal static class Crc32C
 {
     private const uint Polynomial = 0x82F63B78; // bit-reflected
@@ -32,6 +33,16 @@ internal static class Crc32C
     /// <summary>Returns the CRC of the bytes that <paramref name="crc"/> covers,
     /// followed by <paramref name="bytes"/>; start with 0.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
+    {
+        int strides = bytes.Length / WideCrc32C.StrideBytes;
+        if (strides < 2 || !WideCrc32C.IsSupported) { return AppendByWords(crc, bytes); }
+        crc = ~WideCrc32C.Advance(~crc, ref MemoryMarshal.GetReference(bytes), strides);
+        int done = strides * WideCrc32C.StrideBytes;
+        return done == bytes.Length ? crc : AppendByWords(crc, bytes[done..]);
+    }
+
+    /// <summary>The form of <see cref="Append"/> that runs on every processor.</summary>
+    internal static uint AppendByWords(uint crc, ReadOnlySpan<byte> bytes)
     {
         uint state = ~crc;
         ref byte at = ref MemoryMarshal.GetReference(bytes);
@@ -112,7 +123,7 @@ internal static class Crc32C
     }
 
     /// <summary>x^(n * 2^log2Unit) modulo the polynomial.</summary>
-    private static uint PowerOfX(long n, int log2Unit)
+    internal static uint PowerOfX(long n, int log2Unit)
     {
         uint product = 1u << 31;
         for (int k = log2Unit; n != 0; n >>= 1, k++)

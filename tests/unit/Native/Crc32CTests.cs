@@ -31,6 +31,24 @@ public sealed class Crc32CTests
     }
 
     [Fact]
+    public void Both_forms_agree_with_single_bits_from_any_start_value()
+    {
+        byte[] data = Random(9100, seed: 3);
+        Prng prng = new(4);
+        for (int offset = 0; offset < 64; offset++)
+        {
+            uint start = unchecked((uint)prng.Next()), expected = start;
+            for (int length = 0; length <= 9000; length++)
+            {
+                ReadOnlySpan<byte> piece = data.AsSpan(offset, length);
+                Assert.Equal(expected, Crc32C.Append(start, piece));
+                Assert.Equal(expected, Crc32C.AppendByWords(start, piece));
+                expected = Naive(data.AsSpan(offset + length, 1), expected);
+            }
+        }
+    }
+
+    [Fact]
     public void Append_continues_where_another_call_ended()
     {
         byte[] data = Random(10_000, seed: 2);
@@ -49,9 +67,9 @@ public sealed class Crc32CTests
         return data;
     }
 
-    private static uint Naive(ReadOnlySpan<byte> data)
+    private static uint Naive(ReadOnlySpan<byte> data, uint start = 0)
     {
-        uint crc = uint.MaxValue;
+        uint crc = ~start;
         foreach (byte b in data)
         {
             crc ^= b;
