@@ -137,7 +137,11 @@ internal sealed class RwEngine : IImageIoListener
             _inFlight++;
             _image.Submit(slot.Io);
         }
-        else { _starved[_starvedCount++] = slot; }
+        else
+        {
+            _starved[_starvedCount++] = slot;
+            if (_phase is Phase.Fill) { _nextBlock = block; } // the next slot with a buffer writes it
+        }
     }
 
     /// <summary>Returns the next block; -1 = the phase has no more.</summary>
