@@ -143,19 +143,30 @@ internal sealed partial class ImageClient
         if (_router.Pool is null || _image.IsClosing) { return; }
         _image.IsClosing = true;
         await _ownership.CancelChangeAsync();
-        if (_openIos > 0)
-        {
-            // no fence: the sessions must still be closed, and the ownership given back
-            CallbackTimer limit = new(_ => FailAll(Errno.ShutDown));
-            Reactor.Arm(limit, Reactor.NowNanos + _options.CloseTimeoutNanos);
-            _ = await _drained;
-            Reactor.Disarm(limit);
-        }
-        if (HoldsOwnership) { await _ownership.CloseSessionsAsync(); }
+        long patience = await DrainAsync() ? _options.CloseTimeoutNanos : _options.StuckCloseNanos;
+        if (HoldsOwnership) { await _ownership.CloseSessionsAsync(Reactor.NowNanos + patience); }
         FaultListener = null;
         await LetGoAsync("closed", releases: HoldsOwnership);
         if (IsReadOnly && !_image.HasJoined) { await _ownership.WithdrawReaderAsync(); }
         TearDown();
+    }
+
+    /// <summary>Waits for the I/O in flight, and ends it after a time limit. The image is not fenced: the sessions must
+    /// still be closed, and the ownership given back.</summary>
+    /// <returns>False if I/O was given up.</returns>
+    private async ReactorTask<bool> DrainAsync()
+    {
+        if (_openIos == 0) { return true; }
+        CallbackTimer limit = new(_ => _drained.Set(false));
+        Reactor.Arm(limit, Reactor.NowNanos + _options.CloseTimeoutNanos);
+        bool isInTime = await _drained;
+        Reactor.Disarm(limit);
+        if (isInTime) { return true; }
+        // The close must not go on from within FailAll, which would end the requests to close the sessions, too.
+        FailAll(Errno.ShutDown);
+        _drained.Reset();
+        if (_openIos > 0) { _ = await _drained; } // refused I/Os, which are handed back later
+        return false;
     }
 
     private async ReactorTask<ImageOpenResult> WaitForMapAsync(long deadline) =>

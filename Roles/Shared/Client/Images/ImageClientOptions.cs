@@ -79,6 +79,10 @@ internal sealed record ImageClientOptions
     /// the end from the next owner.</summary>
     public long CloseTimeoutNanos { get; init; } = 2 * Units.NanosPerSecond;
 
+    /// <summary>Maximum time that closing waits for the PGs after it has given up I/O. A stuck PG will not answer, and
+    /// a front end that stops needs its remaining time to give the image back.</summary>
+    public long StuckCloseNanos { get; init; } = 200 * Units.NanosPerMilli;
+
     /// <summary>Maximum time that a reader's closing waits for the monitors.</summary>
     public long ReaderCloseNanos { get; init; } = 200 * Units.NanosPerMilli;
 }

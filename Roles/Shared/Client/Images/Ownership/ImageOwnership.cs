@@ -135,7 +135,7 @@ internal sealed class ImageOwnership
         while (_listener.OpenChanges > 0 && _reactor.NowNanos < deadline) { await _reactor.Delay(LookNanos); }
         _image.Generation = 0;
         EndChanges();
-        if (_image.GrantedGeneration != 0) { await CloseSessionsAsync(); }
+        if (_image.GrantedGeneration != 0) { await CloseSessionsAsync(CloseDeadline); }
         ulong granted = _image.GrantedGeneration; // 0 if another client has taken the image meanwhile
         if (granted != 0) { BecomeReader(); }
         await ReleaseAsync(granted);
@@ -168,7 +168,8 @@ internal sealed class ImageOwnership
     }
 
     /// <summary>Closes the session on every PG, within a time limit.</summary>
-    public async ReactorTask CloseSessionsAsync() => _ = await Sessions.AskAllAsync(DataOp.CloseSession, CloseDeadline);
+    public async ReactorTask CloseSessionsAsync(long deadline) =>
+        _ = await Sessions.AskAllAsync(DataOp.CloseSession, deadline);
 
     /// <summary>Tells the monitors that this reader has closed. Not worth a long wait: they forget a reader after its
     /// time to live.</summary>
