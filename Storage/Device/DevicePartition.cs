@@ -20,6 +20,7 @@ internal sealed unsafe class DevicePartition : IBlockDevice
         _startBytes = startBytes;
         _refused = new CompletionQueue(reactor);
         SizeBytes = sizeBytes;
+        OpenedNanos = reactor.NowNanos;
     }
 
     public long SizeBytes { get; }
@@ -30,6 +31,21 @@ internal sealed unsafe class DevicePartition : IBlockDevice
     /// <summary>Bytes of all write requests since the partition was opened. They wear the device.</summary>
     public long BytesWritten { get; private set; }
 
+    /// <summary>Number of requests of each kind since the partition was opened.</summary>
+    public long Reads { get; private set; }
+
+    /// <inheritdoc cref="Reads"/>
+    public long Writes { get; private set; }
+
+    /// <inheritdoc cref="Reads"/>
+    public long Flushes { get; private set; }
+
+    /// <summary>Number of those writes that need no flush.</summary>
+    public long DurableWrites { get; private set; }
+
+    /// <summary>Time at which the counts began.</summary>
+    public long OpenedNanos { get; }
+
     public void Submit(IoRequest request)
     {
         Errno status = RequestBounds.Check(request, SizeBytes);
@@ -38,8 +54,18 @@ internal sealed unsafe class DevicePartition : IBlockDevice
             _refused.Add(request, status);
             return;
         }
-        if (request.Kind is IoKind.Write) { BytesWritten += request.LengthBytes; }
-        else if (request.Kind is IoKind.Read) { BytesRead += request.LengthBytes; }
+        if (request.Kind is IoKind.Write)
+        {
+            Writes++;
+            BytesWritten += request.LengthBytes;
+            DurableWrites += request.Durable ? 1 : 0;
+        }
+        else if (request.Kind is IoKind.Read)
+        {
+            Reads++;
+            BytesRead += request.LengthBytes;
+        }
+        else if (request.Kind is IoKind.Flush) { Flushes++; }
         request.Shift(_startBytes);
         _device.Submit(request);
     }

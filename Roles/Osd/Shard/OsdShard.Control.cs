@@ -103,7 +103,19 @@ internal sealed partial class OsdShard
             result.NeverSleeps = Reactor.Strategy is WaitStrategy.Busy;
             result.TrustsClock = _options.Lease && !_options.ClockMayStop;
         }
-        if (request.CountDevice && reply.ProbeResult is not null) { reply.ProbeResult.Device = _counted?.Snapshot(); }
+        if (request.CountDevice && reply.ProbeResult is not null)
+        {
+            reply.ProbeResult.Device = new DeviceCounts
+            {
+                StartedNanos = Part.OpenedNanos,
+                Reads = Part.Reads,
+                ReadBytes = Part.BytesRead,
+                Writes = Part.Writes,
+                WrittenBytes = Part.BytesWritten,
+                DurableWrites = Part.DurableWrites,
+                Flushes = Part.Flushes,
+            };
+        }
         return reply;
     }
 

@@ -4,7 +4,6 @@ using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Outliers;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Records;
@@ -22,7 +21,6 @@ namespace Fastblock.Roles.Osd.Shard;
 internal sealed partial class OsdShard
 {
     private readonly ReportTimer _reportTimer;
-    private CountedDevice? _counted;
 
     /// <summary>Opens the shard's part of the device; <see cref="Serve"/> follows when all shards are open.
     /// Runs on the shard's reactor.</summary>
@@ -31,8 +29,7 @@ internal sealed partial class OsdShard
     {
         Reactor.Buffers.GuaranteeShares();
         DeviceMeter meter = new(Reactor, Device, _owner.Trials);
-        _counted = new CountedDevice(meter, Reactor.NowNanos);
-        Part = new DevicePartition(Reactor, _counted, label.PartOffset(Index), label.PartBytes);
+        Part = new DevicePartition(Reactor, meter, label.PartOffset(Index), label.PartBytes);
         ShardLayoutResult layout = await ShardLayout.OpenAsync(Reactor, Part, label, Index);
         if (layout.Status != LabelStatus.Ok) { return layout.Text; }
         Layout = layout.Layout!;
