@@ -85,7 +85,7 @@ internal abstract unsafe class ObjectRead : IRunnable
     protected abstract void OnCompleted(Errno status);
 
     internal ReadPin Pin { get; } = new();
-    internal ObjectStore? Store { get; set; }
+    internal ObjectReader? Reader { get; set; }
     internal Span<uint> ExpectedCrcs => _crcs.AsSpan(0, Blocks);
     internal Span<Source> Sources => _sources.AsSpan(0, Blocks);
 
@@ -110,5 +110,5 @@ internal abstract unsafe class ObjectRead : IRunnable
 
     internal void Complete(Errno status) => OnCompleted(status);
 
-    void IRunnable.Run() => Store!.FinishRead(this);
+    void IRunnable.Run() => Reader!.FinishRead(this);
 }

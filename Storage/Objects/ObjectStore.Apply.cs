@@ -355,7 +355,7 @@ internal sealed unsafe partial class ObjectStore
         return true;
     }
 
-    private bool IsInside(int firstBlock, int blocks) =>
+    internal bool IsInside(int firstBlock, int blocks) =>
         firstBlock >= 0 && blocks > 0 && firstBlock <= _options.BlocksPerObject - blocks;
 
     private static bool IsEmpty(Onode* onode) =>

@@ -44,7 +44,7 @@ internal sealed partial class ObjectStore
     }
 
     /// <summary>Log batch that must be durable before the blocks can be read from the device; 0 = none.</summary>
-    private ulong DurableWith(uint onode, int firstBlock, int blocks)
+    internal ulong DurableWith(uint onode, int firstBlock, int blocks)
     {
         ulong wait = 0;
         for (int i = 0; i < _early.Count && !Sabotage.Is(SabotageKind.EarlyWriteRead); i++)
@@ -59,7 +59,7 @@ internal sealed partial class ObjectStore
 
     /// <summary>Submits a part of a read once the log is durable. The read keeps the
     /// places that it has found.</summary>
-    private async ReactorTask SubmitLaterAsync(ReadPart part, ulong durableWith)
+    internal async ReactorTask SubmitLaterAsync(ReadPart part, ulong durableWith)
     {
         Reached.Mark("objects: a read waits for the leader's own log");
         // if the log has failed, the checksum exposes wrong contents

@@ -111,7 +111,7 @@ internal sealed partial class ObjectStore
             Take(obj, in header, PagedRecord.PatchesOf(value));
             if (header.Places.Exists && read < 0)
             {
-                store.Rebuild.Add(new ScatteredSlots(obj, header.Places, Scattered()));
+                store.Rebuild.Add(new ScatteredSlots(obj, header.Places, OnodeTable.ScatteredSlots(_units)));
             }
             _ = store._loadedGroups.Add(new PgId(obj.Group));
             Objects++;
@@ -133,16 +133,6 @@ internal sealed partial class ObjectStore
         private bool TryDecode(ReadOnlySpan<byte> value, out OnodeRecord.Header header) =>
             OnodeRecord.TryRead(value, _units, _present, store._options.BlocksPerAu, out header) && header.Version != 0
             && (store.WritesOnce || value[0] != PagedRecord.FormatVersion);
-
-        private ulong Scattered()
-        {
-            ulong slots = 0;
-            for (int slot = 0; slot < _units.Length; slot++)
-            {
-                if (_units[slot] == Onode.Scattered) { slots |= 1UL << slot; }
-            }
-            return slots;
-        }
 
         private void Take(ObjectKey key, in OnodeRecord.Header header, ReadOnlySpan<Patch> patches)
         {
@@ -180,7 +170,7 @@ internal sealed partial class ObjectStore
                 if (!store._blobs.TryMarkAu(unit)) { return false; }
                 _marked.Add(store._blobs.Geometry.PagesOf(unit));
             }
-            return read < 0 || store.Scattered.TryMark(_reads![read], Scattered());
+            return read < 0 || store.Scattered.TryMark(_reads![read], OnodeTable.ScatteredSlots(_units));
         }
 
         private bool TryMarkPage(uint page)

@@ -97,7 +97,7 @@ internal sealed unsafe partial class ObjectStore
         return last;
     }
 
-    private bool IsLost(Onode* onode, int block) =>
+    internal bool IsLost(Onode* onode, int block) =>
         onode->Is(OnodeFlags.Lost) && (_lost[(nint)onode][block >> 6] >> (block & 63) & 1) != 0;
 
     /// <summary>Marks more blocks of an object as lost.</summary>

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Blobs;
@@ -50,6 +49,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     private readonly CrcPageCache _crcPages;
     private readonly DurabilityGate _durable = new();
     private readonly ReadGate _reads;
+    private readonly ObjectReader _reader;
     private readonly byte[] _record;
 
     /// <param name="device">The shard's part; log locations and the data region are offsets on it.</param>
@@ -78,6 +78,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         if (options.WritesOnce) { SwitchToWriteOnce(); }
         _crcPages = new CrcPageCache(options.CrcCacheBytes);
         _reads = new ReadGate(_blobs.Pins);
+        _reader = new ObjectReader(this);
         Flushes = new SharedFlush(device, this);
         _durable.OnProgress = this;
         _record = new byte[OnodeRecord.MaxBytes(options.SlotsPerObject, options.BlocksPerObject)];
@@ -146,7 +147,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         || _records.ObjectBytes + _onodes.PatchBytes > _onodes.Count * ObjectStoreOptions.MeanRecordBytesMax;
 
     /// <summary>Number of changes of an object's <see cref="GatherHint"/> that call for another look.</summary>
-    internal long GatherChanges { get; private set; }
+    internal long GatherChanges { get; set; }
 
     /// <summary>True after <see cref="Dispose"/>. Background work checks it after each wait.</summary>
     internal bool IsDisposed { get; private set; }
@@ -164,6 +165,9 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     internal IBlockDevice Device => _device;
     internal Reactor Reactor => _reactor;
     internal ref ObjectStoreStatistics Counters => ref _statistics;
+
+    /// <inheritdoc cref="ObjectReader.Read"/>
+    public void Read(ObjectRead read) => _reader.Read(read);
 
     /// <summary>Usage of every image with objects in the group, ordered by image.</summary>
     public void GetUsage(PgId group, List<ImageUsage> into)
@@ -215,9 +219,16 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         Scattered.Dispose();
         _blobs.Dispose();
         _crcPages.Dispose();
-        while (_parts.TryPop(out ReadPart? part)) { part.Dispose(); }
-        foreach (nint page in _scratchPages) { NativeMemory.AlignedFree((void*)page); }
-        _scratchPages.Clear();
+        _reader.Dispose();
+    }
+
+    /// <summary>Page of a block in the unit of its slot; <see cref="BlobGeometry.None"/> = the slot has no
+    /// unit.</summary>
+    internal uint PageInUnit(Onode* onode, int block)
+    {
+        uint unit = OnodeTable.Units(onode)[_blobs.Geometry.AuOfPage((uint)block)];
+        return Onode.IsUnit(unit) ? _blobs.Geometry.FirstPageOf(unit) + (uint)_blobs.Geometry.PlaceInAu((uint)block)
+            : BlobGeometry.None;
     }
 
     /// <summary>Called when more of the log is durable, which may free space.</summary>

@@ -3,8 +3,8 @@ using Fastblock.Storage.Device;
 
 namespace Fastblock.Storage.Objects;
 
-/// <summary>One device request of an <see cref="ObjectRead"/>; pooled by the store.</summary>
-internal sealed class ReadPart(ObjectStore store) : IoRequest
+/// <summary>One device request of an <see cref="ObjectRead"/>; pooled by the reader.</summary>
+internal sealed class ReadPart(ObjectReader reader) : IoRequest
 {
     public ObjectRead? Owner { get; set; }
 
@@ -13,5 +13,5 @@ internal sealed class ReadPart(ObjectStore store) : IoRequest
     public int TableOffset { get; set; }
     public int TableBytes { get; set; }
 
-    protected override void OnCompleted(Errno status) => store.OnPartRead(this, status);
+    protected override void OnCompleted(Errno status) => reader.OnPartRead(this, status);
 }

@@ -134,13 +134,14 @@ internal sealed unsafe class OnodeTable : IDisposable
     }
 
     /// <summary>The scattered slots of an object, one bit each.</summary>
-    public ulong ScatteredSlots(Onode* onode)
+    public ulong ScatteredSlots(Onode* onode) =>
+        onode->Places.Exists ? ScatteredSlots(new ReadOnlySpan<uint>(Units(onode), Slots)) : 0;
+
+    /// <summary>Returns a bit for each scattered slot among the units of an object.</summary>
+    public static ulong ScatteredSlots(ReadOnlySpan<uint> units)
     {
         ulong slots = 0;
-        for (int slot = 0; slot < Slots && onode->Places.Exists; slot++)
-        {
-            slots |= Units(onode)[slot] == Onode.Scattered ? 1UL << slot : 0;
-        }
+        for (int slot = 0; slot < units.Length; slot++) { slots |= units[slot] == Onode.Scattered ? 1UL << slot : 0; }
         return slots;
     }
 

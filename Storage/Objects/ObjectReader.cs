@@ -9,27 +9,33 @@ using Fastblock.Storage.Tables;
 
 namespace Fastblock.Storage.Objects;
 
-// A read locates all its blocks at once, within the call: overlay, home or hole. From then on only its pin (ReadPins)
-// protects it: places that the tables stop naming are not reused before the read has ended. If the checksum page is not
-// cached, it is read in parallel with the data. So a miss costs a request but no second round trip. A missing place
-// page does: the blocks of scattered slots are read after it, from where it says that they lay when the read began.
-internal sealed unsafe partial class ObjectStore
+/// <summary>The reads of an <see cref="ObjectStore"/>. A read locates all its blocks at once, within the call: overlay,
+/// home or hole. From then on only its pin (<see cref="ReadPins"/>) protects it: places that the tables stop naming are
+/// not reused before the read has ended.
+/// <para>If the checksum page is not cached, it is read in parallel with the data. So a miss costs a request but no
+/// second round trip. A missing place page does: the blocks of scattered slots are read after it, from where it says
+/// that they lay when the read began.</para></summary>
+internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
 {
+    private readonly OnodeTable _onodes = store.Onodes;
+    private readonly OverlayTable _overlay = store.Overlay;
+    private readonly SpaceAllocator _blobs = store.Blobs;
+    private readonly CrcPageCache _crcPages = store.CrcPages;
     private readonly Stack<ReadPart> _parts = new();
     private readonly Stack<nint> _scratchPages = new();
 
     /// <summary>Starts a read; completes later through <see cref="ObjectRead.OnCompleted"/>.</summary>
     public void Read(ObjectRead read)
     {
-        read.Store = this;
+        read.Reader = this;
         read.Status = Errno.None;
         read.Outstanding = 0;
         read.Scratch = null;
         (read.MissingCrcs, read.MissingPlaces) = (TablePage.None, TablePage.None);
         _blobs.Pins.Begin(read.Pin);
-        _statistics.Reads++;
-        _statistics.BlocksRead += read.Blocks;
-        if (!IsInside(read.FirstBlock, read.Blocks)) { read.Status = Errno.Invalid; }
+        store.Counters.Reads++;
+        store.Counters.BlocksRead += read.Blocks;
+        if (!store.IsInside(read.FirstBlock, read.Blocks)) { read.Status = Errno.Invalid; }
         else
         {
             uint number = _onodes.Find(new ObjectKey(read.Group, read.Object));
@@ -39,7 +45,13 @@ internal sealed unsafe partial class ObjectStore
             }
             else { StartRead(read, number); }
         }
-        if (read.Outstanding == 0) { _reactor.Enqueue(read); }
+        if (read.Outstanding == 0) { store.Reactor.Enqueue(read); }
+    }
+
+    public void Dispose()
+    {
+        while (_parts.TryPop(out ReadPart? part)) { part.Dispose(); }
+        while (_scratchPages.TryPop(out nint page)) { NativeMemory.AlignedFree((void*)page); }
     }
 
     /// <summary>Ends a read whose requests have all ended.</summary>
@@ -58,8 +70,8 @@ internal sealed unsafe partial class ObjectStore
         }
         _blobs.Pins.End(read.Pin);
         read.Complete(status);
-        if (_blobs.HasLeaving) { _blobs.Advance(_durable.Durable); }
-        if (_reads.Waiting > 0) { _reads.OnReadEnded(); }
+        if (_blobs.HasLeaving) { _blobs.Advance(store.Durability.Durable); }
+        if (store.Reads.Waiting > 0) { store.Reads.OnReadEnded(); }
     }
 
     internal void OnPartRead(ReadPart part, Errno status)
@@ -82,10 +94,10 @@ internal sealed unsafe partial class ObjectStore
     {
         Onode* onode = _onodes[number];
         read.Version = onode->Version;
-        read.DurableWith = _early.IsEmpty ? 0 : DurableWith(number, read.FirstBlock, read.Blocks);
+        read.DurableWith = store.HasEarlyWrites ? store.DurableWith(number, read.FirstBlock, read.Blocks) : 0;
         uint* crcs = null, places = null;
         ReadPart? part = null;
-        long requests = _statistics.ReadRequests;
+        long requests = store.Counters.ReadRequests;
         for (int i = 0; i < read.Blocks; i++)
         {
             int block = read.FirstBlock + i;
@@ -100,9 +112,9 @@ internal sealed unsafe partial class ObjectStore
             else if (onode->HomeBlocks == 0 || !_onodes.IsPresent(onode, block))
             {
                 FillHoles(read, i, 1);
-                if (IsLost(onode, block))
+                if (store.IsLost(onode, block))
                 {
-                    (read.Sources[i], read.ExpectedCrcs[i]) = (ObjectRead.Source.Log, LostCrc);
+                    (read.Sources[i], read.ExpectedCrcs[i]) = (ObjectRead.Source.Log, ObjectStore.LostCrc);
                 }
             }
             else if (onode->FindPatch(block) is var patch && patch is not null)
@@ -125,29 +137,20 @@ internal sealed unsafe partial class ObjectStore
                     if (places is null) { read.MissingPlaces = onode->Places; }
                 }
                 read.Sources[i] = isScattered && places is null ? ObjectRead.Source.Scattered : ObjectRead.Source.Home;
-                if (!isScattered) { AddPage(read, i, PageInUnit(onode, block), ref part); }
+                if (!isScattered) { AddPage(read, i, store.PageInUnit(onode, block), ref part); }
                 else if (places is not null) { AddPage(read, i, places[block], ref part); }
             }
         }
         Submit(part);
         // Each slot that a large read touches should take one request.
-        bool isInPieces = _statistics.ReadRequests - requests > (read.Blocks / _options.BlocksPerAu) + 1;
-        if (isInPieces && read.Blocks >= _options.BlocksPerAu / 2 && read.IsForClient
+        bool isInPieces = store.Counters.ReadRequests - requests > (read.Blocks / store.Options.BlocksPerAu) + 1;
+        if (isInPieces && read.Blocks >= store.Options.BlocksPerAu / 2 && read.IsForClient
             && onode->Gather is not GatherHint.Wanted)
         {
             onode->Gather = GatherHint.Wanted;
-            GatherChanges++;
+            store.GatherChanges++;
         }
         if (read.MissingCrcs.Exists || read.MissingPlaces.Exists) { StartTables(read); }
-    }
-
-    /// <summary>Page of a block in the unit of its slot; <see cref="BlobGeometry.None"/> = the slot has no
-    /// unit.</summary>
-    private uint PageInUnit(Onode* onode, int block)
-    {
-        uint unit = OnodeTable.Units(onode)[_blobs.Geometry.AuOfPage((uint)block)];
-        return Onode.IsUnit(unit) ? _blobs.Geometry.FirstPageOf(unit) + (uint)_blobs.Geometry.PlaceInAu((uint)block)
-            : BlobGeometry.None;
     }
 
     private void AddPage(ObjectRead read, int index, uint page, ref ReadPart? part)
@@ -186,7 +189,7 @@ internal sealed unsafe partial class ObjectStore
 
     private void StartTables(ObjectRead read)
     {
-        _statistics.CrcPageMisses++;
+        store.Counters.CrcPageMisses++;
         read.Scratch = _scratchPages.TryPop(out nint page)
             ? (byte*)page
             : (byte*)NativeMemory.AlignedAlloc(CrcPageFormat.Bytes + PlacePageFormat.Bytes, Units.BlockBytes);
@@ -221,22 +224,23 @@ internal sealed unsafe partial class ObjectStore
         (part.Owner, part.TableBytes) = (read, 0);
         part.Prepare(IoKind.Read, address);
         read.Outstanding++;
-        _statistics.ReadRequests++;
+        store.Counters.ReadRequests++;
         return part;
     }
 
     private void Submit(ReadPart? part)
     {
         if (part is null) { return; }
-        if (part.Owner!.DurableWith > _durable.Durable) { SubmitLaterAsync(part, part.Owner.DurableWith).Start(); }
-        else { _device.Submit(part); }
+        ulong durableWith = part.Owner!.DurableWith;
+        if (durableWith > store.Durability.Durable) { store.SubmitLaterAsync(part, durableWith).Start(); }
+        else { store.Device.Submit(part); }
     }
 
     private void FillHoles(ObjectRead read, int first, int count)
     {
         NativeMemory.Clear(read.BlockAt(first), (nuint)count * Units.BlockBytes);
         read.Sources.Slice(first, count).Clear(); // Hole
-        read.ExpectedCrcs.Slice(first, count).Fill(ZeroBlockCrc);
+        read.ExpectedCrcs.Slice(first, count).Fill(store.ZeroBlockCrc);
     }
 
     private void TakeCrcPage(ObjectRead read)
@@ -248,7 +252,7 @@ internal sealed unsafe partial class ObjectStore
         // The page may have been superseded meanwhile, but its place is not reused before this read ends. A new page
         // in that place then replaces the cached one.
         if (read.KnowsCrcs) { _crcPages.Put(table.Page, read.Scratch); }
-        else { _statistics.BadCrcPages++; }
+        else { store.Counters.BadCrcPages++; }
         for (int i = 0; i < read.Blocks; i++)
         {
             if (read.Sources[i] is not (ObjectRead.Source.Home or ObjectRead.Source.Scattered)) { continue; }
@@ -267,7 +271,7 @@ internal sealed unsafe partial class ObjectStore
         ReadOnlySpan<byte> contents = new(places, PlacePageFormat.Bytes);
         bool isGood = PlacePageFormat.Sum(new ObjectKey(read.Group, read.Object), table.Page, contents) == table.Sum;
         if (isGood) { _crcPages.Put(table.Page, places); }
-        else { _statistics.BadPlacePages++; }
+        else { store.Counters.BadPlacePages++; }
         ReadPart? part = null;
         for (int i = 0; i < read.Blocks; i++)
         {
@@ -284,7 +288,7 @@ internal sealed unsafe partial class ObjectStore
             if (read.Sources[i] == ObjectRead.Source.Hole) { continue; }
             uint crc = Crc32C.Compute(new ReadOnlySpan<byte>(read.BlockAt(i), Units.BlockBytes));
             if (crc == read.ExpectedCrcs[i]) { continue; }
-            _statistics.BadBlocks++;
+            store.Counters.BadBlocks++;
             read.BadBlock = read.FirstBlock + i;
             return Errno.BadMessage;
         }
