@@ -8,13 +8,18 @@ namespace Fastblock.Roles.Osd.Pg;
 /// It runs only after a shortage. docs/decisions/shared-links.md.</summary>
 internal sealed class StallWatch(PgShard shard) : TimerEntry
 {
+    /// <summary>Least time between two looks at the PGs.</summary>
     private const long LookNanos = 10 * Units.NanosPerMilli;
 
     /// <summary>Least wait for other replicas that counts as a stall.</summary>
     private const long PatienceNanos = 100 * Units.NanosPerMilli;
 
+    /// <summary>Multiple of the usual wait that comes on top. A write that just misses a peer's batch waits twice as
+    /// long as others, so this must be more than two.</summary>
+    private const int UsualFactor = 3;
+
     /// <summary>Keeps the whole patience within one second.</summary>
-    private const long UsualMaxNanos = 450 * Units.NanosPerMilli;
+    private const long UsualMaxNanos = 300 * Units.NanosPerMilli;
 
     /// <summary>Further wait for the own log that counts as a stall, if the shard commits nothing meanwhile. It is
     /// longer than leaders wait for a peer's cleaner.</summary>
@@ -25,6 +30,7 @@ internal sealed class StallWatch(PgShard shard) : TimerEntry
     private long _usualNanos;
 
     private long _committedNanos;
+    private long _nextLookNanos;
 
     /// <summary>True if the log has long taken no entry, and nothing was committed since.</summary>
     private bool _isLogClosed;
@@ -40,13 +46,14 @@ internal sealed class StallWatch(PgShard shard) : TimerEntry
     /// it.</summary>
     public void OnShortage()
     {
-        if (!IsArmed) { shard.Reactor.Arm(this, shard.Reactor.NowNanos + LookNanos); }
+        if (!IsArmed) { shard.Reactor.Arm(this, Math.Max(shard.Reactor.NowNanos + 1, _nextLookNanos)); }
     }
 
     public override void OnTimer(long nowNanos)
     {
+        _nextLookNanos = nowNanos + LookNanos;
         long usual = Sabotage.Is(SabotageKind.SlowPgTakenForStalled) ? 0 : _usualNanos;
-        long before = nowNanos - PatienceNanos - (2 * usual);
+        long before = nowNanos - PatienceNanos - (UsualFactor * usual);
         foreach (PgReplica pg in shard.Pgs)
         {
             if (IsStalled(pg.Writes.Awaited, before)) { pg.Writes.GiveUp(); }

@@ -103,7 +103,9 @@ internal sealed class StallScenario(SimWorld world) : ClusterScenario(world, dra
             flood = [.. flood,
                 .. Enumerable.Range(0, FloodIos).Select(_ => Start(_calm, ImageOp.Write, _calmOffset, FloodBytes))];
         }
-        RequireServedFor(World.Prng.Between(Second, 2 * Second), (_closesLog ? 500 : 250) * Milli);
+        // With few operations, the PGs get theirs and stall one after the other.
+        long millis = _closesLog ? 500 : World.Seed % 6 is 3 or 4 ? 150 * _stalled.Length : 250;
+        RequireServedFor(World.Prng.Between(Second, 2 * Second), millis * Milli);
         SimConnection[] before = LinksTo(leader);
         long sent = kept.Stats.Sent, since = World.Now;
         bool isClosed = false;
@@ -181,6 +183,7 @@ internal sealed class StallScenario(SimWorld world) : ClusterScenario(world, dra
     private void StartClient()
     {
         _seat = World.AddHost("client").Start(1, [(4096, 64), (FloodBytes, 4 * FloodIos)]).Seats[0];
+        long lost = _isOnlySlow ? 3 * Second : Second; // a slow write waits for a buffer, then for two batches
         MonClientOptions options = ClientOptions();
         MonClient mon = new(_seat.Reactor, _seat.Transport, options, World.Prng.Fork());
         _links = new OsdLinks(_seat.Reactor, _seat.Transport,
@@ -188,8 +191,8 @@ internal sealed class StallScenario(SimWorld world) : ClusterScenario(world, dra
             {
                 Instance = options.Instance,
                 MaxRequests = 64,
-                RequestLostNanos = Second,
-                RequestLostMaxNanos = Second,
+                RequestLostNanos = lost,
+                RequestLostMaxNanos = lost,
             });
         _seat.Do(mon.Start);
     }
