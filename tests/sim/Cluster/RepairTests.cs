@@ -10,6 +10,7 @@ using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
 using Xunit;
@@ -126,6 +127,38 @@ public sealed class RepairTests
             world.PutDamagedObject(damaged, version: 1);
             Assert.Equal((outcome, OneShard.LostCrc), world.ReadBlock(damaged, 2));
         }
+    }
+
+    [Theory]
+    [InlineData(1U, 1)]
+    [InlineData(2U, 0)]
+    public void A_lost_checksum_page_is_beyond_repair_only_if_all_replicas_were_asked(uint replicas, int hopeless)
+    {
+        using OneShard world = new(28);
+        _ = AddPeer(world, replicas);
+        ObjectId obj = new(new ImageId(1), 0);
+        world.PutDamagedObject(obj, version: 1);
+        world.Do(shard =>
+        {
+            InvertSumOfChecksums(shard.Objects, obj);
+            shard.Repairs.Add(OneShard.Pg, obj, 0);
+        });
+        world.Sim.RunFor(Units.NanosPerSecond);
+        Assert.Equal((1, hopeless), (world.Shard!.Repairs.Known, world.Shard.Repairs.Hopeless));
+        world.Do(shard =>
+        {
+            InvertSumOfChecksums(shard.Objects, obj);
+            shard.Repairs.RetryHopeless(OneShard.Pg);
+        });
+        world.Sim.RunFor(2 * Units.NanosPerSecond);
+        Assert.Equal((0, 0), (world.Shard.Repairs.Known, world.Shard.Repairs.Hopeless));
+    }
+
+    private static unsafe void InvertSumOfChecksums(ObjectStore store, ObjectId obj)
+    {
+        Onode* onode = store.Onodes[store.Onodes.Find(new ObjectKey(OneShard.Pg, obj))];
+        onode->Crcs = new TablePage(onode->Crcs.Page, ~onode->Crcs.Sum);
+        store.CrcPages.Forget(onode->Crcs.Page);
     }
 
     [Fact]

@@ -107,15 +107,23 @@ internal sealed partial class BlockRepair : IChecksumSource
     }
 
     /// <inheritdoc/>
-    public async ReactorTask<ulong> FetchChecksumsAsync(PgId group, ObjectId obj, uint[] page)
+    public async ReactorTask<ulong> FetchChecksumsAsync(PgId group, ObjectId obj, uint[] page) =>
+        (await FetchPageAsync(group, obj, page)).Version;
+
+    /// <summary>Gets the checksums of an object from another replica.</summary>
+    /// <returns>None and the object's version; BadMessage = the page of every other replica is damaged, too;
+    /// NotConnected = at least one could not be asked.</returns>
+    private async ReactorTask<(Errno Status, ulong Version)> FetchPageAsync(PgId group, ObjectId obj, uint[] page)
     {
-        if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return 0; }
+        if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return (Errno.NotConnected, 0); }
+        bool areAllDamaged = pg.Info is not null && pg.Group.IsLeader;
         foreach (OsdId peer in PeersOf(pg))
         {
             // A leader's state is consistent at any time. A follower that has just received its state may have blocks
             // that are newer than it says. Its leader has applied all of them, so only the leader may ask it.
             if (!pg.Group.IsLeader && pg.Group.LeaderHint != new NodeId(peer.Value)) { continue; }
             (Errno status, RepairCall call) = await AskAsync(pg, peer, RepairOp.Checksums, obj, 0);
+            areAllDamaged &= status is Errno.BadMessage or Errno.Io;
             if (status is Errno.None) { status = await CatchUpAsync(pg, call.Version); }
             if (status is Errno.None)
             {
@@ -125,10 +133,10 @@ internal sealed partial class BlockRepair : IChecksumSource
                 if (page.AsSpan(0, pg.BlocksPerObject).Contains(LostCrc)) { status = Errno.BadMessage; }
             }
             call.Release();
-            if (IsGone(pg)) { return 0; }
-            if (status is Errno.None) { return call.Version; }
+            if (IsGone(pg)) { return (Errno.NotConnected, 0); }
+            if (status is Errno.None) { return (call.Version == 0 ? Errno.NotConnected : Errno.None, call.Version); }
         }
-        return 0;
+        return (areAllDamaged ? Errno.BadMessage : Errno.NotConnected, 0);
     }
 
     /// <summary>Copies the checksums of all blocks of an object here.</summary>

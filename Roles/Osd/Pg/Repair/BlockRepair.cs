@@ -103,6 +103,17 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     void IObjectDamageSink.OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
         Add(group, obj, Math.Max(0, block));
 
+    /// <summary>Tries a PG's blocks without a good copy again at once. They may have been written since.</summary>
+    public void RetryHopeless(PgId pg)
+    {
+        if (Hopeless == 0) { return; }
+        foreach ((DamagedBlock block, State state) in _known)
+        {
+            if (block.Pg == pg && state.IsHopeless) { state.DueNanos = _shard.Reactor.NowNanos; }
+        }
+        Wake(_shard.Reactor.NowNanos);
+    }
+
     public void Stop() => _shard.Reactor.Disarm(_timer);
 
     private void Wake(long atNanos)
@@ -254,9 +265,9 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private async ReactorTask<Errno> RepairPageAsync(PgReplica pg, ObjectId obj)
     {
         uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
-        ulong version = await FetchChecksumsAsync(pg.Id, obj, crcs);
-        if (version == 0) { return Errno.NotConnected; }
-        Errno status = await _shard.Objects.ReplaceCrcPageAsync(pg.Id, obj, crcs, version);
+        (Errno status, ulong version) = await FetchPageAsync(pg.Id, obj, crcs);
+        if (status is not Errno.None) { return status; }
+        status = await _shard.Objects.ReplaceCrcPageAsync(pg.Id, obj, crcs, version);
         if (status is not Errno.None) { return status is Errno.Io ? NotKept : status; }
         Reached.Mark("osd: checksum page repaired");
         _shard.Counters.RepairedBlocks++;

@@ -60,6 +60,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         _lines.Clear();
         (_mark, _isDone) = (index, true);
         if (mark.IsEnd || pg.Group is null) { return; }
+        if (mark.After is null && !mark.IsRepetition) { shard.Repairs.RetryHopeless(pg.Id); }
         Note(in mark);
         _isDone = false;
         FindAsync(index, !mark.IsRepetition).Start();
