@@ -86,10 +86,11 @@ internal sealed unsafe class LogWrite : IoRequest
         Invariant.Require(PayloadsUnderWay == 0);
     }
 
-    /// <summary>True if a batch with one record of this size can be added.</summary>
+    /// <summary>True if a batch with one record of this size can be added. Payloads for the data region do not count
+    /// towards <paramref name="maxBytes"/>, so that they share one flush. The segment's size bounds them.</summary>
     public bool HasRoomForBatch(int headerBlocks, int payloadBytes, int maxBytes) =>
         _stagingUsed + headerBlocks <= StagingBlocks && SegmentCount + 2 <= MaxSegments
-        && (BatchCount == 0 || TotalBytes + (headerBlocks * Units.BlockBytes) + payloadBytes <= maxBytes);
+        && (BatchCount == 0 || LengthBytes + (headerBlocks * Units.BlockBytes) + payloadBytes <= maxBytes);
 
     /// <summary>True if the last batch can take another record of this size.</summary>
     public bool HasRoomInBatch(int recordBytes, int payloadBytes, int maxBytes)
@@ -98,7 +99,7 @@ internal sealed unsafe class LogWrite : IoRequest
         ref Batch batch = ref _batches[BatchCount - 1];
         int room = batch.HeaderBlocks == 1 ? LogEchoes.MaxBytes : batch.HeaderBlocks * Units.BlockBytes;
         return BatchHeader.SizeBytes + batch.RecordBytes + recordBytes <= room
-            && (payloadBytes == 0 || (SegmentCount < MaxSegments && TotalBytes + payloadBytes <= maxBytes));
+            && (payloadBytes == 0 || (SegmentCount < MaxSegments && LengthBytes + payloadBytes <= maxBytes));
     }
 
     public ref Batch Last => ref _batches[BatchCount - 1];

@@ -129,6 +129,21 @@ public sealed class HashedPayloadTests : IDisposable
     }
 
     [Fact]
+    public unsafe void Payloads_for_the_data_region_do_not_fill_a_write()
+    {
+        const int Most = 8 * Units.BlockBytes;
+        using AlignedMemory payload = new(2 * Most);
+        LogWrite write = new(_world.Log!, new());
+        write.Begin(0, 0);
+        write.AddBatch(1, 0, 1);
+        write.AddHashed(new LogLocation(Units.MiB), payload.Pointer, 2 * Most);
+        Assert.True(write.HasRoomInBatch(100, Most - Units.BlockBytes, Most));
+        Assert.True(write.HasRoomForBatch(1, 0, Most));
+        Assert.False(write.HasRoomForBatch(1, Most - Units.BlockBytes, Most));
+        write.FreeMemory();
+    }
+
+    [Fact]
     [Reaches("log: entries with places of their own cut off")]
     public void The_reused_page_of_a_truncated_entry_does_not_end_the_log()
     {
