@@ -15,6 +15,7 @@ internal sealed class ObjectAudit(ObjectStore store)
 
     private readonly AwaitedRead _read = new(store);
     private readonly ObjectVersion[] _page = new ObjectVersion[256];
+    private readonly ulong[] _map = new ulong[store.Onodes.MapWords];
     private long _damages;
     private long _blocks;
 
@@ -83,7 +84,10 @@ internal sealed class ObjectAudit(ObjectStore store)
         bool bad = false;
         for (int at = 0; at < store.Options.BlocksPerObject;)
         {
-            int blocks = System.Math.Min(PieceBlocks, store.Options.BlocksPerObject - at);
+            (int holes, int blocks) = NextPiece(group, obj, at);
+            for (int hole = 0; hole < holes; hole++) { digest = Mix.Fold(digest, store.ZeroBlockCrc); }
+            (at, _blocks) = (at + holes, _blocks + holes);
+            if (blocks == 0) { break; }
             PooledBuffer? buffer = store.Reactor.Buffers.TryRent(blocks * Units.BlockBytes, BufferUse.Client);
             if (buffer is null)
             {
@@ -110,6 +114,20 @@ internal sealed class ObjectAudit(ObjectStore store)
             buffer.Release();
         }
         return bad ? 0 : digest;
+    }
+
+    /// <summary>Finds the next piece that begins and ends with data. Thin objects are mostly holes.</summary>
+    /// <returns>The number of holes before it, and its blocks; 0 = only holes follow.</returns>
+    private (int Holes, int Blocks) NextPiece(PgId group, ObjectId obj, int at)
+    {
+        _ = store.GetBlockMap(group, obj, _map);
+        int first = at;
+        while (first < store.Options.BlocksPerObject && IsHole(first)) { first++; }
+        int end = System.Math.Min(first + PieceBlocks, store.Options.BlocksPerObject);
+        while (end > first && IsHole(end - 1)) { end--; }
+        return (first - at, end - first);
+
+        bool IsHole(int block) => (_map[block >> 6] >> (block & 63) & 1) == 0;
     }
 
     private ulong Fold(ulong digest)

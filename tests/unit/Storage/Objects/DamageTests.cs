@@ -180,6 +180,19 @@ public sealed class DamageTests
     }
 
     [Fact]
+    public void The_audit_reads_no_holes_around_the_data_and_tells_where_it_lies()
+    {
+        using ObjectWorld one = new(6), other = new(6);
+        Assert.True(one.TryWrite(Group, Object, 5, 2));
+        Assert.True(other.TryWrite(Group, Object, 6, 2));
+        long before = one.Store.Statistics.BlocksRead;
+        ObjectAuditResult result = Check(one, new ObjectAudit(one.Store), new Sink());
+        Assert.Equal(2, one.Store.Statistics.BlocksRead - before);
+        Assert.Equal((one.Store.Options.BlocksPerObject, 0L), ((int)result.Blocks, result.Damages));
+        Assert.NotEqual(Digest(one), Digest(other));
+    }
+
+    [Fact]
     public void Two_records_that_share_a_unit_are_reported_and_the_second_is_not_taken()
     {
         using ObjectWorld world = new(7);
