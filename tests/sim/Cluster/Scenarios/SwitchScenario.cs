@@ -26,6 +26,12 @@ internal sealed class SwitchScenario : ClusterScenario
 
     public override long HotSpot(ImageHistory image, int spot) => World.Prng.Between(0, image.SectorCount - 1);
 
+    /// <summary>The image is written wholly. An object that a state transfer replaces counts twice meanwhile, which
+    /// fills a device that has no room to spare.</summary>
+    public override bool MayLackRoom(long endSector) => base.MayLackRoom(endSector)
+        || Osds.Any(osd => osd.IsStarted
+            && osd.Server!.Shards.Any(shard => shard.Objects.Statistics.BlocksInstalled > 0));
+
     private static ClusterDraw Shape(ClusterDraw draw) => draw with
     {
         Images = 1,
