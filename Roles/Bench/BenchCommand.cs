@@ -46,7 +46,8 @@ internal static class BenchCommand
         Option<int?> images = new("--images")
         {
             Description = "Load the images POOL/IMAGE-1 to POOL/IMAGE-N at once, in place of POOL/IMAGE. They must "
-                + "exist. --qd and --range hold for each, and the result is their sum.",
+                + "exist. --qd and --range hold for each, and the result is their sum. N is at most 1024, and N "
+                + "times --qd at most 4096.",
             HelpName = "N",
         };
         Option<string> blockSize = Text("--bs", "Bytes of one I/O, a multiple of 512.", "SIZE", "4k");

@@ -126,8 +126,8 @@ internal static class OsdMetrics
                 "1 if the shard has the format that writes small writes once.",
                 () => shard.Objects.WritesOnce ? 1 : 0, labels);
             registry.AddGauge("fastblock_osd_scattered_bytes",
-                "Data that small writes have scattered, and that has not been gathered.",
-                () => (double)shard.Objects.Budget.LoosePages * Units.BlockBytes, labels);
+                "Data that small writes have scattered, from when it leaves the log until it is gathered.",
+                () => (double)shard.Objects.ScatteredBytes, labels);
             registry.AddCounter("fastblock_osd_bad_place_pages",
                 "Tables of scattered data that the device did not give back undamaged.",
                 () => shard.Objects.Statistics.BadPlacePages, labels);

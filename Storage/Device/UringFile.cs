@@ -140,7 +140,9 @@ internal sealed unsafe class UringFile : IDeviceFile
         if (fd < 0) { return Libc.LastErrno; }
         Errno error = Libc.ftruncate(fd, sizeBytes) != 0 || Libc.fsync(fd) != 0 ? Libc.LastErrno : Errno.None;
         _ = Libc.close(fd);
-        return error is Errno.None ? SyncDirectoryOf(path) : error;
+        if (error is Errno.None) { return SyncDirectoryOf(path); }
+        _ = Libc.unlink(path);
+        return error;
     }
 
     /// <summary>Makes creations, renames and deletions in the directory of <paramref name="path"/> durable.</summary>

@@ -32,7 +32,7 @@ internal readonly record struct DeviceGeometry(
     private const long RecordsPart = 1024;
 
     /// <summary>Maximum size of a part, because blocks are counted in 32 bits.</summary>
-    private const long MaxPartBytes = 15 * 1024 * Units.GiB;
+    public const long MaxPartBytes = 15 * 1024 * Units.GiB;
 
     /// <returns>Ok, Invalid or TooSmall; <paramref name="text"/> says what to change.</returns>
     public static LabelStatus TryPlan(long deviceBytes, FormatOptions options, out DeviceGeometry geometry,

@@ -117,6 +117,9 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         ? Budget.Taken * Units.BlockBytes
         : UsedBytes + (_reservations.PromisedAus * _options.AuBytes) - HeldByLogBytes;
 
+    /// <summary>Bytes of the single pages that objects own for their data.</summary>
+    public long ScatteredBytes => (Scattered.Count + _onodes.PatchCount) * Units.BlockBytes;
+
     /// <summary>Bytes promised to writes that are not home yet, plus the fixed reserve.</summary>
     public long ReservedBytes => (_reservations.PromisedAus + _options.EffectiveReserveAus) * _options.AuBytes;
 

@@ -180,6 +180,8 @@ public sealed class UringDeviceTests : IDisposable
         Assert.Contains("give it a size", empty, StringComparison.Ordinal);
         Assert.Equal(Errno.None, UringFile.TryCreate(_directory.File("new"), Units.MiB));
         Assert.Equal(Errno.Exists, UringFile.TryCreate(_directory.File("new"), Units.MiB));
+        Assert.Equal(Errno.Invalid, UringFile.TryCreate(_directory.File("refused"), -1));
+        Assert.False(File.Exists(_directory.File("refused")));
     }
 
     [Fact]

@@ -38,7 +38,10 @@ internal sealed class ScatteredPages(ObjectStore store) : IDisposable
     public bool TryMark(ReadOnlySpan<uint> places, ulong slots)
     {
         int blocks = store.Options.BlocksPerAu;
-        store.Blobs.PrefetchPages(places);
+        for (ulong left = slots; left != 0; left &= left - 1)
+        {
+            store.Blobs.PrefetchPages(places.Slice(BitOperations.TrailingZeroCount(left) * blocks, blocks));
+        }
         for (ulong left = slots; left != 0; left &= left - 1)
         {
             int first = BitOperations.TrailingZeroCount(left) * blocks;

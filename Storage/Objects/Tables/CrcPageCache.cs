@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Storage.Tables;
 
@@ -28,9 +29,17 @@ internal sealed unsafe class CrcPageCache : IDisposable
     public CrcPageCache(long limitBytes)
     {
         int frames = (int)Math.Clamp(limitBytes / CrcPageFormat.Bytes, 2, int.MaxValue / 2);
+        try
+        {
+            _memory = (byte*)NativeMemory.AlignedAlloc((nuint)frames * CrcPageFormat.Bytes, CrcPageFormat.Bytes);
+        }
+        catch (OutOfMemoryException)
+        {
+            throw new InsufficientMemoryException(
+                $"the kernel refuses {limitBytes / Units.MiB} MiB of memory: lower osd.checksum_cache_mib");
+        }
         _frames = new Frame[frames];
         _byPage = new UnmanagedMap<U32Key, int>(frames);
-        _memory = (byte*)NativeMemory.AlignedAlloc((nuint)frames * CrcPageFormat.Bytes, CrcPageFormat.Bytes);
         LargeMemory.Advise(_memory, (long)frames * CrcPageFormat.Bytes);
     }
 

@@ -5,6 +5,7 @@ using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Vhost.Block;
+using Fastblock.Storage.Label;
 using Fastblock.Tests.Unit.Config;
 using Xunit;
 
@@ -17,7 +18,7 @@ public sealed class LimitsTableTests
     [
         ("monitors", Number(MonLimits.Monitors)),
         ("OSDs", Number(ClusterLimits.MaxOsds)),
-        ("size of an OSD's device", $"{Number(ClusterLimits.MaxDeviceBytes / Units.TiB)} TiB"),
+        ("size of an OSD's device, for each shard", $"{Number(DeviceGeometry.MaxPartBytes / Units.TiB)} TiB"),
         ("shards of an OSD", Number(ClusterLimits.MaxShards)),
         ("pools", Number(ClusterLimits.MaxPools)),
         ("PGs of a pool", Number(ClusterLimits.MaxPgsPerPool)),
