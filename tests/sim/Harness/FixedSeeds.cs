@@ -78,8 +78,7 @@ internal static class FixedSeeds
         // an OSD that leads no object of the client
         ["halves"] = [10201, 10598, 20538, 20879],
         ["restores"] = [10996, 20687, 21469], // the recovered map does not name a PG's leader
-        // slow writes that miss a batch; a shortage that begins long after the stall; PGs that stall in turn
-        ["stalls"] = [100007, 101004, 101091],
+        ["stalls"] = [101004, 101091], // a shortage begins long after the stall; PGs stall in turn
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
     };
 

@@ -39,7 +39,7 @@ internal sealed class StallScenario(SimWorld world) : ClusterScenario(world, dra
     Images = 2,
     ObjectBytes = ObjectBytes,
     ImageBytes = Objects * ObjectBytes,
-    LogBytes = (world.Seed % 6 == 0 ? 4 : 16) * Units.MiB,
+    LogBytes = (world.Seed % 6 == 0 ? 4 : 24) * Units.MiB, // an eighth must hold both floods, or must not
     MaxOps = world.Seed % 6 is 3 or 4 ? 24 : 4096,
 }), IImageIoListener
 {
@@ -127,7 +127,8 @@ internal sealed class StallScenario(SimWorld world) : ClusterScenario(world, dra
         _stalled = LedBy(leader);
         AwaitDone([.. _stalled.Select(pg => Start(image, ImageOp.Read, ObjectsOf(image, pg)[0], 4096))]);
         long resent = image.Stats.Resent;
-        for (long delay = 40 * Milli; delay <= 160 * Milli; delay += 40 * Milli)
+        // A write usually waits for two delays, and at the end of a segment for six. Larger steps would be stalls.
+        for (long delay = 15 * Milli; delay <= 90 * Milli; delay += 15 * Milli)
         {
             SetFollowers(leader, new DiskFaults { WriteDelayNanos = delay });
             AwaitDone(Flood(image));
