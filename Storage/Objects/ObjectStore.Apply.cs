@@ -74,6 +74,10 @@ internal sealed unsafe partial class ObjectStore
         _onodes[number]->Pending++;
     }
 
+    /// <summary>True if the log has writes to the object that are not applied yet.</summary>
+    public bool HasPendingWrites(PgId group, ObjectId obj) =>
+        _onodes.Find(new ObjectKey(group, obj)) is var number and not ChunkedSlab.None && _onodes[number]->Pending > 0;
+
     /// <summary>Gives back one reservation of a write that will not be applied (its entry was truncated).</summary>
     public void Release(PgId group, ObjectId obj)
     {

@@ -52,6 +52,9 @@ internal sealed partial class PgReplica : IStateMachine
     /// <summary>Null until the group is created or opened.</summary>
     public RaftGroup? Group { get; set; }
 
+    /// <summary>End of the log when the replica was opened. Entries up to it may have been applied before.</summary>
+    public LogIndex LastIndexAtStart { get; set; }
+
     /// <summary>The map's record; null when the map does not (yet) name this PG. Replaced on every change.</summary>
     public PgInfo? Info { get; set; }
 

@@ -197,7 +197,7 @@ internal sealed partial class OsdShard
         if (!pg.TryLoadState(Kv)) { return $"shard {Index}: the stored state of pg {stored.Id} cannot be read"; }
         Errno status = Host.OpenGroup(stored, pg, new LogIndex(pg.Sessions.Applied), out RaftGroup? group);
         if (status != Errno.None) { return $"shard {Index}: pg {stored.Id} cannot be opened ({ErrnoText.Of(status)})"; }
-        pg.Group = group;
+        (pg.Group, pg.LastIndexAtStart) = (group, group!.LastIndex);
         Replicas.Add(stored.Id, pg);
         return null;
     }

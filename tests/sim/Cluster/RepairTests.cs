@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
+using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Shard;
@@ -152,6 +153,25 @@ public sealed class RepairTests
         });
         world.Sim.RunFor(2 * Units.NanosPerSecond);
         Assert.Equal((0, 0), (world.Shard.Repairs.Known, world.Shard.Repairs.Hopeless));
+    }
+
+    [Theory]
+    [InlineData(true, true, 0)]
+    [InlineData(true, false, 1)]
+    [InlineData(false, true, 1)]
+    public void A_bad_block_is_no_damage_while_a_replay_may_still_cover_it(bool isReplaying, bool hasEntry, int known)
+    {
+        using OneShard world = new(29);
+        _ = AddPeer(world, replicas: 2);
+        ObjectId obj = new(new ImageId(1), 0);
+        world.PutDamagedObject(obj, version: 1);
+        world.Do(shard =>
+        {
+            if (isReplaying) { shard.Pgs.Single().LastIndexAtStart = new LogIndex(100); }
+            if (hasEntry) { shard.Objects.ReserveLogged(OneShard.Pg, obj, 2, 1); }
+        });
+        Assert.Equal(Errno.NotConnected, world.ReadBlock(obj, 2).Status);
+        Assert.Equal(known, world.Shard!.Repairs.Known);
     }
 
     private static unsafe void InvertSumOfChecksums(ObjectStore store, ObjectId obj)

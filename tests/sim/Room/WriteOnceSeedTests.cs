@@ -33,6 +33,7 @@ public sealed class WriteOnceSeedTests
     [InlineData("cluster", 2)]
     [InlineData("images", 1)]
     [InlineData("rebalance", 1)]
+    [InlineData("switch", 101483)] // a leader hands over a block that a move was overwriting at its crash
     public void Other_scenarios_hold_on_devices_that_are_nearly_full(string scenario, ulong seed)
     {
         SimResult result = FixedSeeds.RunAnew(scenario, seed, new SimOptions { IsRoomShort = true });

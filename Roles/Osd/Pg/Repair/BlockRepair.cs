@@ -100,6 +100,14 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         Wake(_shard.Reactor.NowNanos);
     }
 
+    /// <summary>Notes a block that a read has found bad, unless a move home may have been overwriting it at a crash.
+    /// Its entry hides such a block only when it has been applied again.</summary>
+    public void OnReadFailed(PgReplica pg, ObjectId obj, int block)
+    {
+        bool isReplaying = pg.Group is { IsRecovering: false } group && group.Applied < pg.LastIndexAtStart;
+        if (!isReplaying || !_shard.Objects.HasPendingWrites(pg.Id, obj)) { Add(pg.Id, obj, block); }
+    }
+
     void IObjectDamageSink.OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
         Add(group, obj, Math.Max(0, block));
 
