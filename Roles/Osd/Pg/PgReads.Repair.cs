@@ -34,7 +34,7 @@ internal sealed partial class PgReads
                 crcs[i] = read.Crcs[0];
                 if (status is not (Errno.BadMessage or Errno.Io)) { continue; }
                 if (_shard.Objects.IsLost(_pg.Id, target, block)) { return Errno.BadMessage; }
-                _shard.Repairs.OnReadFailed(_pg, target, block);
+                _shard.Repairs.OnReadFailed(_pg.Id, target, block);
                 uint? expected = read.KnowsCrcs ? read.Crcs[0] : null;
                 (status, crcs[i]) = await _shard.Repairs.FetchBlockAsync(_pg, target, block, place, expected,
                     status, buffer, offset);

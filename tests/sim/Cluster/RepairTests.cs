@@ -159,7 +159,7 @@ public sealed class RepairTests
     [InlineData(true, true, 0)]
     [InlineData(true, false, 1)]
     [InlineData(false, true, 1)]
-    public void A_bad_block_is_no_damage_while_a_replay_may_still_cover_it(bool isReplaying, bool hasEntry, int known)
+    public void A_bad_block_is_reported_only_when_no_replay_can_cover_it(bool isReplaying, bool hasEntry, int known)
     {
         using OneShard world = new(29);
         _ = AddPeer(world, replicas: 2);
@@ -171,7 +171,10 @@ public sealed class RepairTests
             if (hasEntry) { shard.Objects.ReserveLogged(OneShard.Pg, obj, 2, 1); }
         });
         Assert.Equal(Errno.NotConnected, world.ReadBlock(obj, 2).Status);
-        Assert.Equal(known, world.Shard!.Repairs.Known);
+        Assert.Equal((known, known), (world.Shard!.Repairs.Known, (int)world.Shard.Counters.ReadErrors));
+        world.Do(shard => shard.Pgs.Single().LastIndexAtStart = default);
+        world.Sim.RunFor(2 * Units.NanosPerSecond);
+        Assert.Equal((1, 1), (world.Shard.Repairs.Known, (int)world.Shard.Counters.ReadErrors));
     }
 
     private static unsafe void InvertSumOfChecksums(ObjectStore store, ObjectId obj)

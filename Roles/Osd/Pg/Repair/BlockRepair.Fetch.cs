@@ -123,7 +123,6 @@ internal sealed partial class BlockRepair : IChecksumSource
             // that are newer than it says. Its leader has applied all of them, so only the leader may ask it.
             if (!pg.Group.IsLeader && pg.Group.LeaderHint != new NodeId(peer.Value)) { continue; }
             (Errno status, RepairCall call) = await AskAsync(pg, peer, RepairOp.Checksums, obj, 0);
-            areAllDamaged &= status is Errno.BadMessage or Errno.Io;
             if (status is Errno.None) { status = await CatchUpAsync(pg, call.Version); }
             if (status is Errno.None)
             {
@@ -133,6 +132,7 @@ internal sealed partial class BlockRepair : IChecksumSource
                 if (page.AsSpan(0, pg.BlocksPerObject).Contains(LostCrc)) { status = Errno.BadMessage; }
             }
             call.Release();
+            areAllDamaged &= status is Errno.BadMessage or Errno.Io;
             if (IsGone(pg)) { return (Errno.NotConnected, 0); }
             if (status is Errno.None) { return (call.Version == 0 ? Errno.NotConnected : Errno.None, call.Version); }
         }
@@ -156,7 +156,7 @@ internal sealed partial class BlockRepair : IChecksumSource
             // Reading any block loads the page. If that block is damaged, it is noted, but the page may still be good.
             read ??= new AwaitedRead(_shard.Objects);
             Errno status = await read.RunAsync(group, obj, wanted, 1, into);
-            if (status is not Errno.None) { Add(group, obj, wanted); }
+            if (status is not Errno.None) { OnReadFailed(group, obj, wanted); }
             if (!read.KnowsCrcs) { return (status, 0); }
         }
     }

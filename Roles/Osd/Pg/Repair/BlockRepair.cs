@@ -46,6 +46,9 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         public long DueNanos { get; set; }
         public bool IsHopeless { get; set; }
 
+        /// <summary>True if the block is not reported yet; see <see cref="MayBeHalfMoved"/>.</summary>
+        public bool IsSuspect { get; set; }
+
         /// <summary>True if the device did not keep what was written to the block.</summary>
         public bool IsNotKept { get; set; }
     }
@@ -55,6 +58,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private readonly SortedDictionary<DamagedBlock, State> _known = [];
     private readonly WakeTimer _timer;
     private bool _running;
+    private int _suspects;
 
     public BlockRepair(PgShard shard, Log log)
     {
@@ -63,7 +67,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     }
 
     /// <summary>Number of blocks known to be damaged and not repaired yet.</summary>
-    public int Known => _known.Count;
+    public int Known => _known.Count - _suspects;
 
     /// <summary>Number of those blocks of which no replica has a good copy.</summary>
     public int Hopeless { get; private set; }
@@ -75,7 +79,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         if (_known.Count == 0) { return (0, 0); }
         foreach ((DamagedBlock block, State state) in _known)
         {
-            if (block.Pg != pg) { continue; }
+            if (block.Pg != pg || state.IsSuspect) { continue; }
             damaged++;
             hopeless += state.IsHopeless ? 1UL : 0;
         }
@@ -83,30 +87,11 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     }
 
     /// <summary>Notes a damaged block; repeated calls count once.</summary>
-    public void Add(PgId pg, ObjectId obj, int block)
-    {
-        if (_shard.Objects.IsLost(pg, obj, block)) { return; } // known, and no replica has it
-        DamagedBlock damaged = new(pg, obj, block);
-        if (_known.Count >= MaxKnown || _known.ContainsKey(damaged)) { return; }
-        _shard.Counters.ReadErrors++;
-        _log.Error(
-            $"{damaged}: the device does not give back what was written there; it is taken from another replica");
-        // Repaired later: the caller has more to do, and often meets the same damage repeatedly.
-        _known.Add(damaged, new State { DueNanos = _shard.Reactor.NowNanos });
-        if (_known.Count == MaxKnown)
-        {
-            _log.Error($"{MaxKnown} damaged blocks are known: others are noted when some of these are repaired");
-        }
-        Wake(_shard.Reactor.NowNanos);
-    }
+    public void Add(PgId pg, ObjectId obj, int block) => Add(new DamagedBlock(pg, obj, block), isSuspect: false);
 
-    /// <summary>Notes a block that a read has found bad, unless a move home may have been overwriting it at a crash.
-    /// Its entry hides such a block only when it has been applied again.</summary>
-    public void OnReadFailed(PgReplica pg, ObjectId obj, int block)
-    {
-        bool isReplaying = pg.Group is { IsRecovering: false } group && group.Applied < pg.LastIndexAtStart;
-        if (!isReplaying || !_shard.Objects.HasPendingWrites(pg.Id, obj)) { Add(pg.Id, obj, block); }
-    }
+    /// <summary>Notes a block that a read has found bad. During a replay it may only be a suspect.</summary>
+    public void OnReadFailed(PgId pg, ObjectId obj, int block) =>
+        Add(new DamagedBlock(pg, obj, block), MayBeHalfMoved(pg, obj));
 
     void IObjectDamageSink.OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
         Add(group, obj, Math.Max(0, block));
@@ -124,6 +109,51 @@ internal sealed partial class BlockRepair : IObjectDamageSink
 
     public void Stop() => _shard.Reactor.Disarm(_timer);
 
+    private void Add(DamagedBlock damaged, bool isSuspect)
+    {
+        // known, and no replica has it
+        if (_shard.Objects.IsLost(damaged.Pg, damaged.Object, damaged.Block)) { return; }
+        if (_known.Count >= MaxKnown || _known.ContainsKey(damaged)) { return; }
+        if (isSuspect) { _suspects++; } else { Report(damaged); }
+        // Repaired later: the caller has more to do, and often meets the same damage repeatedly.
+        _known.Add(damaged, new State { DueNanos = _shard.Reactor.NowNanos, IsSuspect = isSuspect });
+        if (_known.Count == MaxKnown)
+        {
+            _log.Error($"{MaxKnown} damaged blocks are known: others are noted when some of these are repaired");
+        }
+        Wake(_shard.Reactor.NowNanos);
+    }
+
+    private void Report(DamagedBlock damaged)
+    {
+        _shard.Counters.ReadErrors++;
+        _log.Error(
+            $"{damaged}: the device does not give back what was written there; it is taken from another replica");
+    }
+
+    /// <summary>True if a move home may have been overwriting blocks of the object at a crash. Their entries hide them
+    /// only when they have been applied again.</summary>
+    private bool MayBeHalfMoved(PgId id, ObjectId obj) =>
+        _shard.TryGetPg(id, out PgReplica? pg) && pg.Group is { IsRecovering: false } group
+        && group.Applied < pg.LastIndexAtStart && _shard.Objects.HasPendingWrites(id, obj);
+
+    /// <summary>Reads a suspect again after the replay, and reports it if it is still bad.</summary>
+    /// <returns>None = it is good; anything else = its turn comes again.</returns>
+    private async ReactorTask<Errno> ExamineAsync(DamagedBlock suspect, State state)
+    {
+        if (MayBeHalfMoved(suspect.Pg, suspect.Object)) { return Errno.Again; }
+        PooledBuffer? buffer = _shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
+        if (buffer is null) { return Errno.NoBuffers; }
+        Errno found =
+            await new AwaitedRead(_shard.Objects).RunAsync(suspect.Pg, suspect.Object, suspect.Block, 1, buffer);
+        buffer.Release();
+        if (found is Errno.None) { return found; }
+        state.IsSuspect = false;
+        _suspects--;
+        Report(suspect);
+        return Errno.Again;
+    }
+
     private void Wake(long atNanos)
     {
         if (_running || (_timer.IsArmed && _timer.DueNanos <= atNanos)) { return; }
@@ -136,9 +166,9 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         State? state;
         while (TryPick(out DamagedBlock block, out state))
         {
-            Errno status = await RepairAsync(block);
-            if (status is Errno.None or Errno.Canceled) { Forget(block, state!); }
-            else { Postpone(block, state!, status); }
+            Errno status = state!.IsSuspect ? await ExamineAsync(block, state) : await RepairAsync(block);
+            if (status is Errno.None or Errno.Canceled) { Forget(block, state); }
+            else { Postpone(block, state, status); }
         }
         _running = false;
         if (state is not null) { Wake(state.DueNanos); }
@@ -162,6 +192,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     {
         _ = _known.Remove(block);
         if (state.IsHopeless) { Hopeless--; }
+        if (state.IsSuspect) { _suspects--; }
     }
 
     private void Postpone(DamagedBlock block, State state, Errno status)

@@ -95,7 +95,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         Errno status = await read.RunAsync(pg.Id, message.Object, message.Block, 1, buffer);
         if (status != Errno.None)
         {
-            shard.Repairs.OnReadFailed(pg, message.Object, message.Block);
+            shard.Repairs.OnReadFailed(pg.Id, message.Object, message.Block);
             Answer(in message, status);
             return;
         }

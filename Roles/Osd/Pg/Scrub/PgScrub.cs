@@ -205,7 +205,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
             for (int i = 0; status is not Errno.None && i < count; i++)
             {
                 if (await read.RunAsync(pg.Id, obj, at + i, 1, buffer) is Errno.None) { continue; }
-                shard.Repairs.OnReadFailed(pg, obj, at + i);
+                shard.Repairs.OnReadFailed(pg.Id, obj, at + i);
                 bad++;
             }
             shard.Counters.ScrubbedBytes += (long)count * Units.BlockBytes;
