@@ -37,6 +37,9 @@ internal sealed partial class ImageWorkload : IImageIoListener
     private readonly int _client;
     private readonly Stack<ImageIo> _free = new();
 
+    /// <summary>Null unless only overwrites are sure of their room.</summary>
+    private readonly StoredBlocks? _stored;
+
     private const int UnitSectors = 64 * 1024 / Units.SectorBytes;
 
     /// <summary>Then the image is opened again, which rules them out: the checker can
@@ -53,6 +56,7 @@ internal sealed partial class ImageWorkload : IImageIoListener
         _seat = seat;
         _image = image;
         _client = client;
+        _stored = scenario.Draw.IsRoomShort && scenario.LosesRoom ? new StoredBlocks() : null;
     }
 
     /// <summary>I/Os under way.</summary>
@@ -144,14 +148,17 @@ internal sealed partial class ImageWorkload : IImageIoListener
                 break;
             case Errno.None:
                 _history.EndWrite(pending.History);
-                Written += io.Op == ImageOp.Write ? 1 : 0;
+                if (io.Op != ImageOp.Write) { break; }
+                Written++;
+                _stored?.OnWritten(pending.FirstSector, pending.Sectors, _scenario.World.Now);
                 break;
             case Errno.Stale or Errno.ShutDown:
                 // Fenced: what is under way may still land, until the new owner has opened the image.
                 IsFenced = true;
                 if (io.Op == ImageOp.Read) { _history.EndUnknown(pending.History); }
                 break;
-            case Errno.NoSpace when _scenario.MayLackRoom(pending.FirstSector + pending.Sectors):
+            case Errno.NoSpace when _scenario.MayLackRoom(pending.FirstSector + pending.Sectors)
+                || _stored?.HasAll(pending.FirstSector, pending.Sectors, pending.SinceNanos) == false:
                 Reached.Mark("sim: write answered with no space");
                 WithoutSpace++;
                 _history.EndUnknown(pending.History);
@@ -213,6 +220,7 @@ internal sealed partial class ImageWorkload : IImageIoListener
                 Stamp.Fill(buffer.Span(i * Units.SectorBytes, Units.SectorBytes), _history.Image, first + i, write);
             }
         }
+        else if (op is not (ImageOp.Read or ImageOp.BlockMap)) { _stored?.OnZeroing(first, sectors); }
         ImageIo io = _free.Count > 0 ? _free.Pop() : new ImageIo(this);
         io.Prepare(op, first * Units.SectorBytes, (long)sectors * Units.SectorBytes);
         if (buffer != null) { io.AddData(buffer, 0, sectors * Units.SectorBytes); }

@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
+using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Tables;
 
@@ -28,7 +29,7 @@ internal readonly record struct ScatteredBlock(OsdShard Shard, PgReplica Pg, Obj
     }
 
     /// <summary>Finds the block's offset on the disk.</summary>
-    /// <returns>False if the place page there is damaged.</returns>
+    /// <returns>False if the place page there is damaged, or has lost the place.</returns>
     public unsafe bool TryFind(OsdNode osd, out long offset)
     {
         Span<byte> page = stackalloc byte[PlacePageFormat.Bytes];
@@ -36,8 +37,10 @@ internal readonly record struct ScatteredBlock(OsdShard Shard, PgReplica Pg, Obj
         ObjectKey key = new(Pg.Id, Object);
         OnodeTable onodes = Shard.Objects.Onodes;
         bool isGood = PlacePageFormat.Sum(key, Places, page) == onodes[onodes.Find(key)]->Places.Sum;
-        offset = isGood ? OffsetOf(BinaryPrimitives.ReadUInt32LittleEndian(page[(Block * sizeof(uint))..])) : 0;
-        return isGood;
+        uint place = isGood ? BinaryPrimitives.ReadUInt32LittleEndian(page[(Block * sizeof(uint))..])
+            : BlobGeometry.None;
+        offset = place == BlobGeometry.None ? 0 : OffsetOf(place);
+        return place != BlobGeometry.None;
     }
 
     private long OffsetOf(uint page) => OsdNode.OffsetOf(Shard, Shard.Objects.Blobs.Geometry.AddressOfPage(page));

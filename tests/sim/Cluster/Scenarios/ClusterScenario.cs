@@ -85,6 +85,9 @@ internal partial class ClusterScenario : Scenario
     /// <summary>False if a write that ends before this sector must never be refused for lack of room.</summary>
     public virtual bool MayLackRoom(long endSector) => !Draw.IsRoomShort;
 
+    /// <summary>True if OSDs lose room for a while. Where room is short, only overwrites must then succeed.</summary>
+    public virtual bool LosesRoom => false;
+
     /// <summary>See OsdOptions; 0 = no scrubs.</summary>
     public virtual long ScrubIntervalNanos => 0;
 

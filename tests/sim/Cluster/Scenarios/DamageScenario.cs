@@ -26,6 +26,9 @@ internal class DamageScenario : ClusterScenario
 
     public override long ScrubIntervalNanos => 3 * Units.NanosPerSecond;
 
+    /// <summary>What a lost place page has named is free only after a restart.</summary>
+    public override bool LosesRoom => true;
+
     protected override bool KeepsItsWord => false;
 
     public override bool IsRetired(OsdNode osd) => _retired && osd == Victim;

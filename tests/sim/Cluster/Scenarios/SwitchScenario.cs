@@ -28,9 +28,7 @@ internal sealed class SwitchScenario : ClusterScenario
 
     /// <summary>The image is written wholly. An object that a state transfer replaces counts twice meanwhile, which
     /// fills a device that has no room to spare.</summary>
-    public override bool MayLackRoom(long endSector) => base.MayLackRoom(endSector)
-        || Osds.Any(osd => osd.IsStarted
-            && osd.Server!.Shards.Any(shard => shard.Objects.Statistics.BlocksInstalled > 0));
+    public override bool LosesRoom => true;
 
     private static ClusterDraw Shape(ClusterDraw draw) => draw with
     {
