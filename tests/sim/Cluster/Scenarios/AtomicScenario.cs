@@ -46,6 +46,7 @@ internal sealed class AtomicScenario : ClusterScenario
     private static ClusterDraw Shape(ClusterDraw draw) => draw with
     {
         Images = 1,
+        OtherImageBytes = 2 * Areas * 512 * Units.KiB, // twice: state transfers and lost place pages take room
         LogBytes = 16 * Units.MiB,
         MaxSectors = 24,
         Depth = 1,

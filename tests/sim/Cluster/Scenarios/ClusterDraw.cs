@@ -89,6 +89,9 @@ internal sealed record ClusterDraw
     /// <summary>True if the devices are only just large enough for what clients write.</summary>
     public bool IsRoomShort { get; init; }
 
+    /// <summary>Room for images that the scenario makes itself.</summary>
+    public long OtherImageBytes { get; init; }
+
     /// <summary>Blocks that OSDs apply before their own log has them.</summary>
     public int EarlyBlocksMax { get; init; } = 1024;
 
@@ -161,7 +164,7 @@ internal sealed record ClusterDraw
         // Images of large objects are written only around their hot spots.
         if (ObjectBytes == 4 * Units.MiB) { units = Math.Min(units, HotSpots * aroundSpot); }
         long tables = ((ImageBytes / ObjectBytes) + 1) * PageBudget.TablePages * Units.BlockBytes;
-        long written = ((units * UnitBytes) + tables) * Images * lives;
+        long written = (((units * UnitBytes) + tables) * Images * lives) + OtherImageBytes;
         long data = written + LeastReserveBytes + DeviceSpace.StoreReserveOf(0) + (Depth % 4 * 2 * UnitBytes);
         return WithData(data) with { IsRoomShort = true };
     }
