@@ -134,7 +134,7 @@ public sealed class SectorHistoryTests
         for (ulong seed = 1; seed <= 20_000; seed++)
         {
             var prng = new Prng(seed);
-            var sector = new SectorHistory();
+            Sector sector = default;
             var exhaustive = new ExhaustiveSectorHistory();
             var underWay = new List<(int Slot, int OtherSlot, SectorOpKind Kind)>();
             int values = 1 + prng.Below(6), most = 2 + prng.Below(5);

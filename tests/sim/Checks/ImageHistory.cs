@@ -29,13 +29,13 @@ internal sealed class ImageHistory
     }
 
     private readonly List<Cut> _cuts = [];
-    private readonly SectorHistory?[] _sectors;
+    private readonly Sector[] _sectors;
     private readonly List<Operation> _underWay = [];
 
     public ImageHistory(ulong image, long sectors)
     {
         Image = image;
-        _sectors = new SectorHistory?[sectors];
+        _sectors = new Sector[sectors];
     }
 
     /// <summary>Hears of all writes; null = nobody wants to know.</summary>
@@ -68,10 +68,10 @@ internal sealed class ImageHistory
             }
             if (Losses is { } losses && losses.Learns(Image, index, write))
             {
-                _sectors[index] = SectorHistory.Of(write);
+                _sectors[index] = Sector.Of(write);
                 continue;
             }
-            SectorHistory history = _sectors[index]!;
+            ref Sector history = ref _sectors[index];
             if (!history.EndRead(operation.Slots[i], write))
             {
                 throw new SimFailure(
@@ -87,7 +87,7 @@ internal sealed class ImageHistory
         Losses?.OnAcknowledged(Image, operation);
         for (int i = 0; i < operation.Slots.Length; i++)
         {
-            if (!_sectors[operation.FirstSector + i]!.EndWrite(operation.Slots[i]))
+            if (!_sectors[operation.FirstSector + i].EndWrite(operation.Slots[i]))
             {
                 throw new SimFailure(
                     $"image {Image} sector {operation.FirstSector + i}: no order of the operations is left");
@@ -101,7 +101,7 @@ internal sealed class ImageHistory
         End(operation);
         for (int i = 0; i < operation.Slots.Length; i++)
         {
-            _sectors[operation.FirstSector + i]!.EndUnknown(operation.Slots[i]);
+            _sectors[operation.FirstSector + i].EndUnknown(operation.Slots[i]);
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class ImageHistory
         _cuts.Add(cut);
         for (long i = firstSector; i < _sectors.Length; i++)
         {
-            if (_sectors[i] is { } touched) { cut.Slots.Add(i, touched.Begin(SectorOpKind.Write, 0)); }
+            if (_sectors[i].IsTouched) { cut.Slots.Add(i, _sectors[i].Begin(SectorOpKind.Write, 0)); }
         }
         return cut;
     }
@@ -122,7 +122,7 @@ internal sealed class ImageHistory
         _ = _cuts.Remove(cut);
         foreach ((long index, int slot) in cut.Slots)
         {
-            if (!_sectors[index]!.EndWrite(slot))
+            if (!_sectors[index].EndWrite(slot))
             {
                 throw new SimFailure($"image {Image} sector {index}: no order of the operations is left");
             }
@@ -156,7 +156,7 @@ internal sealed class ImageHistory
         {
             for (int i = 0; i < _sectors.Length; i++)
             {
-                if (_sectors[i] != null) { yield return i; }
+                if (_sectors[i].IsTouched) { yield return i; }
             }
         }
     }
@@ -178,15 +178,15 @@ internal sealed class ImageHistory
         return operation;
     }
 
-    private SectorHistory Touch(long index)
+    private ref Sector Touch(long index)
     {
-        if (_sectors[index] is { } known) { return known; }
-        SectorHistory sector = _sectors[index] = new SectorHistory();
+        ref Sector sector = ref _sectors[index];
+        if (sector.IsTouched) { return ref sector; }
         foreach (Cut cut in _cuts)
         {
             if (cut.FirstSector <= index) { cut.Slots.Add(index, sector.Begin(SectorOpKind.Write, 0)); }
         }
-        return sector;
+        return ref sector;
     }
 
     private void End(Operation operation)

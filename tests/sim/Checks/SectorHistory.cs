@@ -38,6 +38,9 @@ internal sealed class SectorHistory
     /// <summary>A sector that holds this value, whatever it held before.</summary>
     public static SectorHistory Of(long value) => new() { _states = [SectorState.Of(value)] };
 
+    /// <summary>The only value that the sector can have; null if there are more, or operations are under way.</summary>
+    public long? CertainValue => !_isBlind && (_reads | _writes) == 0 && _states.Count == 1 ? _states[0].Value : null;
+
     /// <summary>What the cost of the check depends on.</summary>
     public int StateCount => _states.Count;
 

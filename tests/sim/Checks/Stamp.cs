@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Tests.Sim.Checks;
@@ -14,14 +15,9 @@ internal static class Stamp
     public static void Fill(Span<byte> sector, ulong image, long sectorIndex, long write)
     {
         Invariant.Require(sector.Length == Units.SectorBytes);
-        Span<ulong> words = MemoryMarshal.Cast<byte, ulong>(sector);
-        for (int i = 0; i + 3 < words.Length; i += 4)
-        {
-            words[i] = MagicAt(i);
-            words[i + 1] = image;
-            words[i + 2] = unchecked((ulong)sectorIndex);
-            words[i + 3] = unchecked((ulong)write);
-        }
+        Span<Vector256<ulong>> rows = MemoryMarshal.Cast<byte, Vector256<ulong>>(sector);
+        Vector256<ulong> first = FirstRow(image, sectorIndex, write);
+        for (int i = 0; i < rows.Length; i++) { rows[i] = RowAt(first, i); }
     }
 
     /// <summary>Which write a sector holds. False: it is not a whole stamp of this very place.</summary>
@@ -30,18 +26,19 @@ internal static class Stamp
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(sector);
         write = 0;
         if (words[0] == 0) { return !sector.ContainsAnyExcept((byte)0); }
-        ulong number = words[3];
-        write = unchecked((long)number);
-        bool holds = true;
-        for (int i = 0; i + 3 < words.Length; i += 4)
-        {
-            holds &= words[i] == MagicAt(i) && words[i + 1] == image && words[i + 2] == unchecked((ulong)sectorIndex)
-                && words[i + 3] == number;
-        }
-        return holds;
+        write = unchecked((long)words[3]);
+        ReadOnlySpan<Vector256<ulong>> rows = MemoryMarshal.Cast<byte, Vector256<ulong>>(sector);
+        Vector256<ulong> first = FirstRow(image, sectorIndex, write), wrong = default;
+        for (int i = 0; i < rows.Length; i++) { wrong |= rows[i] ^ RowAt(first, i); }
+        return wrong == default;
     }
 
-    private static ulong MagicAt(int word) => Magic ^ ((ulong)word * sizeof(ulong));
+    private static Vector256<ulong> FirstRow(ulong image, long sectorIndex, long write) =>
+        Vector256.Create(Magic, image, unchecked((ulong)sectorIndex), unchecked((ulong)write));
+
+    /// <summary>Each row has its offset in its magic number.</summary>
+    private static Vector256<ulong> RowAt(Vector256<ulong> first, int row) =>
+        first ^ Vector256.CreateScalar((ulong)(row * Vector256<byte>.Count));
 
     /// <summary>A sector's contents in words, for reports.</summary>
     public static string Describe(ReadOnlySpan<byte> sector) =>
