@@ -92,6 +92,9 @@ internal sealed record ClusterDraw
     /// <summary>Room for images that the scenario makes itself.</summary>
     public long OtherImageBytes { get; init; }
 
+    /// <summary>True if PGs must move between OSDs. Monitors copy nothing to an OSD that is nearly full.</summary>
+    public bool MovesPgs { get; init; }
+
     /// <summary>Blocks that OSDs apply before their own log has them.</summary>
     public int EarlyBlocksMax { get; init; } = 1024;
 
@@ -165,6 +168,7 @@ internal sealed record ClusterDraw
         if (ObjectBytes == 4 * Units.MiB) { units = Math.Min(units, HotSpots * aroundSpot); }
         long tables = ((ImageBytes / ObjectBytes) + 1) * PageBudget.TablePages * Units.BlockBytes;
         long written = (((units * UnitBytes) + tables) * Images * lives) + OtherImageBytes;
+        if (MovesPgs) { written += (written / 4) + (4 * UnitBytes); }
         long data = written + LeastReserveBytes + DeviceSpace.StoreReserveOf(0) + (Depth % 4 * 2 * UnitBytes);
         return WithData(data) with { IsRoomShort = true };
     }

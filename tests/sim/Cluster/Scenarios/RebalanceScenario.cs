@@ -61,6 +61,7 @@ internal class RebalanceScenario : ClusterScenario
     {
         Osds = 4 + (draw.Osds % 2),
         PgCount = 4 * draw.PgCount,
+        MovesPgs = true,
         EmptyOneOsd = false,
         LossyFrames = false,
         OutAfterNanos = draw.Lease ? 3 * Units.NanosPerSecond : 0,
