@@ -241,6 +241,7 @@ internal sealed class OsdHeartbeat
             Metrics = _options.Metrics?.Invoke(),
             Load = RecentLoad(),
             Condition = TakeCondition(),
+            WritesOnce = Array.TrueForAll(_latest, static report => report is { WritesOnce: true }),
         };
         foreach (ShardReport? report in _latest)
         {

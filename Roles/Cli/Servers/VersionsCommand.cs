@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
 using System.Text.Json;
@@ -17,6 +18,8 @@ internal static class VersionsCommand
     /// <summary>A new leading monitor hears all servers within this many questions.</summary>
     private const int Questions = 12;
     private const long AskAgainNanos = 250 * Units.NanosPerMilli;
+
+    private const int MaxNamed = 10;
 
     public static Command Create() => new ManualCommand("versions",
         "Show the version of every monitor, OSD, front end and client with an open image, and which of them wait for "
@@ -62,6 +65,20 @@ internal static class VersionsCommand
         table.WriteTo(output);
         output.WriteLine($"\nThis command is {ThisAssembly.Version}." + (old == 0 ? ""
             : $" {old} of {result.Servers.Count} wait for a restart: 'fastblock restart' on their hosts."));
+        WriteOlderDevices(output, result);
+    }
+
+    private static void WriteOlderDevices(TextWriter output, VersionsResult result)
+    {
+        List<string> names = [];
+        foreach (ServerVersion server in result.Servers)
+        {
+            if (server is { HasWritesOnce: true, WritesOnce: false }) { names.Add(server.Name); }
+        }
+        if (names.Count == 0) { return; }
+        string more = names.Count > MaxNamed ? $" and {names.Count - MaxNamed} more" : "";
+        if (names.Count > MaxNamed) { names.RemoveRange(MaxNamed, names.Count - MaxNamed); }
+        output.WriteLine($"Small writes are written twice on {string.Join(", ", names)}{more}: see osd.write_once.");
     }
 
     private static void WriteJson(Utf8JsonWriter json, VersionsResult result)
@@ -80,6 +97,8 @@ internal static class VersionsCommand
             json.WriteBoolean("running", server.Running);
             json.WriteBoolean("replaced", server.Replaced);
             json.WriteBoolean("old", server.Old);
+            if (server.HasWritesOnce) { json.WriteBoolean("writes_once", server.WritesOnce); }
+            else { json.WriteNull("writes_once"); }
             json.WriteEndObject();
         }
         json.WriteEndArray();

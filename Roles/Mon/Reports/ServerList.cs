@@ -108,6 +108,7 @@ internal static class ServerList
                 Old = isOld,
                 KeyName = seen.Report?.KeyName ?? "",
             };
+            if (seen.WritesOnce is { } writesOnce) { server.WritesOnce = writesOnce; }
             rows.Add(new Row(server, seen.Report is { Settings.Count: > 0 } ? seen.Report : null));
         }
     }
@@ -126,10 +127,13 @@ internal static class ServerList
     private static Seen Of(MonFacts facts, OsdInfo osd)
     {
         string name = $"osd.{osd.Id.Value}";
-        string version = osd.Up && facts.TryGetReport(osd.Id, out OsdReport? heard) ? heard!.Version : "";
+        OsdReport? heard = osd.Up && facts.TryGetReport(osd.Id, out OsdReport? known) ? known : null;
+        string version = heard?.Version ?? "";
         ServerReport? report = osd.Up && version != ProductVersion.Unreported ? facts.Servers.OfNode(name) : null;
-        return new Seen(name, osd.Host, report?.Version ?? version, osd.Up, report);
+        return new Seen(name, osd.Host, report?.Version ?? version, osd.Up, report,
+            heard is { HasStats: true } ? heard.WritesOnce : null);
     }
 
-    private readonly record struct Seen(string Name, string Host, string Version, bool IsRunning, ServerReport? Report);
+    private readonly record struct Seen(string Name, string Host, string Version, bool IsRunning, ServerReport? Report,
+        bool? WritesOnce = null);
 }

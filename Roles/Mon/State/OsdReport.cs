@@ -66,6 +66,9 @@ internal sealed class OsdReport
 
     public uint Corruptions { get; set; }
 
+    /// <summary>True if all shards have the format that writes small writes once.</summary>
+    public bool WritesOnce { get; set; }
+
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; set; }
 

@@ -19,6 +19,9 @@ internal sealed record ShardReport(
     /// <summary>True if the shard takes no new data.</summary>
     public bool HasNoRoom { get; init; }
 
+    /// <summary>True if the shard has the format that writes small writes once.</summary>
+    public bool WritesOnce { get; init; }
+
     /// <summary>Room in the storage below the whole device, such as a file system.</summary>
     public DeviceRoom Room { get; init; }
 

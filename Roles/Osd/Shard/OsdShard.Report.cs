@@ -87,6 +87,7 @@ internal sealed partial class OsdShard
             Corruptions + Counters.ReadErrors)
         {
             HasNoRoom = IsFull,
+            WritesOnce = Objects.WritesOnce,
             Room = _room,
             Position = Copies.Own.Now,
             Runs = Copies.Own.Runs,

@@ -62,9 +62,13 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         }
         string[] osds = [.. cluster.Servers().Where(name => name.StartsWith("osd.", StringComparison.Ordinal))];
         Assert.DoesNotContain(osds, osd => HasSwitched(cluster, osd));
+        string older = $"Small writes are written twice on {string.Join(", ", osds.Order(StringComparer.Ordinal))}:";
+        Assert.Contains(older, cluster.Cli("versions").Ok().Output, StringComparison.Ordinal);
         rig.Phase("devices switched");
         _ = cluster.Cli("config", "set", "osd", "write_once", "all").Ok();
         Shell.Until("all OSDs to write once", () => osds.All(osd => HasSwitched(cluster, osd)));
+        Shell.Until("the monitors to know of it", () =>
+            cluster.Cli("versions", "--json").Output.Split("\"writes_once\": true").Length == osds.Length + 1);
         rig.LetRun(2);
         _ = old.Finish(cluster);
         rig.End(output, stallMaxMillis: double.MaxValue);
