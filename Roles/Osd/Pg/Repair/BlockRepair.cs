@@ -163,29 +163,36 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private async ReactorTask RunAsync()
     {
         _running = true;
-        State? state;
-        while (TryPick(out DamagedBlock block, out state))
+        List<DamagedBlock> due = [];
+        long nextNanos;
+        while (TryListDue(due, out nextNanos))
         {
-            Errno status = state!.IsSuspect ? await ExamineAsync(block, state) : await RepairAsync(block);
-            if (status is Errno.None or Errno.Canceled) { Forget(block, state); }
-            else { Postpone(block, state, status); }
+            foreach (DamagedBlock block in due)
+            {
+                State state = _known[block];
+                Errno status = state.IsSuspect ? await ExamineAsync(block, state) : await RepairAsync(block);
+                if (status is Errno.None or Errno.Canceled) { Forget(block, state); }
+                else { Postpone(block, state, status); }
+            }
         }
         _running = false;
-        if (state is not null) { Wake(state.DueNanos); }
+        if (_known.Count > 0) { Wake(nextNanos); }
     }
 
-    /// <summary>Picks the block that has waited for the longest time. Blocks that cannot be repaired must
-    /// not keep the others waiting.</summary>
-    /// <param name="state">Null if no block is known.</param>
-    /// <returns>False if the block is not due yet.</returns>
-    private bool TryPick(out DamagedBlock block, out State? state)
+    /// <summary>Lists the blocks of the next round. Each has one turn in it, so those that cannot be repaired do not
+    /// keep the others waiting.</summary>
+    /// <param name="nextNanos">Time at which the first of the other blocks is due.</param>
+    /// <returns>False if no block is due.</returns>
+    private bool TryListDue(List<DamagedBlock> due, out long nextNanos)
     {
-        (block, state) = (default, null);
-        foreach ((DamagedBlock known, State its) in _known)
+        due.Clear();
+        nextNanos = long.MaxValue;
+        foreach ((DamagedBlock block, State state) in _known)
         {
-            if (state is null || its.DueNanos < state.DueNanos) { (block, state) = (known, its); }
+            if (state.DueNanos <= _shard.Reactor.NowNanos) { due.Add(block); }
+            else { nextNanos = Math.Min(nextNanos, state.DueNanos); }
         }
-        return state is not null && state.DueNanos <= _shard.Reactor.NowNanos;
+        return due.Count > 0;
     }
 
     private void Forget(DamagedBlock block, State state)
