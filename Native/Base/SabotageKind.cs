@@ -175,6 +175,9 @@ internal enum SabotageKind
     /// <summary>A PG that continues from a damaged replica takes blocks whose place is unknown for holes.</summary>
     LostBlocksUnmarked,
 
+    /// <summary>A damaged replica applies its entries again while newer blocks are still in the log.</summary>
+    SalvagedOverNewerBlocks,
+
     /// <summary>A lease lasts for the election time that its leader knows, which others may already have
     /// changed.</summary>
     LeaseByElectionTime,

@@ -62,7 +62,7 @@ internal sealed partial class PgReplica
     private async ReactorTask<Errno> ApplyLeftAsync()
     {
         // What was applied before is then skipped. Otherwise a move could store an older entry's block as the newest.
-        _ = await _shard.MoveHomeAsync(Id);
+        if (!Sabotage.Is(SabotageKind.SalvagedOverNewerBlocks)) { _ = await _shard.MoveHomeAsync(Id); }
         if (_isRemoved) { return Errno.Canceled; }
         using LogEntryReader entry = new();
         for (ulong index = Group!.BaseIndex.Value + 1; index <= Group.LastIndex.Value; index++)

@@ -1,5 +1,7 @@
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Osd.Shard;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 
@@ -55,6 +57,36 @@ public sealed class SalvageTests
             Assert.Equal((0, 0), world.Check(world.ReadAll()));
         }
     }
+
+    /// <summary>The replica is damaged at work, so it has applied its entries before. All of them are readable.
+    /// </summary>
+    [Fact]
+    public void A_move_home_during_the_salvage_keeps_the_newest_blocks()
+    {
+        using SalvageWorld world = new(41);
+        world.Overwrite(times: 50);
+        world.Restart(kill: true); // entries in the log's cache would be applied without a pause
+        world.World.Disk.Faults.ReadDelayNanos = Units.NanosPerMilli;
+        world.World.Do(shard =>
+        {
+            shard.Host.OnEntryLost(OneShard.Pg, 1);
+            MoveAsync(shard).Forget();
+        });
+        world.Recover(crashes: 0);
+        Dictionary<(uint, int), uint?> read = world.ReadAll();
+        Assert.True(read[(0, 0)] is not null && world.Check(read).Old == 0, "the block has lost its newest contents");
+        world.CheckStore();
+
+        static async ReactorTask MoveAsync(OsdShard shard)
+        {
+            await shard.Reactor.Delay(25 * Units.NanosPerMilli);
+            _ = await shard.MoveHomeAsync(OneShard.Pg);
+        }
+    }
+
+    [Fact]
+    public void Older_blocks_that_move_home_are_noticed() => Defect.MustBeNoticed(SabotageKind.SalvagedOverNewerBlocks,
+        "newest contents", A_move_home_during_the_salvage_keeps_the_newest_blocks);
 
     private static void Run(ulong seed)
     {

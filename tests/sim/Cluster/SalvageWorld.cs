@@ -77,6 +77,12 @@ internal sealed class SalvageWorld : IDisposable
         _world.Sim.RunFor(500 * Units.NanosPerMilli); // the empty batch at the end of an idle log
     }
 
+    /// <summary>Writes the first block of the image again and again.</summary>
+    public void Overwrite(int times)
+    {
+        for (int i = 0; i < times; i++) { Change(PgOpKind.Write, obj: 0, first: 0, blocks: 1); }
+    }
+
     /// <summary>Kills the OSD and damages so many neighbouring batches that their echoes are lost, too. Every other
     /// time these include the newest records of objects.</summary>
     public void Damage()
