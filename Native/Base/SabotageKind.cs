@@ -185,6 +185,9 @@ internal enum SabotageKind
     /// <summary>A leader requests state transfers for silent members, too, and always in the same order.</summary>
     StateTransferWithoutTurns,
 
+    /// <summary>A state transfer waits for borrowed pages however long that takes.</summary>
+    BorrowedPagesAwaitedForEver,
+
     /// <summary>A leader in a virtual machine assumes that its clock never stands still.</summary>
     StoppedClockTrusted,
 

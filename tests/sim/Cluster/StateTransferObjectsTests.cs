@@ -133,6 +133,63 @@ public sealed class StateTransferObjectsTests
         Assert.Equal((Errno.BadMessage, OneShard.LostCrc), world.ReadBlock(Target, 2));
     }
 
+    /// <summary>The log's cleaner may rest for 5 s before it calls the pages back.</summary>
+    [Fact]
+    public void An_object_waits_until_borrowed_pages_are_back()
+    {
+        using OneShard world = new(25);
+        long lent = LendAllPages(world);
+        List<Errno> answers = Transfer(world, version: 5, 6 * Units.NanosPerSecond);
+        Assert.Empty(answers);
+        world.Do(shard => shard.Objects.Budget.InTransit -= lent);
+        world.Require(() => answers.Count == Parts, "all parts are answered");
+        Assert.Equal([Errno.None], answers.Distinct());
+        Assert.Equal(5UL, world.Shard!.Objects.HomeVersionOf(OneShard.Pg, Target));
+    }
+
+    /// <summary>The entries that hold the pages may wait for this transfer. The leader waits 10 s for an answer.
+    /// </summary>
+    [Fact]
+    public void An_object_takes_the_room_of_its_old_contents_if_borrowed_pages_stay_away()
+    {
+        using OneShard world = new(26);
+        _ = LendAllPages(world);
+        List<Errno> answers = Transfer(world, version: 5, 9 * Units.NanosPerSecond);
+        Assert.True(answers.Count == Parts, "the leader gets no answer");
+        Assert.Equal([Errno.NoSpace], answers.Distinct());
+        Assert.Equal([Errno.None], Transfer(world, version: 5, Units.NanosPerSecond).Distinct());
+        Assert.Equal(5UL, world.Shard!.Objects.HomeVersionOf(OneShard.Pg, Target));
+    }
+
+    [Fact]
+    public void An_endless_wait_for_pages_is_noticed() => Defect.MustBeNoticed(SabotageKind.BorrowedPagesAwaitedForEver,
+        "no answer", An_object_takes_the_room_of_its_old_contents_if_borrowed_pages_stay_away);
+
+    /// <summary>Starts the shard with an older version of the object, and lets all other pages count as borrowed.
+    /// </summary>
+    /// <returns>Number of those pages.</returns>
+    private static long LendAllPages(OneShard world)
+    {
+        world.Start();
+        world.PutPool();
+        Assert.Equal([Errno.None], Transfer(world, version: 4, Units.NanosPerSecond).Distinct());
+        long spare = world.Shard!.Objects.Budget.Spare;
+        world.Do(shard => shard.Objects.Budget.InTransit += spare);
+        return spare;
+    }
+
+    /// <summary>Sends the whole object, and lets time pass.</summary>
+    /// <returns>The list that gets the answers.</returns>
+    private static List<Errno> Transfer(OneShard world, ulong version, long nanos)
+    {
+        List<Errno> answers = [];
+        world.Do(shard => Send(shard,
+            new StateTransferObjects(shard, shard.Pgs.Single(), 5, isUrgent: true, (_, status) => answers.Add(status)),
+            isWhole: true, version));
+        world.Sim.RunFor(nanos);
+        return answers;
+    }
+
     private static StateTransferObjects Begin(OneShard world, List<uint> answered)
     {
         world.Start();
@@ -151,7 +208,7 @@ public sealed class StateTransferObjectsTests
         return objects!;
     }
 
-    private static void Send(OsdShard shard, StateTransferObjects objects, bool isWhole)
+    private static void Send(OsdShard shard, StateTransferObjects objects, bool isWhole, ulong version = 5)
     {
         uint[] items = new uint[2 * PartBlocks];
         for (uint part = 0; part < Parts; part++)
@@ -170,7 +227,7 @@ public sealed class StateTransferObjectsTests
                 Count = PartBlocks,
                 Pg = OneShard.Pg,
                 Object = Target,
-                Version = 5,
+                Version = version,
                 Tag = part,
                 Items = MemoryMarshal.AsBytes(items.AsSpan()),
             };

@@ -196,7 +196,10 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
             Errno written = await incoming.Install.WriteAsync(part.Blocks, part.Payload, part.Crcs, part.HasLost);
             if (written != Errno.Again || _isStopped) { return written; }
             // The entries that hold the pages may be waiting for this very transfer. The old contents must go then.
-            if (i == MaxWaitsForPages) { return Errno.NoSpace; }
+            if (i == MaxWaitsForPages && !Sabotage.Is(SabotageKind.BorrowedPagesAwaitedForEver))
+            {
+                return Errno.NoSpace;
+            }
             await shard.Reactor.Delay(WaitNanos);
         }
     }
