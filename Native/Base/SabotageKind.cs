@@ -346,11 +346,20 @@ internal enum SabotageKind
     /// <summary>A read takes its link's room before its PG has confirmed it.</summary>
     RoomTakenUnconfirmed,
 
+    /// <summary>A confirmed read that has waited for room asks its PG again.</summary>
+    WaitingReadConfirmedAgain,
+
     /// <summary>A PG takes and merges writes while those that it has given up may still be applied.</summary>
     GivenUpWritesOvertaken,
 
+    /// <summary>A stalled PG refuses a comparison for good, although its first attempt may still commit.</summary>
+    StalledComparisonRefused,
+
     /// <summary>A PG counts as stalled after a fixed time, however long writes usually wait.</summary>
     SlowPgTakenForStalled,
+
+    /// <summary>A PG counts as stalled as soon as a write has waited twice as long as usual.</summary>
+    MissedBatchTakenForStall,
 
     /// <summary>A client repeats all its requests to a stalled PG after each pause.</summary>
     StalledPgFlooded,

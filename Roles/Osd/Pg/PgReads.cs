@@ -83,6 +83,11 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
     public void OnRoom(ReadOp op)
     {
         op.ArrivedNanos = _shard.Reactor.NowNanos;
+        if (Sabotage.Is(SabotageKind.WaitingReadConfirmedAgain))
+        {
+            Confirm(op);
+            return;
+        }
         bool isCurrent = _pg.Group is { IsRecovering: false, IsCorrupted: false } group
             && group.IsLeader != op.IsByFollower
             && group.Term == op.Confirmed.Term && group.Applied >= op.Confirmed.Applied;

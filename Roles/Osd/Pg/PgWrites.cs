@@ -75,7 +75,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             return;
         }
         // No refusal may be final now: this may be the repetition of an entry that will still commit.
-        if (IsStalled)
+        if (IsStalled
+            && !(Sabotage.Is(SabotageKind.StalledComparisonRefused) && RefusalOfComparison(in header) is not null))
         {
             _pg.RefuseStalled(link, request.Tag);
             return;

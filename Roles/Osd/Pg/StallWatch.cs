@@ -53,7 +53,8 @@ internal sealed class StallWatch(PgShard shard) : TimerEntry
     {
         _nextLookNanos = nowNanos + LookNanos;
         long usual = Sabotage.Is(SabotageKind.SlowPgTakenForStalled) ? 0 : _usualNanos;
-        long before = nowNanos - PatienceNanos - (UsualFactor * usual);
+        int factor = Sabotage.Is(SabotageKind.MissedBatchTakenForStall) ? 2 : UsualFactor;
+        long before = nowNanos - PatienceNanos - (factor * usual);
         foreach (PgReplica pg in shard.Pgs)
         {
             if (IsStalled(pg.Writes.Awaited, before)) { pg.Writes.GiveUp(); }

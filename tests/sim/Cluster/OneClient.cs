@@ -35,10 +35,21 @@ internal sealed class OneClient
         world.Do(shard =>
         {
             PutImage(shard, Image, epoch: 8);
-            Send(shard, new DataRequest { Tag = 1, Op = DataOp.OpenSession });
+            Open(shard);
         });
         world.Require(() => Answers.Count == 1, "the session is open");
     }
+
+    /// <summary>Connects to a shard of <see cref="OnePg"/>.</summary>
+    public OneClient(OsdShard shard) => _link = new ClientLink(shard, _answers);
+
+    /// <summary>Bytes of answers that the client has not taken.</summary>
+    public int QueuedBytes { get => _answers.QueuedBytes; set => _answers.QueuedBytes = value; }
+
+    /// <inheritdoc cref="ClientLink.HasWaitingReads"/>
+    public bool HasWaitingReads => _link.HasWaitingReads;
+
+    public void Open(OsdShard shard) => Send(shard, new DataRequest { Tag = 1, Op = DataOp.OpenSession });
 
     /// <summary>Connects again, after a restart of the shard.</summary>
     public void Reconnect(OneShard world) => _link = new ClientLink(world.Shard!, _answers);
@@ -81,10 +92,11 @@ internal sealed class OneClient
     }
 
     /// <summary>Reads blocks from the start of the object.</summary>
-    public void Read(OsdShard shard, ulong tag, int blocks) => Send(shard, new DataRequest
+    public void Read(OsdShard shard, ulong tag, int blocks, DataFlags flags = default) => Send(shard, new DataRequest
     {
         Tag = tag,
         Op = DataOp.Read,
+        Flags = flags,
         LengthBytes = (uint)(blocks * Units.BlockBytes),
     });
 
