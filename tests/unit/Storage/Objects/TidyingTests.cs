@@ -25,6 +25,29 @@ public sealed class TidyingTests
         AssertAtRest(world);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Small_writes_count_as_scattered_from_their_move_home_until_gathering_or_removal(bool isRemoved)
+    {
+        using ObjectWorld world = New(1);
+        world.Fill(1);
+        Assert.True(world.TryWrite(Group, Obj(1), 5, 2));
+        world.Settle();
+        Assert.Equal(0, world.Store.ScatteredBytes);
+        world.CleanEverything();
+        Assert.Equal(2 * Units.BlockBytes, world.Store.ScatteredBytes); // patches
+        world.Scatter(0);
+        Assert.Equal((2 + ScatteredBlocks) * Units.BlockBytes, world.Store.ScatteredBytes);
+        world.Crash();
+        Assert.True(world.Run(world.Store.Rebuild.WaitAsync()));
+        Assert.Equal((2 + ScatteredBlocks) * Units.BlockBytes, world.Store.ScatteredBytes);
+        if (isRemoved) { Assert.True(world.TryDeleteImage(Group, Obj(0).Image)); }
+        else { world.Tidy(); }
+        world.Settle();
+        Assert.Equal(0, world.Store.ScatteredBytes);
+    }
+
     [Fact]
     public void Compacting_frees_sparse_units()
     {
