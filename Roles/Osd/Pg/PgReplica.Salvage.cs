@@ -44,10 +44,7 @@ internal sealed partial class PgReplica
     public async ReactorTask<Errno> SalvageAsync()
     {
         _isSalvaged = true;
-        // The rebuild may give up blocks whose places are lost, and those need their marks, too.
-        Errno status = await _shard.Objects.Rebuild.WaitAsync();
-        if (_isRemoved) { return Errno.Canceled; }
-        if (status == Errno.None) { status = await _shard.AllowLostMarksAsync(); }
+        Errno status = await _shard.AllowLostMarksAsync();
         if (status == Errno.None) { status = await ApplyLeftAsync(); }
         if (status == Errno.None) { status = await _shard.MoveHomeAsync(Id); }
         if (status != Errno.None) { return status; }
@@ -62,6 +59,7 @@ internal sealed partial class PgReplica
     private async ReactorTask<Errno> ApplyLeftAsync()
     {
         // What was applied before is then skipped. Otherwise a move could store an older entry's block as the newest.
+        // A failure does not end the salvage: the entries may hold the trims that make room.
         if (!Sabotage.Is(SabotageKind.SalvagedOverNewerBlocks)) { _ = await _shard.MoveHomeAsync(Id); }
         if (_isRemoved) { return Errno.Canceled; }
         using LogEntryReader entry = new();
