@@ -31,6 +31,7 @@ internal sealed class BadBlocks(Reactor reactor, ObjectStore store, Action<Inspe
 
     private readonly List<Marked> _objects = []; // in the audit's order: group by group
     private readonly LogEntryBuffer _entry = new();
+    private readonly AwaitedRead _read = new(store);
 
     /// <summary>Number of bad blocks that entries in the log still cover.</summary>
     public long Moving { get; private set; }
@@ -43,7 +44,7 @@ internal sealed class BadBlocks(Reactor reactor, ObjectStore store, Action<Inspe
     {
         if (damage is not ObjectDamage.BadBlock || block < 0)
         {
-            Print(group, obj, damage, block);
+            print(RowOf(group, obj, damage, block));
             return;
         }
         if (_objects.Count == 0 || _objects[^1].Group != group || _objects[^1].Id != obj)
@@ -66,14 +67,31 @@ internal sealed class BadBlocks(Reactor reactor, ObjectStore store, Action<Inspe
                 await CompareAsync(log, group, objects, BlocksPerObject(kv, group.Group));
             }
             else { LeftOver += TakeAll(objects); }
-            foreach (Marked marked in objects)
-            {
-                for (int block = 0; block < marked.Blocks.Length; block++)
-                {
-                    if (marked.Blocks[block]) { Print(marked.Group, marked.Id, ObjectDamage.BadBlock, block); }
-                }
-            }
+            foreach (Marked marked in objects) { await PrintAsync(marked); }
         }
+    }
+
+    private async ReactorTask PrintAsync(Marked marked)
+    {
+        for (int block = 0; block < marked.Blocks.Length; block++)
+        {
+            if (!marked.Blocks[block]) { continue; }
+            string cause = await FindCauseAsync(marked, block);
+            print(RowOf(marked.Group, marked.Id, ObjectDamage.BadBlock, block).With("cause", cause));
+        }
+    }
+
+    private async ReactorTask<string> FindCauseAsync(Marked marked, int block)
+    {
+        if (store.IsLost(marked.Group, marked.Id, block)) { return "marked_lost"; }
+        PooledBuffer? buffer;
+        while ((buffer = reactor.Buffers.TryRent(Units.BlockBytes)) is null)
+        {
+            await reactor.Delay(Units.NanosPerMilli);
+        }
+        _ = await _read.RunAsync(marked.Group, marked.Id, block, 1, buffer);
+        buffer.Release();
+        return !_read.KnowsCrcs ? "checksum_page" : !_read.KnowsPlaces ? "place_page" : "contents";
     }
 
     private async ReactorTask CompareAsync(DiskLog log, LogGroupInfo group, List<Marked> objects, int blocksPerObject)
@@ -155,7 +173,7 @@ internal sealed class BadBlocks(Reactor reactor, ObjectStore store, Action<Inspe
             : store.Options.BlocksPerObject;
     }
 
-    private void Print(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
-        print(new InspectRow("problem").With("what", damage.ToString()).With("group", group.ToString())
-            .With("image", obj.Image.Value).With("object", obj.Index).With("block", block));
+    private static InspectRow RowOf(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
+        new InspectRow("problem").With("what", damage.ToString()).With("group", group.ToString())
+            .With("image", obj.Image.Value).With("object", obj.Index).With("block", block);
 }

@@ -66,6 +66,29 @@ public sealed class WriteOnceFsckTests : IDisposable
     }
 
     [Theory]
+    [InlineData("contents")]
+    [InlineData("checksum_page")]
+    public void A_bad_block_is_shown_with_its_cause(string cause)
+    {
+        uint page = cause == "contents" ? ScatteredPageOf(Scattered) : Scattered.Header.CrcPage;
+        Stop();
+        PageOf(page)[100] ^= 1;
+        List<InspectRow> problems = _world.Fsck().FindAll(row => row.Kind == "problem");
+        Assert.Equal([cause], problems.Select(row => Field(row, "cause")).Distinct());
+    }
+
+    [Fact]
+    public void A_block_that_was_given_up_is_told_from_a_damaged_one()
+    {
+        _world.Store!.CanMarkLost = true;
+        ObjectId unwritten = new(new ImageId(Scattered.Id.Image), 100);
+        Assert.Equal(1, _world.Store.MarkHoles(new PgId(Scattered.Id.Group), unwritten, version: 1, blocks: 1));
+        Assert.Equal(Errno.None, _world.Run(_world.Store.FlushAsync()));
+        Stop();
+        Assert.Equal("marked_lost", Field(OnlyProblem(ObjectDamage.BadBlock), "cause"));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_page_with_two_owners_is_found(bool isInPlacePage)
