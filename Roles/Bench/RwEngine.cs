@@ -165,6 +165,14 @@ internal sealed class RwEngine : IImageIoListener
         return _nextBlock < _versions.Count ? _nextBlock++ : -1;
     }
 
+    private static string Explain(Errno status) => status switch
+    {
+        Errno.Stale => "another client has taken the image over, or the key has lost its right to it",
+        Errno.Invalid => "the image has become smaller",
+        Errno.NotFound => "the image was removed, or the key has lost its right to it",
+        _ => ErrnoText.Of(status),
+    };
+
     private void OnSlotDone(Slot slot, long nanos)
     {
         ImageIo io = slot.Io;
@@ -173,7 +181,7 @@ internal sealed class RwEngine : IImageIoListener
         {
             _failure ??=
                 $"{(slot.IsWrite ? "write" : "read")} of {io.LengthBytes} bytes at {io.OffsetBytes} failed: "
-                + $"{ErrnoText.Of(io.Status)}";
+                + Explain(io.Status);
         }
         else if (!slot.IsWrite && _options.Verify && slot.Version != 0) { Compare(slot); }
         _versions.End(slot.Block - _options.FirstBlock, io.Status is Errno.None || !slot.IsWrite ? slot.Version : 0);
