@@ -20,7 +20,7 @@ internal sealed unsafe class AuBitmap : IDisposable
 
     /// <summary>Maximum freed units that are remembered: 64 GiB of them, 4 MiB of memory. Beyond that they are
     /// free like those never used.</summary>
-    private const int FreedLimit = 1 << 20;
+    public const int FreedLimit = 1 << 20;
 
     private readonly uint _count;
     private readonly int _words;

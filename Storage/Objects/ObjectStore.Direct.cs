@@ -89,11 +89,6 @@ internal sealed unsafe partial class ObjectStore : IDirectPayloads
         _blobs.Advance(_durable.Durable);
     }
 
-    /// <summary>The cleaner frees up to a log's worth of units at once, which slow writers need long to use again. A
-    /// write into a discarded part of a file also writes the file system's tables.</summary>
-    private long SpareAus() => !WritesOnce || Budget.IsThin ? 0
-        : long.Min(_options.LogBytes / _options.AuBytes, _blobs.UsedPages / _options.BlocksPerAu);
-
     /// <summary>Finds consecutive pages in one unit.</summary>
     /// <param name="mayTakeUnit">False if a free unit is too dear when no vacancy fits.</param>
     /// <returns>The first page, or <see cref="BlobGeometry.None"/>.</returns>

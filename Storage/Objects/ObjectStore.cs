@@ -64,7 +64,9 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         _options = options;
         BlobGeometry geometry = new(options.DataOffset, options.DataBytes, options.AuBytes);
         _blobs = new SpaceAllocator(geometry,
-            new DeviceTrimmer(reactor, device, options.TrimPauseNanos, SpareAus, options.TrimSpareRounds));
+            new DeviceTrimmer(reactor, device, new DiscardPolicy(this), options.TrimPauseNanos,
+                options.TrimSpareRounds));
+        LoadWatch = new LoadWatch(this);
         Held = new HeldPages(geometry, Drop);
         long objects = Math.Min(options.DataBytes / options.ObjectBytes, 1 << 20);
         _onodes = new OnodeTable(options.SlotsPerObject, options.BlocksPerObject, (int)Math.Max(objects, 64));
@@ -93,6 +95,8 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     public uint ZeroBlockCrc { get; }
 
     public ObjectStoreOptions Options => _options;
+
+    public LoadWatch LoadWatch { get; }
 
     /// <summary>Counters since the store was opened.</summary>
     public ref readonly ObjectStoreStatistics Statistics => ref _statistics;

@@ -20,8 +20,6 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     /// <summary>Maximum number of objects that are looked at before other work has its turn.</summary>
     private const int LookedAtOnce = 4096;
 
-    private const long SampleNanos = 100 * Units.NanosPerMilli;
-
     private readonly List<uint> _chosen = [];
 
     /// <summary>First object that an interrupted pass has not reached, by kind. The next pass begins there, or a large
@@ -30,9 +28,6 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     private readonly uint[] _resumesAt = new uint[(int)MoveKind.Compact + 1];
 
     private bool _isStopped;
-    private long _sampledNanos = store.Reactor.NowNanos;
-    private long _sampledRequests;
-    private long _busyNanos = store.Reactor.NowNanos;
 
     /// <summary><see cref="ObjectStore.GatherChanges"/> when the last complete gathering began.</summary>
     private long _gatheredChanges = -1;
@@ -55,22 +50,8 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
 
     public void Stop() => _isStopped = true;
 
-    /// <summary>True if no load has been seen for a while.</summary>
-    private bool IsIdle()
-    {
-        long now = store.Reactor.NowNanos;
-        long requests = store.Statistics.Reads + store.Statistics.BlocksApplied + store.Statistics.BlocksInstalled;
-        if (now - _sampledNanos >= SampleNanos)
-        {
-            long allowed = (now - _sampledNanos) / Units.NanosPerMilli * store.Options.IdleRequestsPerSecond / 1000;
-            if (requests - _sampledRequests > allowed) { _busyNanos = now; }
-            (_sampledNanos, _sampledRequests) = (now, requests);
-        }
-        return now - _busyNanos >= store.Options.IdleNanos;
-    }
-
     /// <summary>True if an object may be copied now.</summary>
-    private bool MayCopy() => IsIdle() && store.Budget.Lendable >= store.Options.BlocksPerObject;
+    private bool MayCopy() => store.LoadWatch.IsIdle() && store.Budget.Lendable >= store.Options.BlocksPerObject;
 
     /// <summary>True if less than an eighth of what is free lies in whole units.</summary>
     private bool AreUnitsScarce => store.Budget.InFreeUnits * 7 < store.Blobs.Vacancies

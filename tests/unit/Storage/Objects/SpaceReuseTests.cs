@@ -145,6 +145,49 @@ public sealed class SpaceReuseTests
         Assert.True(world.Device.Discards > discards);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_busy_shard_keeps_as_many_freed_units_as_it_uses(bool isBusy)
+    {
+        using ObjectWorld world = PagedWorlds.New(8, objects: 12, units: 512, idleNanos: isBusy ? long.MaxValue : 0);
+        for (uint index = 0; index < 12; index++) { world.Fill(index); }
+        world.Settle();
+        for (uint index = 0; index < 5; index++)
+        {
+            Assert.True(world.TryDiscard(Group, PagedWorlds.Obj(index), 0, PagedWorlds.Blocks));
+        }
+        long discards = world.Device.Discards;
+        Assert.True(world.RunUntil(() => world.Store.Blobs.FreedAus >= 5 * 16));
+        for (int i = 0; i < 70; i++) { world.Step(); }
+        Assert.Equal(isBusy, world.Device.Discards == discards);
+    }
+
+    /// <summary>Every second unit is freed, so each needs a discard of its own.</summary>
+    [Theory]
+    [InlineData(false, false, 32, 32)]
+    [InlineData(true, true, 32, 32)]
+    [InlineData(true, false, 1, 10)]
+    public void Discards_give_way_to_clients_unless_the_file_system_is_short(
+        bool isBusy, bool isThin, int least, int most)
+    {
+        using ObjectWorld world = new(9, idleNanos: isBusy ? long.MaxValue : 0);
+        world.Store.Budget.IsThin = isThin;
+        for (uint index = 0; index < 8; index++)
+        {
+            Assert.True(world.TryWrite(Group, PagedWorlds.Obj(index), 0, 16));
+            world.CleanEverything();
+        }
+        world.Settle();
+        long discards = world.Device.Discards;
+        for (int unit = 0; unit < 64; unit += 2)
+        {
+            Assert.True(world.TryDiscard(Group, PagedWorlds.Obj((uint)unit / 8), unit % 8 * 2, 2));
+        }
+        for (int i = 0; i < 400; i++) { world.Step(); }
+        Assert.InRange(world.Device.Discards - discards, least, most);
+    }
+
     private static void Hold(ObjectWorld world, bool hold)
     {
         world.Device.HoldFrom = world.Options.DataOffset;
