@@ -44,27 +44,37 @@ internal sealed class DeviceTrimmer(
         {
             await reactor.Delay(pauseNanos);
             if (_stopped) { return; }
-            bool yields = Yields(store);
             int unneeded = store.CountUnneededAus();
-            int left = (int)Math.Max(0, unneeded - policy.CountSpareAus(yields));
-            neverNeeded = Math.Min(neverNeeded, unneeded - left);
-            if (round % spareRounds == 0) { (left, neverNeeded) = (left + neverNeeded, int.MaxValue); }
-            while (left > 0)
+            int surplus = (int)Math.Max(0, unneeded - CountSpare(store));
+            neverNeeded = Math.Min(neverNeeded, unneeded - surplus);
+            await DiscardAsync(store, surplus, keepsSpare: true);
+            if (round % spareRounds == 0)
             {
-                int count = store.BeginDiscard(Math.Min(left, MaxBytes / store.Geometry.AuBytes), out uint first);
-                if (count == 0) { break; }
-                long began = reactor.NowNanos;
-                _ = await device.DiscardAsync(store.Geometry.AddressOfAu(first), count * store.Geometry.AuBytes);
-                if (_stopped) { return; }
-                store.EndDiscard(first, count);
-                left -= count;
-                await RestAsync(store, reactor.NowNanos - began);
-                if (_stopped) { return; }
-                if (!yields && Yields(store)) { break; } // more units are spare now
+                await DiscardAsync(store, neverNeeded, keepsSpare: false);
+                neverNeeded = int.MaxValue;
             }
+            if (_stopped) { return; }
         }
         _running = false;
     }
+
+    /// <param name="keepsSpare">True = ends early if writes or load leave only spare units.</param>
+    private async ReactorTask DiscardAsync(SpaceAllocator store, int units, bool keepsSpare)
+    {
+        while (units > 0 && !_stopped && !(keepsSpare && store.FreedAus <= CountSpare(store)))
+        {
+            int count = store.BeginDiscard(Math.Min(units, MaxBytes / store.Geometry.AuBytes), out uint first);
+            if (count == 0) { return; }
+            long began = reactor.NowNanos;
+            _ = await device.DiscardAsync(store.Geometry.AddressOfAu(first), count * store.Geometry.AuBytes);
+            if (_stopped) { return; }
+            store.EndDiscard(first, count);
+            units -= count;
+            await RestAsync(store, reactor.NowNanos - began);
+        }
+    }
+
+    private long CountSpare(SpaceAllocator store) => policy.CountSpareAus(Yields(store));
 
     /// <summary>True if discards give way to clients. They do not when freed units would soon be forgotten.</summary>
     private bool Yields(SpaceAllocator store) => policy.AreClientsFirst && store.FreedAus < AuBitmap.FreedLimit / 2;
