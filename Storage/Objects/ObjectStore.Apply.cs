@@ -43,6 +43,7 @@ internal sealed unsafe partial class ObjectStore
         if (number == ChunkedSlab.None) { number = _onodes.FindOrAdd(key); }
         _reservations.Promise(number, firstSlot, lastSlot);
         _onodes[number]->Pending++;
+        _overlay.Prefetch(number, firstBlock);
         return Errno.None;
     }
 

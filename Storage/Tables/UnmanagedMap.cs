@@ -1,6 +1,7 @@
 using System;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 using Fastblock.Native.Linux;
 
 namespace Fastblock.Storage.Tables;
@@ -51,6 +52,12 @@ internal sealed unsafe class UnmanagedMap<TKey, TValue> : IDisposable
     {
         Cell* cell = Find(key);
         return cell->Used ? &cell->Value : null;
+    }
+
+    /// <summary>Begins to fetch the key's cell into the processor's cache.</summary>
+    public void Prefetch(TKey key)
+    {
+        if (Sse.IsSupported) { Sse.Prefetch0(_cells + HomeOf(key)); }
     }
 
     public bool Contains(TKey key) => Find(key)->Used;

@@ -179,6 +179,9 @@ internal sealed unsafe class OverlayTable : IDisposable
 
     private bool HasSingles(Onode* onode) => onode->OverlayCount > onode->OverlaySlots * _data.PagesPerAu;
 
+    /// <summary>Prepares for a <see cref="Set"/> of the block, which would wait for memory otherwise.</summary>
+    public void Prefetch(uint onode, int block) => _byKey.Prefetch(Key(onode, block));
+
     private uint Find(BlockKey key) => _byKey.TryGet(key, out uint entry) ? entry : ChunkedSlab.None;
 
     private uint FindSlot(Onode* owner, uint onode, int block) =>
