@@ -1,5 +1,6 @@
 using System;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
@@ -80,9 +81,23 @@ internal sealed unsafe class MemoryDevice : IBlockDevice, IDisposable
         {
             IoRequest.Segment segment = request.Segments[i];
             if (request.Kind is IoKind.Read) { NativeMemory.Copy(at, segment.Base, segment.Length); }
-            else { NativeMemory.Copy(segment.Base, at, segment.Length); }
+            else { Store((byte*)segment.Base, at, segment.Length); }
             at += segment.Length;
         }
+        if (Avx.IsSupported) { Sse.StoreFence(); }
+    }
+
+    /// <summary>Copies past the processor's caches, as a disk does. Scattered blocks would displace the
+    /// tables.</summary>
+    private static void Store(byte* from, byte* to, nuint bytes)
+    {
+        nuint done = 0;
+        for (; Avx.IsSupported && (nuint)to % 64 == 0 && done + 64 <= bytes; done += 64)
+        {
+            Avx.StoreAlignedNonTemporal(to + done, Avx.LoadVector256(from + done));
+            Avx.StoreAlignedNonTemporal(to + done + 32, Avx.LoadVector256(from + done + 32));
+        }
+        NativeMemory.Copy(from + done, to + done, bytes - done);
     }
 
     private void Free()
