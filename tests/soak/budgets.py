@@ -211,8 +211,8 @@ def files(launch, local):
 
 
 def settled(launch):
-    """Files whose logs have been full: from then on a write costs its share of a write to the log, and one write home,
-    on each replica. The limit takes each write home as durable by itself. OSDs flush many at once, and may exceed it."""
+    """Files whose logs have been full, so that the cleaner is at work. The limit writes as many blocks as are in flight
+    in one durable request, for each replica."""
     with launch("file") as cluster:
         cluster.rw("write", 16, "--bs", "128k", "--fill")
         logs, before = cluster.metrics("fastblock_osd_log_size_bytes")[0], cluster.settle()
@@ -220,11 +220,10 @@ def settled(launch):
             cluster.rw("randwrite", 128)
         for depth in DEPTHS:
             cluster.settle()  # the disks are measured at rest
-            log, home = (sum(result["mb_s"] for result in cluster.disks.measure(how, 3)) / 3 * 1e6 / 4096
-                         for how in (Disks.log(depth), Disks.HOME))
+            limit = sum(result["mb_s"] for result in cluster.disks.measure(Disks.log(depth), 3)) / 3 * 1e6 / 4096
             cluster.rw("randwrite", 128)  # and the logs have to be cleaned again
-            speed(cluster, f"settled files, random write QD{depth}", "randwrite", depth, 1 / (1 / log + 1 / home),
-                  f"1 / (1 / {log:,.0f} + 1 / {home:,.0f}): durable blocks/s to log and home, three at once")
+            speed(cluster, f"settled files, random write QD{depth}", "randwrite", depth, limit,
+                  "durable blocks/s in sequence, three at once")
         tails(cluster, "settled files")
         cluster.settle()
         for depth in DEPTHS:

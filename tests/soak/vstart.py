@@ -32,7 +32,6 @@ class Disks:
 
     DURABLE = ("--rw", "randwrite", "--bs", "4k", "--qd", "1")
     LARGE = ("--rw", "write", "--bs", "128k", "--qd", "16")
-    HOME = ("--rw", "randwrite", "--bs", "4k", "--qd", "32")
 
     def __init__(self, devices, cores):
         self.raw = stat.S_ISBLK(os.stat(devices[0]).st_mode) if os.path.exists(devices[0]) else False
@@ -45,7 +44,7 @@ class Disks:
         self.known = {}
         if self.raw:
             reads = (self.read(depth)[0] for depth in DEPTHS)
-            for how in {self.DURABLE, self.LARGE, self.HOME, *map(self.log, DEPTHS), *reads}:
+            for how in {self.DURABLE, self.LARGE, *map(self.log, DEPTHS), *reads}:
                 self.known[how] = self._run(how, len(devices))
 
     def measure(self, how, count):
