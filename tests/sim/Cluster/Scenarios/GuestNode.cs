@@ -81,21 +81,20 @@ internal sealed class GuestNode(ClusterScenario scenario, string name, string im
     /// <returns>TimedOut if the image does not answer; closing it then ends the I/O.</returns>
     private static async ReactorTask<Errno> DoAsync(SimSeat seat, ImageClient client, bool isWrite)
     {
-        OneIo one = new(seat);
+        PooledBuffer? buffer = isWrite ? seat.Buffers.TryRent(Units.BlockBytes) : null;
+        OneIo one = new(seat, buffer);
         ImageIo io = new(one);
         io.Prepare(isWrite ? ImageOp.Write : ImageOp.Read, 0, Units.BlockBytes);
-        PooledBuffer? buffer = isWrite ? seat.Buffers.TryRent(Units.BlockBytes) : null;
         buffer?.Span(0, Units.BlockBytes).Clear(); // what an earlier run left there would show in the trace
         if (buffer is not null) { io.AddData(buffer, 0, Units.BlockBytes); }
         seat.Reactor.Arm(one, seat.Reactor.NowNanos + PatienceNanos);
         client.Submit(io);
         Errno status = await one.Ended;
         seat.Reactor.Disarm(one);
-        buffer?.Release();
         return status;
     }
 
-    private sealed class OneIo(SimSeat seat) : TimerEntry, IImageIoListener
+    private sealed class OneIo(SimSeat seat, PooledBuffer? buffer) : TimerEntry, IImageIoListener
     {
         public ReactorSignal<Errno> Ended { get; } = new();
 
@@ -103,6 +102,7 @@ internal sealed class GuestNode(ClusterScenario scenario, string name, string im
         {
             Errno status = io.Status;
             io.Reset();
+            buffer?.Release();
             if (!Ended.IsSet) { Ended.Set(status); }
         }
 
