@@ -36,6 +36,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
     {
         Osds = seed % Stories is 7 or 8 or 10 ? 4 : 3,
         Replicas = 3,
+        MovesPgs = true,
         EmptyOneOsd = false,
         KillClients = false,
         TakeOverPerMillion = 0,

@@ -26,6 +26,9 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
     private bool _isOver;
     private bool _isIdle;
 
+    /// <summary>A slow OSD gets state transfers, which need room for a while.</summary>
+    public override bool LosesRoom => true;
+
     public override bool IsQuiet => _isIdle || base.IsQuiet;
 
     /// <summary>A flood has to hit one device.</summary>
@@ -86,7 +89,8 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
             default: RequireThePromise(Begin(), usual); break;
         }
         Heal();
-        AwaitHealth("health to be well again", 100 * Second, health => health.Level is HealthLevel.HealthOk);
+        AwaitHealth("health to be well again", 100 * Second, health => health.Items.All(
+            item => item.Level is HealthLevel.HealthOk || (Draw.IsRoomShort && item.Code == "NO_ROOM_FOR_LOSS")));
     }
 
     private void RequireThePromise(string code, long usual)

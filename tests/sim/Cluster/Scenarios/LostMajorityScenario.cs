@@ -39,6 +39,7 @@ internal sealed class LostMajorityScenario : ClusterScenario
         Osds = 5,
         Replicas = 3,
         PgCount = 8,
+        MovesPgs = true,
         EmptyOneOsd = false,
         LossyFrames = false,
         KillClients = false,
