@@ -46,11 +46,11 @@ internal sealed class DeviceTrimmer(
             if (_stopped) { return; }
             int unneeded = store.CountUnneededAus();
             int surplus = (int)Math.Max(0, unneeded - CountSpare(store));
-            neverNeeded = Math.Min(neverNeeded, unneeded - surplus);
-            await DiscardAsync(store, surplus, keepsSpare: true);
+            int left = await DiscardAsync(store, surplus, keepsSpare: true);
+            neverNeeded = Math.Min(neverNeeded, unneeded - surplus + left);
             if (round % spareRounds == 0)
             {
-                await DiscardAsync(store, neverNeeded, keepsSpare: false);
+                _ = await DiscardAsync(store, neverNeeded, keepsSpare: false);
                 neverNeeded = int.MaxValue;
             }
             if (_stopped) { return; }
@@ -59,19 +59,21 @@ internal sealed class DeviceTrimmer(
     }
 
     /// <param name="keepsSpare">True = ends early if writes or load leave only spare units.</param>
-    private async ReactorTask DiscardAsync(SpaceAllocator store, int units, bool keepsSpare)
+    /// <returns>Number of the units that were not discarded.</returns>
+    private async ReactorTask<int> DiscardAsync(SpaceAllocator store, int units, bool keepsSpare)
     {
         while (units > 0 && !_stopped && !(keepsSpare && store.FreedAus <= CountSpare(store)))
         {
             int count = store.BeginDiscard(Math.Min(units, MaxBytes / store.Geometry.AuBytes), out uint first);
-            if (count == 0) { return; }
+            if (count == 0) { break; }
             long began = reactor.NowNanos;
             _ = await device.DiscardAsync(store.Geometry.AddressOfAu(first), count * store.Geometry.AuBytes);
-            if (_stopped) { return; }
+            if (_stopped) { break; }
             store.EndDiscard(first, count);
             units -= count;
             await RestAsync(store, reactor.NowNanos - began);
         }
+        return units;
     }
 
     private long CountSpare(SpaceAllocator store) => policy.CountSpareAus(Yields(store));

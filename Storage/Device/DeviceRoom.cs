@@ -11,6 +11,10 @@ namespace Fastblock.Storage.Device;
 /// machine; 0 = the device's own.</param>
 internal readonly record struct DeviceRoom(long WantedBytes, long FreeBytes, ulong Source)
 {
+    /// <summary>True if the storage beneath has less free than a tenth of the device's size, even for a device that is
+    /// fully allocated. Others may then need what it gives back.</summary>
+    public bool IsScarce { get; init; }
+
     /// <summary>Bytes that the device needs and cannot get.</summary>
     public long MissingBytes => Math.Max(0, WantedBytes - FreeBytes);
 }

@@ -22,8 +22,9 @@ internal static unsafe class FileRoom
     {
         if (Libc.fstat(fd, out FileStatus status) != 0 || !TryRead(fd, out long free, out _)) { return default; }
         long wanted = sizeBytes - (status.Sectors * Units.SectorBytes);
-        return wanted <= 0 ? default
+        DeviceRoom room = wanted <= 0 ? default
             : new DeviceRoom(wanted, free, unchecked((status.Device * 0x9E37_79B9_7F4A_7C15) ^ Boot.Value) | 1);
+        return room with { IsScarce = free < sizeBytes / 10 };
     }
 
     /// <summary>Allocates storage for a range that must always be writable, without changing its contents.</summary>

@@ -5,13 +5,15 @@ namespace Fastblock.Storage.Objects;
 /// <summary>Decides how soon a shard gives freed units back to its device. docs/decisions/written-once.md.</summary>
 internal sealed class DiscardPolicy(ObjectStore store) : IDiscardPolicy
 {
-    public bool AreClientsFirst => !store.Budget.IsThin && !store.LoadWatch.IsIdle();
+    public bool AreClientsFirst => !IsSpaceWanted && !store.LoadWatch.IsIdle();
+
+    private bool IsSpaceWanted => store.Budget.IsThin || store.Budget.IsStorageScarce;
 
     /// <remarks>Overwrites can free as many units as the data takes, and need them again. The cleaner frees up to a
     /// log's worth at once, which slow writers need long to use again.</remarks>
     public long CountSpareAus(bool areClientsFirst)
     {
-        if (!store.WritesOnce || store.Budget.IsThin) { return 0; }
+        if (!store.WritesOnce || IsSpaceWanted) { return 0; }
         long used = store.Blobs.UsedPages / store.Options.BlocksPerAu;
         return areClientsFirst ? used : long.Min(used, store.Options.LogBytes / store.Options.AuBytes);
     }

@@ -52,6 +52,7 @@ internal sealed partial class OsdShard
     {
         Objects.Budget.KeptFree = (FullReserveBytes + MissingBytes) / Units.BlockBytes;
         Objects.Budget.IsThin = MissingBytes > 0;
+        Objects.Budget.IsStorageScarce = _room.IsScarce;
         Objects.LoadWatch.Sample();
         if (!Objects.WritesOnce) { return; }
         SharedLog.WakeCleaner();

@@ -29,6 +29,9 @@ internal sealed class PageBudget(
     /// first.</summary>
     public bool IsThin { get; set; }
 
+    /// <summary>True if the storage beneath the device is nearly full.</summary>
+    public bool IsStorageScarce { get; set; }
+
     /// <summary>Pages for the slots and tables of objects that are being installed.</summary>
     public long Installing { get; set; }
 

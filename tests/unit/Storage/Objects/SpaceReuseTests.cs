@@ -146,11 +146,13 @@ public sealed class SpaceReuseTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_busy_shard_keeps_as_many_freed_units_as_it_uses(bool isBusy)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_busy_shard_keeps_as_many_freed_units_as_it_uses_unless_storage_is_scarce(bool isBusy, bool isScarce)
     {
         using ObjectWorld world = PagedWorlds.New(8, objects: 12, units: 512, idleNanos: isBusy ? long.MaxValue : 0);
+        world.Store.Budget.IsStorageScarce = isScarce;
         for (uint index = 0; index < 12; index++) { world.Fill(index); }
         world.Settle();
         for (uint index = 0; index < 5; index++)
@@ -160,7 +162,7 @@ public sealed class SpaceReuseTests
         long discards = world.Device.Discards;
         Assert.True(world.RunUntil(() => world.Store.Blobs.FreedAus >= 5 * 16));
         for (int i = 0; i < 70; i++) { world.Step(); }
-        Assert.Equal(isBusy, world.Device.Discards == discards);
+        Assert.Equal(isBusy && !isScarce, world.Device.Discards == discards);
     }
 
     /// <summary>Every second unit is freed, so each needs a discard of its own.</summary>
