@@ -61,7 +61,8 @@ internal sealed partial class PgReplica
         // What was applied before is then skipped. Otherwise a move could store an older entry's block as the newest.
         // A failure does not end the salvage: the entries may hold the trims that make room.
         if (!Sabotage.Is(SabotageKind.SalvagedOverNewerBlocks)) { _ = await _shard.MoveHomeAsync(Id); }
-        if (_isRemoved) { return Errno.Canceled; }
+        // The move awaits the rebuild. Without that, it is unknown who owns the pages of entries.
+        if (_isRemoved || _shard.Objects.Blobs.IsIncomplete) { return Errno.Canceled; }
         using LogEntryReader entry = new();
         for (ulong index = Group!.BaseIndex.Value + 1; index <= Group.LastIndex.Value; index++)
         {
