@@ -89,9 +89,10 @@ internal sealed class BadBlocks(Reactor reactor, ObjectStore store, Action<Inspe
         {
             await reactor.Delay(Units.NanosPerMilli);
         }
-        _ = await _read.RunAsync(marked.Group, marked.Id, block, 1, buffer);
+        Errno status = await _read.RunAsync(marked.Group, marked.Id, block, 1, buffer);
         buffer.Release();
-        return !_read.KnowsCrcs ? "checksum_page" : !_read.KnowsPlaces ? "place_page" : "contents";
+        return !_read.KnowsCrcs ? "checksum_page" : !_read.KnowsPlaces ? "place_page"
+            : status is Errno.BadMessage ? "contents" : "unknown";
     }
 
     private async ReactorTask CompareAsync(DiskLog log, LogGroupInfo group, List<Marked> objects, int blocksPerObject)

@@ -224,6 +224,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         report.HeardNanos = nowNanos;
         report.Epoch = request.Epoch;
         report.Version = ServersSeen.Clean(request.Version);
+        report.WritesOnce = request.WritesOnce;
         report.OnPeers(request.HeardPeers, request.SilentPeers);
         report.OnCondition(request.Condition, nowNanos);
         NoteOwners(request.Condition, nowNanos);

@@ -130,8 +130,7 @@ internal static class ServerList
         OsdReport? heard = osd.Up && facts.TryGetReport(osd.Id, out OsdReport? known) ? known : null;
         string version = heard?.Version ?? "";
         ServerReport? report = osd.Up && version != ProductVersion.Unreported ? facts.Servers.OfNode(name) : null;
-        return new Seen(name, osd.Host, report?.Version ?? version, osd.Up, report,
-            heard is { HasStats: true } ? heard.WritesOnce : null);
+        return new Seen(name, osd.Host, report?.Version ?? version, osd.Up, report, heard?.WritesOnce);
     }
 
     private readonly record struct Seen(string Name, string Host, string Version, bool IsRunning, ServerReport? Report,

@@ -66,8 +66,8 @@ internal sealed class OsdReport
 
     public uint Corruptions { get; set; }
 
-    /// <summary>True if all shards have the format that writes small writes once.</summary>
-    public bool WritesOnce { get; set; }
+    /// <summary>True if all shards have the format that writes small writes once; null = not heard yet.</summary>
+    public bool? WritesOnce { get; set; }
 
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; set; }
@@ -127,7 +127,7 @@ internal sealed class OsdReport
         Impostor = Guid.Empty;
         Pgs = new OrderedTable<ulong, PgStat>();
         Strangers.Clear();
-        Version = "";
+        (Version, WritesOnce) = ("", null);
         HasStats = false;
         IsBack = true;
     }

@@ -76,7 +76,6 @@ internal sealed class OsdReports
             Math.Clamp(request.RoomFreeBytes, 0, ClusterLimits.MaxDeviceBytes));
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
-        report.WritesOnce = request.WritesOnce;
         report.HasOpenMetrics = request.OpenMetrics;
         report.Metrics = request.Metrics is { Address.Length: <= ClusterLimits.MaxTextChars } told
             ? new MetricsTarget { Address = told.Address, Tls = told.Tls } : null;
