@@ -84,7 +84,7 @@ internal sealed unsafe class MemoryDevice : IBlockDevice, IDisposable
             else { Store((byte*)segment.Base, at, segment.Length); }
             at += segment.Length;
         }
-        if (Avx.IsSupported) { Sse.StoreFence(); }
+        if (Avx.IsSupported && request.Kind is IoKind.Write) { Sse.StoreFence(); }
     }
 
     /// <summary>Copies past the processor's caches, as a disk does. Scattered blocks would displace the
