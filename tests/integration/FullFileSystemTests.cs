@@ -52,6 +52,7 @@ public sealed class FullFileSystemTests : IDisposable
         rig.Until(() => device.WithoutRoom > 0 || waiting.IsCompleted);
         Assert.False(waiting.IsCompleted);
         Assert.Equal(0, device.MeasureRoom().FreeBytes);
+        Assert.True(device.MeasureRoom().IsScarce);
         Assert.Equal(Errno.None, rig.Run(block.Request(IoKind.Write, 4 * Units.MiB, Units.BlockBytes,
             Units.BlockBytes, durable: true).RunAsync(device)));
         Assert.False(waiting.IsCompleted);
