@@ -26,7 +26,7 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
     private bool _isOver;
     private bool _isIdle;
 
-    /// <summary>A slow OSD gets state transfers, which need room for a while.</summary>
+    /// <summary>On full devices, seed 101053 lacks room for a write that is no overwrite.</summary>
     public override bool LosesRoom => true;
 
     public override bool IsQuiet => _isIdle || base.IsQuiet;
