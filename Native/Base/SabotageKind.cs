@@ -441,4 +441,7 @@ internal enum SabotageKind
 
     /// <summary>A PG lets the log drop entries that its stored state has not applied.</summary>
     ReleasedBeyondStoredState,
+
+    /// <summary>A scrub does not read the checksum pages and place pages that are cached.</summary>
+    ScrubTrustsCache,
 }

@@ -70,8 +70,7 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         }
         _blobs.Pins.End(read.Pin);
         read.Complete(status);
-        if (_blobs.HasLeaving) { _blobs.Advance(store.Durability.Durable); }
-        if (store.Reads.Waiting > 0) { store.Reads.OnReadEnded(); }
+        store.OnReadEnded();
     }
 
     internal void OnPartRead(ReadPart part, Errno status)

@@ -238,6 +238,13 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
             : BlobGeometry.None;
     }
 
+    /// <summary>Called after a pin has ended, which may free space.</summary>
+    internal void OnReadEnded()
+    {
+        if (_blobs.HasLeaving) { _blobs.Advance(_durable.Durable); }
+        if (_reads.Waiting > 0) { _reads.OnReadEnded(); }
+    }
+
     /// <summary>Called when more of the log is durable, which may free space.</summary>
     void IRunnable.Run() => _blobs.Advance(_durable.Durable);
 }

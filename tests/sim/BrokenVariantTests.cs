@@ -104,6 +104,12 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_damage_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("damage", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
+    /// <summary>Every fourth seed leaves its last damage to a scrub, and a good copy in the cache.</summary>
+    [Fact]
+    public void The_places_scenario_notices_a_scrub_that_trusts_the_cache() =>
+        Expect(FixedSeeds.FindBug("places", SabotageKind.ScrubTrustsCache, 2, 100, step: 4),
+            nameof(SabotageKind.ScrubTrustsCache));
+
     [Theory]
     [InlineData(nameof(SabotageKind.RewriteWithoutWaiting), 1, 100)]
     public void The_differ_scenario_notices(string kind, ulong first, ulong last) =>

@@ -107,6 +107,23 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         Wake(_shard.Reactor.NowNanos);
     }
 
+    /// <summary>Finds and repairs damage to an object's tables that the cache hides from reads.</summary>
+    /// <param name="buffer">Two blocks of scratch memory.</param>
+    public async ReactorTask CheckTablesAsync(PgReplica pg, ObjectId obj, PooledBuffer buffer)
+    {
+        (int damaged, int rewritten) =
+            await new CachedTables(_shard.Objects).CheckAsync(new ObjectKey(pg.Id, obj), buffer, PeersOf(pg).Count > 0);
+        if (damaged == 0) { return; }
+        _shard.Counters.ReadErrors += damaged;
+        _shard.Counters.RepairedBlocks += rewritten;
+        string where = $"pg {pg.Id} image {obj.Image.Value} object {obj.Index}";
+        if (rewritten == damaged)
+        {
+            _log.Error($"{where}: its checksums or places were damaged on the device; they are repaired from memory");
+        }
+        else { _log.Error($"{where}: the device does not keep its checksums or places"); }
+    }
+
     public void Stop() => _shard.Reactor.Disarm(_timer);
 
     private void Add(DamagedBlock damaged, bool isSuspect)

@@ -157,6 +157,10 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         {
             await shard.Reactor.Delay(Units.NanosPerMilli);
         }
+        if (reads && !Sabotage.Is(SabotageKind.ScrubTrustsCache))
+        {
+            await shard.Repairs.CheckTablesAsync(pg, noted.Object, buffer);
+        }
         (Errno status, ulong version) = await shard.Repairs.CopyChecksumsAsync(pg.Id, noted.Object, buffer);
         ulong digest = status is Errno.None
             ? ScrubLine.DigestOf(MemoryMarshal.Cast<byte, uint>(buffer.Span(0, pg.BlocksPerObject * sizeof(uint)))) : 0;

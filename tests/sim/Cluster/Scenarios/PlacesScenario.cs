@@ -50,14 +50,14 @@ internal sealed class PlacesScenario : DamageScenario
 
     private void RotAndRepair(OsdNode osd, ScatteredBlock block)
     {
-        // A cache hides a damaged place page until the next start.
         bool isPlacePage = !block.TryFind(osd, out long offset) || World.Prng.Below(2) == 0;
         if (!osd.Disk.TryRot(isPlacePage ? block.PlacesOffset : offset, World.Prng.Below(8 * Units.BlockBytes)))
         {
             return;
         }
         osd.IsDamaged = true;
-        block.Shard.Objects.CrcPages.Forget(block.Places);
+        // The cache hides a damaged place page from reads. A scrub must find it either way.
+        if (!IsForScrub || World.Seed % 4 == 0) { block.Shard.Objects.CrcPages.Forget(block.Places); }
         long before = block.Shard.Counters.RepairedBlocks;
         if (IsForScrub) { ScrubAll(); } else { ReadAllBack(); }
         Await("the rot is repaired",

@@ -140,7 +140,7 @@ internal sealed unsafe class SlowDevice(long sizeBytes, Prng prng) : IBlockDevic
 
     private void Copy(IoRequest request, bool write, bool torn)
     {
-        if (write)
+        if (write && !request.Durable)
         {
             _unflushed.Add((request.OffsetBytes, Bytes.Slice((int)request.OffsetBytes, request.LengthBytes).ToArray()));
         }
