@@ -103,7 +103,7 @@ internal sealed unsafe partial class ObjectStore
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
         Onode* onode = _onodes[number];
         if (onode->Pending > 0) { onode->Pending--; }
-        if (version <= onode->HomeVersion || version <= _onodes.Collections[onode->Collection]->PurgedAt)
+        if (IsApplied(onode, version) || version <= _onodes.Collections[onode->Collection]->PurgedAt)
         {
             _statistics.Skipped++;
             onode->Flags |= OnodeFlags.LoosePromises;
@@ -129,7 +129,7 @@ internal sealed unsafe partial class ObjectStore
         uint number = _onodes.Find(new ObjectKey(group, obj));
         if (number == ChunkedSlab.None || !_onodes[number]->Is(OnodeFlags.Exists)) { return; }
         Onode* onode = _onodes[number];
-        if (version <= onode->HomeVersion)
+        if (IsApplied(onode, version))
         {
             _statistics.Skipped++;
             return;
@@ -362,6 +362,11 @@ internal sealed unsafe partial class ObjectStore
 
     internal bool IsInside(int firstBlock, int blocks) =>
         firstBlock >= 0 && blocks > 0 && firstBlock <= _options.BlocksPerObject - blocks;
+
+    /// <summary>True if the object has the entry already. A salvage repeats entries that are not home yet; a move would
+    /// store their blocks as the newest. The newest entry may have more steps to come.</summary>
+    private static bool IsApplied(Onode* onode, ulong version) => version <= onode->HomeVersion
+        || (version < onode->Version && !Sabotage.Is(SabotageKind.SalvagedOverNewerBlocks));
 
     private static bool IsEmpty(Onode* onode) =>
         onode->HomeBlocks == 0 && onode->OverlayCount == 0 && onode->Mapped == 0 && onode->PromisedSlots == 0;

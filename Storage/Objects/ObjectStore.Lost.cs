@@ -67,7 +67,7 @@ internal sealed unsafe partial class ObjectStore
         Invariant.Require(CanMarkLost);
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
         Onode* onode = _onodes[number];
-        if (version <= onode->HomeVersion || version <= _onodes.Collections[onode->Collection]->PurgedAt)
+        if (IsApplied(onode, version) || version <= _onodes.Collections[onode->Collection]->PurgedAt)
         {
             Settle(number);
             return;

@@ -58,11 +58,12 @@ internal sealed partial class PgReplica
 
     private async ReactorTask<Errno> ApplyLeftAsync()
     {
-        // What was applied before is then skipped. Otherwise a move could store an older entry's block as the newest.
-        // A failure does not end the salvage: the entries may hold the trims that make room.
+        // Without the rebuild, it is unknown who owns the pages of entries.
+        if (await _shard.Objects.Rebuild.WaitAsync() is var rebuilt and not Errno.None) { return rebuilt; }
+        // An entry that is home keeps its good blocks, even if its payload as a whole is bad. A failure does not end
+        // the salvage: the entries may hold the trims that make room.
         if (!Sabotage.Is(SabotageKind.SalvagedOverNewerBlocks)) { _ = await _shard.MoveHomeAsync(Id); }
-        // The move awaits the rebuild. Without that, it is unknown who owns the pages of entries.
-        if (_isRemoved || _shard.Objects.Blobs.IsIncomplete) { return Errno.Canceled; }
+        if (_isRemoved) { return Errno.Canceled; }
         using LogEntryReader entry = new();
         for (ulong index = Group!.BaseIndex.Value + 1; index <= Group.LastIndex.Value; index++)
         {
