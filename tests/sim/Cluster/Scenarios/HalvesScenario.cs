@@ -26,7 +26,7 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
     private bool _isOver;
     private bool _isIdle;
 
-    /// <summary>On full devices, seed 101053 lacks room for a write that is no overwrite.</summary>
+    /// <summary>A slow OSD gets state transfers, and an object counts twice while it is installed.</summary>
     public override bool LosesRoom => true;
 
     public override bool IsQuiet => _isIdle || base.IsQuiet;
