@@ -13,7 +13,7 @@ internal sealed record RunnerOptions
     public const string Help = """
         Runs many seeds of the simulator, several at a time.
 
-          --scenario NAME       one of the scenarios, or all (default: cluster)
+          --scenario NAME,...   some of the scenarios, or all (default: cluster)
           --seeds A..B          the seeds of each scenario (default: 1..1000000); A alone for one
           --minutes N           stop after so many minutes of real time (default: when the seeds are done)
           --jobs N              processes that simulate (default: one for each core)
@@ -96,7 +96,8 @@ internal sealed record RunnerOptions
     private RunnerOptions? With(string name, string value) => name switch
     {
         "--scenario" when value == "all" => this with { Scenarios = [.. FixedSeeds.Names] },
-        "--scenario" when FixedSeeds.IsKnown(value) => this with { Scenarios = [value] },
+        "--scenario" when value.Split(',') is var names && Array.TrueForAll(names, FixedSeeds.IsKnown) =>
+            this with { Scenarios = names },
         "--seeds" when TryRange(value, out ulong first, out ulong last) => this with { First = first, Last = last },
         "--minutes" when TryNumber(value, out double minutes) => this with { Minutes = minutes },
         "--jobs" when TryNumber(value, out double jobs) && jobs >= 1 => this with { Jobs = (int)jobs },
