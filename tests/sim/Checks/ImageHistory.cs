@@ -29,20 +29,20 @@ internal sealed class ImageHistory
     }
 
     private readonly List<Cut> _cuts = [];
-    private readonly Sector[] _sectors;
+    private readonly SectorRuns _sectors;
     private readonly List<Operation> _underWay = [];
 
     public ImageHistory(ulong image, long sectors)
     {
         Image = image;
-        _sectors = new Sector[sectors];
+        _sectors = new SectorRuns(sectors);
     }
 
     /// <summary>Hears of all writes; null = nobody wants to know.</summary>
     public LossChecker? Losses { get; set; }
 
     public ulong Image { get; }
-    public long SectorCount => _sectors.Length;
+    public long SectorCount => _sectors.Count;
 
     /// <summary>Operations that have not ended.</summary>
     public int UnderWay => _underWay.Count;
@@ -57,6 +57,7 @@ internal sealed class ImageHistory
     public void EndRead(Operation operation, ReadOnlySpan<byte> data)
     {
         End(operation);
+        (int first, long value) = (0, 0); // sectors with one value, which are not judged yet
         for (int i = 0; i < operation.Slots.Length; i++)
         {
             long index = operation.FirstSector + i;
@@ -66,32 +67,22 @@ internal sealed class ImageHistory
                 throw new SimFailure(
                     $"image {Image} sector {index}: foreign or damaged bytes ({Stamp.Describe(sector)})");
             }
-            if (Losses is { } losses && losses.Learns(Image, index, write))
-            {
-                _sectors[index] = Sector.Of(write);
-                continue;
-            }
-            ref Sector history = ref _sectors[index];
-            if (!history.EndRead(operation.Slots[i], write))
-            {
-                throw new SimFailure(
-                    $"image {Image} sector {index}: client {operation.Client} read write {write}, possible were "
-                        + $"{string.Join(", ", history.PossibleValues)} (or a write under way)");
-            }
+            bool isLearned = Losses is { } losses && losses.Learns(Image, index, write);
+            if (write == value && !isLearned) { continue; }
+            EndRead(operation, first, i, value);
+            (first, value) = (isLearned ? i + 1 : i, write);
+            if (isLearned) { _sectors.Put(index, _sectors.Take(index, 1, out _), Sector.Of(write)); }
         }
+        EndRead(operation, first, operation.Slots.Length, value);
     }
 
     public void EndWrite(Operation operation)
     {
         End(operation);
         Losses?.OnAcknowledged(Image, operation);
-        for (int i = 0; i < operation.Slots.Length; i++)
+        for (int i = 0; i < operation.Slots.Length;)
         {
-            if (!_sectors[operation.FirstSector + i].EndWrite(operation.Slots[i]))
-            {
-                throw new SimFailure(
-                    $"image {Image} sector {operation.FirstSector + i}: no order of the operations is left");
-            }
+            i += EndWrite(operation.FirstSector + i, operation.Slots.Length - i, operation.Slots[i]);
         }
     }
 
@@ -99,9 +90,11 @@ internal sealed class ImageHistory
     public void EndUnknown(Operation operation)
     {
         End(operation);
-        for (int i = 0; i < operation.Slots.Length; i++)
+        for (int i = 0, run; i < operation.Slots.Length; i += run)
         {
-            _sectors[operation.FirstSector + i].EndUnknown(operation.Slots[i]);
+            run = _sectors.Take(operation.FirstSector + i, operation.Slots.Length - i, out Sector sector);
+            sector.EndUnknown(operation.Slots[i]);
+            _sectors.Put(operation.FirstSector + i, run, in sector);
         }
     }
 
@@ -109,9 +102,9 @@ internal sealed class ImageHistory
     {
         var cut = new Cut(firstSector);
         _cuts.Add(cut);
-        for (long i = firstSector; i < _sectors.Length; i++)
+        for (long i = firstSector; i < _sectors.Count; i++)
         {
-            if (_sectors[i].IsTouched) { cut.Slots.Add(i, _sectors[i].Begin(SectorOpKind.Write, 0)); }
+            if (_sectors.IsTouched(i)) { BeginCutOf(cut, i); }
         }
         return cut;
     }
@@ -120,13 +113,7 @@ internal sealed class ImageHistory
     public void EndCut(Cut cut)
     {
         _ = _cuts.Remove(cut);
-        foreach ((long index, int slot) in cut.Slots)
-        {
-            if (!_sectors[index].EndWrite(slot))
-            {
-                throw new SimFailure($"image {Image} sector {index}: no order of the operations is left");
-            }
-        }
+        foreach ((long index, int slot) in cut.Slots) { _ = EndWrite(index, 1, slot); }
     }
 
     /// <summary>A new owner has made itself known: what the clients of the past got no
@@ -154,9 +141,9 @@ internal sealed class ImageHistory
     {
         get
         {
-            for (int i = 0; i < _sectors.Length; i++)
+            for (int i = 0; i < _sectors.Count; i++)
             {
-                if (_sectors[i].IsTouched) { yield return i; }
+                if (_sectors.IsTouched(i)) { yield return i; }
             }
         }
     }
@@ -164,7 +151,13 @@ internal sealed class ImageHistory
     private Operation Begin(int client, long firstSector, int sectors, SectorOpKind kind, long write)
     {
         byte[] slots = new byte[sectors];
-        for (int i = 0; i < sectors; i++) { slots[i] = (byte)Touch(firstSector + i).Begin(kind, write); }
+        for (int i = 0; i < sectors && _cuts.Count > 0; i++) { Touch(firstSector + i); }
+        for (int i = 0, run; i < sectors; i += run)
+        {
+            run = _sectors.Take(firstSector + i, sectors - i, out Sector sector);
+            slots.AsSpan(i, run).Fill((byte)sector.Begin(kind, write));
+            _sectors.Put(firstSector + i, run, in sector);
+        }
         var operation = new Operation
         {
             Client = client,
@@ -178,15 +171,49 @@ internal sealed class ImageHistory
         return operation;
     }
 
-    private ref Sector Touch(long index)
+    private void Touch(long index)
     {
-        ref Sector sector = ref _sectors[index];
-        if (sector.IsTouched) { return ref sector; }
+        if (_sectors.IsTouched(index)) { return; }
         foreach (Cut cut in _cuts)
         {
-            if (cut.FirstSector <= index) { cut.Slots.Add(index, sector.Begin(SectorOpKind.Write, 0)); }
+            if (cut.FirstSector <= index) { BeginCutOf(cut, index); }
         }
-        return ref sector;
+    }
+
+    private void BeginCutOf(Cut cut, long index)
+    {
+        _ = _sectors.Take(index, 1, out Sector sector);
+        cut.Slots.Add(index, sector.Begin(SectorOpKind.Write, 0));
+        _sectors.Put(index, 1, in sector);
+    }
+
+    /// <summary>Judges a part of a read in which all sectors have one value.</summary>
+    private void EndRead(Operation operation, int first, int end, long write)
+    {
+        for (int i = first, run; i < end; i += run)
+        {
+            long index = operation.FirstSector + i;
+            run = _sectors.Take(index, end - i, out Sector sector);
+            if (!sector.EndRead(operation.Slots[i], write))
+            {
+                throw new SimFailure(
+                    $"image {Image} sector {index}: client {operation.Client} read write {write}, possible were "
+                        + $"{string.Join(", ", sector.PossibleValues)} (or a write under way)");
+            }
+            _sectors.Put(index, run, in sector);
+        }
+    }
+
+    /// <returns>Number of sectors on which the write has ended: one run.</returns>
+    private int EndWrite(long first, int most, int slot)
+    {
+        int run = _sectors.Take(first, most, out Sector sector);
+        if (!sector.EndWrite(slot))
+        {
+            throw new SimFailure($"image {Image} sector {first}: no order of the operations is left");
+        }
+        _sectors.Put(first, run, in sector);
+        return run;
     }
 
     private void End(Operation operation)

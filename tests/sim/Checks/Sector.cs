@@ -22,6 +22,20 @@ internal struct Sector
     /// <summary>Returns a sector that holds this value, whatever it held before.</summary>
     public static Sector Of(long value) => new() { _value = value, _lone = Lone.Nothing };
 
+    public readonly bool IsSameAs(in Sector other) =>
+        _history == other._history && _value == other._value && _written == other._written && _lone == other._lone;
+
+    /// <summary>Returns a sector for some of those that share this one's history. The others keep theirs.</summary>
+    public readonly Sector SplitOff(int sectors)
+    {
+        if (_history == null || _history.Sharers == sectors) { return this; }
+        _history.Sharers -= sectors;
+        return this with { _history = _history.Clone() };
+    }
+
+    /// <summary>Notes how many copies of this sector there will be.</summary>
+    public readonly void ShareAmong(int sectors) => _history?.Sharers = sectors;
+
     /// <inheritdoc cref="SectorHistory.Begin"/>
     public int Begin(SectorOpKind kind, long value)
     {

@@ -27,8 +27,8 @@ internal sealed class SectorHistory
     private const int MaxSights = 2000;
     private const int None = -1;
 
-    private readonly SectorOpKind[] _kinds = new SectorOpKind[MaxUnderWay];
-    private readonly long[] _values = new long[MaxUnderWay];
+    private long[] _values = new long[4];
+    private ulong _maybeZeros; // slots whose last operation may do nothing
     private bool _isBlind;
     private List<SectorState> _states = [SectorState.Initial];
     private int _loneRead = None; // a read that nothing overlaps so far: the states do not know of it yet
@@ -55,6 +55,16 @@ internal sealed class SectorHistory
         }
     }
 
+    /// <summary>Number of sectors that have this history; see <see cref="SectorRuns"/>.</summary>
+    public int Sharers { get; set; }
+
+    public SectorHistory Clone()
+    {
+        var copy = (SectorHistory)MemberwiseClone();
+        (copy._values, copy._states) = ([.. _values], [.. _states]);
+        return copy;
+    }
+
     /// <summary>An operation begins.</summary>
     /// <param name="value">Of a write: what it writes.</param>
     /// <returns>Its slot, for the call that ends it.</returns>
@@ -63,7 +73,8 @@ internal sealed class SectorHistory
         int slot = System.Numerics.BitOperations.TrailingZeroCount(~(_reads | _writes));
         if (slot == MaxUnderWay) { throw new InvalidOperationException("too many operations under way on one sector"); }
         bool isAlone = (_reads | _writes) == 0;
-        _kinds[slot] = kind;
+        if (slot == _values.Length) { Array.Resize(ref _values, 2 * slot); }
+        _maybeZeros = kind == SectorOpKind.MaybeZero ? _maybeZeros | (1UL << slot) : _maybeZeros & ~(1UL << slot);
         _values[slot] = value;
         if (isAlone && kind == SectorOpKind.Read)
         {
@@ -117,7 +128,7 @@ internal sealed class SectorHistory
     /// <summary>A write or discard was acknowledged.</summary>
     public bool EndWrite(int slot)
     {
-        if (_writes == 1UL << slot && _reads == 0 && _kinds[slot] == SectorOpKind.Write && HasNotHappenedYet(slot))
+        if (_writes == 1UL << slot && _reads == 0 && !IsMaybeZero(slot) && HasNotHappenedYet(slot))
         {
             // Nothing else is under way, as for most: whatever the sector was before, it is this now.
             _states.Clear();
@@ -134,7 +145,7 @@ internal sealed class SectorHistory
                 continue;
             }
             // It has taken effect already and is hidden, or it does now; a discard may also have done nothing.
-            if (state.IsFree(slot) || _kinds[slot] == SectorOpKind.MaybeZero)
+            if (state.IsFree(slot) || IsMaybeZero(slot))
             {
                 AddState(reached, state.Without(slot));
             }
@@ -154,7 +165,7 @@ internal sealed class SectorHistory
             return;
         }
         var reached = new List<SectorState>();
-        bool isRead = _kinds[slot] == SectorOpKind.Read;
+        bool isRead = (_reads >> slot & 1) != 0;
         foreach (SectorState state in _states)
         {
             if (isRead)
@@ -192,6 +203,8 @@ internal sealed class SectorHistory
         _states.RemoveRange(kept, _states.Count - kept);
         return true;
     }
+
+    private bool IsMaybeZero(int slot) => (_maybeZeros >> slot & 1) != 0;
 
     private bool HasNotHappenedYet(int slot)
     {

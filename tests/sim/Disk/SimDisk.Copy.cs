@@ -8,7 +8,7 @@ internal sealed partial class SimDisk
         byte[]?[] copy = new byte[]?[_blocks.Length];
         for (int i = 0; i < copy.Length; i++)
         {
-            copy[i] = _blocks[i].Durable is { } durable ? SimBlocks.CopyOf(durable) : null;
+            copy[i] = _blocks[i].Durable is { } durable ? SimBlocks.Clone(durable) : null;
         }
         return copy;
     }

@@ -20,7 +20,10 @@ internal sealed partial class SimDisk
     {
         int block = BlockOf(offsetBytes);
         if (_blocks[block].Durable == null || _blocks[block].Cached != null) { return false; }
-        _blocks[block].Durable![bit / 8 % Units.BlockBytes] ^= (byte)(1 << (bit % 8));
+        Span<byte> bytes = stackalloc byte[Units.BlockBytes];
+        SimBlocks.Unpack(_blocks[block].Durable, bytes);
+        bytes[bit / 8 % Units.BlockBytes] ^= (byte)(1 << (bit % 8));
+        SetDurable(block, SimBlocks.Pack(bytes));
         return true;
     }
 
@@ -58,7 +61,7 @@ internal sealed partial class SimDisk
         if (count == 0 || Math.Abs(first - target) < count) { return false; }
         for (int i = 0; i < count; i++)
         {
-            SetDurable(target + i, _blocks[first + i].Durable);
+            SetDurable(target + i, SimBlocks.Clone(_blocks[first + i].Durable));
             Undo(first + i);
         }
         return true;
@@ -113,7 +116,7 @@ internal sealed partial class SimDisk
     private void Undo(int block)
     {
         SimBlocks.Return(_blocks[block].Durable);
-        _blocks[block].Durable = _blocks[block].Overwritten is { } before ? SimBlocks.CopyOf(before) : null;
+        _blocks[block].Durable = _blocks[block].Overwritten is { } before ? SimBlocks.Clone(before) : null;
     }
 
     /// <param name="bytes">Given away to the disk.</param>

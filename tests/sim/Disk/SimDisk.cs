@@ -124,9 +124,7 @@ internal sealed partial class SimDisk
     {
         for (int at = 0; at < into.Length; at += Units.BlockBytes)
         {
-            byte[]? content = Newest(BlockOf(offsetBytes + at));
-            Span<byte> part = into.Slice(at, Units.BlockBytes);
-            if (content == null) { part.Clear(); } else { content.CopyTo(part); }
+            SimBlocks.Unpack(Newest(BlockOf(offsetBytes + at)), into.Slice(at, Units.BlockBytes));
         }
     }
 
@@ -137,12 +135,12 @@ internal sealed partial class SimDisk
         {
             int block = BlockOf(offsetBytes + at);
             DropVersions(block);
-            SetDurable(block, from.Slice(at, Units.BlockBytes));
+            SetDurable(block, SimBlocks.Pack(from.Slice(at, Units.BlockBytes)));
         }
     }
 
-    /// <param name="early">Of a write: the bytes as they were at submission, instead of the request's.</param>
-    internal Errno Serve(IoRequest request, long offsetBytes, ulong flushUpTo, byte[]? early)
+    /// <param name="early">Of a write: its blocks as they were at submission, given away to the disk.</param>
+    internal Errno Serve(IoRequest request, long offsetBytes, ulong flushUpTo, byte[][]? early)
     {
         ServedCount++;
         if (Faults.ErrorPerMillion > 0 && Prng.Chance(Faults.ErrorPerMillion)) { return Errno.Io; }
@@ -156,7 +154,7 @@ internal sealed partial class SimDisk
                 for (int at = 0; at < request.LengthBytes; at += Units.BlockBytes)
                 {
                     Span<byte> block = blocks.Next();
-                    Put(BlockOf(offsetBytes + at), early == null ? block : early.AsSpan(at, Units.BlockBytes),
+                    Put(BlockOf(offsetBytes + at), early?[BlockOf(at)] ?? SimBlocks.Pack(block),
                         sequence, request.Durable);
                 }
                 return Errno.None;
@@ -177,7 +175,7 @@ internal sealed partial class SimDisk
     }
 
     /// <summary>A write that was under way when its process died: some of its blocks arrive.</summary>
-    internal void ArriveInPart(IoRequest request, long offsetBytes, byte[]? early, bool powerCut)
+    internal void ArriveInPart(IoRequest request, long offsetBytes, byte[][]? early, bool powerCut)
     {
         ulong sequence = ++_sequence;
         int chance = Prng.Below(4) switch { 0 => 0, 1 => 1_000_000, _ => 500_000 };
@@ -188,8 +186,7 @@ internal sealed partial class SimDisk
             // At a power cut LoseCache picks the sectors, so that a block may also be torn.
             if (powerCut || Prng.Chance(chance))
             {
-                Put(BlockOf(offsetBytes + at), early == null ? block : early.AsSpan(at, Units.BlockBytes),
-                    sequence, durable: false);
+                Put(BlockOf(offsetBytes + at), early?[BlockOf(at)] ?? SimBlocks.Pack(block), sequence, durable: false);
             }
         }
     }
@@ -213,12 +210,12 @@ internal sealed partial class SimDisk
         return Errno.None;
     }
 
-    private void Put(int block, ReadOnlySpan<byte> bytes, ulong sequence, bool durable)
+    /// <param name="copy">A packed block, given away to the disk.</param>
+    private void Put(int block, byte[] copy, ulong sequence, bool durable)
     {
         if (_unreadable.Count > 0) { _ = _unreadable.Remove(block); }
         ref BlockState state = ref _blocks[block];
         state.WrittenAt = World.Now;
-        byte[] copy = SimBlocks.CopyOf(bytes);
         if (durable)
         {
             DropVersions(block);
@@ -288,7 +285,8 @@ internal sealed partial class SimDisk
         {
             // Undefined contents: sometimes the old bytes stay.
             int block = BlockOf(offsetBytes + at);
-            if (Prng.Chance(500_000) && Newest(block) != null) { Put(block, zeros, sequence, durable: false); }
+            if (!Prng.Chance(500_000) || Newest(block) == null) { continue; }
+            Put(block, SimBlocks.Pack(zeros), sequence, durable: false);
         }
     }
 
@@ -298,7 +296,7 @@ internal sealed partial class SimDisk
         int mode = Prng.Below(4);
         _dirty.Sort();
         var versions = new List<byte[]>(); // oldest first
-        Span<byte> mixed = stackalloc byte[Units.BlockBytes];
+        Span<byte> mixed = stackalloc byte[Units.BlockBytes], picked = stackalloc byte[Units.BlockBytes];
         foreach (int block in _dirty)
         {
             if (mode == 0 || _blocks[block].Cached == null) { continue; }
@@ -311,25 +309,27 @@ internal sealed partial class SimDisk
             int whole = mode == 1 ? versions.Count : Prng.Below(versions.Count + 1);
             if (!torn)
             {
-                if (whole > 0) { SetDurable(block, versions[whole - 1]); }
+                if (whole > 0) { SetDurable(block, SimBlocks.Clone(versions[whole - 1])); }
                 continue;
             }
             Reached.Mark("sim: torn block at a power cut");
-            if (_blocks[block].Durable is { } before) { before.CopyTo(mixed); } else { mixed.Clear(); }
+            SimBlocks.Unpack(_blocks[block].Durable, mixed);
             for (int at = 0; at < Units.BlockBytes; at += Units.SectorBytes)
             {
                 int pick = Prng.Below(versions.Count + 1);
-                if (pick > 0) { versions[pick - 1].AsSpan(at, Units.SectorBytes).CopyTo(mixed[at..]); }
+                if (pick == 0) { continue; }
+                SimBlocks.Unpack(versions[pick - 1], picked);
+                picked.Slice(at, Units.SectorBytes).CopyTo(mixed[at..]);
             }
-            SetDurable(block, mixed);
+            SetDurable(block, SimBlocks.Pack(mixed));
         }
         ForgetCache();
     }
 
     /// <summary>Changes the durable content without a write that it replaces.</summary>
-    private void SetDurable(int block, ReadOnlySpan<byte> bytes)
+    private void SetDurable(int block, byte[] packed)
     {
         SimBlocks.Return(_blocks[block].Durable);
-        _blocks[block].Durable = SimBlocks.CopyOf(bytes);
+        _blocks[block].Durable = packed;
     }
 }

@@ -1,5 +1,3 @@
-using System;
-using System.Buffers;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Storage.Device;
@@ -12,7 +10,7 @@ namespace Fastblock.Tests.Sim.Disk;
 internal sealed class SimDiskPort : IBlockDevice
 {
     private sealed class Operation(SimDiskPort port, IoRequest request, long submittedAt, ulong flushUpTo,
-        byte[]? early) : SimEvent, ISimCompletion
+        byte[][]? early) : SimEvent, ISimCompletion
     {
         public IoRequest Request => request;
         public long SubmittedAt => submittedAt;
@@ -20,14 +18,8 @@ internal sealed class SimDiskPort : IBlockDevice
 
         /// <summary>The bytes as they were at submission, when the disk fetched them then; null = it
         /// fetches them when it writes.</summary>
-        public byte[]? Early { get; private set; } = early;
+        public byte[][]? Early => early;
         public Errno Status { get; set; }
-
-        public void ReturnEarly()
-        {
-            if (Early != null) { ArrayPool<byte>.Shared.Return(Early); }
-            Early = null;
-        }
 
         public override void Run() => port.OnServed(this);
 
@@ -69,7 +61,7 @@ internal sealed class SimDiskPort : IBlockDevice
             latency += _disk.Prng.Between(0, faults.StallMaxNanos);
         }
         // The memory is the disk's from here to completion; it may look at any time, so that touching it shows.
-        byte[]? early = request.Kind == IoKind.Write && _disk.Prng.Chance(500_000) ? Gather(request) : null;
+        byte[][]? early = request.Kind == IoKind.Write && _disk.Prng.Chance(500_000) ? Gather(request) : null;
         var operation = new Operation(this, request, world.TimeNow, _disk.Sequence, early);
         _underWay.Add(operation);
         latency = (latency * faults.SlowFactor)
@@ -111,7 +103,6 @@ internal sealed class SimDiskPort : IBlockDevice
         _ = _underWay.Remove(operation);
         operation.Status = _disk.Serve(request, _offsetBytes + request.OffsetBytes, operation.FlushUpTo,
             operation.Early);
-        operation.ReturnEarly();
         _disk.World.Trace.Add(_disk.World.Now, _disk.Host.Name,
             operation.Status == Errno.None ? TraceKind.Disk : TraceKind.DiskFault,
             (long)request.Kind, _offsetBytes + request.OffsetBytes,
@@ -119,11 +110,11 @@ internal sealed class SimDiskPort : IBlockDevice
         _seat.Source.Arrive(operation);
     }
 
-    private static byte[] Gather(IoRequest request)
+    private static byte[][] Gather(IoRequest request)
     {
-        byte[] all = ArrayPool<byte>.Shared.Rent(request.LengthBytes);
+        byte[][] all = new byte[request.LengthBytes / Units.BlockBytes][];
         var blocks = new RequestBlocks(request);
-        for (int at = 0; at < request.LengthBytes; at += Units.BlockBytes) { blocks.Next().CopyTo(all.AsSpan(at)); }
+        for (int i = 0; i < all.Length; i++) { all[i] = SimBlocks.Pack(blocks.Next()); }
         return all;
     }
 }
