@@ -124,18 +124,6 @@ internal sealed unsafe class BufferPool : IBufferOwner, IDisposable
         }
     }
 
-    /// <summary>Overwrites a buffer. Behind its first block, those that still begin and end with poison count as
-    /// unused.</summary>
-    private static void Poison(PooledBuffer buffer)
-    {
-        const ulong Pattern = 0xDBDB_DBDB_DBDB_DBDB;
-        for (int at = 0; at < buffer.Capacity; at += Units.BlockBytes)
-        {
-            Span<ulong> block = new(buffer.Pointer + at, Units.BlockBytes / sizeof(ulong));
-            if (at == 0 || block[0] != Pattern || block[^1] != Pattern) { block.Fill(Pattern); }
-        }
-    }
-
     private void Guarantee(BufferUse use, int sizeClass, int count) =>
         _guaranteed[((int)use * _classCount.Length) + sizeClass] = count;
 
@@ -182,7 +170,7 @@ internal sealed unsafe class BufferPool : IBufferOwner, IDisposable
 
     void IBufferOwner.Return(PooledBuffer buffer)
     {
-        if (_poison) { Poison(buffer); }
+        if (_poison) { NativeMemory.Fill(buffer.Pointer, (nuint)buffer.Capacity, 0xDB); }
         Outstanding--;
         _rented[((int)buffer.Use * _classCount.Length) + buffer.SizeClass]--;
         _free[buffer.SizeClass].Push(buffer);
