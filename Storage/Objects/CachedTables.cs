@@ -15,11 +15,8 @@ namespace Fastblock.Storage.Objects;
 internal sealed class CachedTables(ObjectStore store)
 {
     /// <param name="buffer">Two blocks of scratch memory.</param>
-    /// <param name="hasOtherCopies">True if a table that the device does not keep may leave the cache. Reads then find
-    /// the damage, and its repair takes another page.</param>
     /// <returns>Numbers of tables that were damaged, and that are good again.</returns>
-    public async ReactorTask<(int Damaged, int Rewritten)> CheckAsync(
-        ObjectKey key, PooledBuffer buffer, bool hasOtherCopies)
+    public async ReactorTask<(int Damaged, int Rewritten)> CheckAsync(ObjectKey key, PooledBuffer buffer)
     {
         (int damaged, int rewritten) = (0, 0);
         for (int i = 0; i < 2 && !store.IsDisposed; i++)
@@ -33,7 +30,6 @@ internal sealed class CachedTables(ObjectStore store)
             if (store.IsDisposed) { break; }
             if (isDamaged) { damaged++; }
             if (isRewritten) { rewritten++; }
-            else if (isDamaged && hasOtherCopies) { store.CrcPages.Forget(page); }
             store.Blobs.Pins.End(pin);
             store.OnReadEnded();
         }

@@ -18,6 +18,48 @@ public sealed class ImageHistoryTests
     public void Says_the_same_as_a_history_for_each_sector() =>
         Assert.InRange(Enumerable.Range(1, 3_000).Count(seed => IsLinearizable(new Prng((ulong)seed))), 300, 2_700);
 
+    [Fact]
+    public void A_cut_changes_only_its_part_of_a_shared_history()
+    {
+        ImageHistory history = Overwritten();
+        history.EndCut(history.BeginCut(2));
+        Read(history, 2, 2, 0, 0);
+        _ = Assert.Throws<SimFailure>(() => Read(history, 2, 2, 0, 2));
+    }
+
+    [Fact]
+    public void A_loss_excuses_only_its_sectors_and_only_once()
+    {
+        foreach (long[] wrong in (long[][])[[9, 9, 2, 2], [2, 9, 9, 2], [2, 2, 2, 2]])
+        {
+            ImageHistory history = Overwritten();
+            history.Losses = new LossChecker();
+            history.Losses.BeginLearning((_, sector) => sector == 1 ? new PgId(1) : null);
+            if (wrong[1] == 2) { Read(history, 2, 9, 2, 2); }
+            _ = Assert.Throws<SimFailure>(() => Read(history, wrong));
+        }
+    }
+
+    /// <summary>Four sectors that hold write 1 or write 2.</summary>
+    private static ImageHistory Overwritten()
+    {
+        ImageHistory history = new(Image, 4);
+        history.EndWrite(history.BeginWrite(0, 0, 4, 1));
+        history.EndUnknown(history.BeginWrite(0, 0, 4, 2));
+        return history;
+    }
+
+    private static void Read(ImageHistory history, params long[] writes)
+    {
+        byte[] data = new byte[writes.Length * Units.SectorBytes];
+        for (int i = 0; i < writes.Length; i++)
+        {
+            Span<byte> sector = data.AsSpan(i * Units.SectorBytes, Units.SectorBytes);
+            if (writes[i] != 0) { Stamp.Fill(sector, Image, i, writes[i]); }
+        }
+        history.EndRead(history.BeginRead(0, 0, writes.Length), data);
+    }
+
     private static bool IsLinearizable(Prng prng)
     {
         ImageHistory shared = new(Image, Sectors);

@@ -19,6 +19,7 @@ using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Move;
 
 namespace Fastblock.Roles.Osd.Pg;
 
@@ -189,8 +190,8 @@ internal abstract class PgShard
     /// <returns>Busy = the cleaner is at work.</returns>
     public abstract ReactorTask<Errno> MoveHomeAsync(LogRange range);
 
-    /// <inheritdoc cref="Fastblock.Storage.Objects.Move.ObjectMover.ReplacePlacesAsync"/>
-    public abstract ReactorTask<Errno> ReplacePlacesAsync(PgId group, ObjectId obj);
+    /// <inheritdoc cref="ObjectMover.TidyAsync(PgId, ObjectId, MoveKind)"/>
+    public abstract ReactorTask<Errno> TidyAsync(PgId group, ObjectId obj, MoveKind kind);
 
     /// <summary>Lets the store mark lost blocks, which older versions do not know.</summary>
     public abstract ReactorTask<Errno> AllowLostMarksAsync();

@@ -198,8 +198,8 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     /// <returns>Busy if the cleaner is at work.</returns>
     public override ReactorTask<Errno> MoveHomeAsync(LogRange range) => _mover!.MoveHomeAsync([range]);
 
-    public override ReactorTask<Errno> ReplacePlacesAsync(PgId group, ObjectId obj) =>
-        _mover!.ReplacePlacesAsync(group, obj);
+    public override ReactorTask<Errno> TidyAsync(PgId group, ObjectId obj, MoveKind kind) =>
+        _mover!.TidyAsync(group, obj, kind);
 
     /// <summary>Applies the settings that can change at run time.</summary>
     public void Tune(OsdOptions options)

@@ -121,12 +121,11 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         return status is Errno.NotFound ? Errno.None : status;
     }
 
-    /// <summary>Gives the blocks of an object whose places are lost new ones, where they can be repaired.</summary>
-    /// <returns>The same as <see cref="TidyAsync"/>.</returns>
-    public async ReactorTask<Errno> ReplacePlacesAsync(PgId group, ObjectId obj)
+    /// <summary>Like the other overload, for one object.</summary>
+    public async ReactorTask<Errno> TidyAsync(PgId group, ObjectId obj, MoveKind kind)
     {
         uint number = _store.Onodes.Find(new ObjectKey(group, obj));
-        return number == ChunkedSlab.None ? Errno.None : await TidyAsync([number], MoveKind.Replace);
+        return number == ChunkedSlab.None ? Errno.None : await TidyAsync([number], kind);
     }
 
     public void Stop() => _store.Rebuild.Stop();

@@ -2,7 +2,10 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Log.Records;
+using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Cluster;
@@ -44,6 +47,39 @@ public sealed class ScrubTests
         world.Do(shard => shard.Tune(options with { ScrubIntervalNanos = Units.NanosPerSecond }));
         world.Require(() => world.Shard!.Pgs.Single().Scrub.FinishedMillis > 0, "a pass ends");
     }
+
+    /// <summary>The PG has one replica, so the cache has the last good copy.</summary>
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_scrub_saves_a_checksum_page_from_the_cache(bool isPageDead, bool writesOnce)
+    {
+        using OneShard world = new(23);
+        world.Start();
+        world.PutPool();
+        ObjectId obj = new(new ImageId(1), 0);
+        world.PutDamagedObject(obj, version: 1);
+        OsdOptions options = new() { Mons = [], PublicAddress = null!, ClusterAddress = null! };
+        if (writesOnce) { world.Do(shard => shard.Tune(options with { WriteOnce = WriteOnceMode.All })); }
+        world.Require(() => world.Shard!.Objects.WritesOnce == writesOnce, "the device has its format");
+        uint page = ChecksumPageOf(world.Shard!.Objects, obj);
+        long offset = world.PartOffset + world.Shard.Objects.Blobs.Geometry.AddressOfPage(page);
+        if (isPageDead) { world.Disk.AddDeadBlock(offset); } else { world.Disk.AddLatentError(offset); }
+        world.Do(shard => Assert.True(shard.Scrubs.Request(shard.Pgs.Single())));
+        world.Require(() => world.Shard.Pgs.Single().Scrub.FinishedMillis > 0, "the pass ends");
+        Assert.Equal(1, world.Shard.Counters.RepairedBlocks);
+        Assert.Equal(isPageDead, ChecksumPageOf(world.Shard.Objects, obj) != page);
+        world.Do(shard => shard.Objects.CheckInvariants());
+        world.CutPower();
+        world.Restart();
+        world.PutPool();
+        Assert.Equal((Errno.None, OneShard.GoodCrc), world.ReadBlock(obj, 0));
+    }
+
+    private static unsafe uint ChecksumPageOf(ObjectStore store, ObjectId obj) =>
+        store.Onodes[store.Onodes.Find(new ObjectKey(OneShard.Pg, obj))]->Crcs.Page;
 
     private static void Begin(OneShard world) => world.Do(shard =>
     {

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
@@ -64,7 +65,10 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     {
         (_shard, _log) = (shard, log);
         _timer = new WakeTimer(this);
+        Tables = new TableRepair(shard, log);
     }
+
+    public TableRepair Tables { get; }
 
     /// <summary>Number of blocks known to be damaged and not repaired yet.</summary>
     public int Known => _known.Count - _suspects;
@@ -105,23 +109,6 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             if (block.Pg == pg && state.IsHopeless) { state.DueNanos = _shard.Reactor.NowNanos; }
         }
         Wake(_shard.Reactor.NowNanos);
-    }
-
-    /// <summary>Finds and repairs damage to an object's tables that the cache hides from reads.</summary>
-    /// <param name="buffer">Two blocks of scratch memory.</param>
-    public async ReactorTask CheckTablesAsync(PgReplica pg, ObjectId obj, PooledBuffer buffer)
-    {
-        (int damaged, int rewritten) =
-            await new CachedTables(_shard.Objects).CheckAsync(new ObjectKey(pg.Id, obj), buffer, PeersOf(pg).Count > 0);
-        if (damaged == 0) { return; }
-        _shard.Counters.ReadErrors += damaged;
-        _shard.Counters.RepairedBlocks += rewritten;
-        string where = $"pg {pg.Id} image {obj.Image.Value} object {obj.Index}";
-        if (rewritten == damaged)
-        {
-            _log.Error($"{where}: its checksums or places were damaged on the device; they are repaired from memory");
-        }
-        else { _log.Error($"{where}: the device does not keep its checksums or places"); }
     }
 
     public void Stop() => _shard.Reactor.Disarm(_timer);
@@ -316,7 +303,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         PgReplica pg, DamagedBlock damaged, BlockSource place, uint crc, PooledBuffer buffer)
     {
         (Errno status, _) = await FetchBlockAsync(pg, damaged.Object, damaged.Block, place, crc, Errno.Io, buffer, 0);
-        if (status is Errno.None) { status = await _shard.ReplacePlacesAsync(pg.Id, damaged.Object); }
+        if (status is Errno.None) { status = await _shard.TidyAsync(pg.Id, damaged.Object, MoveKind.Replace); }
         if (status is not Errno.None) { return status; }
         Reached.Mark("osd: blocks without a place get new ones");
         _log.Info($"pg {pg.Id} image {damaged.Object.Image.Value} object {damaged.Object.Index}: the places of its "

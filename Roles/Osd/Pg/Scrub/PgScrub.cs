@@ -159,7 +159,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         }
         if (reads && !Sabotage.Is(SabotageKind.ScrubTrustsCache))
         {
-            await shard.Repairs.CheckTablesAsync(pg, noted.Object, buffer);
+            await shard.Repairs.Tables.CheckAsync(pg.Id, noted.Object, buffer);
         }
         (Errno status, ulong version) = await shard.Repairs.CopyChecksumsAsync(pg.Id, noted.Object, buffer);
         ulong digest = status is Errno.None

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 using Xunit;
 using static Fastblock.Tests.Unit.Storage.Objects.PagedWorlds;
@@ -37,20 +38,30 @@ public sealed class CachedTablesTests : IDisposable
         long writes = _world.Device.Writes;
         Assert.True(_world.Run(CheckAsync()));
         Assert.Equal((damaged, damaged), _found);
-        Assert.Equal(writes + damaged, _world.Device.Writes);
+        Assert.Equal((writes + damaged, 0), (_world.Device.Writes, _world.Device.Unflushed));
         _world.Crash();
         _world.CheckAll();
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_table_that_the_device_does_not_keep_stays_cached_if_it_is_the_last_copy(bool hasOtherCopies)
+    [Fact]
+    public void A_table_that_the_device_does_not_keep_stays_cached_for_a_fold()
     {
         _world.Device.FailReadsAt = AddressOf(Places);
-        Assert.True(_world.Run(CheckAsync(hasOtherCopies)));
+        Assert.True(_world.Run(CheckAsync()));
         Assert.Equal((1, 0), _found);
-        Assert.Equal(hasOtherCopies ? Errno.Io : Errno.None, _world.ReadBlock(0, 5).Result);
+        Assert.True(_world.Run(_world.Mover.TidyAsync(Group, Obj(0), MoveKind.Fold)));
+        _world.Crash();
+        _world.CheckAll();
+    }
+
+    [Fact]
+    public void A_failed_write_is_reported()
+    {
+        Errno reported = Errno.None;
+        (_world.Device.FailWrites, _world.Store.OnWriteFailed) = (true, status => reported = status);
+        Rot(Places);
+        Assert.True(_world.Run(CheckAsync()));
+        Assert.Equal(((1, 0), Errno.Io), (_found, reported));
     }
 
     [Fact]
@@ -81,10 +92,10 @@ public sealed class CachedTablesTests : IDisposable
 
     private void Rot(TablePage table) => _world.Device.Bytes[(int)AddressOf(table) + 20] ^= 1;
 
-    private async ReactorTask<Errno> CheckAsync(bool hasOtherCopies = true)
+    private async ReactorTask<Errno> CheckAsync()
     {
         PooledBuffer buffer = _world.Reactor.Buffers.TryRent(2 * Units.BlockBytes)!;
-        _found = await new CachedTables(_world.Store).CheckAsync(new ObjectKey(Group, Obj(0)), buffer, hasOtherCopies);
+        _found = await new CachedTables(_world.Store).CheckAsync(new ObjectKey(Group, Obj(0)), buffer);
         buffer.Release();
         return Errno.None;
     }

@@ -217,7 +217,7 @@ public sealed class PlacePageDamageTests : IObjectDamageSink, IDisposable
     /// <summary>Takes the steps of an OSD that has the blocks from other replicas.</summary>
     private void Repair()
     {
-        Assert.True(_world.Run(_world.Mover.ReplacePlacesAsync(Group, Obj(0))));
+        Assert.True(_world.Run(_world.Mover.TidyAsync(Group, Obj(0), MoveKind.Replace)));
         _world.Device.FailReadsAt = -1;
         PooledBuffer buffer = TestRead.Rent(_world.Reactor.Buffers, 1);
         for (int block = 0; block < Blocks; block++)

@@ -25,6 +25,7 @@ internal sealed unsafe class SlowDevice(long sizeBytes, Prng prng) : IBlockDevic
 
     public long SizeBytes => sizeBytes;
     public bool HasPending => _pending.Count > 0;
+    public int Unflushed => _unflushed.Count;
     public int MostPending { get; private set; }
     public long Writes { get; private set; }
     public long Discards { get; private set; }
