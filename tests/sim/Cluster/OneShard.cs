@@ -11,6 +11,7 @@ using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Label;
@@ -61,6 +62,8 @@ internal sealed class OneShard : IShardOwner, IDisposable
 
     /// <inheritdoc cref="OsdOptions.MaxAnswerBytes"/>
     public int MaxAnswerBytes { get; init; } = NetLimits.MaxSendQueueBytes / 2;
+
+    public WriteOnceMode WriteOnce { get; init; }
 
     /// <summary>Size of the device when it was made an OSD's; null = as it is.</summary>
     public long? FormattedBytes { get; init; }
@@ -272,6 +275,7 @@ internal sealed class OneShard : IShardOwner, IDisposable
             PublicAddress = new NetAddress(_host.Address, 6800),
             ClusterAddress = new NetAddress(_host.Address, 6800),
             MaxOps = MaxOps,
+            WriteOnce = WriteOnce,
             MaxAnswerBytes = MaxAnswerBytes,
         };
         (PlacesOut, PlacesIn) = (new TransferSlots(options.MaxRecoveries), new TransferSlots(options.MaxRecoveries));

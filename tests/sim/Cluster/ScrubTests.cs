@@ -56,13 +56,11 @@ public sealed class ScrubTests
     [InlineData(true, true)]
     public void A_scrub_saves_a_checksum_page_from_the_cache(bool isPageDead, bool writesOnce)
     {
-        using OneShard world = new(23);
+        using OneShard world = new(23) { WriteOnce = writesOnce ? WriteOnceMode.New : WriteOnceMode.None };
         world.Start();
         world.PutPool();
         ObjectId obj = new(new ImageId(1), 0);
         world.PutDamagedObject(obj, version: 1);
-        OsdOptions options = new() { Mons = [], PublicAddress = null!, ClusterAddress = null! };
-        if (writesOnce) { world.Do(shard => shard.Tune(options with { WriteOnce = WriteOnceMode.All })); }
         world.Require(() => world.Shard!.Objects.WritesOnce == writesOnce, "the device has its format");
         uint page = ChecksumPageOf(world.Shard!.Objects, obj);
         long offset = world.PartOffset + world.Shard.Objects.Blobs.Geometry.AddressOfPage(page);
