@@ -141,7 +141,7 @@ internal sealed class LogCleaner(DiskLog log) : IRunnable
                 await log.Reactor.Delay(RetryNanos);
                 continue;
             }
-            long before = log.Statistics.CleaningBytes;
+            (long before, int freeBefore) = (log.Statistics.CleaningBytes, log.FreeSegments);
             IsCleaning = true;
             _isMoved = false;
             log.Pace.Begin();
@@ -149,7 +149,10 @@ internal sealed class LogCleaner(DiskLog log) : IRunnable
             log.Pace.End();
             IsCleaning = false;
             TendRest();
-            bool gained = status is Errno.None && log.Statistics.CleaningBytes - before < log.SegmentBytes / 4 * 3;
+            // Large records leave much of a segment unused, so copies of few bytes may take a whole one.
+            bool hasOnlyCopied = _copies.Count > 0 && _drops.Count == 0 && log.FreeSegments <= freeBefore;
+            bool gained = status is Errno.None && !hasOnlyCopied
+                && log.Statistics.CleaningBytes - before < log.SegmentBytes / 4 * 3;
             _fruitless = gained ? 0 : _fruitless + 1;
             if (_fruitless > log.SegmentCount)
             {

@@ -152,6 +152,23 @@ public sealed class BorrowedPageTests
         RestartAndCheck(world);
     }
 
+    /// <summary>Each entry takes a little more than half of a segment. The clock advances by one second.</summary>
+    [Fact]
+    public void The_cleaner_rests_while_it_can_only_copy_large_entries()
+    {
+        using LoggedObjectWorld world = NewWorld(segments: 16);
+        world.StuckGroup = 0;
+        MakeRoomShort(world);
+        for (int i = 0; i < 10; i++)
+        {
+            _ = world.TryWrite(0, 0, 0, world.Log!.SegmentBytes / 2 / Units.BlockBytes);
+            world.Iterate(20);
+        }
+        world.Iterate(20_000);
+        Assert.InRange(world.Log!.Statistics.SegmentsFreed, 16, 50);
+        RestartAndCheck(world);
+    }
+
     [Fact]
     public void An_installation_does_not_overbook_the_store_with_its_tables()
     {
