@@ -162,6 +162,16 @@ public sealed class StateTransferObjectsTests
     }
 
     [Fact]
+    public void Only_the_first_attempt_waits_long_for_pages_that_stay_away()
+    {
+        using OneShard world = new(27);
+        _ = LendAllPages(world);
+        Assert.Equal([Errno.NoSpace], Transfer(world, version: 5, 9 * Units.NanosPerSecond).Distinct());
+        world.Do(shard => shard.Objects.Budget.InTransit += shard.Objects.Budget.Spare);
+        Assert.Equal([Errno.NoSpace], Transfer(world, version: 5, Units.NanosPerSecond).Distinct());
+    }
+
+    [Fact]
     public void An_endless_wait_for_pages_is_noticed() => Defect.MustBeNoticed(SabotageKind.BorrowedPagesAwaitedForEver,
         "no answer", An_object_takes_the_room_of_its_old_contents_if_borrowed_pages_stay_away);
 

@@ -42,6 +42,10 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// leader's patience.</summary>
     private const int MaxWaitsForPages = 700;
 
+    /// <summary>The same after a wait in vain. Otherwise a nearly full replica would take a few objects in each
+    /// attempt, and wait in each.</summary>
+    private const int MaxFurtherWaitsForPages = 10;
+
     private const long WaitNanos = 10 * Units.NanosPerMilli;
 
     /// <summary>An object between its first part and its last.</summary>
@@ -196,8 +200,10 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
             Errno written = await incoming.Install.WriteAsync(part.Blocks, part.Payload, part.Crcs, part.HasLost);
             if (written != Errno.Again || _isStopped) { return written; }
             // The entries that hold the pages may be waiting for this very transfer. The old contents must go then.
-            if (i == MaxWaitsForPages && !Sabotage.Is(SabotageKind.BorrowedPagesAwaitedForEver))
+            if (i >= (pg.HasAwaitedPagesInVain ? MaxFurtherWaitsForPages : MaxWaitsForPages)
+                && !Sabotage.Is(SabotageKind.BorrowedPagesAwaitedForEver))
             {
+                pg.HasAwaitedPagesInVain = true;
                 return Errno.NoSpace;
             }
             await shard.Reactor.Delay(WaitNanos);
