@@ -99,10 +99,25 @@ internal sealed partial class GroupsScenario
     public void Report(PgId id, RaftGroup group)
     {
         GroupMap map = _maps[id];
-        if (!group.IsReady || group.CommittedMembersIndex <= map.Index) { return; }
+        if (!group.IsReady) { return; }
+        if (group.CommittedMembersIndex <= map.Index)
+        {
+            if (_stopped && group.MembersIndex <= map.Index) { SettleStrangers(id, group); }
+            return;
+        }
         map = map with { Term = group.Term, Index = group.CommittedMembersIndex, Reported = group.CommittedMembers };
         Put(id, map);
         _ = _missing.RemoveWhere(missing => missing.Id == id && !map.Reported.IsMember(new NodeId(missing.Node)));
+    }
+
+    /// <summary>Lets replicas go that were added by a configuration which no majority had, as monitors do.</summary>
+    private void SettleStrangers(PgId id, RaftGroup leader)
+    {
+        GroupMap map = _maps[id];
+        bool hasStranger = _nodes.Exists(node => !map.Names(new NodeId(node.Id))
+            && node.Machines.GetValueOrDefault(id)?.Group is { } group
+            && group.MembersIndex > map.Index && group.MembersIndex <= leader.Commit);
+        if (hasStranger) { Put(id, map with { Term = leader.Term, Index = leader.Commit }); }
     }
 
     /// <summary>A node that should have a replica has none: the group has to do without it first.</summary>
