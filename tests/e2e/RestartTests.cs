@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Linq;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 using Xunit.Abstractions;
@@ -41,17 +42,18 @@ public sealed class RestartTests(ITestOutputHelper output)
         Copy(server, 16);
         string before = server.Digest();
 
-        Faults.Dead osd = cluster.KillHard("osd.2");
+        // With a majority the replicas would be made again at once, and health would name them only for a moment.
+        Faults.Dead osd = cluster.KillHard("osd.2"), other = cluster.KillHard("osd.0");
         File.Move(empty, Path.Combine(cluster.Root, "osd.2.img"), overwrite: true);
         Directory.Delete(Path.GetDirectoryName(empty)!);
         osd.Restart();
         Shell.Until("the lost replicas to be told", () => cluster.HealthCodes().Contains("OSD_LOST_DATA"));
-        Assert.Equal(before, server.Digest());
-        Shell.Until("the others to be a majority", () => !cluster.HealthCodes().Contains("PG_NO_QUORUM"));
 
-        // It must not count: with one more away there is no majority, though two processes run.
-        Faults.Dead other = cluster.KillHard("osd.0");
-        Shell.Until("the missing majority to be told", () => cluster.HealthCodes().Contains("PG_NO_QUORUM"));
+        // It must not count: the second pool has no majority, though two of its OSDs run.
+        Shell.Until("the missing majority to be told", () => cluster.Status().GetProperty("health").GetProperty("items")
+            .EnumerateArray().Any(item => item.GetProperty("code").GetString() == "PG_NO_QUORUM"
+                && item.GetRawText().Contains("pg 2.", StringComparison.Ordinal)));
+        Assert.Contains("OSD_LOST_DATA", cluster.HealthCodes());
         other.Restart();
         Shell.Until("the majority to be back", () => !cluster.HealthCodes().Contains("PG_NO_QUORUM"));
         Assert.Equal(before, server.Digest());
