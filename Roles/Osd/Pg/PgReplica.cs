@@ -55,8 +55,8 @@ internal sealed partial class PgReplica : IStateMachine
     /// <summary>End of the log when the replica was opened. Entries up to it may have been applied before.</summary>
     public LogIndex LastIndexAtStart { get; set; }
 
-    /// <summary>True if borrowed pages have not come back for an attempt of the present state transfer.</summary>
-    public bool HasAwaitedPagesInVain { get; set; }
+    /// <summary>Time until which state transfers do not expect borrowed pages to come back.</summary>
+    public long ExpectsNoPagesUntilNanos { get; set; }
 
     /// <summary>The map's record; null when the map does not (yet) name this PG. Replaced on every change.</summary>
     public PgInfo? Info { get; set; }

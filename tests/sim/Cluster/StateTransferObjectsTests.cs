@@ -162,13 +162,15 @@ public sealed class StateTransferObjectsTests
     }
 
     [Fact]
-    public void Only_the_first_attempt_waits_long_for_pages_that_stay_away()
+    public void An_attempt_soon_after_a_wait_in_vain_waits_only_briefly()
     {
         using OneShard world = new(27);
         _ = LendAllPages(world);
         Assert.Equal([Errno.NoSpace], Transfer(world, version: 5, 9 * Units.NanosPerSecond).Distinct());
         world.Do(shard => shard.Objects.Budget.InTransit += shard.Objects.Budget.Spare);
         Assert.Equal([Errno.NoSpace], Transfer(world, version: 5, Units.NanosPerSecond).Distinct());
+        world.Sim.RunFor(10 * Units.NanosPerSecond);
+        Assert.Empty(Transfer(world, version: 5, Units.NanosPerSecond));
     }
 
     [Fact]

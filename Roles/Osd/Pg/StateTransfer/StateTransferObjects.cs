@@ -42,7 +42,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// leader's patience.</summary>
     private const int MaxWaitsForPages = 700;
 
-    /// <summary>The same after a wait in vain. Otherwise a nearly full replica would take a few objects in each
+    /// <summary>The same soon after a wait in vain. Otherwise a nearly full replica would take a few objects in each
     /// attempt, and wait in each.</summary>
     private const int MaxFurtherWaitsForPages = 10;
 
@@ -200,10 +200,10 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
             Errno written = await incoming.Install.WriteAsync(part.Blocks, part.Payload, part.Crcs, part.HasLost);
             if (written != Errno.Again || _isStopped) { return written; }
             // The entries that hold the pages may be waiting for this very transfer. The old contents must go then.
-            if (i >= (pg.HasAwaitedPagesInVain ? MaxFurtherWaitsForPages : MaxWaitsForPages)
+            if (i >= (shard.Reactor.NowNanos < pg.ExpectsNoPagesUntilNanos ? MaxFurtherWaitsForPages : MaxWaitsForPages)
                 && !Sabotage.Is(SabotageKind.BorrowedPagesAwaitedForEver))
             {
-                pg.HasAwaitedPagesInVain = true;
+                pg.ExpectsNoPagesUntilNanos = shard.Reactor.NowNanos + (MaxWaitsForPages * WaitNanos);
                 return Errno.NoSpace;
             }
             await shard.Reactor.Delay(WaitNanos);

@@ -295,7 +295,6 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
         Errno status = await shard.Objects.FlushAsync();
         if (_isClosed || IsGone(pg)) { return Errno.Canceled; }
         if (status == Errno.None) { status = pg.FinishStateTransfer(_base!); }
-        pg.HasAwaitedPagesInVain = false;
         Answer(StateTransferOp.End, pg.Id, status);
         return status;
     }
