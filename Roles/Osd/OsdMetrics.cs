@@ -65,7 +65,7 @@ internal static class OsdMetrics
             registry.AddCounter("fastblock_osd_read_errors", "Blocks that the device did not give back undamaged.",
                 () => counters.ReadErrors, labels);
             registry.AddCounter("fastblock_osd_repaired_blocks",
-                "Damaged blocks that were written again from another replica.", () => counters.RepairedBlocks, labels);
+                "Damaged blocks that were written again from a good copy.", () => counters.RepairedBlocks, labels);
             registry.AddCounter("fastblock_osd_reads_by_follower", "Reads served for PGs that this OSD follows in.",
                 () => counters.ReadsByFollower, labels);
             registry.AddCounter("fastblock_osd_forwarded_requests",

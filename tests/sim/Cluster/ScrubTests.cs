@@ -65,9 +65,13 @@ public sealed class ScrubTests
         uint page = ChecksumPageOf(world.Shard!.Objects, obj);
         long offset = world.PartOffset + world.Shard.Objects.Blobs.Geometry.AddressOfPage(page);
         if (isPageDead) { world.Disk.AddDeadBlock(offset); } else { world.Disk.AddLatentError(offset); }
+        world.Shard.Objects.Blobs.IsIncomplete = true; // keeps folds away
         world.Do(shard => Assert.True(shard.Scrubs.Request(shard.Pgs.Single())));
         world.Require(() => world.Shard.Pgs.Single().Scrub.FinishedMillis > 0, "the pass ends");
-        Assert.Equal(1, world.Shard.Counters.RepairedBlocks);
+        world.Sim.RunFor(5 * Units.NanosPerSecond);
+        Assert.Equal(isPageDead ? 2 : 1, world.Shard.Repairs.Known); // one block of the object is lost
+        world.Shard.Objects.Blobs.IsIncomplete = false;
+        world.Require(() => world.Shard.Repairs.Known == 1, "the page is repaired");
         Assert.Equal(isPageDead, ChecksumPageOf(world.Shard.Objects, obj) != page);
         world.Do(shard => shard.Objects.CheckInvariants());
         world.CutPower();

@@ -16,6 +16,7 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 //   read it again, alone -> done if it is good now (overwritten, discarded)
 //   checksum page lost   -> the checksums from another replica, a new page
 //   place page lost      -> fresh pages for its blocks, which are then damaged blocks at home
+//   table still cached   -> a fold writes it to another page (TableRepair)
 //   in the log           -> the object moves home as it is; the log is never written over
 //   at home              -> the contents from another replica (BlockRepair.Fetch.cs), rewritten in place, read again
 //
@@ -116,7 +117,8 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private void Add(DamagedBlock damaged, bool isSuspect)
     {
         // known, and no replica has it
-        if (_shard.Objects.IsLost(damaged.Pg, damaged.Object, damaged.Block)) { return; }
+        bool isBlock = damaged.Block != DamagedBlock.Tables;
+        if (isBlock && _shard.Objects.IsLost(damaged.Pg, damaged.Object, damaged.Block)) { return; }
         if (_known.Count >= MaxKnown || _known.ContainsKey(damaged)) { return; }
         if (isSuspect) { _suspects++; } else { Report(damaged); }
         // Repaired later: the caller has more to do, and often meets the same damage repeatedly.
@@ -131,6 +133,11 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private void Report(DamagedBlock damaged)
     {
         _shard.Counters.ReadErrors++;
+        if (damaged.Block == DamagedBlock.Tables)
+        {
+            _log.Error($"{damaged}: the device does not keep them; they move from memory to another page");
+            return;
+        }
         _log.Error(
             $"{damaged}: the device does not give back what was written there; it is taken from another replica");
     }
@@ -231,6 +238,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     /// replica has a good copy; <see cref="NotKept"/>; anything else = not now.</returns>
     private async ReactorTask<Errno> RepairAsync(DamagedBlock damaged)
     {
+        if (damaged.Block == DamagedBlock.Tables) { return await Tables.MoveAsync(damaged); }
         PooledBuffer? buffer = _shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
         if (buffer is null) { return Errno.NoBuffers; }
         AwaitedRead read = new(_shard.Objects);

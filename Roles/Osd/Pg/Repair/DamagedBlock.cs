@@ -6,6 +6,9 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 /// <summary>A block of an object whose copy here is damaged.</summary>
 internal readonly record struct DamagedBlock(PgId Pg, ObjectId Object, int Block) : IComparable<DamagedBlock>
 {
+    /// <summary>Stands for the object's checksum page and place page, of which the cache has good copies.</summary>
+    public const int Tables = -1;
+
     public int CompareTo(DamagedBlock other)
     {
         int order = Pg.Value.CompareTo(other.Pg.Value);
@@ -14,5 +17,6 @@ internal readonly record struct DamagedBlock(PgId Pg, ObjectId Object, int Block
         return order != 0 ? order : Block.CompareTo(other.Block);
     }
 
-    public override string ToString() => $"pg {Pg} image {Object.Image.Value} object {Object.Index} block {Block}";
+    public override string ToString() => $"pg {Pg} image {Object.Image.Value} object {Object.Index} "
+        + (Block == Tables ? "checksums or places" : $"block {Block}");
 }

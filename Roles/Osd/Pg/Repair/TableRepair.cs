@@ -10,43 +10,38 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 /// other replica. If the device does not keep a table where it is, a fold gives it another page.</summary>
 internal sealed class TableRepair(PgShard shard, Log log)
 {
-    private const int MaxFolds = 3;
-
-    /// <summary>Maximum time that a repair waits for other moves.</summary>
-    private const long WaitNanos = 60 * Units.NanosPerSecond;
-
+    /// <summary>Rewrites an object's damaged tables in place. Those that stay damaged join the list of
+    /// <see cref="BlockRepair"/>.</summary>
     /// <param name="buffer">Two blocks of scratch memory.</param>
     public async ReactorTask CheckAsync(PgId pg, ObjectId obj, PooledBuffer buffer)
     {
-        CachedTables tables = new(shard.Objects);
-        (int damaged, int rewritten) = await tables.CheckAsync(new ObjectKey(pg, obj), buffer);
-        int found = damaged;
-        if (found == 0) { return; }
-        shard.Counters.ReadErrors += found;
-        long untilNanos = shard.Reactor.NowNanos + WaitNanos;
-        for (int folds = 0; rewritten < damaged && folds < MaxFolds; folds++)
-        {
-            if (await FoldAsync(pg, obj, untilNanos) is not Errno.None) { break; }
-            (damaged, rewritten) = await tables.CheckAsync(new ObjectKey(pg, obj), buffer);
-        }
-        string where = $"pg {pg} image {obj.Image.Value} object {obj.Index}";
-        if (rewritten < damaged)
-        {
-            log.Error($"{where}: the device does not keep its checksums or places");
-            return;
-        }
-        shard.Counters.RepairedBlocks += found;
-        log.Error($"{where}: its checksums or places were damaged on the device; they are repaired from memory");
+        (int damaged, int rewritten) = await CompareAsync(pg, obj, buffer);
+        shard.Counters.ReadErrors += rewritten;
+        shard.Counters.RepairedBlocks += rewritten;
+        DamagedBlock tables = new(pg, obj, DamagedBlock.Tables);
+        if (rewritten < damaged) { shard.Repairs.Add(pg, obj, DamagedBlock.Tables); }
+        else if (damaged > 0) { log.Error($"{tables}: damaged on the device, and repaired from memory"); }
     }
 
-    private async ReactorTask<Errno> FoldAsync(PgId pg, ObjectId obj, long untilNanos)
+    /// <summary>Gives an object's tables other pages.</summary>
+    /// <returns>None = the cache hides no damage any more; Canceled = the replica is gone; anything else = not
+    /// now.</returns>
+    public async ReactorTask<Errno> MoveAsync(DamagedBlock tables)
     {
-        Errno status;
-        while ((status = await shard.TidyAsync(pg, obj, MoveKind.Fold)) is Errno.Busy
-            && shard.Reactor.NowNanos < untilNanos)
-        {
-            await shard.Reactor.Delay(Units.NanosPerMilli);
-        }
-        return status;
+        if (!shard.TryGetPg(tables.Pg, out PgReplica? pg) || pg.Group is null) { return Errno.Canceled; }
+        if (pg.Group.IsRecovering) { return Errno.NotConnected; }
+        // A fold may fail, or skip a busy object. Another move may have done its work. So only the device can tell.
+        _ = await shard.TidyAsync(tables.Pg, tables.Object, MoveKind.Fold);
+        PooledBuffer? buffer = shard.Reactor.Buffers.TryRent(2 * Units.BlockBytes, BufferUse.ReadBack);
+        if (buffer is null) { return Errno.NoBuffers; }
+        (int damaged, int rewritten) = await CompareAsync(tables.Pg, tables.Object, buffer);
+        buffer.Release();
+        if (rewritten < damaged) { return Errno.Again; }
+        // A table that has left the cache meanwhile fails these reads, which note the damage.
+        await pg.Scrub.ReadAsync(tables.Object);
+        return Errno.None;
     }
+
+    private ReactorTask<(int Damaged, int Rewritten)> CompareAsync(PgId pg, ObjectId obj, PooledBuffer buffer) =>
+        new CachedTables(shard.Objects).CheckAsync(new ObjectKey(pg, obj), buffer);
 }
