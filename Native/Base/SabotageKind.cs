@@ -444,4 +444,7 @@ internal enum SabotageKind
 
     /// <summary>A scrub does not read the checksum pages and place pages that are cached.</summary>
     ScrubTrustsCache,
+
+    /// <summary>A pass that has not folded enough patches is followed by the next one at once.</summary>
+    FoldsWithoutRest,
 }

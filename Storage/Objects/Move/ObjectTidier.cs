@@ -20,6 +20,10 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     /// <summary>Maximum number of objects that are looked at before other work has its turn.</summary>
     private const int LookedAtOnce = 4096;
 
+    /// <summary>Pause after a pass that has left too many patches, usually those of busy objects. A write that waits
+    /// for room asks for the next pass in every iteration of the reactor.</summary>
+    private const long RestNanos = 10 * Units.NanosPerMilli;
+
     private readonly List<uint> _chosen = [];
 
     /// <summary>First object that an interrupted pass has not reached, by kind. The next pass begins there, or a large
@@ -108,6 +112,10 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
             }
             if (kind is MoveKind.Compact) { _freedAtCompaction = store.Blobs.EverFreedPages; }
             if (kind is not MoveKind.Compact || status is not Errno.None) { break; }
+        }
+        if (MayGoOn(MoveKind.Fold) && !Sabotage.Is(SabotageKind.FoldsWithoutRest))
+        {
+            await store.Reactor.Delay(RestNanos);
         }
         IsRunning = false;
     }

@@ -23,6 +23,7 @@ internal sealed class SimSeat
     private const int IterationsPerStep = 64;
 
     private readonly SimWorld _world;
+    private readonly SpinChecker _spins = new();
     private StepEvent? _next;
     private bool _running;
     private long _timerLocal = long.MinValue; // the last next timer, and when that is
@@ -108,9 +109,14 @@ internal sealed class SimSeat
         LagNanos = 0;
         _world.Running = this;
         bool more = true;
-        for (int i = 0; more && i < IterationsPerStep && Process.IsAlive; i++) { more = Reactor.RunOnce(); }
+        int iterations = 0;
+        for (; more && iterations < IterationsPerStep && Process.IsAlive; iterations++) { more = Reactor.RunOnce(); }
         _world.Running = null;
         _running = false;
+        if (_spins.IsSpinning(sleptNanos: _world.Now - BusyUntil, iterations))
+        {
+            throw new InvalidOperationException($"reactor {Index} of {Process.Host.Name} never rests");
+        }
         BusyUntil = _world.Now + LagNanos;
         LagNanos = 0;
         foreach (SimSeat sibling in Process.Seats)

@@ -3,6 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
+using Fastblock.Tests.Sim.Harness;
 using Xunit;
 using static Fastblock.Tests.Unit.Storage.Objects.PagedWorlds;
 
@@ -85,6 +86,33 @@ public sealed class TidyingTests
         Assert.InRange(world.Store.Onodes.PatchCount, 0, 15);
         AssertAtRest(world);
     }
+
+    [Fact]
+    public void Folding_rests_while_its_objects_are_busy()
+    {
+        using ObjectWorld world = New(3, objects: 1, idleNanos: long.MaxValue);
+        world.MakeSparse();
+        Assert.Equal(Errno.None, world.Install(0, 1, out ObjectInstall install));
+        world.Records.AreCrowded = true;
+        int passes = 0;
+        for (int millis = 0; millis < 100; millis++)
+        {
+            passes += world.Tidier.IsRunning ? 0 : 1;
+            world.Tidier.Look();
+            world.Step();
+        }
+        Assert.True(passes is > 1 and <= 10, $"{passes} passes in vain");
+        install.Abort();
+        world.EndInstall(Group, Obj(0), installed: false);
+        world.Store.Blobs.Advance(0); // starts the discard of the unit that was given back
+        world.Tidy();
+        Assert.Equal(0, world.Store.Onodes.PatchCount);
+        AssertAtRest(world);
+    }
+
+    [Fact]
+    public void Folding_without_rest_is_noticed() => Defect.MustBeNoticed(SabotageKind.FoldsWithoutRest,
+        "passes in vain", Folding_rests_while_its_objects_are_busy);
 
     [Fact]
     public void A_compaction_that_is_interrupted_again_and_again_reaches_the_last_objects()
