@@ -14,6 +14,12 @@ namespace Fastblock.Storage.Objects;
 /// damaged, as before. A pin keeps its page from being used again, should the object give it up.</para></summary>
 internal sealed class CachedTables(ObjectStore store)
 {
+    /// <summary>Number of tables that were compared with the device.</summary>
+    public int Compared { get; private set; }
+
+    /// <summary>Number of tables that have left the cache because they were damaged in memory.</summary>
+    public int Dropped { get; private set; }
+
     /// <param name="buffer">Two blocks of scratch memory.</param>
     /// <returns>Numbers of tables that were damaged, and that are good again.</returns>
     public async ReactorTask<(int Damaged, int Rewritten)> CheckAsync(ObjectKey key, PooledBuffer buffer)
@@ -22,6 +28,7 @@ internal sealed class CachedTables(ObjectStore store)
         for (int i = 0; i < 2 && !store.IsDisposed; i++)
         {
             if (!TryCopy(key, isPlacePage: i == 1, buffer, out uint page)) { continue; }
+            Compared++;
             ReadPin pin = new();
             store.Blobs.Pins.Begin(pin);
             long address = store.Blobs.Geometry.AddressOfPage(page);
@@ -49,8 +56,10 @@ internal sealed class CachedTables(ObjectStore store)
         Span<byte> copy = buffer.Span(0, Units.BlockBytes);
         new ReadOnlySpan<byte>(cached, Units.BlockBytes).CopyTo(copy);
         uint sum = isPlacePage ? PlacePageFormat.Sum(key, page, copy) : CrcPageFormat.Sum(key, page, copy);
-        if (sum != table.Sum) { store.CrcPages.Forget(page); } // damage in memory must not reach the device
-        return sum == table.Sum;
+        if (sum == table.Sum) { return true; }
+        store.CrcPages.Forget(page); // damage in memory must not reach the device
+        Dropped++;
+        return false;
     }
 
     private async ReactorTask<bool> IsOnDeviceAsync(long address, PooledBuffer buffer) =>

@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Tests.Sim.Disk;
@@ -29,4 +30,7 @@ internal sealed record DiskFaults
 
     /// <summary>Chance that a request fails with an I/O error and changes nothing.</summary>
     public int ErrorPerMillion { get; set; }
+
+    /// <summary>Tells by its offset whether a read fails with an I/O error; null = none does.</summary>
+    public Func<long, bool>? FailsRead { get; set; }
 }

@@ -147,7 +147,7 @@ internal sealed partial class SimDisk
         switch (request.Kind)
         {
             case IoKind.Read:
-                return Read(request, offsetBytes);
+                return Faults.FailsRead?.Invoke(offsetBytes) is true ? Errno.Io : Read(request, offsetBytes);
             case IoKind.Write:
                 ulong sequence = ++_sequence;
                 var blocks = new RequestBlocks(request);

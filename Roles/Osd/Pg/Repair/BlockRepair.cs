@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
@@ -46,6 +47,10 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private sealed class State
     {
         public long DueNanos { get; set; }
+
+        /// <summary>Pause before the next attempt. It doubles with each move of tables that does not help.</summary>
+        public long PauseNanos { get; set; } = RetryNanos;
+
         public bool IsHopeless { get; set; }
 
         /// <summary>True if the block is not reported yet; see <see cref="MayBeHalfMoved"/>.</summary>
@@ -136,6 +141,11 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         if (damaged.Block == DamagedBlock.Tables)
         {
             _log.Error($"{damaged}: the device does not keep them; they move from memory to another page");
+            return;
+        }
+        if (_shard.Map.TryGetPool(damaged.Pg.Pool, out PoolInfo? pool) && pool.Replicas == 1)
+        {
+            _log.Error($"{damaged}: the device does not give back what was written there; the pool has one replica");
             return;
         }
         _log.Error(
@@ -231,7 +241,11 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             _log.Error($"{block}: the device does not keep what is written there; it is read from other replicas");
         }
         bool isSoon = !hopeless && status is not NotKept;
-        state.DueNanos = _shard.Reactor.NowNanos + (isSoon ? RetryNanos : HopelessRetryNanos);
+        state.DueNanos = _shard.Reactor.NowNanos + (isSoon ? state.PauseNanos : HopelessRetryNanos);
+        if (block.Block == DamagedBlock.Tables && status is Errno.Io)
+        {
+            state.PauseNanos = Math.Min(2 * state.PauseNanos, HopelessRetryNanos);
+        }
     }
 
     /// <returns>None = the block is all right now; Canceled = there is no such replica any more; BadMessage = no

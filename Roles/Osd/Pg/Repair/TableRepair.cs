@@ -15,33 +15,45 @@ internal sealed class TableRepair(PgShard shard, Log log)
     /// <param name="buffer">Two blocks of scratch memory.</param>
     public async ReactorTask CheckAsync(PgId pg, ObjectId obj, PooledBuffer buffer)
     {
-        (int damaged, int rewritten) = await CompareAsync(pg, obj, buffer);
+        DamagedBlock tables = new(pg, obj, DamagedBlock.Tables);
+        (int damaged, int rewritten) = await CompareAsync(tables, buffer);
         shard.Counters.ReadErrors += rewritten;
         shard.Counters.RepairedBlocks += rewritten;
-        DamagedBlock tables = new(pg, obj, DamagedBlock.Tables);
         if (rewritten < damaged) { shard.Repairs.Add(pg, obj, DamagedBlock.Tables); }
         else if (damaged > 0) { log.Error($"{tables}: damaged on the device, and repaired from memory"); }
     }
 
     /// <summary>Gives an object's tables other pages.</summary>
-    /// <returns>None = the cache hides no damage any more; Canceled = the replica is gone; anything else = not
-    /// now.</returns>
+    /// <returns>None = the cache hides no damage any more; Canceled = the replica is gone; Io = the fold has not
+    /// helped; anything else = not now.</returns>
     public async ReactorTask<Errno> MoveAsync(DamagedBlock tables)
     {
         if (!shard.TryGetPg(tables.Pg, out PgReplica? pg) || pg.Group is null) { return Errno.Canceled; }
         if (pg.Group.IsRecovering) { return Errno.NotConnected; }
         // A fold may fail, or skip a busy object. Another move may have done its work. So only the device can tell.
-        _ = await shard.TidyAsync(tables.Pg, tables.Object, MoveKind.Fold);
+        Errno folded = await shard.TidyAsync(tables.Pg, tables.Object, MoveKind.Fold);
         PooledBuffer? buffer = shard.Reactor.Buffers.TryRent(2 * Units.BlockBytes, BufferUse.ReadBack);
         if (buffer is null) { return Errno.NoBuffers; }
-        (int damaged, int rewritten) = await CompareAsync(tables.Pg, tables.Object, buffer);
+        (int damaged, int rewritten) = await CompareAsync(tables, buffer);
         buffer.Release();
-        if (rewritten < damaged) { return Errno.Again; }
+        if (rewritten < damaged) { return folded is Errno.Busy ? folded : Errno.Io; }
         // A table that has left the cache meanwhile fails these reads, which note the damage.
+        int known = shard.Repairs.Known;
         await pg.Scrub.ReadAsync(tables.Object);
+        if (shard.Repairs.Known == known)
+        {
+            shard.Counters.RepairedBlocks++;
+            log.Info($"{tables}: repaired");
+        }
         return Errno.None;
     }
 
-    private ReactorTask<(int Damaged, int Rewritten)> CompareAsync(PgId pg, ObjectId obj, PooledBuffer buffer) =>
-        new CachedTables(shard.Objects).CheckAsync(new ObjectKey(pg, obj), buffer);
+    private async ReactorTask<(int Damaged, int Rewritten)> CompareAsync(DamagedBlock tables, PooledBuffer buffer)
+    {
+        CachedTables cached = new(shard.Objects);
+        (int, int) found = await cached.CheckAsync(new ObjectKey(tables.Pg, tables.Object), buffer);
+        if (cached.Dropped > 0) { log.Error($"{tables}: damaged in memory; they are read from the device again"); }
+        if (cached.Compared > 0) { await shard.Scrubs.PaceAsync(cached.Compared * Units.BlockBytes); }
+        return found;
+    }
 }
