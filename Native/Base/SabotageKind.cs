@@ -447,4 +447,10 @@ internal enum SabotageKind
 
     /// <summary>A pass that has not folded enough patches is followed by the next one at once.</summary>
     FoldsWithoutRest,
+
+    /// <summary>A salvage gives up an entry after one failed read.</summary>
+    SalvageReadsOnce,
+
+    /// <summary>A replica whose whole group the log has lost counts as empty.</summary>
+    ObjectsWithoutLogIgnored,
 }

@@ -10,6 +10,11 @@ namespace Fastblock.Roles.Osd.Pg;
 /// theirs.</summary>
 internal sealed class LogEntryReader : IDisposable
 {
+    /// <summary>Maximum number of further reads after an error of the device. The entry has no other copy.</summary>
+    private const int MaxRereads = 3;
+
+    private const long RereadNanos = 10 * Units.NanosPerMilli;
+
     public LogEntryBuffer Entry { get; } = new();
 
     /// <summary>True if the payload lies outside of the log.</summary>
@@ -22,18 +27,31 @@ internal sealed class LogEntryReader : IDisposable
     public async ReactorTask<Errno> ReadAsync(PgShard shard, PgId group, ulong index)
     {
         (IsPlaced, IsPayloadGood) = (false, false);
-        Errno status = await shard.SharedLog.ReadAsync(group, index, withPayload: false, Entry);
+        Errno status = await ReadAsync(shard, group, index, withPayload: false);
         if (status != Errno.None || !IsInDataRegion(shard)) { return status; }
-        status = await shard.SharedLog.ReadAsync(group, index, withPayload: true, Entry);
+        status = await ReadAsync(shard, group, index, withPayload: true);
         if (status == Errno.NoBuffers) { return status; }
         IsPayloadGood = status == Errno.None;
-        if (!IsPayloadGood) { status = await shard.SharedLog.ReadAsync(group, index, withPayload: false, Entry); }
+        if (!IsPayloadGood) { status = await ReadAsync(shard, group, index, withPayload: false); }
         // The cleaner may have taken the payload into the log meanwhile.
         IsPlaced = status == Errno.None && IsInDataRegion(shard);
         return status;
     }
 
     public void Dispose() => Entry.Clear();
+
+    private async ReactorTask<Errno> ReadAsync(PgShard shard, PgId group, ulong index, bool withPayload)
+    {
+        for (int left = Sabotage.Is(SabotageKind.SalvageReadsOnce) ? 0 : MaxRereads; ; left--)
+        {
+            Errno status = await shard.SharedLog.ReadAsync(group, index, withPayload, Entry);
+            if (left == 0 || status is Errno.None or Errno.NotFound or Errno.NoBuffers or Errno.BadMessage)
+            {
+                return status;
+            }
+            await shard.Reactor.Delay(RereadNanos);
+        }
+    }
 
     private bool IsInDataRegion(PgShard shard) =>
         Entry.PayloadBytes > 0 && Entry.PayloadAt.DeviceOffset >= shard.Layout.DataOffset;

@@ -120,27 +120,28 @@ internal sealed partial class OsdShard
     private bool IsGone(PgReplica pg) =>
         !Replicas.TryGetValue(pg.Id, out PgReplica? other) || other != pg || Host.Failure != Errno.None;
 
-    private ControlReply DescribeUnopened(in Storage.Log.LogGroupInfo left) => new()
+    private ControlReply DescribeRemains(PgId id, ulong incarnation)
     {
-        PgReplicaResult = new PgReplicaResult
+        bool hasLog = SharedLog.TryGetGroup(id, out Storage.Log.LogGroupInfo left);
+        return new ControlReply
         {
-            Incarnation = left.Incarnation,
-            LastIndex = left.LastIndex,
-            UsedBytes = Objects.UsedBytesOf(left.Group),
-            Damaged = true,
-            LostEntries = SharedLog.CountLost(left.Group),
-        },
-    };
+            PgReplicaResult = new PgReplicaResult
+            {
+                Incarnation = incarnation,
+                LastIndex = hasLog ? left.LastIndex : Objects.LastVersionOf(id),
+                UsedBytes = Objects.UsedBytesOf(id),
+                Damaged = true,
+                LostEntries = hasLog ? SharedLog.CountLost(id) : 0,
+            },
+        };
+    }
 
     /// <summary>Describes a PG's replica on this shard, for people.</summary>
     private ControlReply DescribeReplica(PgId id)
     {
         if (!Replicas.TryGetValue(id, out PgReplica? pg) || pg.Group is not { } group)
         {
-            if (_unopened.Contains(id) && SharedLog.TryGetGroup(id, out Storage.Log.LogGroupInfo left))
-            {
-                return DescribeUnopened(in left);
-            }
+            if (IncarnationOfRemains(id) is { } incarnation) { return DescribeRemains(id, incarnation); }
             return ControlCodec.Reply(ControlStatus.StatusNotFound,
                 $"osd.{Identity.Id.Value} holds no replica of pg {id}");
         }

@@ -242,19 +242,14 @@ internal sealed partial class OsdShard
         {
             (PgId id, ulong followedEpoch) = _leftovers[i];
             // Any PG listed here is lost, or is cleared before a replica is made again (TryClear).
-            if (Map.Epoch.Value <= followedEpoch
-                || (Map.TryGetPg(id, out PgInfo? pg) && pg.Has(Identity.Id, Identity.Device)))
-            {
-                continue;
-            }
+            if (Map.Epoch.Value <= followedEpoch || !IsLetGo(id)) { continue; }
             if (!Replicas.ContainsKey(id)) { _ = TryDropLeftovers(id); }
             _leftovers.RemoveAt(i);
         }
     }
 
     /// <summary>Notes PGs that have data here but no log. A crash during a removal leaves them, or a state transfer
-    /// that continued when the PG was removed. Without the creation record, any map that does not know the PG decides:
-    /// a replica could only be created anew, and empty.</summary>
+    /// that continued when the PG was removed. So does damage to the log, and then they may be the last copy.</summary>
     private void FindLeftovers()
     {
         SortedDictionary<PgId, ulong> found = [];
@@ -298,13 +293,13 @@ internal sealed partial class OsdShard
     /// <returns>False if something is left: try again soon.</returns>
     private bool TryClear(PgId id)
     {
+        _ = _leftovers.RemoveAll(leftover => leftover.Id == id);
         if (!TryRemoveUnopened(id) || !TryDropLeftovers(id)) { return false; }
         if (Objects.HasGroup(id))
         {
             Reached.Mark("osd: a new replica waits until nothing is left of an earlier one");
             return false;
         }
-        _ = _leftovers.RemoveAll(leftover => leftover.Id == id);
         return true;
     }
 

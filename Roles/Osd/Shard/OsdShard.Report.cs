@@ -130,10 +130,7 @@ internal sealed partial class OsdShard
             stat.Incarnation = info.Incarnation;
             stat.Commit = info.Reported?.Index ?? 0; // lost as far as this configuration goes
         }
-        if (_unopened.Contains(id) && SharedLog.TryGetGroup(id, out LogGroupInfo group))
-        {
-            (stat.Incarnation, stat.Remains) = (group.Incarnation, true);
-        }
+        if (IncarnationOfRemains(id) is { } incarnation) { (stat.Incarnation, stat.Remains) = (incarnation, true); }
         return stat;
     }
 

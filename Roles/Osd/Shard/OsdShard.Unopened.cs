@@ -32,6 +32,22 @@ internal sealed partial class OsdShard
         }
     }
 
+    /// <summary>True if the objects of a replica are here, but the log knows no such group. The group of an idle PG has
+    /// no entries, so damage to one record takes all of it.</summary>
+    private bool HasObjectsWithoutLog(PgId id) =>
+        Objects.HasGroup(id) && _leftovers.Exists(leftover => leftover.Id == id)
+        && !Sabotage.Is(SabotageKind.ObjectsWithoutLogIgnored);
+
+    /// <summary>Returns the incarnation of a replica that cannot be opened; null if nothing is left that its PG could
+    /// continue from.</summary>
+    private ulong? IncarnationOfRemains(PgId id)
+    {
+        if (_unopened.Contains(id) && SharedLog.TryGetGroup(id, out LogGroupInfo left)) { return left.Incarnation; }
+        // Unless the PG counts on this member, the objects are those of a replica that was being removed.
+        if (!_lost.Contains(id) || !HasObjectsWithoutLog(id) || !Map.TryGetPg(id, out PgInfo? info)) { return null; }
+        return info.Recovery is { IsPending: true } pending ? pending.FromIncarnation : info.Incarnation;
+    }
+
     private bool TryGetMeta(PgId id, out PgMeta meta)
     {
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
@@ -75,13 +91,15 @@ internal sealed partial class OsdShard
     private bool TryRevive(PgInfo info)
     {
         bool isWanted = info.Recovery is { IsPending: true, IsDamaged: true } recovery && recovery.From == OwnMember;
-        if (!isWanted || !_unopened.Contains(info.Id)) { return false; }
+        if (!isWanted || !(_unopened.Contains(info.Id) || HasObjectsWithoutLog(info.Id))) { return false; }
         if (!Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)
-            || !Host.TryRestoreRecords(info.Id, out StoredGroup? stored))
+            || !Host.TryRestoreRecords(info.Id, info.Recovery!.FromIncarnation, out StoredGroup? stored))
         {
             RetrySoon(info.Id);
             return true;
         }
+        _ = _leftovers.RemoveAll(leftover => leftover.Id == info.Id);
+        _ = _unopened.Add(info.Id); // it has a log now
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
         PgKeys.Meta(info.Id, key);
         Span<byte> meta = stackalloc byte[PgMeta.SizeBytes];

@@ -70,23 +70,29 @@ internal sealed partial class RaftHost
         return Errno.None;
     }
 
-    /// <summary>Restores the records of a group that only the log still knows. Its members are unknown, so this replica
-    /// is to become the only one of a new incarnation.</summary>
-    /// <returns>False if the log has no room now, or no such group.</returns>
-    public bool TryRestoreRecords(PgId id, [NotNullWhen(true)] out StoredGroup? stored)
+    /// <summary>Restores the records of a group that damage has taken. Its members are unknown, so this replica is to
+    /// become the only one of a new incarnation.</summary>
+    /// <param name="incarnation">Counts only if the log has lost the whole group.</param>
+    /// <returns>False if the log has no room now.</returns>
+    public bool TryRestoreRecords(PgId id, ulong incarnation, [NotNullWhen(true)] out StoredGroup? stored)
     {
         stored = null;
-        if (!DiskLog.TryGetGroup(id, out Storage.Log.LogGroupInfo info)) { return false; }
+        bool hasLog = DiskLog.TryGetGroup(id, out Storage.Log.LogGroupInfo info);
+        if (hasLog) { incarnation = info.Incarnation; }
         RaftMembers only = new([(Options.Self, Options.Instance)], []);
-        GroupConfig config = new() { Incarnation = info.Incarnation };
+        GroupConfig config = new() { Incarnation = incarnation };
         StoredGroup made = new(id, config, only, default, Recovering: true, LostLog: true, default);
         // The mark comes first: after a crash in between, the replica must not count as complete.
         if (MarkLost(made) != Errno.None) { return false; }
         _batch.Clear();
-        byte[] value = GroupRecords.EncodeConfig(info.Incarnation, only, default);
+        byte[] value = GroupRecords.EncodeConfig(incarnation, only, default);
         bool fits = _batch.TryPut(GroupRecords.ConfigKey(id), value);
         Invariant.Require(fits);
         if (Kv.Commit(_batch, listener: null, out _, cleaning: true) != Errno.None) { return false; }
+        if (!hasLog && DiskLog.TryAppendReset(id, incarnation, baseIndex: 1, baseTerm: 1, null, out _) != Errno.None)
+        {
+            return false;
+        }
         stored = made;
         return true;
     }

@@ -118,7 +118,8 @@ internal sealed class OneShard : IShardOwner, IDisposable
 
     public void Require(Func<bool> condition, string what)
     {
-        if (!Sim.RunUntil(condition, 20 * Units.NanosPerSecond)) { throw new SimFailure($"not within 20 s: {what}"); }
+        if (Sim.RunUntil(condition, 20 * Units.NanosPerSecond)) { return; }
+        throw new SimFailure($"not within 20 s: {what}\nseed {Sim.Seed}\n{string.Join('\n', LogLines.TakeLast(10))}");
     }
 
     /// <summary>A pool of one PG with a replica here; waits until it serves, if it is the only one, else until it is

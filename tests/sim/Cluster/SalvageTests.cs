@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Shard;
@@ -88,6 +89,59 @@ public sealed class SalvageTests
     public void Older_blocks_that_move_home_are_noticed() => Defect.MustBeNoticed(SabotageKind.SalvagedOverNewerBlocks,
         "newest contents", A_move_home_during_the_salvage_keeps_the_newest_blocks);
 
+    [Fact]
+    public void Reads_that_fail_now_and_then_cost_no_entry()
+    {
+        for (ulong seed = 51; seed < 55; seed++)
+        {
+            Assert.True(Salvage(seed, isFlaky: false).SequenceEqual(Salvage(seed, isFlaky: true)),
+                "failed reads have changed the contents");
+        }
+
+        static Dictionary<(uint, int), uint?> Salvage(ulong seed, bool isFlaky)
+        {
+            using SalvageWorld world = new(seed);
+            world.Work(100);
+            world.Damage();
+            if (!world.IsSalvageable) { return []; }
+            int reads = 0;
+            world.World.Disk.Faults.FailsRead = _ => isFlaky && ++reads < 20 && reads % 3 == 0;
+            world.Recover(crashes: 0);
+            world.World.Disk.Faults.FailsRead = null;
+            return world.ReadAll();
+        }
+    }
+
+    [Fact]
+    public void An_entry_that_is_given_up_at_once_is_noticed() => Defect.MustBeNoticed(SabotageKind.SalvageReadsOnce,
+        "changed the contents", Reads_that_fail_now_and_then_cost_no_entry);
+
+    [Fact]
+    public void Objects_are_saved_although_the_log_has_lost_their_whole_group()
+    {
+        for (ulong seed = 61; seed < 69; seed++)
+        {
+            using SalvageWorld world = new(seed);
+            world.Work(100);
+            uint zeros = Crc32C.Compute(new byte[Units.BlockBytes]);
+            KeyValuePair<(uint, int), uint?>[] stored = [.. world.ReadAll().Where(block => block.Value != zeros)];
+            world.LoseGroup();
+            world.World.Sim.RunFor(3 * Units.NanosPerSecond);
+            Assert.True(world.World.Reports[^1].Pgs.Single() is { Remains: true, Incarnation: 7 }, "nothing is left");
+            world.Recover(crashes: (int)(seed % 4));
+            Assert.Equal(stored, world.ReadAll().Where(block => block.Value is not null));
+            world.Work(60);
+            world.Restart(kill: true);
+            Assert.Equal(0, world.Check(world.ReadAll()).Old);
+            world.CheckStore();
+        }
+    }
+
+    [Fact]
+    public void Objects_that_count_for_nothing_are_noticed() => Defect.MustBeNoticed(
+        SabotageKind.ObjectsWithoutLogIgnored, "nothing is left",
+        Objects_are_saved_although_the_log_has_lost_their_whole_group);
+
     private static void Run(ulong seed)
     {
         using SalvageWorld world = new(seed);
@@ -98,7 +152,7 @@ public sealed class SalvageTests
             if (world.IsDamaged) { break; }
             world.Work(20); // nothing was lost
         }
-        if (!world.IsDamaged) { return; }
+        if (!world.IsSalvageable) { return; }
         world.Recover(crashes: (int)(seed % 4));
         Dictionary<(uint, int), uint?> read = world.ReadAll();
         _ = world.Check(read);

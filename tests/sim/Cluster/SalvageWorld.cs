@@ -58,6 +58,10 @@ internal sealed class SalvageWorld : IDisposable
     /// <summary>The replica lost something, maybe even the records that say what it is.</summary>
     public bool IsDamaged => _world.Shard!.Pgs.Count == 0 || Pg.Group!.IsRecovering;
 
+    /// <summary>True if the replica is damaged, but has an object or its group in the log.</summary>
+    public bool IsSalvageable => IsDamaged
+        && (_world.Shard!.Objects.HasGroup(OneShard.Pg) || _world.Shard.SharedLog.TryGetGroup(OneShard.Pg, out _));
+
     public void Dispose() => _world.Dispose();
 
     /// <summary>Writes and trims at random; now and then the log is cleaned, so that records of objects get into
@@ -116,6 +120,23 @@ internal sealed class SalvageWorld : IDisposable
             _world.Disk.Poke(batches[i], block);
         }
         Restart();
+    }
+
+    /// <summary>Leaves what damage leaves of an idle PG: its objects at home, and no group in the log.</summary>
+    public void LoseGroup()
+    {
+        bool isLost = false;
+        _world.Do(_ => LoseAsync().Forget());
+        _world.Require(() => isLost, "the log loses the group");
+        Restart(kill: true);
+
+        async ReactorTask LoseAsync()
+        {
+            DiskLog log = _world.Shard!.SharedLog;
+            isLost = await _world.Shard.MoveHomeAsync(OneShard.Pg) == Errno.None
+                && log.TryAppendRemove(OneShard.Pg, null, out ulong sequence) == Errno.None
+                && await log.WaitDurableAsync(sequence) == Errno.None;
+        }
     }
 
     /// <summary>Lets the PG go on from the damaged replica, which crashes on the way.</summary>
