@@ -96,6 +96,7 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
             return;
         }
         PgReplicaResult? best = null;
+        bool knowsTerms = !IsDamaged || !IsTermLost();
         foreach (PgRecoverMember member in Members)
         {
             if (!(member.Whole || IsDamaged) || (wanted is { } only && member.Osd != only)) { continue; }
@@ -107,11 +108,7 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
                     + (hasDiverged ? "--discard keeps its side" : "nothing is to be recovered");
                 return;
             }
-            if (best is not null && (replica.Incarnation, replica.LastTerm, replica.LastIndex)
-                .CompareTo((best.Incarnation, best.LastTerm, best.LastIndex)) <= 0)
-            {
-                continue;
-            }
+            if (best is not null && RankOf(replica).CompareTo(RankOf(best)) <= 0) { continue; }
             (best, From) = (replica, member.Osd);
         }
         if (best is null)
@@ -120,6 +117,19 @@ internal sealed class PgRecoverPlan(PgId pg, PgRecoverResult result)
             Refusal = wanted is { } missing
                 ? $"osd.{missing} has no {kind} replica, or does not answer" : $"no OSD has a {kind} replica";
         }
+
+        (ulong, ulong, ulong) RankOf(PgReplicaResult one) =>
+            (one.Incarnation, knowsTerms ? one.LastTerm : 0, one.LastIndex);
+    }
+
+    /// <summary>True if a damaged replica does not know its last term. Only indexes can be compared then.</summary>
+    private bool IsTermLost()
+    {
+        foreach (PgReplicaResult replica in Replicas.Values)
+        {
+            if (replica is { Damaged: true, LastTerm: 0, LastIndex: > 0 }) { return true; }
+        }
+        return false;
     }
 
     /// <summary>Returns a member that should have answered but did not, so that its replica cannot be

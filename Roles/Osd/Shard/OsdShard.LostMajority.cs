@@ -120,6 +120,15 @@ internal sealed partial class OsdShard
     private bool IsGone(PgReplica pg) =>
         !Replicas.TryGetValue(pg.Id, out PgReplica? other) || other != pg || Host.Failure != Errno.None;
 
+    private ulong CountObjects(PgId id)
+    {
+        UsageScratch.Clear();
+        Objects.GetUsage(id, UsageScratch);
+        long objects = 0;
+        foreach (Storage.Objects.ImageUsage usage in UsageScratch) { objects += usage.Objects; }
+        return (ulong)objects;
+    }
+
     private ControlReply DescribeRemains(PgId id, ulong incarnation)
     {
         bool hasLog = SharedLog.TryGetGroup(id, out Storage.Log.LogGroupInfo left);
@@ -129,6 +138,7 @@ internal sealed partial class OsdShard
             {
                 Incarnation = incarnation,
                 LastIndex = hasLog ? left.LastIndex : Objects.LastVersionOf(id),
+                Objects = CountObjects(id),
                 UsedBytes = Objects.UsedBytesOf(id),
                 Damaged = true,
                 LostEntries = hasLog ? SharedLog.CountLost(id) : 0,
@@ -147,10 +157,6 @@ internal sealed partial class OsdShard
         }
         LogEnd floor = group.VotesAs;
         bool hasFloor = floor > new LogEnd(group.LastTerm, group.LastIndex);
-        UsageScratch.Clear();
-        Objects.GetUsage(id, UsageScratch);
-        long objects = 0;
-        foreach (Storage.Objects.ImageUsage usage in UsageScratch) { objects += usage.Objects; }
         bool hasLeader = group.IsLeader || !group.LeaderHint.IsNone;
         return new ControlReply
         {
@@ -163,7 +169,7 @@ internal sealed partial class OsdShard
                 Applied = group.Applied.Value,
                 FloorIndex = hasFloor ? floor.Index.Value : 0,
                 FloorTerm = hasFloor ? floor.Term.Value : 0,
-                Objects = (ulong)objects,
+                Objects = CountObjects(id),
                 UsedBytes = Objects.UsedBytesOf(id),
                 Whole = pg.IsWhole,
                 Damaged = pg.IsSalvageable,

@@ -30,7 +30,9 @@ internal sealed partial class OsdShard
     /// with the map's next change, or soon if only room was missing.</summary>
     private readonly SortedSet<PgId> _unsettled = [];
 
-    private readonly List<(PgId Id, ulong FollowedEpoch)> _leftovers = [];
+    /// <summary>PGs that have data here but no log, with the epoch that they followed; 0 = unknown.</summary>
+    private readonly SortedDictionary<PgId, ulong> _leftovers = [];
+
     private readonly KvBatch _metaBatch = new();
 
     /// <summary>The map's last record of this OSD before the restart; null if none was stored.</summary>
@@ -238,21 +240,21 @@ internal sealed partial class OsdShard
 
     private void DropLeftovers()
     {
-        for (int i = _leftovers.Count - 1; i >= 0; i--)
+        if (_leftovers.Count == 0) { return; }
+        foreach ((PgId id, ulong followedEpoch) in new List<KeyValuePair<PgId, ulong>>(_leftovers))
         {
-            (PgId id, ulong followedEpoch) = _leftovers[i];
             // Any PG listed here is lost, or is cleared before a replica is made again (TryClear).
             if (Map.Epoch.Value <= followedEpoch || !IsLetGo(id)) { continue; }
-            if (!Replicas.ContainsKey(id)) { _ = TryDropLeftovers(id); }
-            _leftovers.RemoveAt(i);
+            _ = TryDropLeftovers(id);
+            _ = _leftovers.Remove(id);
+            _removedPgs.Add(id);
         }
     }
 
     /// <summary>Notes PGs that have data here but no log. A crash during a removal leaves them, or a state transfer
-    /// that continued when the PG was removed. So does damage to the log, and then they may be the last copy.</summary>
+    /// that continued when the PG was removed. After damage to the log, such data may be the last copy.</summary>
     private void FindLeftovers()
     {
-        SortedDictionary<PgId, ulong> found = [];
         KvScan scan = Kv.Scan("p"u8);
         while (scan.Next())
         {
@@ -261,13 +263,12 @@ internal sealed partial class OsdShard
                 continue;
             }
             bool isMeta = PgKeys.TryReadMeta(scan.Key, out _) & PgMeta.TryRead(scan.Value, out PgMeta meta);
-            found[id] = Math.Max(found.GetValueOrDefault(id), isMeta ? meta.FollowedEpoch : 0);
+            _leftovers[id] = Math.Max(_leftovers.GetValueOrDefault(id), isMeta ? meta.FollowedEpoch : 0);
         }
         foreach (PgId id in Objects.LoadedGroups)
         {
-            if (!Replicas.ContainsKey(id) && !_unopened.Contains(id) && !found.ContainsKey(id)) { found.Add(id, 0); }
+            if (!Replicas.ContainsKey(id) && !_unopened.Contains(id)) { _ = _leftovers.TryAdd(id, 0UL); }
         }
-        foreach ((PgId id, ulong followedEpoch) in found) { _leftovers.Add((id, followedEpoch)); }
     }
 
     private void Drop(PgReplica pg, string why)
@@ -293,7 +294,7 @@ internal sealed partial class OsdShard
     /// <returns>False if something is left: try again soon.</returns>
     private bool TryClear(PgId id)
     {
-        _ = _leftovers.RemoveAll(leftover => leftover.Id == id);
+        _ = _leftovers.Remove(id);
         if (!TryRemoveUnopened(id) || !TryDropLeftovers(id)) { return false; }
         if (Objects.HasGroup(id))
         {
@@ -310,6 +311,11 @@ internal sealed partial class OsdShard
         Objects.DeleteGroup(id);
         Span<byte> prefix = stackalloc byte[PgKeys.PrefixBytes];
         PgKeys.Prefix(id, prefix);
+        return TryDeleteRecords(GroupRecords.PrefixOf(id)) && TryDeleteRecords(prefix);
+    }
+
+    private bool TryDeleteRecords(ReadOnlySpan<byte> prefix)
+    {
         while (true)
         {
             _metaBatch.Clear();

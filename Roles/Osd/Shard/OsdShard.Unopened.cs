@@ -35,17 +35,22 @@ internal sealed partial class OsdShard
     /// <summary>True if the objects of a replica are here, but the log knows no such group. The group of an idle PG has
     /// no entries, so damage to one record takes all of it.</summary>
     private bool HasObjectsWithoutLog(PgId id) =>
-        Objects.HasGroup(id) && _leftovers.Exists(leftover => leftover.Id == id)
-        && !Sabotage.Is(SabotageKind.ObjectsWithoutLogIgnored);
+        _leftovers.ContainsKey(id) && Objects.HasGroup(id) && !Sabotage.Is(SabotageKind.ObjectsWithoutLogIgnored);
 
     /// <summary>Returns the incarnation of a replica that cannot be opened; null if nothing is left that its PG could
     /// continue from.</summary>
     private ulong? IncarnationOfRemains(PgId id)
     {
         if (_unopened.Contains(id) && SharedLog.TryGetGroup(id, out LogGroupInfo left)) { return left.Incarnation; }
+        if (!HasObjectsWithoutLog(id) || !Map.TryGetPg(id, out PgInfo? info)) { return null; }
+        PgRecovery? pending = info.Recovery is { IsPending: true } ? info.Recovery : null;
         // Unless the PG counts on this member, the objects are those of a replica that was being removed.
-        if (!_lost.Contains(id) || !HasObjectsWithoutLog(id) || !Map.TryGetPg(id, out PgInfo? info)) { return null; }
-        return info.Recovery is { IsPending: true } pending ? pending.FromIncarnation : info.Incarnation;
+        bool isCounted = pending is null ? _lost.Contains(id)
+            : pending.From == OwnMember || PgMembership.Contains(pending.Left, OwnMember);
+        ulong incarnation = pending?.FromIncarnation ?? info.Incarnation;
+        bool isOlder = Kv.TryGet(GroupRecords.ConfigKey(id), out ReadOnlySpan<byte> config)
+            && GroupRecords.TryDecodeConfig(config, out ulong stored, out _, out _) && stored < incarnation;
+        return isCounted && !isOlder ? incarnation : null;
     }
 
     private bool TryGetMeta(PgId id, out PgMeta meta)
@@ -60,6 +65,10 @@ internal sealed partial class OsdShard
     /// report.</summary>
     private void ReportUnopened(List<PgStat> stats)
     {
+        foreach (PgId id in _leftovers.Keys)
+        {
+            if (!_lost.Contains(id) && IncarnationOfRemains(id) is not null) { stats.Add(LostStat(id)); }
+        }
         if (_unopened.Count == 0) { return; }
         foreach (PgId id in new List<PgId>(_unopened))
         {
@@ -91,14 +100,16 @@ internal sealed partial class OsdShard
     private bool TryRevive(PgInfo info)
     {
         bool isWanted = info.Recovery is { IsPending: true, IsDamaged: true } recovery && recovery.From == OwnMember;
-        if (!isWanted || !(_unopened.Contains(info.Id) || HasObjectsWithoutLog(info.Id))) { return false; }
+        // Without a log, only a fresh map proves that this recovery has not happened already.
+        bool isHere = _unopened.Contains(info.Id) || (HasObjectsWithoutLog(info.Id) && HearsOfOwnBoot);
+        if (!isWanted || !isHere) { return false; }
         if (!Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)
             || !Host.TryRestoreRecords(info.Id, info.Recovery!.FromIncarnation, out StoredGroup? stored))
         {
             RetrySoon(info.Id);
             return true;
         }
-        _ = _leftovers.RemoveAll(leftover => leftover.Id == info.Id);
+        _ = _leftovers.Remove(info.Id);
         _ = _unopened.Add(info.Id); // it has a log now
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
         PgKeys.Meta(info.Id, key);

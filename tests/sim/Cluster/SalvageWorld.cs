@@ -58,10 +58,6 @@ internal sealed class SalvageWorld : IDisposable
     /// <summary>The replica lost something, maybe even the records that say what it is.</summary>
     public bool IsDamaged => _world.Shard!.Pgs.Count == 0 || Pg.Group!.IsRecovering;
 
-    /// <summary>True if the replica is damaged, but has an object or its group in the log.</summary>
-    public bool IsSalvageable => IsDamaged
-        && (_world.Shard!.Objects.HasGroup(OneShard.Pg) || _world.Shard.SharedLog.TryGetGroup(OneShard.Pg, out _));
-
     public void Dispose() => _world.Dispose();
 
     /// <summary>Writes and trims at random; now and then the log is cleaned, so that records of objects get into

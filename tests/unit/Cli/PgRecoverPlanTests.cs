@@ -25,6 +25,19 @@ public sealed class PgRecoverPlanTests
         Assert.Equal((true, 1u), (plan.IsReady, plan.From));
     }
 
+    [Theory]
+    [InlineData(0, 90, 1)]
+    [InlineData(0, 40, 0)]
+    [InlineData(3, 90, 0)]
+    public void A_damaged_replica_without_a_term_counts_by_its_index(uint term, uint index, uint chosen)
+    {
+        PgRecoverPlan plan = new(Pg, new PgRecoverResult { Damaged = true, Members = { Member(0), Member(1) } });
+        plan.Replicas[0] = new PgReplicaResult { Damaged = true, LastTerm = 4, LastIndex = 50 };
+        plan.Replicas[1] = new PgReplicaResult { Damaged = true, LastTerm = term, LastIndex = index };
+        plan.Choose(wanted: null);
+        Assert.Equal(chosen, plan.From);
+    }
+
     [Fact]
     public void Nothing_is_chosen_while_somebody_who_may_have_more_does_not_answer()
     {

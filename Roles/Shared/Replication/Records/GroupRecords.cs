@@ -68,6 +68,9 @@ internal static class GroupRecords
 
     public static byte[] NextKey(PgId group) => Key(group, "next");
 
+    /// <summary>Returns the start of all keys of a group.</summary>
+    public static byte[] PrefixOf(PgId group) => Key(group, "");
+
     public static byte[] EncodeSuspended(ulong incarnation)
     {
         byte[] bytes = new byte[SuspendedBytes];
