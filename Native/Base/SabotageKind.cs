@@ -453,4 +453,7 @@ internal enum SabotageKind
 
     /// <summary>A replica whose whole group the log has lost counts as empty.</summary>
     ObjectsWithoutLogIgnored,
+
+    /// <summary>A replay skips batches between two gaps unless they call the first gap durable.</summary>
+    BatchesBetweenGapsSkipped,
 }

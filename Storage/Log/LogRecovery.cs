@@ -29,6 +29,10 @@ internal sealed class LogRecovery : IDisposable
     private readonly List<(ulong First, ulong Last, long DeviceOffset)> _gaps = [];
     private readonly List<(ulong First, ulong Last)> _acknowledged = [];
     private readonly List<(ulong First, ulong Last)> _news = [];
+
+    /// <summary>For each generation, the first batch that <see cref="FindLaterAsync"/> has passed over.</summary>
+    private readonly Dictionary<ulong, Later> _unproven = [];
+
     private ulong _segment;
     private int _offset;
     private ulong _expected;
@@ -209,7 +213,15 @@ internal sealed class LogRecovery : IDisposable
         bool isWhole = (_superblock.Flags & SuperblockFlags.CleanEnd) != 0 && _superblock.DurableBatch < _expected;
         if (isWhole) { return false; }
         Later later = await FindLaterAsync();
-        if (later.Found && !Sabotage.Is(SabotageKind.EchoesUnread) && await TryRestoreAsync(later)) { return true; }
+        if (later.Found && await TryRestoreAsync(later)) { return true; }
+        // Further damage may have cut a batch off from its proof. Only the end of a generation can be stale, so a later
+        // batch of the same generation vouches for it.
+        if (later.Found && _unproven.TryGetValue(later.Header.Generation, out Later between)
+            && between.Header.Sequence < later.Header.Sequence && !Sabotage.Is(SabotageKind.BatchesBetweenGapsSkipped))
+        {
+            later = between;
+            if (await TryRestoreAsync(later)) { return true; }
+        }
         if (later.Found)
         {
             NoteGap(later.Header.Sequence - 1, at);
@@ -233,6 +245,7 @@ internal sealed class LogRecovery : IDisposable
     /// <returns>True if the batch was restored.</returns>
     private async ReactorTask<bool> TryRestoreAsync(Later later)
     {
+        if (Sabotage.Is(SabotageKind.EchoesUnread)) { return false; }
         (ulong segment, int offset, BatchHeader header) = (later.Segment, later.Offset, later.Header);
         await RecallEchoesAsync();
         while (header.Sequence <= _expected + LogEchoes.Depth)
@@ -331,10 +344,11 @@ internal sealed class LogRecovery : IDisposable
     }
 
     /// <summary>Finds the first later batch whose chain leads to a batch that says that the
-    /// expected one was durable. A batch without such a chain belongs to a stale tail, which cannot know of a batch of
-    /// this generation.</summary>
+    /// expected one was durable. A batch without such a chain may belong to a stale tail, which cannot know of a batch
+    /// of this generation.</summary>
     private async ReactorTask<Later> FindLaterAsync()
     {
+        _unproven.Clear();
         // Writes that were in flight together with a durable batch may not know of it. The next one does.
         long reach = (2L * _log.Options.MaxWritesInFlight * _log.Options.MaxWriteBytes) + (2L * _segmentBytes);
         ulong end = Math.Min(EndSegment, _segment + (ulong)(reach / _segmentBytes) + 1);
@@ -347,10 +361,9 @@ internal sealed class LogRecovery : IDisposable
                 bool candidate = image.TryReadBatch(offset, _layout.Label.Device, _layout.Shard, out BatchHeader header)
                     && header.Sequence > _expected && IsOfGeneration(in header);
                 if (!candidate) { continue; }
-                if (await ChainProvesAsync(segment, offset, header))
-                {
-                    return new Later(true, segment, offset, header);
-                }
+                Later later = new(true, segment, offset, header);
+                if (await ChainProvesAsync(segment, offset, header)) { return later; }
+                _ = _unproven.TryAdd(header.Generation, later);
                 image = await _loader.LoadAsync(segment);
             }
         }
@@ -358,11 +371,10 @@ internal sealed class LogRecovery : IDisposable
         for (ulong segment = end; segment < EndSegment; segment++)
         {
             BatchHeader? first = await _loader.PeekAsync(segment, _layout.Label.Device, _layout.Shard);
-            bool candidate = first is { } header && header.Sequence > _expected && IsOfGeneration(in header);
-            if (candidate && await ChainProvesAsync(segment, 0, first!.Value))
-            {
-                return new Later(true, segment, 0, first.Value);
-            }
+            if (first is not { } header || header.Sequence <= _expected || !IsOfGeneration(in header)) { continue; }
+            Later later = new(true, segment, 0, header);
+            if (await ChainProvesAsync(segment, 0, header)) { return later; }
+            _ = _unproven.TryAdd(header.Generation, later);
         }
         return default;
     }

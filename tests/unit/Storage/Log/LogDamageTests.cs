@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Log.Records;
+using Fastblock.Tests.Sim.Harness;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Storage.Log;
@@ -119,6 +120,40 @@ public class LogDamageTests
 
         void Rot(ulong batch) => world.Device.Media[LogStart + FindBatch(world, batch) + 40] ^= 4;
     }
+
+    /// <summary>A batch that was in flight together with the first lost one does not call it durable.</summary>
+    [Fact]
+    public void A_batch_between_two_gaps_is_replayed_at_every_opening()
+    {
+        for (ulong first = 10; first < 30; first++)
+        {
+            using LogWorld world = new(66, segments: 20, echoes: false) { TestCuts = false };
+            Assert.True(world.TryOpenAndCheck(startCleaner: false));
+            while (world.Log!.DurableSequence < 40)
+            {
+                world.Append();
+                world.Iterate(1);
+            }
+            world.Close();
+            world.Device.Media[LogStart + FindBatch(world, first) + 40] ^= 4;
+            world.Device.Media[LogStart + FindBatch(world, first + 2) + 40] ^= 4;
+            for (int opening = 0; opening < 3; opening++)
+            {
+                world.Crash();
+                _ = world.TryOpen();
+                ulong lost = world.Corruptions.First(c => c.Kind is LogCorruptionKind.LostBatches).LastSequence;
+                Assert.True(lost == first, $"opening {opening} skips an intact batch");
+            }
+            Assert.Equal(Errno.None, world.Run(world.Log.AcknowledgeDamageAsync()));
+            world.Crash();
+            Assert.False(world.TryOpen()!.Value.Log!.IsDamaged);
+        }
+    }
+
+    [Fact]
+    public void A_skipped_batch_between_two_gaps_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.BatchesBetweenGapsSkipped, "opening 1 skips an intact batch",
+        A_batch_between_two_gaps_is_replayed_at_every_opening);
 
     [Fact]
     public void A_gap_is_news_again_when_the_record_that_knows_it_is_lost()
