@@ -297,7 +297,7 @@ internal sealed partial class DiskLog
         upTo = Math.Min(upTo, group.LastIndex);
         bool known = group.TryGetTerm(upTo, out ulong term);
         Invariant.Require(known);
-        Errno status = AppendGroup(LogRecordKind.RaftSnapshotMetadata, group.Id, group.Incarnation,
+        Errno status = AppendGroup(LogRecordKind.SnapshotMetadata, group.Id, group.Incarnation,
             upTo, term, LogRoom.Cleaning, null);
         if (status is not Errno.None) { return status; }
         LetPlacesGo(group, 0, upTo);

@@ -135,7 +135,7 @@ internal readonly ref struct LogRecord
                 return true;
             case LogRecordKind.Entry:
                 return TryReadEntry(at, flags, headerBlocks, payloadLimit, out record);
-            case LogRecordKind.GroupReset or LogRecordKind.RaftSnapshotMetadata or LogRecordKind.GroupRemove:
+            case LogRecordKind.GroupReset or LogRecordKind.SnapshotMetadata or LogRecordKind.GroupRemove:
                 if (bytes != GroupBytes) { return false; }
                 record = new LogRecord
                 {

@@ -15,7 +15,7 @@ internal enum LogRecordKind : byte
     GroupReset = 3,
 
     /// <summary>The group's entries up to the base are gone; later ones stay. Written by the cleaner.</summary>
-    RaftSnapshotMetadata = 4,
+    SnapshotMetadata = 4,
 
     /// <summary>The group no longer exists.</summary>
     GroupRemove = 5,

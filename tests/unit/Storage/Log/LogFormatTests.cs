@@ -126,7 +126,7 @@ public class LogFormatTests
     public void Golden_bytes_of_group_and_key_value_records()
     {
         byte[] record = new byte[LogRecord.GroupBytes];
-        LogRecord.WriteGroup(record, LogRecordKind.RaftSnapshotMetadata, new PgId(7), 2, 30, 4);
+        LogRecord.WriteGroup(record, LogRecordKind.SnapshotMetadata, new PgId(7), 2, 30, 4);
         Assert.Equal(
             "0400000028000000" + "0700000000000000" + "0200000000000000" + "1E00000000000000" + "0400000000000000",
             Convert.ToHexString(record));
