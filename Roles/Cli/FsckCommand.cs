@@ -82,6 +82,10 @@ internal static class FsckCommand
                 await ObjectCheck.RunAsync(offline.Reactor, layout, kv, log, ObjectStoreOptions.For(layout),
                     printer.Print);
             }
+            else if (label.Kind is NodeKind.Osd)
+            {
+                Console.Error.WriteLine($"fastblock: shard {shard}: the log is damaged, so no object was checked");
+            }
             found.Log?.Abandon();
         }
     }

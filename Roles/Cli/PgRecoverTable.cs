@@ -74,8 +74,9 @@ internal static class PgRecoverTable
     private static string LossText(PgReplicaResult replica)
     {
         string entries = replica.LostEntries == 1 ? "entry is" : "entries are";
-        return $"{Number(replica.LostEntries)} {entries} known to be missing in its log, and other data may be "
-            + $"older than "
+        string missing = replica.LostEntries == 0 ? "any number of entries may be"
+            : $"{Number(replica.LostEntries)} {entries} known to be";
+        return $"{missing} missing in its log, and other data may be older than "
             + "what was acknowledged; what cannot be read is an I/O error until it is written again or trimmed";
     }
 

@@ -133,7 +133,7 @@ internal sealed class HealthCode
     public static readonly HealthCode OsdLostData = new("OSD_LOST_DATA", HealthLevel.HealthErr,
         "{0} OSDs have lost replicas that they should hold",
         "the device was emptied or damaged; the replicas are made again from the others, as long as those have a "
-            + "majority");
+            + "majority; otherwise keep the OSD, and see what is left with 'fastblock pg recover --all'");
 
     public static readonly HealthCode PgNoQuorum = new("PG_NO_QUORUM", HealthLevel.HealthErr,
         "{0} PGs have no majority: no I/O to them",
@@ -195,7 +195,7 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdFull = new("OSD_FULL", HealthLevel.HealthErr,
         "{0} OSDs are full: writes of new blocks to their PGs fail; overwrites, reads and trims go on",
-        "remove images, trim file systems, or add OSDs");
+        "remove images, trim file systems, or add OSDs; a sparse file also needs room on its file system");
 
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
         "{0} OSDs are nearly full", "remove images, trim file systems, or add OSDs");

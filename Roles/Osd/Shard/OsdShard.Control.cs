@@ -140,7 +140,7 @@ internal sealed partial class OsdShard
         if (pg.Group.IsRecovering) { return BeingSupplied(id); }
         ObjectAudit audit = new(Objects);
         List<ObjectChecksum> objects = [];
-        DigestDamage damage = new(Repairs);
+        DigestDamage damage = new(Objects, Repairs);
         ulong applied = pg.Group.Applied.Value;
         _ = await audit.ChecksumAsync(id, objects, damage);
         if (pg.Group.IsRecovering) { return BeingSupplied(id); }
@@ -177,7 +177,7 @@ internal sealed partial class OsdShard
     }
 
     /// <summary>Counts damaged blocks and has them repaired.</summary>
-    private sealed class DigestDamage(IObjectDamageSink repairs) : IObjectDamageSink
+    private sealed class DigestDamage(ObjectStore store, IObjectDamageSink repairs) : IObjectDamageSink
     {
         public long Blocks { get; private set; }
         public string First { get; private set; } = "";
@@ -188,6 +188,7 @@ internal sealed partial class OsdShard
             if (Blocks++ > 0) { return; }
             First = $"image {obj.Image.Value} object {obj.Index} block {block}: "
                 + (damage is ObjectDamage.Unreadable ? "the device did not give it back"
+                    : block >= 0 && store.IsLost(group, obj, block) ? "marked as lost until it is written or trimmed"
                     : "contents do not match their checksum");
         }
     }

@@ -107,7 +107,7 @@ internal sealed partial class OsdShard
             Reached.Mark("osd: emptied device stays out");
             _log.Error(
                 $"pg {info.Id}: this OSD should hold a replica, but its device has none that is usable; it stays "
-                    + $"out of the PG until it has been taken out");
+                    + "out of the PG until the others replace it; without them, see 'fastblock pg recover'");
         }
     }
 
