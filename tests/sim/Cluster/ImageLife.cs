@@ -9,10 +9,15 @@ namespace Fastblock.Tests.Sim.Cluster;
 internal sealed class ImageLife(string name, ulong id, long maxBytes, long sizeBytes)
 {
     private readonly List<ulong> _generations = [];
+    private readonly Dictionary<int, StoredBlocks> _stored = [];
 
     public ulong Id => id;
     public ImageHistory History { get; } = new(id, maxBytes / Units.SectorBytes);
     public SizeHistory Sizes { get; } = new(sizeBytes);
+
+    /// <summary>Returns the blocks that an opening has stored, and that none of its cores has trimmed.</summary>
+    public StoredBlocks StoredBy(int opening) =>
+        _stored.TryGetValue(opening, out StoredBlocks? stored) ? stored : _stored[opening] = new StoredBlocks();
 
     /// <summary>An opening has succeeded; a writer's rules out what earlier owners left behind.</summary>
     /// <param name="generation">0 = a reader.</param>

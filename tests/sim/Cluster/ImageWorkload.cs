@@ -56,7 +56,7 @@ internal sealed partial class ImageWorkload : IImageIoListener
         _seat = seat;
         _image = image;
         _client = client;
-        _stored = scenario.Draw.IsRoomShort && scenario.LosesRoom ? new StoredBlocks() : null;
+        _stored = scenario.Draw.IsRoomShort && scenario.LosesRoom ? life.StoredBy(client) : null;
     }
 
     /// <summary>I/Os under way.</summary>
