@@ -33,6 +33,9 @@ internal sealed class LogRecovery : IDisposable
     /// <summary>For each generation, the first batch that <see cref="FindLaterAsync"/> has passed over.</summary>
     private readonly Dictionary<ulong, Later> _unproven = [];
 
+    /// <summary>Those of them with which the replay went on.</summary>
+    private readonly List<ulong> _vouchedFor = [];
+
     private ulong _segment;
     private int _offset;
     private ulong _expected;
@@ -213,14 +216,14 @@ internal sealed class LogRecovery : IDisposable
         bool isWhole = (_superblock.Flags & SuperblockFlags.CleanEnd) != 0 && _superblock.DurableBatch < _expected;
         if (isWhole) { return false; }
         Later later = await FindLaterAsync();
-        if (later.Found && await TryRestoreAsync(later)) { return true; }
+        if (later.Found && !Sabotage.Is(SabotageKind.EchoesUnread) && await TryRestoreAsync(later)) { return true; }
         // Further damage may have cut a batch off from its proof. Only the end of a generation can be stale, so a later
         // batch of the same generation vouches for it.
         if (later.Found && _unproven.TryGetValue(later.Header.Generation, out Later between)
             && between.Header.Sequence < later.Header.Sequence && !Sabotage.Is(SabotageKind.BatchesBetweenGapsSkipped))
         {
             later = between;
-            if (await TryRestoreAsync(later)) { return true; }
+            _vouchedFor.Add(between.Header.Sequence);
         }
         if (later.Found)
         {
@@ -245,7 +248,6 @@ internal sealed class LogRecovery : IDisposable
     /// <returns>True if the batch was restored.</returns>
     private async ReactorTask<bool> TryRestoreAsync(Later later)
     {
-        if (Sabotage.Is(SabotageKind.EchoesUnread)) { return false; }
         (ulong segment, int offset, BatchHeader header) = (later.Segment, later.Offset, later.Header);
         await RecallEchoesAsync();
         while (header.Sequence <= _expected + LogEchoes.Depth)
@@ -329,9 +331,11 @@ internal sealed class LogRecovery : IDisposable
 
     private bool IsAcknowledged(ulong first, ulong last)
     {
-        foreach ((ulong from, ulong to) in _acknowledged)
+        for (int i = _acknowledged.Count - 1; i >= 0; i--)
         {
-            if (from <= first && last <= to) { return true; }
+            (ulong from, ulong to) = _acknowledged[i];
+            // Versions before 0.3.0 gave up batches between two gaps, and built on a state without them.
+            if (from <= first && last <= to) { return !_vouchedFor.Exists(batch => from <= batch && batch <= to); }
         }
         return false;
     }

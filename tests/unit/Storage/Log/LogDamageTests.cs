@@ -127,16 +127,7 @@ public class LogDamageTests
     {
         for (ulong first = 10; first < 30; first++)
         {
-            using LogWorld world = new(66, segments: 20, echoes: false) { TestCuts = false };
-            Assert.True(world.TryOpenAndCheck(startCleaner: false));
-            while (world.Log!.DurableSequence < 40)
-            {
-                world.Append();
-                world.Iterate(1);
-            }
-            world.Close();
-            world.Device.Media[LogStart + FindBatch(world, first) + 40] ^= 4;
-            world.Device.Media[LogStart + FindBatch(world, first + 2) + 40] ^= 4;
+            using LogWorld world = WithTwoGaps(first);
             for (int opening = 0; opening < 3; opening++)
             {
                 world.Crash();
@@ -144,7 +135,7 @@ public class LogDamageTests
                 ulong lost = world.Corruptions.First(c => c.Kind is LogCorruptionKind.LostBatches).LastSequence;
                 Assert.True(lost == first, $"opening {opening} skips an intact batch");
             }
-            Assert.Equal(Errno.None, world.Run(world.Log.AcknowledgeDamageAsync()));
+            Assert.Equal(Errno.None, world.Run(world.Log!.AcknowledgeDamageAsync()));
             world.Crash();
             Assert.False(world.TryOpen()!.Value.Log!.IsDamaged);
         }
@@ -154,6 +145,33 @@ public class LogDamageTests
     public void A_skipped_batch_between_two_gaps_is_noticed() => Defect.MustBeNoticed(
         SabotageKind.BatchesBetweenGapsSkipped, "opening 1 skips an intact batch",
         A_batch_between_two_gaps_is_replayed_at_every_opening);
+
+    [Fact]
+    public void A_batch_that_an_older_version_gave_up_does_not_come_back_silently()
+    {
+        int givenUp = 0;
+        for (ulong first = 10; first < 30; first++)
+        {
+            using LogWorld world = WithTwoGaps(first);
+            Assert.True(Reopen(world));
+            Sabotage.Use(SabotageKind.BatchesBetweenGapsSkipped);
+            bool isGivenUp;
+            try { isGivenUp = Reopen(world); }
+            finally { Sabotage.Use(SabotageKind.None); }
+            givenUp += isGivenUp ? 1 : 0;
+            Assert.Equal(isGivenUp, Reopen(world));
+            Assert.False(Reopen(world));
+        }
+        Assert.True(givenUp > 0);
+
+        static bool Reopen(LogWorld world)
+        {
+            world.Crash();
+            bool isDamaged = world.TryOpen()!.Value.Log!.IsDamaged;
+            Assert.Equal(Errno.None, world.Run(world.Log!.AcknowledgeDamageAsync()));
+            return isDamaged;
+        }
+    }
 
     [Fact]
     public void A_gap_is_news_again_when_the_record_that_knows_it_is_lost()
@@ -447,6 +465,22 @@ public class LogDamageTests
         }
         last = world.Log!.DurableSequence;
         Assert.True(last > 50);
+        return world;
+    }
+
+    /// <summary>A closed log that has lost a batch, and the next but one.</summary>
+    private static LogWorld WithTwoGaps(ulong first)
+    {
+        LogWorld world = new(66, segments: 20, echoes: false) { TestCuts = false };
+        Assert.True(world.TryOpenAndCheck(startCleaner: false));
+        while (world.Log!.DurableSequence < 40)
+        {
+            world.Append();
+            world.Iterate(1);
+        }
+        world.Close();
+        world.Device.Media[LogStart + FindBatch(world, first) + 40] ^= 4;
+        world.Device.Media[LogStart + FindBatch(world, first + 2) + 40] ^= 4;
         return world;
     }
 
