@@ -51,8 +51,9 @@ internal static class FsckCommand
             }
             return OfflineDevice.Read(text, "fsck", async offline =>
             {
-                using RowPrinter printer = new(json);
-                await CheckAsync(offline, printer);
+                RowPrinter printer = new(json);
+                // The sum must follow the last row.
+                using (printer) { await CheckAsync(offline, printer); }
                 if (printer.Problems > 0)
                 {
                     Console.Error.WriteLine($"fastblock: {text}: {printer.Problems} problems");
@@ -84,7 +85,7 @@ internal static class FsckCommand
             }
             else if (label.Kind is NodeKind.Osd)
             {
-                Console.Error.WriteLine($"fastblock: shard {shard}: the log is damaged, so no object was checked");
+                printer.Print(new InspectRow("objects_not_checked").With("shard", shard));
             }
             found.Log?.Abandon();
         }

@@ -308,6 +308,7 @@ internal sealed partial class OsdShard
     /// <returns>False if something is left because the log has no room now.</returns>
     private bool TryDropLeftovers(PgId id)
     {
+        Invariant.Require(!Replicas.ContainsKey(id));
         Objects.DeleteGroup(id);
         Span<byte> prefix = stackalloc byte[PgKeys.PrefixBytes];
         PgKeys.Prefix(id, prefix);

@@ -5,7 +5,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Storage.Log;
 
 namespace Fastblock.Roles.Osd.Shard;
 
