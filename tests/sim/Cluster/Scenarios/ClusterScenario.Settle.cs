@@ -44,13 +44,8 @@ internal partial class ClusterScenario
 
     protected void AwaitEqualReplicas()
     {
-        string difference = "";
-        for (int i = 0; i < 60; i++)
-        {
-            difference = Difference();
-            if (difference.Length == 0) { break; }
-            World.RunFor(Units.NanosPerSecond);
-        }
+        string difference = LastingDifference();
+        if (difference.Length > 0 && EmptiedPeers.TryPutOut(this)) { difference = LastingDifference(); }
         CopyChecker.Check(_osds);
         if (difference.Length > 0) { throw new SimFailure($"replicas do not become equal: {difference}{State()}"); }
         Await("all buffers back in their pools", () => HeldBuffers().Length == 0, 10 * Units.NanosPerSecond,
@@ -62,6 +57,18 @@ internal partial class ClusterScenario
             if (!osd.IsDamaged) { RestChecker.RequireSpaceAddsUp(osd); }
         }
         CompareLogs();
+    }
+
+    private string LastingDifference()
+    {
+        string difference = "";
+        for (int i = 0; i < 60; i++)
+        {
+            difference = Difference();
+            if (difference.Length == 0) { break; }
+            World.RunFor(Units.NanosPerSecond);
+        }
+        return difference;
     }
 
     private void CompareLogs()
