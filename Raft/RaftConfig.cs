@@ -26,6 +26,10 @@ internal sealed record RaftConfig
     /// then rests only on members whose clocks stop with it. See docs/decisions/clocks-that-stand-still.md.</summary>
     public bool ClockMayStop { get; init; }
 
+    /// <summary>True if followers hear of each commit at once, at the cost of a message and its answer. Otherwise that
+    /// takes up to <see cref="HeartbeatNanos"/>.</summary>
+    public bool AnnouncesCommits { get; init; }
+
     public int WindowEntries { get; init; } = 256;
     public int WindowBytes { get; init; } = (int)(4 * Units.MiB);
     public int MaxUncommittedEntries { get; init; } = 2048;

@@ -491,6 +491,11 @@ internal sealed partial class RaftNode
         effects.CommitMoved = true;
         // Followers learn the commit index with the next entries, or with a separate message from the next deadline.
         _deadline = Math.Min(_deadline, now + _config.HeartbeatNanos);
+        if (_config.AnnouncesCommits)
+        {
+            foreach (Progress peer in _peers) { peer.NeedsRound |= IsBehind(peer); }
+            effects.SendDue = true;
+        }
         if (Sabotage.Is(SabotageKind.ConfigFromCommit)) { UseConfig(now, effects); }
         TendMembers(now, effects);
     }

@@ -391,6 +391,9 @@ internal enum SabotageKind
     /// <summary>A client with an old map asks no follower to forward to a leader that the map does not name.</summary>
     UnknownLeaderAwaited,
 
+    /// <summary>Following monitors hear of a committed map only with the next heartbeat.</summary>
+    MapCommitNotAnnounced,
+
     /// <summary>A node is believed with any key that the authority has ever signed for its number.</summary>
     NodeKeyNotCompared,
 

@@ -265,6 +265,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         ElectionTimeoutNanos = _options.ElectionTimeoutNanos,
         HeartbeatNanos = _options.ElectionTimeoutNanos / 5,
         ClockMayStop = _options.ClockMayStop,
+        // Clients may watch a follower. Their requests to a changed PG wait until they have the new map.
+        AnnouncesCommits = !Sabotage.Is(SabotageKind.MapCommitNotAnnounced),
         Keys = _keys,
     };
 

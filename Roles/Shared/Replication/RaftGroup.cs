@@ -53,6 +53,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
             DriftNanos = options.DriftNanos,
             Lease = options.Lease,
             ClockMayStop = options.ClockMayStop,
+            AnnouncesCommits = options.AnnouncesCommits,
             WindowEntries = options.WindowEntries,
             WindowBytes = options.WindowBytes,
             MaxUncommittedEntries = options.MaxUncommittedEntries,

@@ -48,6 +48,9 @@ internal sealed record RaftHostOptions
     /// <inheritdoc cref="RaftConfig.ClockMayStop"/>
     public bool ClockMayStop { get; init; }
 
+    /// <inheritdoc cref="RaftConfig.AnnouncesCommits"/>
+    public bool AnnouncesCommits { get; init; }
+
     /// <summary>Entries and bytes in flight to one follower of one group.</summary>
     public int WindowEntries { get; init; } = 256;
     public int WindowBytes { get; init; } = (int)(4 * Units.MiB);
