@@ -141,7 +141,7 @@ internal sealed partial class OsdShard
                 Objects = CountObjects(id),
                 UsedBytes = Objects.UsedBytesOf(id),
                 Damaged = true,
-                LostEntries = hasLog ? SharedLog.CountLost(id) : 0,
+                LostEntries = SharedLog.CountLost(id),
             },
         };
     }

@@ -38,9 +38,7 @@ internal sealed class TableRepair(PgShard shard, Log log)
         buffer.Release();
         if (rewritten < damaged) { return folded is Errno.Busy ? folded : Errno.Io; }
         // A table that has left the cache meanwhile fails these reads, which note the damage.
-        int known = shard.Repairs.Known;
-        await pg.Scrub.ReadAsync(tables.Object);
-        if (shard.Repairs.Known == known)
+        if (await pg.Scrub.ReadAsync(tables.Object) == 0)
         {
             shard.Counters.RepairedBlocks++;
             log.Info($"{tables}: repaired");
