@@ -65,6 +65,7 @@ internal sealed partial class PgReplica
         if (!Sabotage.Is(SabotageKind.SalvagedOverNewerBlocks)) { _ = await _shard.MoveHomeAsync(Id); }
         if (_isRemoved) { return Errno.Canceled; }
         using LogEntryReader entry = new();
+        long skipped = 0;
         for (ulong index = Group!.BaseIndex.Value + 1; index <= Group.LastIndex.Value; index++)
         {
             Errno status;
@@ -73,8 +74,9 @@ internal sealed partial class PgReplica
                 await _shard.Reactor.Delay(Units.NanosPerMilli);
             }
             if (_isRemoved || _shard.Host.Failure != Errno.None) { return Errno.Canceled; }
-            if (status == Errno.None) { ApplyLeft(index, entry); }
+            if (status == Errno.None) { ApplyLeft(index, entry); } else { skipped++; }
         }
+        if (skipped > 0) { _shard.OnEntriesSkipped(this, skipped); }
         return Errno.None;
     }
 

@@ -217,6 +217,9 @@ internal abstract class PgShard
 
     public abstract void OnPgCorrupted(PgReplica pg);
 
+    /// <summary>Called when a salvage has left out entries that are lost or unreadable.</summary>
+    public abstract void OnEntriesSkipped(PgReplica pg, long count);
+
     public abstract void OnPgDiverged(PgReplica pg);
 
     public abstract void OnStateTransferBegins(PgReplica pg, NodeId peer);

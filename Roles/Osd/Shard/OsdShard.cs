@@ -264,6 +264,9 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         _log.Error($"pg {pg.Id}: the log lost records of it; this replica takes no part until it has a new copy");
     }
 
+    public override void OnEntriesSkipped(PgReplica pg, long count) =>
+        _log.Error($"pg {pg.Id}: the recovery skips lost or unreadable entries ({count}); blocks may show older data");
+
     public override void OnStateTransferBegins(PgReplica pg, NodeId peer) =>
         _log.Info($"pg {pg.Id}: hands its state over to osd.{peer.Value}, which the log no longer reaches");
 
