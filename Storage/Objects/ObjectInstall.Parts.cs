@@ -30,6 +30,9 @@ internal sealed unsafe partial class ObjectInstall
     /// <summary>This installation's part of <see cref="PageBudget.Installing"/>.</summary>
     private int _takenPages;
 
+    /// <summary>This installation's part of <see cref="PageBudget.Replacing"/>.</summary>
+    private int _replacingPages;
+
     private bool IsRemoved => _store.Onodes[_onode]->Is(OnodeFlags.Removed);
 
     public void Dispose()
@@ -101,17 +104,31 @@ internal sealed unsafe partial class ObjectInstall
             if (au == BlobGeometry.None && !_store.WritesOnce) { return Errno.NoSpace; }
             if (au == BlobGeometry.None) { Reached.Mark("objects: an installation finds no whole unit"); }
             _units[slot] = au == BlobGeometry.None ? Onode.Scattered : au;
-            Take(_store.Options.BlocksPerAu + (_takenPages == 0 ? PageBudget.TablePages : 0));
+            TakeSlot(slot);
         }
         _pages[block] = _units[slot] == Onode.Scattered ? _store.TryAllocatePages(1)
             : _store.Blobs.Geometry.FirstPageOf(_units[slot]) + (uint)(block % _store.Options.BlocksPerAu);
         return _pages[block] != BlobGeometry.None ? Errno.None : _store.HasSpaceComing ? Errno.Again : Errno.NoSpace;
     }
 
-    private void Take(int pages)
+    private void TakeSlot(int slot)
+    {
+        Onode* old = _store.Onodes[_onode];
+        if (_takenPages == 0)
+        {
+            bool hasTables = _store.WritesOnce && old->Mapped + old->PromisedSlots > 0;
+            Take(PageBudget.TablePages, hasTables ? PageBudget.TablePages : 0);
+        }
+        int pages = _store.Options.BlocksPerAu;
+        Take(pages, OnodeTable.Units(old)[slot] == Onode.Unmapped ? 0 : pages);
+    }
+
+    private void Take(int pages, int replacing)
     {
         _takenPages += pages;
+        _replacingPages += replacing;
         _store.Budget.Installing += pages;
+        _store.Budget.Replacing += replacing;
     }
 
     private bool IsMarked(uint block) => (_lost[block >> 6] >> (int)(block & 63) & 1) != 0;
@@ -221,7 +238,7 @@ internal sealed unsafe partial class ObjectInstall
     private void Close()
     {
         _fold.End();
-        Take(-_takenPages);
+        Take(-_takenPages, -_replacingPages);
         _open = false;
         _store.EndInstall(this, _onode);
     }

@@ -118,8 +118,11 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     /// <summary>Bytes that data takes, wherever it lies at the moment: allocated, or promised to
     /// data that is still in the log.</summary>
     public long HeldBytes => WritesOnce
-        ? Budget.Taken * Units.BlockBytes
-        : UsedBytes + (_reservations.PromisedAus * _options.AuBytes) - HeldByLogBytes;
+        ? (Budget.Taken * Units.BlockBytes) - ReplacingBytes
+        : UsedBytes + (_reservations.PromisedAus * _options.AuBytes) - HeldByLogBytes - ReplacingBytes;
+
+    /// <summary>Bytes that are stored twice until the open installations end.</summary>
+    public long ReplacingBytes => Budget.Replacing * Units.BlockBytes;
 
     /// <summary>Bytes of the single pages that objects own for their data.</summary>
     public long ScatteredBytes => (Scattered.Count + _onodes.PatchCount) * Units.BlockBytes;

@@ -250,7 +250,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     /// they live. At half of it, the cleaner would never rest. At all of it, nothing could be logged, not even a
     /// removal.</summary>
     public override bool IsFull =>
-        ((FreeBytes < FullReserveBytes || IsHostFull) && !Sabotage.Is(SabotageKind.NoStoreReserve))
+        ((IsAtReserve || IsHostFull) && !Sabotage.Is(SabotageKind.NoStoreReserve))
         || Kv.LogBytes > SharedLog.TotalBytes / 3;
 
     /// <summary>True if a write may take a new place before the log releases the old one. Writes must never fill the

@@ -35,6 +35,10 @@ internal sealed class PageBudget(
     /// <summary>Pages for the slots and tables of objects that are being installed.</summary>
     public long Installing { get; set; }
 
+    /// <summary>Part of <see cref="Installing"/> that replaces existing slots and tables. As many pages are freed when
+    /// the installations end.</summary>
+    public long Replacing { get; set; }
+
     /// <summary>Pages of a move home that no record names yet, and of slots whose place page is still to be read.
     /// </summary>
     public long InTransit { get; set; }

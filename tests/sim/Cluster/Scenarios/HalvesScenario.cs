@@ -26,9 +26,6 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
     private bool _isOver;
     private bool _isIdle;
 
-    /// <summary>A slow OSD gets state transfers, and an object counts twice while it is installed.</summary>
-    public override bool LosesRoom => true;
-
     public override bool IsQuiet => _isIdle || base.IsQuiet;
 
     /// <summary>A flood has to hit one device.</summary>

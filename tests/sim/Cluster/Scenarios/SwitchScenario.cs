@@ -26,10 +26,6 @@ internal sealed class SwitchScenario : ClusterScenario
 
     public override long HotSpot(ImageHistory image, int spot) => World.Prng.Between(0, image.SectorCount - 1);
 
-    /// <summary>The image is written wholly. An object that a state transfer replaces counts twice meanwhile, which
-    /// fills a device that has no room to spare.</summary>
-    public override bool LosesRoom => true;
-
     private static ClusterDraw Shape(ClusterDraw draw) => draw with
     {
         Images = 1,
