@@ -437,6 +437,7 @@ internal sealed partial class RaftNode
             if (moved)
             {
                 MaybeCommit(now, effects);
+                AnnounceCommit(effects); // this peer may have been probed at the last commit
                 MaybeFinishTransfer(effects);
             }
         }
@@ -489,15 +490,21 @@ internal sealed partial class RaftNode
         if (term != _term && !Sabotage.Is(SabotageKind.CommitWithoutCurrentTerm)) { return; }
         _commit = reached;
         effects.CommitMoved = true;
-        // Followers learn the commit index with the next entries, or with a separate message from the next deadline.
+        // Unless it is announced, followers learn the commit index with the next entries, or at the next deadline.
         _deadline = Math.Min(_deadline, now + _config.HeartbeatNanos);
-        if (_config.AnnouncesCommits)
-        {
-            foreach (Progress peer in _peers) { peer.NeedsRound |= IsBehind(peer); }
-            effects.SendDue = true;
-        }
+        AnnounceCommit(effects);
         if (Sabotage.Is(SabotageKind.ConfigFromCommit)) { UseConfig(now, effects); }
         TendMembers(now, effects);
+    }
+
+    private void AnnounceCommit(Effects effects)
+    {
+        if (!_config.AnnouncesCommits) { return; }
+        foreach (Progress peer in _peers)
+        {
+            peer.NeedsRound |= peer.State == ProgressState.Replicate && peer.SentCommit < _commit;
+        }
+        effects.SendDue = true;
     }
 
     /// <summary>Last index up to which a majority has the log durably.</summary>

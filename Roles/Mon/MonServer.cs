@@ -265,7 +265,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         ElectionTimeoutNanos = _options.ElectionTimeoutNanos,
         HeartbeatNanos = _options.ElectionTimeoutNanos / 5,
         ClockMayStop = _options.ClockMayStop,
-        // Clients may watch a follower. Their requests to a changed PG wait until they have the new map.
+        // A client may get its maps from a follower, and requests to a changed PG wait for the new map.
         AnnouncesCommits = !Sabotage.Is(SabotageKind.MapCommitNotAnnounced),
         Keys = _keys,
     };
