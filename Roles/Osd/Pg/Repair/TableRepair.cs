@@ -38,7 +38,9 @@ internal sealed class TableRepair(PgShard shard, Log log)
         buffer.Release();
         if (rewritten < damaged) { return folded is Errno.Busy ? folded : Errno.Io; }
         // A table that has left the cache meanwhile fails these reads, which note the damage.
-        if (await pg.Scrub.ReadAsync(tables.Object) == 0)
+        uint bad = await pg.Scrub.ReadAsync(tables.Object);
+        if (!shard.TryGetPg(tables.Pg, out PgReplica? now) || now != pg) { return Errno.Canceled; }
+        if (bad == 0)
         {
             shard.Counters.RepairedBlocks++;
             log.Info($"{tables}: repaired");
