@@ -119,7 +119,8 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     /// data that is still in the log.</summary>
     public long HeldBytes => WritesOnce
         ? (Budget.Taken * Units.BlockBytes) - ReplacingBytes
-        : UsedBytes + (_reservations.PromisedAus * _options.AuBytes) - HeldByLogBytes - ReplacingBytes;
+        : UsedBytes + ((_reservations.PromisedAus - _blobs.LeavingAus) * _options.AuBytes) - HeldByLogBytes
+            - ReplacingBytes;
 
     /// <summary>Bytes that are stored twice until the open installations end.</summary>
     public long ReplacingBytes => Budget.Replacing * Units.BlockBytes;

@@ -24,7 +24,7 @@ internal sealed partial class OsdShard
     /// <summary>This shard's part of the bytes that its device promises but cannot hold.</summary>
     private long MissingBytes => _room.MissingBytes / Identity.Shards;
 
-    /// <summary>True if only the reserve is left. State transfers may borrow half of it to replace objects.</summary>
+    /// <summary>True if only the reserve is left. Replaced objects count as free, up to half of it.</summary>
     private bool IsAtReserve => FreeBytes + Math.Min(Objects.ReplacingBytes, FullReserveBytes / 2) < FullReserveBytes;
 
     /// <summary>True if the file system is nearly full. All its users see the same free space, so
