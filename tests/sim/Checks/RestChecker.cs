@@ -20,6 +20,7 @@ internal static class RestChecker
             string where = $" {osd.Host.Name}/{shard.Index}";
             if (shard.WriteOps.InUse > 0) { left += $"{where} has {shard.WriteOps.InUse} writes"; }
             if (shard.ReadOps.InUse > 0) { left += $"{where} has {shard.ReadOps.InUse} reads"; }
+            if (shard.Copies.IsRemoved) { continue; } // its replicas stay as they are
             if (shard.Host.UnappliedBytes > 0) { left += $"{where} has {shard.Host.UnappliedBytes} bytes not applied"; }
         }
         foreach (SimSeat seat in osd.Host.Process!.Seats)
