@@ -287,6 +287,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
             {
                 Errno.Again or Errno.Busy => "one side is not ready",
                 Errno.Stale => "the PG has changed meanwhile",
+                Errno.NotPermitted => "its connection needs a new key, or encryption",
                 Errno.NoSpace => "no room in the log here, or on the device there",
                 _ => ErrnoText.Of(status),
             };

@@ -283,6 +283,8 @@ internal sealed partial class RaftHost
     /// <summary>Called when a link came up or went down.</summary>
     internal void OnLinkChanged(PeerLink link)
     {
+        // The keys may have changed since its handshake began.
+        if (!Sabotage.Is(SabotageKind.OutdatedConnectionKept)) { _keysTended = default; }
         foreach (RaftGroup group in _groups.Values) { group.OnLinkChanged(link); }
     }
 

@@ -47,6 +47,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private readonly byte[] _wanted = new byte[StateTransferMessage.MaxListItems / 8];
     private readonly ulong[] _versions = new ulong[StateTransferMessage.MaxListItems];
     private IConnection? _connection;
+    private NetAddress? _address;
+    private OwnKey? _shownKey;
     private bool _isClosed;
     private Errno _whyClosed;
     private bool _isAsking;
@@ -117,7 +119,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         {
             return Errno.NotFound;
         }
-        _connection = _shard.Transport.Connect(osd.ClusterAddress,
+        _address = osd.ClusterAddress;
+        _shownKey = KeyRules.KeyFor(_shard.Transport.Keys, _address);
+        _connection = _shard.Transport.Connect(_address,
             _shard.Host.OwnHello() with { Features = HelloFeatures.StateTransferLink }, this);
         return await _up ? Errno.None : Errno.NotConnected;
     }
@@ -333,10 +337,16 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         _connection?.Close(why);
     }
 
-    /// <summary>Ends a state transfer that does not progress, or for which the log has to keep too many
-    /// entries.</summary>
+    /// <summary>Ends a state transfer that does not progress, for which the log has to keep too many
+    /// entries, or whose connection has to be renewed.</summary>
     private void OnTick(long nowNanos)
     {
+        if (KeyRules.IsOutdated(_shard.Transport.Keys, _address!, _shownKey, in _connection!.PeerHello)
+            && !Sabotage.Is(SabotageKind.OutdatedConnectionKept))
+        {
+            GiveUp(Errno.NotPermitted);
+            return;
+        }
         bool waits = _isAsking || _stream.IsWaiting;
         if (waits && nowNanos - _progressNanos > AnswerNanos) { GiveUp(Errno.TimedOut); }
         else if (_pg.Group!.PinnedBytes > PinLimit)
