@@ -94,15 +94,13 @@ internal sealed class AtomicScenario : ClusterScenario
     protected override void Settle()
     {
         World.RunFor(2 * Units.NanosPerSecond);
+        Await("each client has owned the image, and each counter was raised",
+            () => _nodes.TrueForAll(node => node.Changes > 0) && Counters.TrueForAll(counter => counter.Known > 0),
+            20 * Units.NanosPerSecond, State);
         foreach (AtomicNode node in _nodes) { node.Stop(); }
         Await("the clients of the shared image end", () => _nodes.TrueForAll(node => node.IsAtRest),
             120 * Units.NanosPerSecond, State);
-        foreach (AtomicNode node in _nodes)
-        {
-            Require(node.Changes > 0, $"{node.Host.Name} has never owned the image");
-            node.Host.EndOrderly();
-        }
-        foreach (SharedCounter counter in Counters) { Require(counter.Known > 0, $"{counter} was never raised"); }
+        foreach (AtomicNode node in _nodes) { node.Host.EndOrderly(); }
         base.Settle();
     }
 }
