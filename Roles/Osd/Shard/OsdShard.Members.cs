@@ -89,6 +89,8 @@ internal sealed partial class OsdShard
                 RetrySoon(info.Id);
                 return;
             }
+            // The map that knows of the boot may not change this PG.
+            if (pg.Aside.Reason is PgAside.Restored && !HearsOfOwnBoot) { _ = _unsettled.Add(info.Id); }
             Follow(pg, info);
             return;
         }

@@ -79,6 +79,7 @@ internal static class FixedSeeds
         ["halves"] = [10201, 10598, 20538, 20879],
         ["full"] = [300038], // a state transfer needs pages that its own replica's entries hold
         ["replaced"] = [200666], // a deposed leader has added a learner
+        ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
         ["keys"] = [100045], // a write is sent again while its image is being closed
         ["restores"] = [10996, 20687, 21469], // the recovered map does not name a PG's leader
         ["stalls"] = [101004, 101091], // a shortage begins long after the stall; PGs stall in turn
