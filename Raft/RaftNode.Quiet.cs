@@ -33,4 +33,15 @@ internal sealed partial class RaftNode
     /// <summary>True if the peer may not know the newest commit index.</summary>
     private bool IsBehind(Progress peer) =>
         peer.State == ProgressState.Replicate && (peer.SentCommit < _commit || peer.AckStamp < peer.CommitStamp);
+
+    /// <summary>Tells peers the commit index without waiting for the timer, if the group is set to.</summary>
+    private void AnnounceCommit(Effects effects)
+    {
+        if (!_config.AnnouncesCommits) { return; }
+        foreach (Progress peer in _peers)
+        {
+            peer.NeedsRound |= peer.State == ProgressState.Replicate && peer.SentCommit < _commit;
+        }
+        effects.SendDue = true;
+    }
 }

@@ -497,16 +497,6 @@ internal sealed partial class RaftNode
         TendMembers(now, effects);
     }
 
-    private void AnnounceCommit(Effects effects)
-    {
-        if (!_config.AnnouncesCommits) { return; }
-        foreach (Progress peer in _peers)
-        {
-            peer.NeedsRound |= peer.State == ProgressState.Replicate && peer.SentCommit < _commit;
-        }
-        effects.SendDue = true;
-    }
-
     /// <summary>Last index up to which a majority has the log durably.</summary>
     private LogIndex QuorumMatch()
     {
