@@ -330,7 +330,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         Reached.Mark("osd: blocks without a place get new ones");
         _log.Info($"pg {pg.Id} image {damaged.Object.Image.Value} object {damaged.Object.Index}: the places of its "
             + "blocks were lost; the blocks are taken from other replicas");
-        _ = await pg.Scrub.ReadAsync(damaged.Object);
+        await pg.Scrub.ReadAsync(damaged.Object);
         return Errno.Again;
     }
 
@@ -345,7 +345,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         _shard.Counters.RepairedBlocks++;
         _log.Info($"pg {pg.Id} image {obj.Image.Value} object {obj.Index}: its checksums are repaired");
         // Until now its blocks could not be checked: scrubs have skipped them.
-        _ = await pg.Scrub.ReadAsync(obj);
+        await pg.Scrub.ReadAsync(obj);
         return Errno.Again;
     }
 

@@ -38,9 +38,11 @@ internal sealed class TableRepair(PgShard shard, Log log)
         buffer.Release();
         if (rewritten < damaged) { return folded is Errno.Busy ? folded : Errno.Io; }
         // A table that has left the cache meanwhile fails these reads, which note the damage.
-        uint bad = await pg.Scrub.ReadAsync(tables.Object);
+        // Blocks that were known to be damaged fail too, and say nothing about the tables.
+        int known = shard.Repairs.Known;
+        await pg.Scrub.ReadAsync(tables.Object);
         if (!shard.TryGetPg(tables.Pg, out PgReplica? now) || now != pg) { return Errno.Canceled; }
-        if (bad == 0)
+        if (shard.Repairs.Known == known)
         {
             shard.Counters.RepairedBlocks++;
             log.Info($"{tables}: repaired");

@@ -173,17 +173,15 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
 
     /// <summary>Reads every block of an object that holds data, at the allowed rate. Damaged
     /// blocks are noted for repair.</summary>
-    /// <returns>Number of blocks that were damaged.</returns>
-    public async ReactorTask<uint> ReadAsync(ObjectId obj)
+    public async ReactorTask ReadAsync(ObjectId obj)
     {
         PooledBuffer? buffer;
         while ((buffer = shard.Reactor.Buffers.TryRent(PieceBlocks * Units.BlockBytes, BufferUse.ReadBack)) is null)
         {
             await shard.Reactor.Delay(Units.NanosPerMilli);
         }
-        uint bad = await ReadAsync(obj, buffer, () => shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg);
+        _ = await ReadAsync(obj, buffer, () => shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg);
         buffer.Release();
-        return bad;
     }
 
     /// <param name="isWanted">Checked repeatedly; false ends the read.</param>
