@@ -99,7 +99,7 @@ internal sealed class OsdReport
 
     /// <summary>Replicas that the map does not name, but that may not be deleted: the PG, and the index of the newest
     /// configuration in the replica's log. That configuration is newer than any that was reported, so the group may
-    /// just be adding the replica.</summary>
+    /// just be adding the replica. Restored replicas that wait to be replaced count, too.</summary>
     public SortedDictionary<ulong, ulong> Strangers { get; } = [];
 
     /// <summary>Another device that claimed this OSD's id; Guid.Empty = none.</summary>

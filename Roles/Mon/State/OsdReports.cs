@@ -103,7 +103,11 @@ internal sealed class OsdReports
                 NoteStranger(report, stat, map);
                 continue;
             }
-            _ = report.Strangers.Remove(stat.Pg);
+            // No leader corrects the log of a restored replica, and it is in the way of a new one.
+            bool isInTheWay = stat.Aside is PgAside.Restored && map.TryGetOsd(report.Id, out OsdInfo? osd)
+                && !pg.IsReported(new PgMember(osd.Id, osd.Device));
+            if (isInTheWay) { NoteStranger(report, stat, map); }
+            else { _ = report.Strangers.Remove(stat.Pg); }
             stat.UsedBytes = Math.Clamp(stat.UsedBytes, 0, report.SizeBytes);
             report.Pgs.Set(stat.Pg, stat);
         }

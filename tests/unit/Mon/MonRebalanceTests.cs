@@ -268,6 +268,34 @@ public sealed class MonRebalanceTests
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_target_of_a_move_is_told_of_a_void_configuration_only_if_it_is_restored(bool isRestored)
+    {
+        MonFixture mon = new MonFixture().WithOsds(4).WithPool(pgs: 8);
+        Settle(mon);
+        mon.Do(new ControlRequest { OsdMark = new OsdMarkRequest { Ids = { 2 } } });
+        mon.Tick();
+        PgInfo pg = mon.Map.Pgs.First(one => !one.IsSettled);
+        uint target = pg.Members.Single(member => !pg.IsReported(member)).Osd.Value;
+        uint leader = pg.Voters[0].Osd.Value;
+        ulong known = pg.Reported!.Index;
+        Report(target, new PgStat { ConfigIndex = known + 50, Aside = isRestored ? PgAside.Restored : PgAside.None });
+        Report(leader, new PgStat { Role = PgRole.Leader, Term = 9, SettledCommit = known + 60, ConfigIndex = known });
+        for (int i = 0; i < 5; i++) { mon.Tick(); }
+        Assert.Equal(isRestored ? known + 60 : known, Pg(mon, pg.Id).Reported!.Index);
+
+        void Report(uint osd, PgStat stat)
+        {
+            (stat.Pg, stat.Incarnation, stat.Durable) = (pg.Id.Value, pg.Incarnation, true);
+            mon.Do(new ControlRequest
+            {
+                OsdHeartbeat = mon.HeartbeatOf(osd, one => one.Id == pg.Id ? stat : MonFixture.Stat(one, osd)),
+            });
+        }
+    }
+
     [Fact]
     public void A_change_that_waits_for_an_osd_which_went_out_is_given_up()
     {
