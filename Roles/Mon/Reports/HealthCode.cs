@@ -115,7 +115,7 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdCorruption = new("OSD_CORRUPTION", HealthLevel.HealthWarn,
         "{0} OSDs found damaged data on their devices since they were started",
-        "it is read from the other replicas and repaired by itself; check the device (dmesg, smartctl) and replace "
+        "it is repaired by itself if another replica has it; check the device (dmesg, smartctl) and replace "
             + "it if there is more; this ends when the OSD is restarted");
 
     public static readonly HealthCode PgDamaged = new("PG_DAMAGED", HealthLevel.HealthWarn,
