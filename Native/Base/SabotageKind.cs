@@ -397,7 +397,8 @@ internal enum SabotageKind
     /// <summary>A node is believed with any key that the authority has ever signed for its number.</summary>
     NodeKeyNotCompared,
 
-    /// <summary>A change of keys misses state transfers, and links whose handshake is under way.</summary>
+    /// <summary>A change of keys misses state transfers, scrubs, and links in a handshake or behind a stuck
+    /// one.</summary>
     OutdatedConnectionKept,
 
     /// <summary>An OSD goes on with the rights that a client had when its connection began.</summary>

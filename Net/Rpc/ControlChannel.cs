@@ -32,6 +32,9 @@ internal sealed class ControlChannel : IConnectionHandler
 
     public bool IsUp => !_closed && _connection.IsUp;
 
+    /// <inheritdoc cref="IConnection.IsOutdated"/>
+    public bool IsOutdated => _connection.IsOutdated;
+
     /// <summary>Hello of the other end; default until up.</summary>
     public Hello PeerHello => _connection.PeerHello;
 

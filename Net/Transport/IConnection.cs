@@ -12,6 +12,10 @@ internal interface IConnection
 
     bool IsUp { get; }
 
+    /// <summary>True if this process has made the connection, and has to renew it
+    /// (<see cref="KeyRules.IsOutdated"/>).</summary>
+    bool IsOutdated => false;
+
     /// <summary>Number of bytes accepted by TrySend and not yet handed to the kernel: the sender's
     /// measure for back-pressure.</summary>
     int QueuedBytes { get; }

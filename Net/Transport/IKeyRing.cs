@@ -19,6 +19,9 @@ internal interface IKeyRing
     /// place.</summary>
     bool Protects(NetAddress address);
 
+    /// <summary>True if the key that an OSD has proved counts no more: it was replaced, or the OSD removed.</summary>
+    bool IsRetired(PeerIdentity osd) => false;
+
     /// <summary>Judges a certificate whose key the peer has proved to hold.</summary>
     /// <param name="identity">The peer; null if it is refused.</param>
     /// <returns>Null, or the reason for the refusal, which is sent to the peer.</returns>

@@ -13,13 +13,15 @@ internal static class KeyRules
     public static OwnKey? KeyFor(IKeyRing? keys, NetAddress address) =>
         keys is { Own: { } own } && keys.Protects(address) ? own : null;
 
-    /// <summary>True if a connection that this process has made would be made otherwise now: with another key, or
-    /// encrypted.</summary>
+    /// <summary>True if a connection that this process has made would be made otherwise now: with another key at
+    /// either end, or encrypted. Only this end's key counts for a connection that is not up.</summary>
     /// <param name="shown">Key with which it was made.</param>
-    public static bool IsOutdated(IKeyRing? keys, NetAddress address, OwnKey? shown, in Hello peer)
+    public static bool IsOutdated(IKeyRing? keys, NetAddress address, OwnKey? shown, IConnection connection)
     {
-        OwnKey? own = KeyFor(keys, address);
-        return own != shown || (own is not null && keys!.Encrypts && !peer.IsEncrypted);
+        if (KeyFor(keys, address) != shown) { return true; }
+        if (keys is null || shown is null || !connection.IsUp) { return false; }
+        return (keys.Encrypts && !connection.PeerHello.IsEncrypted)
+            || (connection.PeerHello.Identity is { Role: PeerRole.Osd } osd && keys.IsRetired(osd));
     }
 
     /// <summary>True if a process insists on encrypted connections. Monitors always do: what they say is

@@ -79,6 +79,21 @@ public sealed class KeyTransportTests
             (peer.Connection.PeerHello.IsEncrypted, rig.Accepted[0].Connection.PeerHello.IsEncrypted));
     }
 
+    [Theory]
+    [InlineData("own key")]
+    [InlineData("server's key")]
+    [InlineData("encryption")]
+    public void Only_the_dialling_end_finds_its_connection_outdated(string change)
+    {
+        using TransportRig rig = new(protection: Protection.Tags);
+        (TransportRig.Peer client, TransportRig.Peer server) = rig.Pair();
+        Assert.False(client.Connection.IsOutdated);
+        if (change == "own key") { rig.ClientKeys.Own = new ListedKeys("vm2").Own; }
+        else if (change == "encryption") { rig.ClientKeys.Encrypts = rig.ServerKeys.Encrypts = true; }
+        else { rig.ClientKeys.Forget(rig.ServerKeys.Own!.Key.Public); }
+        Assert.Equal((true, false), (client.Connection.IsOutdated, server.Connection.IsOutdated));
+    }
+
     [Fact]
     public void A_conversation_that_is_changed_cut_or_repeated_carries_nothing_out()
     {

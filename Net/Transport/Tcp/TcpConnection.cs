@@ -27,6 +27,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     private Stage _stage;
     private IKeyRing? _keys;       // of this process, when the connection was begun
     private OwnKey? _key;          // to show to the other side; null = a plain connection
+    private NetAddress? _dialled;  // null = an accepted connection
     private PendingHandshake? _handshake;
     private Admission? _admission; // keys of this connection; null = a plain one
     private string _detail = "";
@@ -48,6 +49,8 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     public ref readonly Hello PeerHello => ref _peerHello;
 
     public bool IsUp => _stage is Stage.Up && _stream.IsOpen;
+
+    public bool IsOutdated => _dialled is not null && KeyRules.IsOutdated(_transport.Keys, _dialled, _key, this);
 
     public int QueuedBytes => Out.QueuedBytes;
 
@@ -83,6 +86,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     {
         _stream = stream;
         _keys = _transport.Keys;
+        _dialled = address;
         _key = KeyRules.KeyFor(_keys, address);
         _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + _transport.Options.ConnectTimeoutNanos);
     }

@@ -105,17 +105,16 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
         {
             return $"{certificate.Name} is no node of the cluster";
         }
-        Dictionary<string, PublicKey> known = _nodes.Keys;
-        bool isListed = known.TryGetValue(certificate.Name, out PublicKey listed);
-        if (!isSigned && (!isListed || listed != certificate.Key)) { return NotSigned; }
+        if (!isSigned && !isOfMap) { return NotSigned; }
+        PeerIdentity node = new(role, id, certificate.Name, certificate.Key);
         // A new monitor, or one with a new key, may be the one that has the newer map.
-        if (role is PeerRole.Osd && known.Count > 0 && !(isListed && (listed.IsNone || listed == certificate.Key)))
-        {
-            return $"the cluster does not know this key of {certificate.Name}";
-        }
-        identity = new PeerIdentity(role, id, certificate.Name, certificate.Key);
+        if (role is PeerRole.Osd && IsRetired(node)) { return $"the cluster does not know this key of {node.Name}"; }
+        identity = node;
         return null;
     }
+
+    public bool IsRetired(PeerIdentity osd) => _nodes.Keys is { Count: > 0 } known
+        && !(known.TryGetValue(osd.Name, out PublicKey listed) && (listed.IsNone || listed == osd.Key));
 
     /// <summary>Gives up a key that was only found, since the monitors have none themselves.</summary>
     public void OnNoKeyThere()

@@ -95,6 +95,9 @@ internal sealed class NodeKeys(PeerRole role, uint nodeId) : IKeyRing
         };
     }
 
+    public bool IsRetired(PeerIdentity osd) => _known is { HasMap: true } known
+        && known.KeyOf(osd.Role, osd.NodeId) != osd.Key && !Sabotage.Is(SabotageKind.NodeKeyNotCompared);
+
     /// <returns>Null, or the reason for the refusal. Null without an identity = the peer is let in like one that has no
     /// key: a node whose key is not in the map yet.</returns>
     public string? Judge(Certificate certificate, out PeerIdentity? identity)

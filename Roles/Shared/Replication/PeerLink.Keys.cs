@@ -14,24 +14,20 @@ internal sealed partial class PeerLink
     /// <summary>Pause between two attempts.</summary>
     private const long RenewNanos = 5 * Units.NanosPerSecond;
 
-    private OwnKey? _shown; // with which the connection was made
     private IConnection? _next;
-    private OwnKey? _nextShown;
     private long _renewAfter;
     private long? _refusedSince;
 
     /// <summary>Renews the connection if the keys that it rests on have changed, or ends it if that does not
     /// help.</summary>
-    /// <param name="mayRenew">False while another link changes over.</param>
+    /// <param name="mayRenew">Becomes false if this link begins a renewal.</param>
     /// <returns>True if nothing is left to do.</returns>
-    public bool TendKeys(NodeKeys keys, bool mayRenew, long now)
+    public bool TendKeys(NodeKeys keys, ref bool mayRenew, long now)
     {
         if (_next is not null) { return false; }
         if (_connection is not { } connection || !IsUp) { return true; }
         string? refusal = keys.Judge(in connection.PeerHello);
-        bool isOutdated = IsDialer && _address is not null
-            && KeyRules.IsOutdated(keys, _address, _shown, in connection.PeerHello);
-        if (refusal is null && !isOutdated)
+        if (refusal is null && !connection.IsOutdated)
         {
             _refusedSince = null;
             return true;
@@ -43,8 +39,7 @@ internal sealed partial class PeerLink
         }
         else if (IsDialer && mayRenew && now >= _renewAfter)
         {
-            _renewAfter = now + RenewNanos;
-            _nextShown = KeyRules.KeyFor(keys, _address!);
+            (_renewAfter, mayRenew) = (now + RenewNanos, false);
             _next = _host.Transport.Connect(_address!, _host.OwnHello(), this);
         }
         return false;
@@ -55,7 +50,7 @@ internal sealed partial class PeerLink
     {
         IConnection? old = _connection;
         LoseConnection();
-        (_connection, _shown, _next) = (_next, _nextShown, null);
+        (_connection, _next) = (_next, null);
         old?.Close(Errno.Stale);
     }
 }

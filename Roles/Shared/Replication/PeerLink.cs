@@ -343,7 +343,6 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     private void Dial()
     {
         if (_connection != null || _address == null || !IsWanted || !_host.IsStarted) { return; }
-        _shown = KeyRules.KeyFor(_host.Transport.Keys, _address);
         _connection = _host.Transport.Connect(_address, _host.OwnHello(), this);
     }
 

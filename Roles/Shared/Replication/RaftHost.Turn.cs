@@ -234,13 +234,19 @@ internal sealed partial class RaftHost
 
     private (object? Known, object? Own) _keysTended; // compared by reference
 
-    /// <summary>Renews connections after a change of keys, one at a time.</summary>
+    /// <summary>Renews connections after a change of keys, one with each heartbeat. No link waits for another,
+    /// whose peer may take no new connections.</summary>
     private void TendKeys(long now)
     {
         if (Options.Keys is not { } keys || _keysTended == (keys.Known, keys.Own)) { return; }
         (object, object?) seen = (keys.Known, keys.Own);
         bool areAllDone = true;
-        foreach (PeerLink link in _links.Values) { areAllDone &= link.TendKeys(keys, areAllDone, now); }
+        bool mayRenew = true;
+        foreach (PeerLink link in _links.Values)
+        {
+            areAllDone &= link.TendKeys(keys, ref mayRenew, now);
+            if (Sabotage.Is(SabotageKind.OutdatedConnectionKept)) { mayRenew &= areAllDone; }
+        }
         if (areAllDone) { _keysTended = seen; }
     }
 

@@ -49,6 +49,7 @@ internal sealed class SimConnection : IConnection
     private readonly Hello _ownHello;
     private Hello _peerHello;
     private OwnKey? _key;             // shown to the other side; null = a plain connection
+    private NetAddress? _dialled;     // null = an accepted connection
     private bool _isEncrypted;
     private PeerIdentity? _peerProof; // what the other side has proved
     private int _wireBytes;
@@ -71,6 +72,7 @@ internal sealed class SimConnection : IConnection
     public ref readonly Hello PeerHello => ref _peerHello;
     public bool IsUp { get; private set; }
     public bool IsClosed { get; private set; }
+    public bool IsOutdated => _dialled is not null && KeyRules.IsOutdated(_transport.Keys, _dialled, _key, this);
     public int QueuedBytes { get; private set; }
     public long HeardNanos { get; private set; }
     public object? Tag { get; set; }
@@ -132,6 +134,7 @@ internal sealed class SimConnection : IConnection
     /// <summary>The connecting side's first step.</summary>
     internal void StartConnect(NetAddress address)
     {
+        _dialled = address;
         _key = KeyRules.KeyFor(_transport.Keys, address);
         SimHost? remote = _network.FindHost(address);
         _world.Schedule(Faults.ConnectTimeoutNanos, () =>
@@ -156,7 +159,7 @@ internal sealed class SimConnection : IConnection
     private void OnConnectRequest(NetAddress address, SimHost remote)
     {
         if (_isDead || IsClosed || !remote.HasPower) { return; }
-        if (_network.IsCut(Host, remote))
+        if (_network.IsCut(Host, remote) || _network.Firewalled.Contains(remote))
         {
             _world.Schedule(200 * Units.NanosPerMilli, () => OnConnectRequest(address, remote)); // the SYN is repeated
             return;

@@ -25,6 +25,9 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
     /// <summary>May be changed at any time.</summary>
     public NetFaults Faults { get; set; } = new();
 
+    /// <summary>Hosts that no new connection reaches. Their open ones go on.</summary>
+    public List<SimHost> Firewalled { get; } = [];
+
     /// <summary>True when the direction carries nothing.</summary>
     public bool IsCut(SimHost from, SimHost to) => _cuts.Contains((from.Number, to.Number));
 
@@ -68,6 +71,7 @@ internal sealed class SimNetwork(SimWorld world, Prng prng)
     {
         world.Trace.Add(world.Now, "network", TraceKind.Link);
         _cuts.Clear();
+        Firewalled.Clear();
         _losingLarge.Clear();
         _extraDelay.Clear();
         _lossPerMillion.Clear();

@@ -6,6 +6,7 @@ using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Access;
+using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Native;
@@ -46,6 +47,21 @@ public sealed class NodeKeysTests
         string? refusal = _keys.Judge(Signed(Stranger, "osd.3"), out PeerIdentity? identity);
         Assert.Equal($"osd.3 has the key {OfOsd3.Public} in this cluster, not {Stranger.Public}", refusal);
         Assert.Null(identity);
+    }
+
+    [Fact]
+    public void Nodes_and_clients_retire_replaced_keys_and_those_of_removed_osds()
+    {
+        using ClientKeys client = new(new KeyPlaces { Named = KeyPlaces.None });
+        PeerIdentity osd = new(PeerRole.Osd, 3, "osd.3", OfOsd3.Public);
+        Assert.False(client.IsRetired(osd) || new NodeKeys(PeerRole.Osd, 7).IsRetired(osd)); // no map yet
+        client.Follow(_map);
+        foreach (IKeyRing keys in (IKeyRing[])[_keys, client])
+        {
+            Assert.False(keys.IsRetired(osd));
+            Assert.True(keys.IsRetired(osd with { Key = Stranger.Public }));
+            Assert.True(keys.IsRetired(osd with { NodeId = 9, Name = "osd.9" }));
+        }
     }
 
     [Fact]

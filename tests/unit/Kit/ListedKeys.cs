@@ -43,6 +43,8 @@ internal sealed class ListedKeys : IKeyRing
 
     public bool Protects(NetAddress address) => IsProtecting;
 
+    public bool IsRetired(PeerIdentity osd) => !_known.ContainsKey(osd.Key);
+
     public string? Judge(Certificate certificate, out PeerIdentity? identity) =>
         _known.TryGetValue(certificate.Key, out identity) ? null
             : $"this cluster does not know the key {certificate.Key}";

@@ -40,6 +40,7 @@ internal sealed class RepairLink : IConnectionHandler
         _shard.Reactor.Disarm(_idle);
         _shard.Reactor.Arm(call, call.AskedNanos + AnswerNanos);
         if (_connection is null) { Connect(); }
+        else if (_connection.IsOutdated && !Sabotage.Is(SabotageKind.OutdatedConnectionKept)) { Renew(_connection); }
         else if (_connection.IsUp) { Send(call); }
         Errno status = await call.Done;
         return (status, call);
@@ -100,6 +101,14 @@ internal sealed class RepairLink : IConnectionHandler
         _connectedNanos = _shard.Reactor.NowNanos;
         _connection = _shard.Transport.Connect(osd.ClusterAddress,
             _shard.Host.OwnHello() with { Features = HelloFeatures.RepairLink }, this);
+    }
+
+    /// <summary>Replaces the connection. Pending questions are asked again when the new one is up.</summary>
+    private void Renew(IConnection old)
+    {
+        _connection = null;
+        Connect();
+        old.Close(Errno.Stale);
     }
 
     private void HangUp()

@@ -47,8 +47,6 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private readonly byte[] _wanted = new byte[StateTransferMessage.MaxListItems / 8];
     private readonly ulong[] _versions = new ulong[StateTransferMessage.MaxListItems];
     private IConnection? _connection;
-    private NetAddress? _address;
-    private OwnKey? _shownKey;
     private bool _isClosed;
     private Errno _whyClosed;
     private bool _isAsking;
@@ -119,9 +117,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         {
             return Errno.NotFound;
         }
-        _address = osd.ClusterAddress;
-        _shownKey = KeyRules.KeyFor(_shard.Transport.Keys, _address);
-        _connection = _shard.Transport.Connect(_address,
+        _connection = _shard.Transport.Connect(osd.ClusterAddress,
             _shard.Host.OwnHello() with { Features = HelloFeatures.StateTransferLink }, this);
         return await _up ? Errno.None : Errno.NotConnected;
     }
@@ -341,8 +337,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     /// entries, or whose connection has to be renewed.</summary>
     private void OnTick(long nowNanos)
     {
-        if (KeyRules.IsOutdated(_shard.Transport.Keys, _address!, _shownKey, in _connection!.PeerHello)
-            && !Sabotage.Is(SabotageKind.OutdatedConnectionKept))
+        if (_connection!.IsOutdated && !Sabotage.Is(SabotageKind.OutdatedConnectionKept))
         {
             GiveUp(Errno.NotPermitted);
             return;

@@ -37,7 +37,6 @@ internal sealed partial class MonClient : IControlChannelOwner
     private ControlChannel? _leader;
 
     /// <summary>Key of this process when it connected to home; null = it had none.</summary>
-    private OwnKey? _homeKey;
     private int _nextMon;
     private int _failures;
     private ulong _sequence;
@@ -274,7 +273,7 @@ internal sealed partial class MonClient : IControlChannelOwner
                 if (why == KeyRules.NoKeyHere) { _options.Keys?.OnNoKeyThere(); }
                 // With another key than before, the monitor may be of another mind.
                 bool isNew = why == KeyRules.NoKeyHere && _options.Role is PeerRole.Osd;
-                bool isOver = isNew || why == ClientKeys.NotSigned || HasOldKey(channel);
+                bool isOver = isNew || why == ClientKeys.NotSigned || channel.IsOutdated;
                 if (isOver) { _mons.OnUnreachable(channel.Address, why); }
                 else { _mons.OnRefused(channel.Address, why + AdviceForStranger(why) + _options.Keys?.Blame); }
                 break;
@@ -308,7 +307,6 @@ internal sealed partial class MonClient : IControlChannelOwner
         if (_options.Names is { } names) { _mons.Configure(names.Addresses); }
         NetAddress address = _mons.Pick(_nextMon, _failures);
         _nextMon = (_nextMon + 1) & int.MaxValue;
-        _homeKey = KeyRules.KeyFor(_transport.Keys, address);
         _home = new ControlChannel(_reactor, _transport, address, MakeHello(), this);
         long patience = BackOff.After(_failures / _mons.Count, _options.ConnectNanos, _options.ConnectLastNanos);
         _reactor.Arm(_retry, _reactor.NowNanos + patience);
@@ -325,12 +323,9 @@ internal sealed partial class MonClient : IControlChannelOwner
     private void OnKeyTimer(long nowNanos)
     {
         _reactor.Arm(_keyTimer, nowNanos + KeyCheckNanos);
-        if (_home is not { IsUp: true } home || !HasOldKey(home)) { return; }
-        _leader?.Close(Errno.Stale);
-        home.Close(Errno.Stale);
+        if (_leader is { IsOutdated: true }) { _leader.Close(Errno.Stale); }
+        if (_home is { IsUp: true, IsOutdated: true }) { _home.Close(Errno.Stale); }
     }
-
-    private bool HasOldKey(ControlChannel channel) => KeyRules.KeyFor(_transport.Keys, channel.Address) != _homeKey;
 
     private void FollowRedirect(ControlChannel from, ControlReply reply)
     {

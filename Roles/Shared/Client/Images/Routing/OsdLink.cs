@@ -20,7 +20,6 @@ internal sealed class OsdLink : IConnectionHandler
     private readonly OsdLinks _links;
     private IConnection? _connection;
     private NetAddress? _address;
-    private OwnKey? _key;
     private long _retryAtNanos;
     private long _connectingSinceNanos;
     private int _failures;
@@ -83,7 +82,6 @@ internal sealed class OsdLink : IConnectionHandler
             Instance = _links.Options.Instance,
         };
         _connectingSinceNanos = nowNanos;
-        _key = KeyRules.KeyFor(_links.Transport.Keys, _address);
         _connection = _links.Transport.Connect(_address, in hello, this);
         return LinkState.Connecting;
     }
@@ -124,10 +122,8 @@ internal sealed class OsdLink : IConnectionHandler
         Close(Errno.HostUnreachable);
     }
 
-    /// <summary>True if this process would now connect with another key, since it has got its first one or a new one,
-    /// or would encrypt the connection.</summary>
-    public bool IsOutdated =>
-        IsUp && KeyRules.IsOutdated(_links.Transport.Keys, _address!, _key, in _connection!.PeerHello);
+    /// <summary>True if the connection is up, and has to be renewed.</summary>
+    public bool IsOutdated => IsUp && _connection!.IsOutdated;
 
     public void Close(Errno reason) => _connection?.Close(reason);
 

@@ -14,6 +14,9 @@ internal sealed class OsdLinks
 {
     private const long KeyCheckNanos = Units.NanosPerSecond;
 
+    /// <summary>Pause between the renewals of two links.</summary>
+    private const long RenewNanos = 50 * Units.NanosPerMilli;
+
     private readonly List<OsdLink> _links = [];
     private readonly Dictionary<(uint Osd, int Shard), OsdLink> _index = []; // looked up, never iterated
     private readonly CallbackTimer _keyTimer;
@@ -96,11 +99,15 @@ internal sealed class OsdLinks
         link.Close(Errno.ShutDown);
     }
 
-    /// <summary>Renews a connection when this process has got another key, or has to encrypt. One at a time: what was
+    /// <summary>Renews a connection when a key has changed, or it has to be encrypted. One at a time: what was
     /// sent over a closed one is repeated, which must not happen to all of it at once.</summary>
     private void RenewOneLink()
     {
-        if (_links.Find(static link => link.IsOutdated) is { } old) { old.Close(Errno.Stale); }
-        WatchKey();
+        if (_links.Find(static link => link.IsOutdated) is { } old)
+        {
+            Reactor.Arm(_keyTimer, Reactor.NowNanos + RenewNanos);
+            old.Close(Errno.Stale);
+        }
+        else { WatchKey(); }
     }
 }
