@@ -129,6 +129,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             AddOfServer(subject, now.Full ? "OSD_FULL" : "OSD_NOT_FULL",
                 $"{name} {(now.Full ? "is full" : "has room again")}", now.Full ? HealthErr : HealthOk);
         }
+        if (!old.Key.IsNone && old.Key != now.Key)
+        {
+            _events.Add(new NewEvent(EventRing.Admin, "KEY_ROTATED", $"{name} has a new key"));
+        }
         if (old.IsRestored && !now.IsRestored) { Add("OSD_MARK_CLEARED", $"{name} is no longer marked as restored"); }
         if (old.Weight != now.Weight) { Add("OSD_REWEIGHTED", $"{name} has weight {now.Weight}, not {old.Weight}"); }
         if (request?.OsdMove is not null && old.DeviceClass != now.DeviceClass)

@@ -98,6 +98,8 @@ public sealed class EventLogTests
         PgInfo pg = _mon.Map.Pgs.First();
         Note(null, changes => changes.Put(_mon.Map.Osds[0] with { Full = true }));
         Note(null, changes => changes.Put(_mon.Map.Osds[0] with { Full = false }));
+        Note(null, changes => changes.Put(_mon.Map.Osds[1] with { Key = new PublicKey(KeyOf(3).Span) }));
+        Note(null, changes => changes.Put(_mon.Map.Osds[1] with { Key = new PublicKey(KeyOf(4).Span) }));
         Note(null, changes => changes.Put(_mon.Map.Osds[0] with { IsRestored = true }));
         Do(new() { OsdMark = new() { ClearRestored = { 0u } } });
         Note(new() { PgRecover = new() { Pg = pg.Id.Value, From = 2 } }, changes => changes.Put(pg));
@@ -105,6 +107,7 @@ public sealed class EventLogTests
         Assert.Equal(
         [
             "OSD_FULL osd.0 on h0 is full", "OSD_NOT_FULL osd.0 on h0 has room again",
+            "KEY_ROTATED osd.1 on h1 has a new key",
             "OSD_MARK_CLEARED osd.0 on h0 is no longer marked as restored",
             $"PG_RECOVERED pg {pg.Id} continues from osd.2", $"PG_RECOVERED pg {pg.Id} starts over, empty",
         ], News());
