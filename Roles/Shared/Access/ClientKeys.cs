@@ -20,8 +20,9 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     /// <summary>Reason for refusing a node that has made its key a moment ago.</summary>
     public const string NotSigned = "the cluster's authority has not signed its certificate yet";
 
-    private static readonly TimeSpan ReadAgain = TimeSpan.FromSeconds(5);
+    private const int ReadAgainSeconds = 5;
 
+    private readonly TimeSpan _readAgain;
     private readonly KeyPlaces _places;
     private readonly Timer _timer;
     private readonly Lock _lock = new();
@@ -29,17 +30,18 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     private volatile State _state;
     private volatile Nodes _nodes = new([], [], false, false);
 
+    /// <param name="readAgainSeconds">Pause between two reads of the files.</param>
     /// <exception cref="OperatorException">The user has named a key that cannot be used.</exception>
-    public ClientKeys(KeyPlaces places)
+    public ClientKeys(KeyPlaces places, int readAgainSeconds = ReadAgainSeconds)
     {
-        _places = places;
+        (_places, _readAgain) = (places, TimeSpan.FromSeconds(readAgainSeconds));
         _state = StateOf(places.Keys, 0);
         if (_state.Missing is { } missing && places.Named is not null)
         {
             throw new OperatorException(ExitCode.Failed,
                 $"key file '{places.Keys[0].Place}' cannot be used: {missing}");
         }
-        _timer = new Timer(_ => Refresh(), null, ReadAgain, ReadAgain);
+        _timer = new Timer(_ => Refresh(), null, _readAgain, _readAgain);
     }
 
     public OwnKey? Own => _state.Own;
@@ -124,6 +126,9 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
             if (MayGoPlain(_state)) { _state = new State(null, null, null, _state.Keys); }
         }
     }
+
+    /// <summary>Has the files read at once, on another thread: the next key may be there already.</summary>
+    public void OnRefused() => _ = _timer.Change(TimeSpan.Zero, _readAgain);
 
     public void Dispose() => _timer.Dispose();
 

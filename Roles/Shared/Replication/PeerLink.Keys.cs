@@ -11,11 +11,12 @@ internal sealed partial class PeerLink
     /// <summary>Time for which a connection goes on although the map wants another key: its peer renews it.</summary>
     private const long RefusedNanos = 5 * Units.NanosPerSecond;
 
-    /// <summary>Pause between two attempts.</summary>
-    private const long RenewNanos = 5 * Units.NanosPerSecond;
+    /// <summary>First and longest pause between attempts. Several fit into <see cref="RefusedNanos"/>.</summary>
+    private const long RenewFirstNanos = Units.NanosPerSecond / 2, RenewLastNanos = 5 * Units.NanosPerSecond;
 
     private IConnection? _next;
     private long _renewAfter;
+    private int _renewals;
     private long? _refusedSince;
 
     /// <summary>Renews the connection if the keys that it rests on have changed, or ends it if that does not
@@ -29,7 +30,7 @@ internal sealed partial class PeerLink
         string? refusal = keys.Judge(in connection.PeerHello);
         if (refusal is null && !connection.IsOutdated)
         {
-            _refusedSince = null;
+            (_refusedSince, _renewals) = (null, 0);
             return true;
         }
         if (refusal is not null && now - (_refusedSince ??= now) > RefusedNanos)
@@ -39,7 +40,8 @@ internal sealed partial class PeerLink
         }
         else if (IsDialer && mayRenew && now >= _renewAfter)
         {
-            (_renewAfter, mayRenew) = (now + RenewNanos, false);
+            mayRenew = false;
+            _renewAfter = now + BackOff.After(_renewals++, RenewFirstNanos, RenewLastNanos);
             _next = _host.Transport.Connect(_address!, _host.OwnHello(), this);
         }
         return false;

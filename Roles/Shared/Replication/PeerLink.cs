@@ -323,7 +323,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         if (connection == _knock) { _knock = null; }
         if (connection == _next) { _next = null; } // the old one goes on
         if (connection != _connection) { return; }
-        if (IsUp || detail.Length > 0)
+        if (_next is null && (IsUp || detail.Length > 0))
         {
             _host.Log.Info($"peer {Id}: connection closed: {ErrnoText.Of(reason)} {detail}");
         }

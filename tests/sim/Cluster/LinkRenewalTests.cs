@@ -30,6 +30,9 @@ public sealed class LinkRenewalTests
         Check(cluster => cluster.RotateBetweenScrubs(), "rests on the old key");
 
     [Fact]
+    public void A_link_follows_new_keys_at_both_ends_before_it_is_cut() => Check(cluster => cluster.RotateAll());
+
+    [Fact]
     public void A_client_renews_several_links_a_second() => Check(cluster => cluster.GiveClientsAKey());
 
     /// <param name="complaint">What the run has to say if outdated connections are kept.</param>
@@ -90,13 +93,17 @@ public sealed class LinkRenewalTests
         public void RotateBetweenScrubs()
         {
             ScrubAll();
-            OsdNode osd = Osds[0];
-            PublicKey old = osd.Server!.Keys!.Own!.Key.Public;
-            ControlRequest request = new() { AuthRotate = new AuthRotateRequest { Name = osd.Server.Keys.Name } };
-            osd.Host.Process!.Seats[0].Do(() => _ = osd.Server.OnProcessRequest(request));
+            PublicKey old = Rotate(Osds[0]);
             World.RunFor(5 * Second);
             ScrubAll();
-            Require(PeersOf(Osds, PeerRole.Osd).All(peer => peer.Identity!.Key != old), "a link rests on the old key");
+            RequireUnused([old]);
+        }
+
+        public void RotateAll()
+        {
+            PublicKey[] old = [.. Osds.Select(Rotate)];
+            World.RunFor(2 * Second);
+            RequireUnused(old);
         }
 
         public void GiveClientsAKey()
@@ -120,6 +127,19 @@ public sealed class LinkRenewalTests
             World.RunFor(10 * Second);
             _change(this);
         }
+
+        /// <returns>The old key.</returns>
+        private PublicKey Rotate(OsdNode osd)
+        {
+            PublicKey old = osd.Server!.Keys!.Own!.Key.Public;
+            ControlRequest request = new() { AuthRotate = new AuthRotateRequest { Name = osd.Server.Keys.Name } };
+            osd.Host.Process!.Seats[0].Do(() => _ = osd.Server.OnProcessRequest(request));
+            World.RunFor(Second / 2);
+            return old;
+        }
+
+        private void RequireUnused(PublicKey[] old) => Require(
+            PeersOf(Osds, PeerRole.Osd).All(peer => !old.Contains(peer.Identity!.Key)), "a link rests on the old key");
 
         private void Encrypt() =>
             Command(new ControlRequest { ClusterFlags = new ClusterFlagsRequest { Set = (ulong)ClusterFlag.Encrypt } });

@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Threading;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Roles.Shared.Access;
@@ -20,6 +21,23 @@ public sealed class ClientKeysTests
         Secret = SigningKey.Create(KernelSecrets.Instance).Secret.ToArray(),
         Certificate = certificate,
     };
+
+    [Fact]
+    public void A_refused_client_reads_its_file_again()
+    {
+        SigningKey authority = SigningKey.Create(KernelSecrets.Instance);
+        string path = Path.GetTempFileName();
+        File.WriteAllText(path, KeyText.ToPem(KeyOf(authority, [])));
+        using ManualResetEventSlim changed = new();
+        using ClientKeys keys = new(new KeyPlaces { Named = path }, readAgainSeconds: 3600);
+        keys.Changed = _ => changed.Set();
+        KeyFile next = KeyOf(authority, []);
+        File.WriteAllText(path, KeyText.ToPem(next));
+        keys.OnRefused();
+        Assert.True(changed.Wait(TimeSpan.FromMinutes(1)));
+        Assert.Equal(next.Secret, keys.Key!.File.Secret);
+        File.Delete(path);
+    }
 
     /// <summary>A server is judged on the thread of the handshakes, where nobody could take an error.</summary>
     [Fact]

@@ -35,8 +35,6 @@ internal sealed partial class MonClient : IControlChannelOwner
     private readonly CallbackTimer _keyTimer;
     private ControlChannel? _home;
     private ControlChannel? _leader;
-
-    /// <summary>Key of this process when it connected to home; null = it had none.</summary>
     private int _nextMon;
     private int _failures;
     private ulong _sequence;
@@ -270,7 +268,7 @@ internal sealed partial class MonClient : IControlChannelOwner
             case Errno.ShutDown or Errno.Stale or Errno.Again:
                 break;
             case Errno.NotPermitted:
-                if (why == KeyRules.NoKeyHere) { _options.Keys?.OnNoKeyThere(); }
+                if (why == KeyRules.NoKeyHere) { _options.Keys?.OnNoKeyThere(); } else { _options.Keys?.OnRefused(); }
                 // With another key than before, the monitor may be of another mind.
                 bool isNew = why == KeyRules.NoKeyHere && _options.Role is PeerRole.Osd;
                 bool isOver = isNew || why == ClientKeys.NotSigned || channel.IsOutdated;

@@ -39,6 +39,7 @@ internal sealed class ClusterSession
         };
         Keys = keys;
         _log = new Log("client", reactor.Clock, new StderrLogOutput(), config.Log.Level);
+        keys.Changed = news => _log.Info($"{news}");
         ImageKeys = new ImageKeyring(new SecretPlace(config.Client.ImageKeys), config.Client.IsImageKeyGiven,
             reactor.Clock, _log);
         Prepare(transport);

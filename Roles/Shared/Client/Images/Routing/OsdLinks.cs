@@ -99,7 +99,7 @@ internal sealed class OsdLinks
         link.Close(Errno.ShutDown);
     }
 
-    /// <summary>Renews a connection when a key has changed, or it has to be encrypted. One at a time: what was
+    /// <summary>Renews a connection when a key has changed, or it has to be encrypted. With pauses: what was
     /// sent over a closed one is repeated, which must not happen to all of it at once.</summary>
     private void RenewOneLink()
     {
