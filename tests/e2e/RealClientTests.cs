@@ -289,7 +289,7 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         CommandResult result = Shell.Run("fio",
             ["--name=v", "--ioengine=nbd", $"--uri={server.Uri}", "--rw=randwrite", "--iodepth=16", "--size=32m",
             "--io_size=16m", "--verify=crc32c", "--verify_fatal=1", "--do_verify=1", "--randrepeat=0",
-            "--output-format=normal", .. blockSizes]);
+            "--verify_state_save=0", "--output-format=normal", .. blockSizes]);
         Assert.True(result.Code == 0 && result.Output.Contains("err= 0", StringComparison.Ordinal),
             result.Output + result.Error + _cluster.Logs());
     }

@@ -123,7 +123,7 @@ public sealed class NbdToolsTests : IDisposable
     {
         _ = Tool("fio",
             $"--name=t --ioengine=nbd \"--uri={Uri}\" --rw=randwrite --size=8m --verify=crc32c --verify_fatal=1 "
-            + $"--norandommap=0 {options}");
+            + $"--verify_state_save=0 --norandommap=0 {options}");
     }
 
     public void Dispose()
