@@ -23,6 +23,11 @@ internal static class Program
         {
             return GuestBench.Run(config, image, core, seconds, rounds);
         }
+        if (arguments is ["--help"])
+        {
+            Console.WriteLine(RunnerOptions.Help);
+            return 0;
+        }
         RunnerOptions? options = RunnerOptions.Parse(arguments, out string wrong);
         if (options == null)
         {

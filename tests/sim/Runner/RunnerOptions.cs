@@ -25,12 +25,11 @@ internal sealed record RunnerOptions
           --hashes FILE         the hash of each seed's trace is added to it; the text of log lines does not count
           --trace               every event of each seed goes to a file; for few seeds
 
-        Ends with 0 when every seed held, 1 when one failed,
-            2 when the command line is wrong. Of a run with 300 virtual seconds or
-        more each seed of `mixed`, `cluster` and `three` must complete 3,000 operations, and have on average 3 faults,
-            and 1,000 seeds of
-        `mixed` must have reached the coverage marks that they can (10,000: the rare ones, too),
-            else it ends with 1 as well.
+        Ends with 0 when every seed held, 1 when one failed, and 2 when the command line is wrong.
+
+        With 300 virtual seconds or more, it also ends with 1 unless:
+          - each seed of `mixed`, `cluster` and `three` completes 3,000 operations, with 3 faults on average;
+          - 1,000 seeds of `mixed` reach the coverage marks that they can (10,000: the rare ones, too).
         """;
 
     /// <summary>Of each seed of a long run: fewer say too little.</summary>
