@@ -35,6 +35,7 @@ public sealed class WriteOnceSeedTests
     [InlineData("rebalance", 1)]
     [InlineData("switch", 101483)] // a leader hands over a block that a move was overwriting at its crash
     [InlineData("links", 300802)] // an object that is being replaced must not count twice
+    [InlineData("crashes", 300639)] // an object that is first written late is no leak
     public void Other_scenarios_hold_on_devices_that_are_nearly_full(string scenario, ulong seed)
     {
         SimResult result = FixedSeeds.RunAnew(scenario, seed, new SimOptions { IsRoomShort = true });

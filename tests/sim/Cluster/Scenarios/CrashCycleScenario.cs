@@ -75,11 +75,14 @@ internal sealed class CrashCycleScenario(SimWorld world) : ClusterScenario(world
         Await("all servers started", () => Osds.All(osd => osd.IsStarted) && Mons.All(mon => mon.Server != null),
             30 * Units.NanosPerSecond, State);
         _growth.Begin();
-        foreach (OsdShard shard in Osds.SelectMany(osd => osd.Server!.Shards))
+        OsdShard[] shards = [.. Osds.SelectMany(osd => osd.Server!.Shards)];
+        // Clients may reach an object at the edge of a hot spot only late, so the sum alone may rightly grow.
+        int objects = Math.Max(1, shards.Sum(shard => shard.Objects.ObjectCount));
+        _growth.Add("bytes held for each object", shards.Sum(shard => shard.Objects.HeldBytes) / objects);
+        foreach (OsdShard shard in shards)
         {
             _growth.Add("records of OSDs", shard.Kv.Count);
             _growth.Add("bytes of records of OSDs", shard.Kv.DataBytes);
-            _growth.Add("bytes held by objects", shard.Objects.HeldBytes);
             // The cleaner has nothing to do before a log is half full: until then it only fills up for the first time.
             _growth.Add("bytes of logs in use", Math.Max(shard.SharedLog.UsedBytes, shard.SharedLog.TotalBytes / 2));
             _growth.Add("sessions", shard.Pgs.Sum(pg => pg.Sessions.Images.Count));
