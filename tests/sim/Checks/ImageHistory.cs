@@ -28,6 +28,12 @@ internal sealed class ImageHistory
         public SortedDictionary<long, int> Slots { get; } = [];
     }
 
+    /// <summary>Size of the pieces that <see cref="WrittenPieces"/> counts.</summary>
+    public const uint PieceBytes = 64 << 10;
+
+    private const long PieceSectors = PieceBytes / Units.SectorBytes;
+
+    private readonly HashSet<long> _writtenPieces = [];
     private readonly List<Cut> _cuts = [];
     private readonly SectorRuns _sectors;
     private readonly List<Operation> _underWay = [];
@@ -47,12 +53,21 @@ internal sealed class ImageHistory
     /// <summary>Operations that have not ended.</summary>
     public int UnderWay => _underWay.Count;
 
+    /// <summary>Number of pieces of the image to which a client has ever sent data.</summary>
+    public int WrittenPieces => _writtenPieces.Count;
+
     public Operation BeginRead(int client, long firstSector, int sectors) =>
         Begin(client, firstSector, sectors, SectorOpKind.Read, 0);
 
     /// <param name="write">Unique number of this write; 0 = zeros.</param>
-    public Operation BeginWrite(int client, long firstSector, int sectors, long write) =>
-        Begin(client, firstSector, sectors, SectorOpKind.Write, write);
+    public Operation BeginWrite(int client, long firstSector, int sectors, long write)
+    {
+        for (long i = firstSector / PieceSectors; write != 0 && i * PieceSectors < firstSector + sectors; i++)
+        {
+            _ = _writtenPieces.Add(i);
+        }
+        return Begin(client, firstSector, sectors, SectorOpKind.Write, write);
+    }
 
     public void EndRead(Operation operation, ReadOnlySpan<byte> data)
     {

@@ -19,6 +19,9 @@ internal sealed class SimImage(string name, long maxBytes)
     /// <summary>It shall be removed: no writer opens it.</summary>
     public bool IsWanted { get; set; } = true;
 
+    /// <summary>All images that have had this name.</summary>
+    public IEnumerable<ImageLife> Lives => _lives.Values;
+
     /// <summary>The image with this id.</summary>
     public ImageLife Life(ulong id)
     {

@@ -26,7 +26,7 @@ internal sealed class CrashCycleScenario(SimWorld world) : ClusterScenario(world
         Replicas = 3,
         LogBytes = 4 * Units.MiB,
         UnitPercent = 20,
-        ObjectBytes = 64u << 10,
+        ObjectBytes = ImageHistory.PieceBytes,
         ImageBytes = Units.MiB,
         MaxSectors = 24,
         ZeroPercent = Math.Max(draw.ZeroPercent, 10),
@@ -77,8 +77,8 @@ internal sealed class CrashCycleScenario(SimWorld world) : ClusterScenario(world
         _growth.Begin();
         OsdShard[] shards = [.. Osds.SelectMany(osd => osd.Server!.Shards)];
         // Clients may reach an object at the edge of a hot spot only late, so the sum alone may rightly grow.
-        int objects = Math.Max(1, shards.Sum(shard => shard.Objects.ObjectCount));
-        _growth.Add("bytes held for each object", shards.Sum(shard => shard.Objects.HeldBytes) / objects);
+        int objects = Math.Max(1, Images.SelectMany(image => image.Lives).Sum(life => life.History.WrittenPieces));
+        _growth.Add("bytes held for each written object", shards.Sum(shard => shard.Objects.HeldBytes) / objects);
         foreach (OsdShard shard in shards)
         {
             _growth.Add("records of OSDs", shard.Kv.Count);
