@@ -336,6 +336,8 @@ internal sealed class OsdHeartbeat
             silent.UnionWith(report?.Peers.Silent ?? []);
         }
         silent.ExceptWith(heard);
+        // Health names a peer that is in both lists, but the monitors leave it up.
+        foreach (ShardReport? report in _latest) { silent.UnionWith(report?.Peers.Blocked ?? []); }
         beat.HeardPeers.AddRange(heard);
         beat.SilentPeers.AddRange(silent);
     }

@@ -224,6 +224,9 @@ internal abstract class PgShard
 
     public abstract void OnStateTransferBegins(PgReplica pg, NodeId peer);
 
+    /// <summary>Called when the connection for a state transfer has come up, or has failed to.</summary>
+    public abstract void OnPeerDialed(NodeId peer, bool isConnected);
+
     /// <summary>Called when a follower begins to refuse state transfers because it is busy with others.</summary>
     public abstract void OnStateTransfersWait(NodeId peer);
 

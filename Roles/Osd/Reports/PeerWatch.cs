@@ -18,8 +18,20 @@ internal sealed class PeerWatch(RaftHost host, long silentNanos)
     /// more.</summary>
     private const int Witnesses = 5;
 
+    /// <summary>Time after which a failed connection is forgotten, if nobody has tried again.</summary>
+    private const long ForgetNanos = 30 * Units.NanosPerSecond;
+
     private readonly SortedDictionary<uint, long> _missedSince = [];
+    private readonly SortedDictionary<uint, (long First, long Last)> _failedDials = [];
     private long _lookedAt;
+
+    /// <summary>Notes the outcome of a new connection. A firewall may stop those while Raft's link works, since the
+    /// peer has opened that itself.</summary>
+    public void OnDialed(uint id, bool isConnected, long now)
+    {
+        long first = _failedDials.Remove(id, out (long First, long Last) failed) ? failed.First : now;
+        if (!isConnected) { _failedDials.Add(id, (first, now)); }
+    }
 
     /// <summary>Updates the view; called with every report to the monitors.</summary>
     public PeerReport Look(ClusterMap map, long now)
@@ -40,7 +52,19 @@ internal sealed class PeerWatch(RaftHost host, long silentNanos)
             }
             else if (!_missedSince.TryAdd(id, now) && now - _missedSince[id] >= silentNanos) { silent.Add(id); }
         }
-        return new PeerReport(heard, silent);
+        return new PeerReport(heard, silent, FindBlocked(heard, now));
+    }
+
+    private List<uint> FindBlocked(List<uint> heard, long now)
+    {
+        List<uint> blocked = [], over = [];
+        foreach ((uint id, (long first, long last)) in _failedDials)
+        {
+            if (now - last > ForgetNanos || !heard.Contains(id)) { over.Add(id); }
+            else if (last - first >= silentNanos) { blocked.Add(id); }
+        }
+        foreach (uint id in over) { _ = _failedDials.Remove(id); }
+        return blocked;
     }
 
     /// <summary>Keeps connections open only to detect when the network works again.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Shared.Cluster;
@@ -18,6 +19,9 @@ internal sealed partial class OsdShard
     private bool _reportAll = true;
     private long _heldByLog;
     private PeerWatch? _peerWatch;
+
+    public override void OnPeerDialed(NodeId peer, bool isConnected) =>
+        _peerWatch?.OnDialed(peer.Value, isConnected, Reactor.NowNanos);
 
     /// <summary>Makes the next report list everything, because the monitors know nothing (a new leader).</summary>
     public void ReportAll() => _reportAll = true;

@@ -26,10 +26,29 @@ public sealed class ReturningOsdTests
         Assert.Equal((0u, 0L, 0L), (scenario.Done.PgsCatchingUp, scenario.Done.BytesLeft, scenario.Done.SecondsLeft));
     }
 
-    private sealed class Returning(SimWorld world) : ClusterScenario(world, Shape)
+    /// <summary>The OSD opens Raft's links itself, so only the state transfers fail.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Health_names_an_osd_that_takes_no_connection_and_it_stays_up(ulong seed)
     {
-        public RecoveryStatus Waiting { get; private set; } = new();
-        public RecoveryStatus Done { get; private set; } = new();
+        SimResult result = SimRunner.Run("firewalled", seed, world => new Firewalled(world));
+        Assert.True(result.Failure == null, result.Report);
+    }
+
+    private abstract class Absence(SimWorld world) : ClusterScenario(world, Shape)
+    {
+        protected void KillUntilNoLogReachesBack(OsdNode away)
+        {
+            World.RunFor(Units.NanosPerSecond);
+            ulong[] ends = [.. Groups().Select(group => group.LastIndex.Value)];
+            away.Host.Kill();
+            Await("no log reaches back", () => Groups().Zip(ends).All(pair => pair.First.BaseIndex.Value > pair.Second),
+                120 * Units.NanosPerSecond, State);
+
+            IEnumerable<RaftGroup> Groups() =>
+                Osds.Where(osd => osd != away).SelectMany(osd => osd.Server!.Shards[0].Pgs).Select(pg => pg.Group!);
+        }
 
         private static ClusterDraw Shape(ClusterDraw draw) => draw.WithSmallEntries() with
         {
@@ -49,6 +68,45 @@ public sealed class ReturningOsdTests
             KillClients = false,
             EmptyOneOsd = false,
         };
+    }
+
+    private sealed class Firewalled(SimWorld world) : Absence(world)
+    {
+        protected override void MakeTrouble()
+        {
+            var admin = new AdminNode(this, "operator");
+            admin.Start();
+            OsdNode away = Osds.MinBy(osd => osd.Id)!;
+            KillUntilNoLogReachesBack(away);
+            World.Network.Firewalled.Add(away.Host);
+            away.Start();
+            AwaitNamed(true);
+            for (int i = 0; i < 15; i++)
+            {
+                World.RunFor(Units.NanosPerSecond);
+                Require(IsNamed() && admin.Map.Osds.All(osd => osd.Up), "the OSD is down, or no longer named");
+            }
+            World.Network.HealAll();
+            AwaitNamed(false);
+
+            void AwaitNamed(bool isNamed)
+            {
+                for (int i = 0; IsNamed() != isNamed; i++)
+                {
+                    Require(i < 40, isNamed ? "health does not name the OSD" : "health still names the OSD");
+                    World.RunFor(Units.NanosPerSecond);
+                }
+            }
+
+            bool IsNamed() => admin.Command("health", new ControlRequest { Health = new HealthRequest() })
+                .HealthResult.Items.Any(item => item.Code == "OSD_UNREACHABLE");
+        }
+    }
+
+    private sealed class Returning(SimWorld world) : Absence(world)
+    {
+        public RecoveryStatus Waiting { get; private set; } = new();
+        public RecoveryStatus Done { get; private set; } = new();
 
         protected override void MakeTrouble()
         {
@@ -56,12 +114,8 @@ public sealed class ReturningOsdTests
             admin.Start();
             OsdNode away = Osds[2];
             OsdNode[] others = [Osds[0], Osds[1]];
-            World.RunFor(Units.NanosPerSecond);
-            ulong[] ends = [.. Groups().Select(group => group.LastIndex.Value)];
             List<OsdNode> taken = [];
-            away.Host.Kill();
-            Await("no log reaches back", () => Groups().Zip(ends).All(pair => pair.First.BaseIndex.Value > pair.Second),
-                120 * Units.NanosPerSecond, State);
+            KillUntilNoLogReachesBack(away);
             foreach (OsdNode osd in others)
             {
                 while (osd.Server!.PlacesOut.TryTake(isUrgent: false)) { taken.Add(osd); }
@@ -81,9 +135,6 @@ public sealed class ReturningOsdTests
 
             RecoveryStatus Ask() =>
                 admin.Command("status", new ControlRequest { Status = new StatusRequest() }).StatusResult.Recovery;
-
-            IEnumerable<RaftGroup> Groups() =>
-                others.SelectMany(osd => osd.Server!.Shards[0].Pgs).Select(pg => pg.Group!);
         }
     }
 }

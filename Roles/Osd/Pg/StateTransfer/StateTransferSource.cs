@@ -119,7 +119,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         }
         _connection = _shard.Transport.Connect(osd.ClusterAddress,
             _shard.Host.OwnHello() with { Features = HelloFeatures.StateTransferLink }, this);
-        return await _up ? Errno.None : Errno.NotConnected;
+        bool isConnected = await _up;
+        _shard.OnPeerDialed(_peer, isConnected);
+        return isConnected ? Errno.None : Errno.NotConnected;
     }
 
     private async ReactorTask<Errno> SendStateAsync(List<byte[]> sessions)
