@@ -21,7 +21,8 @@ public sealed class TcpStreamTests : IDisposable
     private readonly UringRig _rig = new();
     private readonly TcpStreams _streams;
 
-    public TcpStreamTests() => _streams = new TcpStreams(_rig.Reactor);
+    public TcpStreamTests() =>
+        _streams = new TcpStreams(_rig.Reactor, new TcpStreamOptions { MaxWideStreams = 1, WideNanos = 0 });
 
     public void Dispose()
     {
@@ -198,6 +199,41 @@ public sealed class TcpStreamTests : IDisposable
         _rig.Until(() => _streams.Count == 0);
     }
 
+    /// <summary>Messages of 999 bytes leave a rest in the buffer at each change.</summary>
+    [Fact]
+    public void A_burst_gets_the_one_wide_buffer_and_gives_it_back_without_losing_a_byte()
+    {
+        const int MessageBytes = 999;
+        byte[] data = new byte[3000 * MessageBytes];
+        new Random(3).NextBytes(data);
+        (RawPeer client, RawPeer server) = Pair(AddressOf("unix"));
+        int total = 0, longest = 0, mostWide = 0, sent = data.Length - (100 * MessageBytes) + 1;
+        foreach (RawPeer peer in new[] { client, server })
+        {
+            int at = 0;
+            peer.OnBytes = (_, bytes) =>
+            {
+                Assert.True(data.AsSpan(at).StartsWith(bytes));
+                int whole = bytes.Length / MessageBytes * MessageBytes;
+                (at, total, longest) = (at + whole, total + whole, Math.Max(longest, bytes.Length));
+                mostWide = Math.Max(mostWide, _streams.WideStaging.Rented);
+                return whole;
+            };
+            Assert.Equal(Errno.None, peer.Stream.TrySend(data.AsSpan(0, sent)));
+        }
+        _rig.Until(() => total == 2 * (sent - 1));
+        Assert.InRange(longest, _streams.Staging.BufferBytes + 1, _streams.WideStaging.BufferBytes);
+        Assert.Equal(1, mostWide);
+        for (int i = 0; i < 2; i++)
+        {
+            Assert.Equal(Errno.None, client.Stream.TrySend(data.AsSpan(sent, MessageBytes)));
+            Assert.Equal(Errno.None, server.Stream.TrySend(data.AsSpan(sent, MessageBytes)));
+            sent += MessageBytes;
+            _rig.Until(() => total == 2 * (sent - 1));
+        }
+        Assert.Equal((0, 2), (_streams.WideStaging.Rented, _streams.Staging.Rented));
+    }
+
     [Fact]
     public void A_message_that_never_fits_the_staging_buffer_ends_the_stream()
     {
@@ -235,8 +271,14 @@ public sealed class TcpStreamTests : IDisposable
     {
         RawPeer peer = new();
         // A listener whose queue nobody empties: the second connect stays pending.
-        peer.Stream = _streams.Connect(StreamAddress.OfInternet(new NetAddress(IPAddress.Parse("192.0.2.1"), 9)), peer);
-        _ = _rig.Reactor.RunOnce();
+        using System.Net.Sockets.TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start(backlog: 0);
+        ushort port = (ushort)((IPEndPoint)listener.LocalEndpoint).Port;
+        using System.Net.Sockets.TcpClient first = new("127.0.0.1", port);
+        _rig.Until(listener.Pending);
+        peer.Stream = _streams.Connect(StreamAddress.OfInternet(new NetAddress(IPAddress.Loopback, port)), peer);
+        for (int i = 0; i < 50; i++) { _ = _rig.Reactor.RunOnce(); }
+        Assert.False(peer.IsClosed);
         peer.Stream.Close(Errno.Canceled);
         _rig.Until(() => peer.IsClosed && _streams.Count == 0);
         Assert.False(peer.IsConnected);

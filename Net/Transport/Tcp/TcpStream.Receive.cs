@@ -12,7 +12,9 @@ namespace Fastblock.Net.Transport.Tcp;
 internal sealed unsafe partial class TcpStream
 {
     private readonly ReceiveOperation _receive;
+    private StagingPool _pool;
     private byte* _staging;
+    private long _wideUntilNanos = long.MinValue;
     private int _stagedFrom;   // first byte that is not consumed
     private int _stagedBytes;
     private PooledBuffer? _into;
@@ -36,6 +38,8 @@ internal sealed unsafe partial class TcpStream
     /// room. Any thread may ask.</summary>
     public bool MayBeGone => Asks(Libc.POLLRDHUP | (IsPaused ? Libc.POLLIN : 0));
 
+    private bool IsWide => _pool == _streams.WideStaging;
+
     private bool Asks(long events)
     {
         PollRequest request = new() { Fd = _fd, Events = (short)events }; // poll reports errors unasked
@@ -49,7 +53,7 @@ internal sealed unsafe partial class TcpStream
         Invariant.Require(_into is null && length > 0);
         Invariant.Require(offset >= 0 && length <= buffer.Capacity - offset);
         buffer.Retain();
-        _expectsLarge = length >= _streams.Options.LargeBytes;
+        _expectsLarge = length >= _pool.BufferBytes;
         _into = buffer;
         _intoOffset = offset;
         _intoLeft = length;
@@ -91,6 +95,8 @@ internal sealed unsafe partial class TcpStream
         }
         LastReceivedNanos = _streams.Reactor.NowNanos;
         _isDrained = result < _receive.Bytes;
+        bool isBurst = result >= _streams.Options.StagingBytes / 2 && (!_isDrained || IsWide);
+        if (isBurst) { _wideUntilNanos = LastReceivedNanos + _streams.Options.WideNanos; }
         if (_receive.DirectBytes > 0)
         {
             int direct = Math.Min(result, _receive.DirectBytes);
@@ -119,12 +125,13 @@ internal sealed unsafe partial class TcpStream
             TellInputEnd();
             return;
         }
-        MakeRoom();
-        if (_stagedBytes == _streams.Options.StagingBytes)
+        if (_stagedBytes >= _streams.Options.StagingBytes)
         {
             Close(Errno.Protocol); // the handler waits for more than the staging buffer can hold
             return;
         }
+        FitStaging();
+        MakeRoom();
         if (_wantsMore) { return; }
         _wantsMore = true;
         _streams.AddReceiver(this);
@@ -181,12 +188,26 @@ internal sealed unsafe partial class TcpStream
         if (_stagedBytes == 0) { _stagedFrom = 0; }
     }
 
+    /// <summary>Changes to a wide staging buffer after a burst, if one is left, and back when bursts end.</summary>
+    private void FitStaging()
+    {
+        bool wantsWide = LastReceivedNanos <= _wideUntilNanos;
+        if (wantsWide == IsWide) { return; }
+        if (wantsWide && _streams.WideStaging.Rented == _streams.Options.MaxWideStreams) { return; }
+        StagingPool pool = wantsWide ? _streams.WideStaging : _streams.Staging;
+        byte* staging = pool.Rent();
+        Buffer.MemoryCopy(_staging + _stagedFrom, staging, pool.BufferBytes, _stagedBytes);
+        _pool.Return(_staging);
+        _staging = staging;
+        (_pool, _stagedFrom) = (pool, 0);
+    }
+
     /// <summary>Moves the rest of an incomplete message to the front when little room is left after it.</summary>
     private void MakeRoom()
     {
-        int roomBehind = _streams.Options.StagingBytes - _stagedFrom - _stagedBytes;
-        if (_stagedFrom == 0 || roomBehind >= _streams.Options.StagingBytes / 2) { return; }
-        Buffer.MemoryCopy(_staging + _stagedFrom, _staging, _streams.Options.StagingBytes, _stagedBytes);
+        int roomBehind = _pool.BufferBytes - _stagedFrom - _stagedBytes;
+        if (_stagedFrom == 0 || roomBehind >= _pool.BufferBytes / 2) { return; }
+        Buffer.MemoryCopy(_staging + _stagedFrom, _staging, _pool.BufferBytes, _stagedBytes);
         _stagedFrom = 0;
     }
 
@@ -205,7 +226,7 @@ internal sealed unsafe partial class TcpStream
         public void Start()
         {
             byte* free = stream._staging + stream._stagedFrom + stream._stagedBytes;
-            int room = stream._streams.Options.StagingBytes - stream._stagedFrom - stream._stagedBytes;
+            int room = stream._pool.BufferBytes - stream._stagedFrom - stream._stagedBytes;
             // The next payload is probably large, too, and should not end up in the staging buffer.
             if (stream._expectsLarge) { room = Math.Min(room, stream._streams.Options.HeadBytes); }
             UringSqe* sqe = stream._streams.Source.Begin(this);

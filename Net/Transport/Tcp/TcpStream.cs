@@ -38,7 +38,8 @@ internal sealed unsafe partial class TcpStream : IFrameStream, IRunnable
         _cancel = new CancelRequests(streams.Source, FreeWhenIdle);
         _receive = new ReceiveOperation(this);
         _send = new SendOperation(this);
-        _staging = streams.RentStaging();
+        _pool = streams.Staging;
+        _staging = _pool.Rent();
         LastReceivedNanos = streams.Reactor.NowNanos;
     }
 
@@ -203,7 +204,7 @@ internal sealed unsafe partial class TcpStream : IFrameStream, IRunnable
         _state = State.Closed;
         if (_fd >= 0) { _ = Libc.close(_fd); }
         _fd = -1;
-        _streams.ReturnStaging(_staging);
+        _pool.Return(_staging);
         _staging = null;
         _into?.Release();
         _into = null;

@@ -9,15 +9,19 @@ internal sealed record TcpStreamOptions
     /// batch: a dozen requests with 4 KiB each.</summary>
     public int StagingBytes { get; init; } = (int)(64 * Units.KiB);
 
+    /// <summary>Maximum number of streams with a wide staging buffer. A stream gets one when its own runs full, and so
+    /// works in larger batches. Its handler must then cope with more than <see cref="StagingBytes"/> at once.</summary>
+    public int MaxWideStreams { get; init; }
+
+    /// <summary>Time without a burst after which a stream gives its wide buffer back, at the next receive.</summary>
+    public long WideNanos { get; init; } = Units.NanosPerSecond;
+
     /// <summary>Minimum size of the missing part at which a payload is received straight into its buffer. For less, the
     /// copy from the staging buffer is cheaper than cutting the batch short.</summary>
     public int DirectReceiveBytes { get; init; } = (int)(16 * Units.KiB);
 
-    /// <summary>Size from which a payload is large. After one, a receive takes only <see cref="HeadBytes"/> of what
-    /// follows: the next message's head, and not half of its payload, which would have to be copied.</summary>
-    public int LargeBytes { get; init; } = (int)(64 * Units.KiB);
-
-    /// <inheritdoc cref="LargeBytes"/>
+    /// <summary>Bytes that a receive takes after a payload that is as large as the staging buffer: the next message's
+    /// head, and not half of its payload, which would have to be copied.</summary>
     public int HeadBytes { get; init; } = (int)(2 * Units.KiB);
 
     /// <summary>Maximum number of bytes queued on one stream. A single longer message is accepted

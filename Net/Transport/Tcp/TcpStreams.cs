@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
@@ -11,11 +10,13 @@ namespace Fastblock.Net.Transport.Tcp;
 /// receives at the end of an iteration.</summary>
 internal sealed unsafe class TcpStreams : IIterationHook, IDisposable
 {
+    /// <summary>Size of a wide staging buffer, as a multiple of the usual one.</summary>
+    private const int WideFactor = 4;
+
     private readonly List<TcpStream> _all = [];
     private readonly List<TcpListener> _listeners = [];
     private readonly RingQueue<TcpStream> _dirty = new();
     private readonly ReceiveStart _receives;
-    private readonly Stack<nint> _freeStaging = new();
 
     /// <param name="reactor">A reactor whose event source is an io_uring.</param>
     public TcpStreams(Reactor reactor, TcpStreamOptions? options = null)
@@ -24,6 +25,8 @@ internal sealed unsafe class TcpStreams : IIterationHook, IDisposable
         Reactor = reactor;
         Source = (UringEventSource)reactor.Source;
         Options = options ?? new TcpStreamOptions();
+        Staging = new StagingPool(Options.StagingBytes);
+        WideStaging = new StagingPool(WideFactor * Options.StagingBytes);
         _receives = new ReceiveStart(this);
         reactor.AddIterationHook(this, HookStage.Network);
         reactor.AddIterationHook(_receives, HookStage.Receive);
@@ -37,6 +40,10 @@ internal sealed unsafe class TcpStreams : IIterationHook, IDisposable
     public int Count => _all.Count;
 
     internal UringEventSource Source { get; }
+
+    internal StagingPool Staging { get; }
+
+    internal StagingPool WideStaging { get; }
 
     /// <summary>Starts to connect. OnConnected or OnClosed follows from the loop. There is no
     /// timeout but the kernel's.</summary>
@@ -94,18 +101,13 @@ internal sealed unsafe class TcpStreams : IIterationHook, IDisposable
         while (_all.Count > 0) { _all[^1].Abandon(); }
         foreach (TcpListener listener in _listeners) { listener.Abandon(); }
         _listeners.Clear();
-        while (_freeStaging.TryPop(out nint staging)) { NativeMemory.Free((void*)staging); }
+        Staging.Dispose();
+        WideStaging.Dispose();
     }
 
     internal void AddReceiver(TcpStream stream) => _receives.Add(stream);
 
     internal void AddDirty(TcpStream stream) => _dirty.PushBack(stream);
-
-    internal byte* RentStaging() => _freeStaging.TryPop(out nint staging)
-        ? (byte*)staging
-        : (byte*)NativeMemory.Alloc((nuint)Options.StagingBytes);
-
-    internal void ReturnStaging(byte* staging) => _freeStaging.Push((nint)staging);
 
     internal void Remove(TcpStream stream)
     {

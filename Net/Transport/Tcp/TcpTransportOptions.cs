@@ -5,6 +5,11 @@ namespace Fastblock.Net.Transport.Tcp;
 /// <summary>Times and limits of framed connections.</summary>
 internal sealed record TcpTransportOptions
 {
+    /// <summary>Options of monitors and OSDs. Wide buffers let more writes share a turn of the log and an answer.
+    /// Clients have no such work to share, and would only copy more.</summary>
+    public static TcpTransportOptions OfServers { get; } =
+        new() { Streams = new TcpTransportOptions().Streams with { MaxWideStreams = 16 } };
+
     /// <summary>Options of the streams. The kernel doubles the time between two attempts to resend. Without a maximum,
     /// a link over a network that was down for a long time would come back that much later.</summary>
     public TcpStreamOptions Streams { get; init; } = new() { RetransmitMaxMillis = 1000 };

@@ -157,7 +157,7 @@ internal sealed class ServerProcess : IDisposable
         ulong seed = unchecked((ulong)clock.NowNanos ^ ((ulong)Environment.ProcessId << 32) ^ (ulong)index);
         Reactor reactor = new(index, clock, new Prng(seed), source, buffers,
             new ReactorOptions { Strategy = options.Poll, SpinNanos = options.SpinNanos });
-        _seats.Add(new ReactorContext(reactor, new TcpTransport(reactor)));
+        _seats.Add(new ReactorContext(reactor, new TcpTransport(reactor, TcpTransportOptions.OfServers)));
         _threads.Add(new ReactorThread(reactor, core, $"{options.Name}-{index}"));
     }
 
