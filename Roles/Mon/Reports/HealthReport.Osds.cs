@@ -77,7 +77,7 @@ internal sealed partial class HealthReport
     /// OSD that is cut off reaches none of the others.</summary>
     private async ReactorTask CheckUnreachedAsync(HealthResult result, long nowNanos)
     {
-        SortedDictionary<uint, SortedSet<uint>> missing = [];
+        SortedDictionary<uint, SortedSet<uint>> missing = [], blocked = [];
         foreach ((OsdInfo voter, OsdReport said) in upkeep.Votes.Voters())
         {
             if (Steps.IsDue(1 + (said.SilentPeers.Count / PeerVotes.OpinionsPerItem))) { await Steps.RestAsync(); }
@@ -89,8 +89,9 @@ internal sealed partial class HealthReport
                 {
                     continue;
                 }
-                Note(voter.Id.Value, id);
-                Note(id, voter.Id.Value);
+                bool isHeard = said.Hears(id);
+                Note(isHeard ? blocked : missing, id, voter.Id.Value);
+                if (!isHeard) { Note(missing, voter.Id.Value, id); }
             }
         }
         List<string> texts = [];
@@ -112,11 +113,17 @@ internal sealed partial class HealthReport
             }
             _ = missing.Remove(worst);
         }
+        foreach ((uint id, SortedSet<uint> by) in blocked)
+        {
+            if (!Map.TryGetOsd(new OsdId(id), out OsdInfo? osd)) { continue; }
+            texts.Add($"osd.{id} on {osd.Host} at {osd.ClusterAddress}: new connections from {PeerVotes.ListOf(by)} "
+                + "fail; check its firewall, and its log for refused keys");
+        }
         AddItem(result, HealthCode.OsdUnreachable, texts);
 
-        void Note(uint from, uint to)
+        static void Note(SortedDictionary<uint, SortedSet<uint>> pairs, uint from, uint to)
         {
-            if (!missing.TryGetValue(from, out SortedSet<uint>? others)) { missing.Add(from, others = []); }
+            if (!pairs.TryGetValue(from, out SortedSet<uint>? others)) { pairs.Add(from, others = []); }
             _ = others.Add(to);
         }
     }

@@ -15,6 +15,8 @@ internal sealed class OsdReport
     private const long ImpostorNanos = 60 * Units.NanosPerSecond;
     private const long LearningNanos = 3 * Units.NanosPerSecond;
 
+    private uint[] _heard = [];
+
     public OsdId Id { get; init; }
 
     /// <summary>Time at which the OSD was last heard, or at which the leader's term
@@ -38,7 +40,7 @@ internal sealed class OsdReport
 
     /// <summary>OSDs that answer this one, and those that have not answered for a while, according to this
     /// OSD.</summary>
-    public IReadOnlyList<uint> HeardPeers { get; private set; } = [];
+    public IReadOnlyList<uint> HeardPeers => _heard;
 
     /// <inheritdoc cref="HeardPeers"/>
     public IReadOnlyList<uint> SilentPeers { get; private set; } = [];
@@ -123,7 +125,7 @@ internal sealed class OsdReport
     {
         HeardNanos = BootedNanos = nowNanos;
         UnreachedSinceNanos = long.MaxValue;
-        (HeardPeers, SilentPeers) = ([], []);
+        (_heard, SilentPeers) = ([], []);
         Impostor = Guid.Empty;
         Pgs = new OrderedTable<ulong, PgStat>();
         Strangers.Clear();
@@ -140,8 +142,10 @@ internal sealed class OsdReport
     public void OnPeers(IReadOnlyCollection<uint> heard, IReadOnlyCollection<uint> silent)
     {
         if (heard.Count + silent.Count > ClusterLimits.MaxOsds) { return; }
-        (HeardPeers, SilentPeers) = ([.. heard], [.. silent]);
+        (_heard, SilentPeers) = ([.. heard], [.. silent]);
     }
+
+    public bool Hears(uint peer) => _heard.AsSpan().Contains(peer);
 
     /// <summary>Stores the OSD's condition, within limits. A restarted OSD first has to hear from its peers that it
     /// flaps.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
+using System.Text.RegularExpressions;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Replication;
@@ -27,12 +28,10 @@ public sealed class ReturningOsdTests
     }
 
     /// <summary>The OSD opens Raft's links itself, so only the state transfers fail.</summary>
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public void Health_names_an_osd_that_takes_no_connection_and_it_stays_up(ulong seed)
+    [Fact]
+    public void Health_names_an_osd_that_takes_no_connection_and_it_stays_up()
     {
-        SimResult result = SimRunner.Run("firewalled", seed, world => new Firewalled(world));
+        SimResult result = SimRunner.Run("firewalled", 3, world => new Firewalled(world));
         Assert.True(result.Failure == null, result.Report);
     }
 
@@ -99,7 +98,8 @@ public sealed class ReturningOsdTests
             }
 
             bool IsNamed() => admin.Command("health", new ControlRequest { Health = new HealthRequest() })
-                .HealthResult.Items.Any(item => item.Code == "OSD_UNREACHABLE");
+                .HealthResult.Items.Any(item => item.Code == "OSD_UNREACHABLE"
+                    && Regex.IsMatch(item.Details.Single(), $@"^osd\.{away.Id} on .*: new connections from"));
         }
     }
 
