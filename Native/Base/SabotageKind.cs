@@ -463,4 +463,22 @@ internal enum SabotageKind
 
     /// <summary>A replay skips batches between two gaps unless they call the first gap durable.</summary>
     BatchesBetweenGapsSkipped,
+
+    /// <summary>A round of several gates raises the stamp without a hold.</summary>
+    GroupWithoutHolds,
+
+    /// <summary>A round counts a gate whose hold has broken.</summary>
+    BrokenHoldCounted,
+
+    /// <summary>A round accepts the second answer of a PG from another term than the first.</summary>
+    GateOfAnotherTerm,
+
+    /// <summary>A round goes on although its image was resized.</summary>
+    ResizeInRoundIgnored,
+
+    /// <summary>A snapshot is listed only when it is taken, not with its stamp.</summary>
+    SnapshotListedLate,
+
+    /// <summary>The lock of a snapshot ends by the wall clock alone.</summary>
+    LockByWallClock,
 }

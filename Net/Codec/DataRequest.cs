@@ -47,6 +47,14 @@ internal ref struct DataRequest
     /// <summary>The image's size as the client knows it.</summary>
     public ulong ImageSizeBytes;
 
+    /// <summary>A change: id of the newest snapshot that it follows. Read, BlockMap and ListObjects: the snapshot to
+    /// read; 0 = the live image.</summary>
+    public ulong Stamp;
+
+    /// <summary>BlockMap and ListObjects: an earlier snapshot, or 0. The answer then names what has changed since.
+    /// Travels in the place of <see cref="LowestUnfinished"/>.</summary>
+    public ulong Since;
+
     /// <summary>Write and CompareAndWrite: CRCs, one per block of the payload.</summary>
     public ReadOnlySpan<uint> BlockCrcs;
 
@@ -70,6 +78,8 @@ internal ref struct DataRequest
         _ => 0,
     };
 
+    private readonly bool HasSince => Op is DataOp.BlockMap or DataOp.ListObjects;
+
     /// <summary>Serialises the request.</summary>
     /// <returns>The number of bytes written.</returns>
     public readonly int Write(Span<byte> body)
@@ -87,9 +97,10 @@ internal ref struct DataRequest
         writer.U32(OffsetBytes);
         writer.U64(OwnerGeneration);
         writer.U64(Sequence);
-        writer.U64(LowestUnfinished);
+        writer.U64(HasSince ? Since : LowestUnfinished);
         writer.U64(ImageSizeBytes);
-        writer.Zeros(16);
+        writer.U64(Stamp);
+        writer.Zeros(8);
         writer.U32List(BlockCrcs);
         return writer.Position;
     }
@@ -117,15 +128,16 @@ internal ref struct DataRequest
         _ = reader.TryU64(out request.Sequence);
         _ = reader.TryU64(out request.LowestUnfinished);
         _ = reader.TryU64(out request.ImageSizeBytes);
-        _ = reader.TryU64(out ulong reserved0);
-        _ = reader.TryU64(out ulong reserved1);
+        _ = reader.TryU64(out request.Stamp);
+        _ = reader.TryU64(out ulong reserved);
         request.Op = (DataOp)op;
         request.Flags = (DataFlags)flags;
         request.Pg = new PgId(pg);
         request.Epoch = new Epoch(epoch);
         request.Image = new ImageId(image);
+        if (request.HasSince) { (request.Since, request.LowestUnfinished) = (request.LowestUnfinished, 0); }
         if (!reader.TryU32List(crcCount, out request.BlockCrcs) || reader.Remaining != 0) { return false; }
-        if ((reserved0 | reserved1) != 0 || (request.Flags & ~DataFlags.All) != 0) { return false; }
+        if (reserved != 0 || (request.Flags & ~DataFlags.All) != 0) { return false; }
         return request.IsSound(payloadBytes);
     }
 
@@ -136,7 +148,7 @@ internal ref struct DataRequest
         {
             return false;
         }
-        if (BlockCrcs.Length != PayloadBlocks) { return false; }
+        if (BlockCrcs.Length != PayloadBlocks || (Stamp != 0 && Since > Stamp)) { return false; }
         if (payloadBytes != BlockCrcs.Length * Units.BlockBytes) { return false; }
         if (IsMutation ? Sequence == 0 || LowestUnfinished == 0 || LowestUnfinished > Sequence || OwnerGeneration == 0
             : Sequence != 0)

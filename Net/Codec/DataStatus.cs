@@ -54,5 +54,8 @@ internal enum DataStatus : byte
     /// <summary>Final: the client's key has no right to do this.</summary>
     NotPermitted = 15,
 
-    Last = NotPermitted,
+    /// <summary>Final: the snapshot was removed, or was never taken.</summary>
+    NoSuchSnapshot = 16,
+
+    Last = NoSuchSnapshot,
 }

@@ -42,6 +42,9 @@ internal enum HelloFeatures : ulong
     /// <summary>Never writes plain text to an encrypted image, or hides it from such clients.</summary>
     EncryptedImages = 1UL << 11,
 
+    /// <summary>Knows snapshots, and the stamps of changes.</summary>
+    Snapshots = 1UL << 12,
+
     /// <summary>Lists objects.</summary>
     ObjectLists = 1UL << 14,
 
@@ -92,6 +95,7 @@ internal static class AnnouncedFeatures
             or ObjectLists or Positions or HalfFailures => [PeerRole.Osd],
         RaisedRevisions or FabricsRecords or KeyRecords or DeviceClasses or Reports => [PeerRole.Mon],
         EncryptedImages => [PeerRole.Mon, PeerRole.Client],
+        Snapshots => [PeerRole.Mon, PeerRole.Osd, PeerRole.Client],
     };
 #pragma warning restore CS8524
 

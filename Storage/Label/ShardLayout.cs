@@ -72,13 +72,14 @@ internal sealed class ShardLayout
 
     /// <summary>Switches the shard to that format, for good. Both pairs of the superblock get the feature before it is
     /// used, since damage may destroy the newer one.</summary>
-    public async ReactorTask<Errno> SwitchToWriteOnceAsync()
+    /// <param name="more">Refuse features that are set with it.</param>
+    public async ReactorTask<Errno> SwitchToWriteOnceAsync(ulong more = 0)
     {
         Errno status = Errno.None;
         for (int pair = 0; pair < 2 && status is Errno.None; pair++)
         {
             status = await UpdateAsync(
-                static old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.WriteOnce });
+                old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.WriteOnce | more });
         }
         return status;
     }

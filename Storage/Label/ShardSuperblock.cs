@@ -24,7 +24,10 @@ internal readonly record struct ShardSuperblock
     /// may have hashed payloads.</summary>
     public const ulong WriteOnce = 4;
 
-    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce;
+    /// <summary>Refuse feature: entries and sessions may have stamps, and objects may have histories.</summary>
+    public const ulong Snapshots = 8;
+
+    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots;
     public const ulong KnownReadOnly = 0;
 
     internal const int DeviceAt = 16;

@@ -141,6 +141,10 @@ internal sealed partial class PgReplica : ILogListener
     /// <returns>None, or the log's error if it has no room now.</returns>
     public Errno FinishStateTransfer(RaftSnapshotMetadata from)
     {
+        if (Received.Images.Exists(static session => session.Stamp != 0) && !_shard.TryKeepSnapshots())
+        {
+            return Errno.Again;
+        }
         _sessions.TakeOver(Received, from.Index.Value);
         Errno status = StoreAll(listener: null, cleaning: false, out _);
         if (status != Errno.None) { return status; }

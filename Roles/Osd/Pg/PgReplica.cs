@@ -86,6 +86,7 @@ internal sealed partial class PgReplica : IStateMachine
         {
             return Errno.Invalid;
         }
+        if (op.Stamp != 0 && Group is not null && !_shard.TryKeepSnapshots()) { return Errno.Again; }
         if (op.PayloadBlocks == 0) { return Errno.None; }
         if (Group is null)
         {

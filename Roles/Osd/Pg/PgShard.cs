@@ -196,6 +196,10 @@ internal abstract class PgShard
     /// <summary>Lets the store mark lost blocks, which older versions do not know.</summary>
     public abstract ReactorTask<Errno> AllowLostMarksAsync();
 
+    /// <summary>Returns true if the shard may store stamps and histories: its superblock keeps older versions out, and
+    /// small writes are written once. Otherwise begins to write that superblock.</summary>
+    public abstract bool TryKeepSnapshots();
+
     /// <summary>Returns true if a follower may take an entry although the store has no room for its blocks. They stay
     /// in the log, which is not cleaned beyond them until a trim has made room. So they may fill only a small part of
     /// it.</summary>

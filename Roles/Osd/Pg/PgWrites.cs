@@ -1,5 +1,4 @@
 using System;
-using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
@@ -309,8 +308,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.Again);
             return;
         }
-        ReadOnlySpan<byte> header = MemoryMarshal.AsBytes(MemoryMarshal.CreateReadOnlySpan(ref op.Header, 1));
-        Errno status = _pg.Group.TryPropose(header, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
+        Errno status = _pg.Group.TryPropose(op.Header.Bytes, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
             op.PayloadCrcs, op.Ticket, out _);
         switch (status)
         {

@@ -16,9 +16,12 @@ internal sealed class ImageSession(ImageId image)
     public const int WindowSize = 1024;
 
     /// <summary>Longest stored form: numbers, and for an open session one bit for each sequence.</summary>
-    public const int MaxStoredBytes = NumbersBytes + (WindowSize / 8);
+    public const int MaxStoredBytes = StampedNumbersBytes + (WindowSize / 8);
 
     private const int NumbersBytes = 56;
+
+    /// <summary>Length of the numbers if they include a stamp.</summary>
+    private const int StampedNumbersBytes = 64;
 
     /// <summary>Length of the numbers in records written before sizes had a generation.</summary>
     private const int OldNumbersBytes = 48;
@@ -39,6 +42,9 @@ internal sealed class ImageSession(ImageId image)
     public ulong SizeGeneration { get; private set; }
 
     public ulong LowestUnfinished { get; private set; } = 1;
+
+    /// <summary>Highest stamp of the applied entries. No later entry changes a snapshot up to this id.</summary>
+    public ulong Stamp { get; set; }
 
     /// <summary>Index of the last entry that the loaded session covers. The session may have been stored later
     /// than the PG's state record.</summary>
@@ -174,21 +180,22 @@ internal sealed class ImageSession(ImageId image)
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..], IsOpen ? 1UL : 0);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], asOf);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[48..], SizeGeneration);
-        if (!IsOpen) { return NumbersBytes; }
+        int numbers = Stamp == 0 ? NumbersBytes : StampedNumbersBytes;
+        if (Stamp != 0) { BinaryPrimitives.WriteUInt64LittleEndian(bytes[NumbersBytes..], Stamp); }
+        if (!IsOpen) { return numbers; }
         for (int i = 0; i < _applied.Length; i++)
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(bytes[(NumbersBytes + (i * 8))..], _applied[i]);
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes[(numbers + (i * 8))..], _applied[i]);
         }
-        return MaxStoredBytes;
+        return numbers + (WindowSize / 8);
     }
 
     /// <summary>Reads the stored form, from disk or from another replica.</summary>
     public static bool TryLoad(ReadOnlySpan<byte> bytes, out ImageSession session)
     {
         session = new ImageSession(default);
-        int numbers = bytes.Length is OldNumbersBytes or OldNumbersBytes + (WindowSize / 8) ? OldNumbersBytes
-            : NumbersBytes;
-        if (bytes.Length != numbers && bytes.Length != numbers + (WindowSize / 8)) { return false; }
+        int numbers = bytes.Length > StampedNumbersBytes ? bytes.Length - (WindowSize / 8) : bytes.Length;
+        if (numbers is not (OldNumbersBytes or NumbersBytes or StampedNumbersBytes)) { return false; }
         session = new ImageSession(new ImageId(BinaryPrimitives.ReadUInt64LittleEndian(bytes)))
         {
             OwnerGeneration = BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
@@ -196,7 +203,8 @@ internal sealed class ImageSession(ImageId image)
             LowestUnfinished = BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]),
             IsOpen = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]) == 1,
             AsOf = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
-            SizeGeneration = numbers == NumbersBytes ? BinaryPrimitives.ReadUInt64LittleEndian(bytes[48..]) : 0,
+            SizeGeneration = numbers >= NumbersBytes ? BinaryPrimitives.ReadUInt64LittleEndian(bytes[48..]) : 0,
+            Stamp = numbers > NumbersBytes ? BinaryPrimitives.ReadUInt64LittleEndian(bytes[NumbersBytes..]) : 0,
         };
         bool isOpenSound = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]) <= 1;
         if (!isOpenSound || session.IsOpen != (bytes.Length > numbers)) { return false; }
@@ -204,6 +212,6 @@ internal sealed class ImageSession(ImageId image)
         {
             session._applied[i] = BinaryPrimitives.ReadUInt64LittleEndian(bytes[(numbers + (i * 8))..]);
         }
-        return session.LowestUnfinished > 0;
+        return session.LowestUnfinished > 0 && (session.Stamp != 0 || numbers <= NumbersBytes);
     }
 }

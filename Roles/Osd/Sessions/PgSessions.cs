@@ -66,7 +66,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                 return session is not null && session.JudgeOwner(op.OwnerGeneration) == SessionVerdict.Fresh
                     ? SessionVerdict.Fresh
                     : SessionVerdict.Duplicate;
-            case PgOpKind.PurgeImage or PgOpKind.Rewrite:
+            case PgOpKind.PurgeImage or PgOpKind.Rewrite or PgOpKind.Stamp:
                 return SessionVerdict.Fresh;
             case PgOpKind.CutImage:
                 return op.SizeGeneration > (session?.SizeGeneration ?? 0) || ContinuesCut(in op, session)
@@ -144,6 +144,9 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                     Refused.Add(index);
                 }
                 break;
+            case PgOpKind.Stamp:
+                if (Find(op.ImageId) is null) { FindOrAdd(op.ImageId).Fence(0, op.ImageBytes, op.SizeGeneration); }
+                break;
             case PgOpKind.Rewrite:
                 // Beyond an image's end, or if the image is gone, holes are correct but data are not.
                 if (op.PayloadBlocks > 0)
@@ -166,7 +169,15 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                 }
                 break;
         }
+        if (op.Stamp != 0 && verdict == SessionVerdict.Fresh) { RaiseStamp(in op); }
         return verdict;
+    }
+
+    private void RaiseStamp(in PgOpHeader op)
+    {
+        if (Find(op.ImageId) is not { } session || session.Stamp >= op.Stamp) { return; }
+        session.Stamp = op.Stamp;
+        MarkDirty(session);
     }
 
     /// <summary>Refuses owners of the image before this generation. The fence comes from no entry: the log ends here,

@@ -13,6 +13,9 @@ internal sealed class FormatSwitch(OsdShard shard, Log log)
     private bool _isWriting;
     private bool _isPutOff;
 
+    /// <summary>True until both pairs of the superblock have the feature.</summary>
+    private bool _isAddingSnapshots;
+
     private bool IsNew => (shard.Layout.Superblock.Flags & SuperblockFlags.FormatOpen) != 0;
 
     /// <summary>Marks a shard as new, before the first opening of its log. The mark outlasts restarts.</summary>
@@ -36,6 +39,26 @@ internal sealed class FormatSwitch(OsdShard shard, Log log)
             if (HasRoom()) { SwitchAsync().Start(); }
         }
         else if (decides) { EndChoiceAsync().Start(); }
+    }
+
+    /// <inheritdoc cref="Pg.PgShard.TryKeepSnapshots"/>
+    public bool TryKeepSnapshots()
+    {
+        if (!_isAddingSnapshots && (shard.Layout.Superblock.RefuseFeatures & ShardSuperblock.Snapshots) != 0)
+        {
+            return true;
+        }
+        if (!_isWriting) { AddSnapshotsAsync().Start(); }
+        return false;
+    }
+
+    private async ReactorTask AddSnapshotsAsync()
+    {
+        (_isWriting, _isAddingSnapshots) = (true, true);
+        if (!TryEndWrite(await shard.Layout.SwitchToWriteOnceAsync(ShardSuperblock.Snapshots))) { return; }
+        if (!shard.Objects.WritesOnce) { shard.Objects.SwitchToWriteOnce(); }
+        _isAddingSnapshots = false;
+        log.Info($"shard {shard.Index}: keeps snapshots from now on; versions before 0.3.0 refuse the device");
     }
 
     /// <summary>Each object counts one more page afterwards, which must not make a shard refuse overwrites.</summary>

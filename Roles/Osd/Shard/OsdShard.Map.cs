@@ -68,6 +68,8 @@ internal sealed partial class OsdShard
         }
     }
 
+    public override bool TryKeepSnapshots() => _format.TryKeepSnapshots();
+
     /// <summary>Notes a changed PG if it concerns this shard.</summary>
     private void NoteChanged(PgId id)
     {

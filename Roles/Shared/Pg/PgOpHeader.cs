@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 
@@ -6,10 +7,14 @@ namespace Fastblock.Roles.Shared.Pg;
 
 /// <summary>Header of a PG's log entry: fixed, little-endian; docs/internals/on-disk-format.md, "PG log entries". It
 /// covers whole blocks only, so that applying it twice, in order, gives the same state.</summary>
-[StructLayout(LayoutKind.Explicit, Size = SizeBytes)]
+[StructLayout(LayoutKind.Explicit, Size = StampedBytes)]
 internal struct PgOpHeader
 {
+    /// <summary>Length without a stamp.</summary>
     public const int SizeBytes = 64;
+
+    /// <summary>Length with a stamp.</summary>
+    public const int StampedBytes = 72;
 
     /// <summary>WriteZeroes and CutImage: the first covered block travels as payload, because only a part of it becomes
     /// zero. Rewrite: the block is no hole.</summary>
@@ -43,6 +48,15 @@ internal struct PgOpHeader
     /// <summary>Number of cuts of the image when it had that size.</summary>
     [FieldOffset(56)] public ulong SizeGeneration;
 
+    /// <summary>Id of the newest snapshot that the entry follows; 0 = none. A change belongs to the snapshots with
+    /// higher ids.</summary>
+    [FieldOffset(64)] public ulong Stamp;
+
+    /// <summary>The header as it is logged.</summary>
+    [UnscopedRef]
+    public readonly ReadOnlySpan<byte> Bytes =>
+        MemoryMarshal.AsBytes(new ReadOnlySpan<PgOpHeader>(in this))[..(Stamp == 0 ? SizeBytes : StampedBytes)];
+
     public readonly ImageId ImageId => new(Image);
 
     /// <summary>See <see cref="LowestUnfinished"/>.</summary>
@@ -68,8 +82,15 @@ internal struct PgOpHeader
     public static bool TryRead(ReadOnlySpan<byte> bytes, int blocksPerObject, out PgOpHeader header)
     {
         header = default;
-        if (bytes.Length != SizeBytes) { return false; }
-        header = MemoryMarshal.Read<PgOpHeader>(bytes);
+        if (bytes.Length == SizeBytes)
+        {
+            bytes[..SizeBytes].CopyTo(MemoryMarshal.AsBytes(new Span<PgOpHeader>(ref header)));
+        }
+        else if (bytes.Length != StampedBytes || !MemoryMarshal.TryRead(bytes, out header) || header.Stamp == 0)
+        {
+            return false;
+        }
+        if (header.Kind == PgOpKind.Stamp) { return header.Stamp != 0 && header.Blocks == 0; }
         if (header.Kind == PgOpKind.CutImage && header.Blocks == 0)
         {
             return header.ImageBytes > 0 && header.PayloadBlocks == 0;
@@ -84,9 +105,5 @@ internal struct PgOpHeader
             && header.Blocks >= header.PayloadBlocks;
     }
 
-    public readonly void Write(Span<byte> bytes)
-    {
-        bytes[..SizeBytes].Clear();
-        MemoryMarshal.Write(bytes, in this);
-    }
+    public readonly void Write(Span<byte> bytes) => Bytes.CopyTo(bytes);
 }

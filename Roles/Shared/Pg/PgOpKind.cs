@@ -26,6 +26,9 @@ internal enum PgOpKind : byte
     /// <summary>The image became smaller: sets its new size, and frees what lies beyond.</summary>
     CutImage = 7,
 
+    /// <summary>Raises the stamp of an image, so that no later entry changes the snapshots up to it.</summary>
+    Stamp = 8,
+
     /// <summary>Changes nothing. Marks the index at which a scrub compares the replicas;
     /// its fields name the objects.</summary>
     ScrubMark = 16,

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
@@ -118,7 +117,7 @@ internal sealed partial class ScrubDriver
     {
         if (pg.Group is not { IsLeader: true, IsReady: true }) { return Errno.Stale; }
         PgOpHeader header = mark.ToHeader();
-        return pg.Group.TryPropose(MemoryMarshal.AsBytes(MemoryMarshal.CreateReadOnlySpan(ref header, 1)),
+        return pg.Group.TryPropose(header.Bytes,
             null, 0, default, waiter, out _);
     }
 

@@ -17,6 +17,9 @@ internal sealed record ImageClientOptions
     /// again: see <see cref="ImageClient.OwnAsync"/>.</summary>
     public bool ReadsAfterTakeover { get; init; }
 
+    /// <summary>True if this client may own an unfinished image, in order to finish it.</summary>
+    public bool Finishes { get; init; }
+
     /// <summary>Location of this client: reads go to the nearest replica. Null = reads go to the leader.</summary>
     public ClientLocation? Place { get; init; }
 

@@ -35,6 +35,11 @@ internal sealed class ImageIo(IImageIoListener listener)
     /// The zeros are written like data, which takes as long.</summary>
     public bool NoHole { get; set; }
 
+    /// <summary>Id of an earlier snapshot, or 0; set after <see cref="Prepare"/>. A BlockMap then reports the blocks
+    /// that have changed since, instead of those with data. Blocks beyond that snapshot's size count as its
+    /// holes.</summary>
+    public ulong ChangedSince { get; set; }
+
     /// <summary>True if the owner wants the checksums of a Read: see <see cref="BlockCrcs"/>.</summary>
     public bool WantsCrcs { get; set; }
 
@@ -191,7 +196,7 @@ internal sealed class ImageIo(IImageIoListener listener)
         _dataCount = 0;
         Op = ImageOp.None;
         (NoHole, WantsCrcs, HasCrcs) = (false, false, false);
-        IsMapHole = false;
+        (IsMapHole, ChangedSince) = (false, 0);
         Status = Errno.None;
         Progress = default;
     }
