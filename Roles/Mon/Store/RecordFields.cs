@@ -36,6 +36,7 @@ internal static class RecordFields
         WireFormat.MakeTag(PgRecord.ReportedFieldNumber, WireFormat.WireType.LengthDelimited),
         WireFormat.MakeTag(PgRecord.RecoveryFieldNumber, WireFormat.WireType.LengthDelimited),
         WireFormat.MakeTag(OsdRecord.DiskFieldNumber, WireFormat.WireType.LengthDelimited),
+        WireFormat.MakeTag(ImageRecord.UnfinishedFieldNumber, WireFormat.WireType.LengthDelimited),
     ];
 
     private readonly record struct Field(uint Tag, byte[] Value);

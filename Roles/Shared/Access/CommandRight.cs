@@ -21,6 +21,9 @@ internal enum CommandRight
     /// <summary>To read the image that the request names.</summary>
     Read,
 
+    /// <summary>To take snapshots of the image, and to remove one's own.</summary>
+    Backup,
+
     /// <summary>To own the image and write to it.</summary>
     Write,
 

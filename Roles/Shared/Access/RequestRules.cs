@@ -68,6 +68,22 @@ internal static class RequestRules
         // The renewal of an owner needs the right to write.
         Case.ImageRenew => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
+        // These decisions ask for Snapshots themselves, until the cluster has its flag. Each gate is checked apart.
+        Case.Gates => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.SnapshotCreate => new(Right.Backup, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.SnapshotList => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.SnapshotRemove => new(Right.Backup, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.SnapshotRename => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.SnapshotLock => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.GroupChange => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.GroupList => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ScheduleChange => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ScheduleList => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageCreateUnfinished => new(Right.Manage, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.ImageProgress => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Trash => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolKeep => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
         Case.SubsystemCreate => new(Right.Manage, By.Leader, Needs.FabricsRecords, TakesId: false, ListsPeers: false),
         Case.SubsystemRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SubsystemHost => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

@@ -43,6 +43,25 @@ internal static class ClusterLimits
     /// <summary>Longest time for which a fence may keep a client away from an image: 30 days.</summary>
     public const long MaxBanMillis = 30L * 86_400_000;
 
+    /// <summary>Maximum snapshots of one image. Its record lists their ids.</summary>
+    public const int MaxImageSnapshots = 1000;
+
+    /// <summary>Maximum snapshots of all images.</summary>
+    public const int MaxSnapshots = 250_000;
+
+    /// <summary>Maximum images of a group, or of snapshots that share one moment.</summary>
+    public const int MaxGroupImages = 256;
+
+    public const int MaxGroups = 10_000;
+
+    public const int MaxSchedules = 1024;
+
+    /// <summary>Longest time for which a gate holds changes back in one attempt at a snapshot.</summary>
+    public const int MaxHoldMillis = 3200;
+
+    /// <summary>Longest lock, grace time or period of a schedule: 100 years.</summary>
+    public const long MaxKeepMillis = 36_500L * 86_400_000;
+
     public const int MaxNameChars = 64;
 
     /// <summary>Longest text that a peer can have stored: hosts, racks, descriptions.</summary>

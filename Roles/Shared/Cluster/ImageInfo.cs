@@ -35,6 +35,21 @@ internal sealed record ImageInfo
     /// and do not let them own it.</summary>
     public HelloFeatures ClientsNeed => Encryption is null ? HelloFeatures.None : HelloFeatures.EncryptedImages;
 
+    public ImageSnapshots Snapshots { get; init; } = ImageSnapshots.None;
+
+    /// <summary>Mark of a long command that has written the image only in part; null = it is complete. Not to be
+    /// changed.</summary>
+    public UnfinishedRecord? Unfinished { get; init; }
+
+    /// <summary>Null unless the image is in the trash. There it keeps its data, but its name is free.</summary>
+    public TrashInfo? Trash { get; init; }
+
+    /// <summary>True if the image is found by its name: it is neither removed nor in the trash.</summary>
+    public bool IsNamed => State is ImageState.Ready && Trash is null;
+
+    /// <summary>The last owner generation that ended with all its PGs closed.</summary>
+    public ulong ClosedGeneration { get; init; }
+
     public long CreatedMillis { get; init; }
     public ImageState State { get; init; }
 
@@ -88,6 +103,7 @@ internal sealed record ImageInfo
         if (!UuidBytes.TryRead(record.OwnerInstance, out Guid instance)) { return false; }
         if (!UuidBytes.TryRead(record.BannedInstance, out Guid banned)) { return false; }
         if (!TryReadCuts(record, out IReadOnlyList<ImageCut> cuts)) { return false; }
+        if (!ImageSnapshots.TryRead(record, out ImageSnapshots snapshots)) { return false; }
         info = new ImageInfo
         {
             Id = new ImageId(record.Id),
@@ -97,6 +113,10 @@ internal sealed record ImageInfo
             SizeGeneration = record.SizeGeneration,
             IsShrinking = record.Shrinking,
             Cuts = cuts,
+            Snapshots = snapshots,
+            Unfinished = record.Unfinished,
+            Trash = record.TrashedMs == 0 ? null : new(record.TrashedMs, record.TrashEndsMs, record.TrashEndsUptimeMs),
+            ClosedGeneration = record.ClosedGeneration,
             Encryption = ImageCipherInfo.Of(record.Cipher, record.KeyCheck),
             CreatedMillis = record.CreatedMs,
             State = record.State == ImageRecordState.ImagePurging ? ImageState.Purging : ImageState.Ready,
@@ -157,6 +177,7 @@ internal sealed record ImageInfo
     public byte[] ToBytes()
     {
         ImageRecord record = ToRecord();
+        Snapshots.WriteTo(record);
         foreach (ImageCut cut in Cuts)
         {
             record.Cuts.Add(new ImageCutRecord { SizeGeneration = cut.SizeGeneration, SizeBytes = cut.SizeBytes });
@@ -172,6 +193,11 @@ internal sealed record ImageInfo
         SizeBytes = SizeBytes,
         SizeGeneration = SizeGeneration,
         Shrinking = IsShrinking,
+        Unfinished = Unfinished,
+        TrashedMs = Trash?.SinceMillis ?? 0,
+        TrashEndsMs = Trash?.EndsMillis ?? 0,
+        TrashEndsUptimeMs = Trash?.EndsUptimeMillis ?? 0,
+        ClosedGeneration = ClosedGeneration,
         Cipher = Encryption?.Cipher ?? 0,
         KeyCheck = Encryption?.Check ?? 0,
         CreatedMs = CreatedMillis,
