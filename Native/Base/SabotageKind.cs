@@ -481,4 +481,22 @@ internal enum SabotageKind
 
     /// <summary>The lock of a snapshot ends by the wall clock alone.</summary>
     LockByWallClock,
+
+    /// <summary>Each core of an owner has a gate of its own, which follows its own map.</summary>
+    StampPerCore,
+
+    /// <summary>A change that was held keeps the stamp that it found on arrival.</summary>
+    HoldAndStampReadApart,
+
+    /// <summary>A PG serves a snapshot although late changes can still enter it.</summary>
+    SnapshotReadWithoutStamp,
+
+    /// <summary>A leader does not raise stamps to the newest snapshot of its map.</summary>
+    TakenIgnored,
+
+    /// <summary>A leader chooses the stamp of a change before it waits, not when it is logged.</summary>
+    StampChosenOnArrival,
+
+    /// <summary>A PG serves a snapshot whose round has not ended.</summary>
+    SnapshotReadBeforeTaken,
 }

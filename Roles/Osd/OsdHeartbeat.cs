@@ -189,6 +189,7 @@ internal sealed class OsdHeartbeat
                 Machine = _options.Machine,
                 Disk = _options.Disk,
                 DeviceClass = _options.DeviceClass,
+                Features = (ulong)_options.Features,
             },
         };
         ControlReply reply = await _mons.RequestAsync(request, 5 * Units.NanosPerSecond);

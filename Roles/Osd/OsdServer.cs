@@ -36,6 +36,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     private IReadOnlyList<ShardContext> _seats;
     private OsdHeartbeat? _heartbeat;
     private MonClient? _mons;
+    private GateReporter? _gates;
     private OwnKeyKeeper? _ownKey;
 
     /// <summary>The options with the settings that have changed since the start; null = none has.</summary>
@@ -234,6 +235,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     {
         _mons = new MonClient(Reactor, _seats[0].Transport, MonOptions(), Reactor.Prng.Fork());
         foreach (OsdShard shard in _shards) { _mons.OnMapKnown(shard.EpochAtStart, shard.MapCopy?.Era ?? 0); }
+        _gates = new GateReporter(Reactor, _mons, new GatesRequest { Osd = Identity!.Id.Value });
         _mons.AddListener(this);
         _mons.Start();
         _heartbeat = new OsdHeartbeat(Reactor, _mons, _options, Identity!, PublicAddress!, ClusterAddress!,
@@ -348,6 +350,9 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     }
 
     public void OnShardReport(ShardReport report) => Reactor.Post(new ReportDelivery(this, report));
+
+    public void OnGateReports(List<GateReport> reports) =>
+        Reactor.Post(new Call(() => reports.ForEach(report => _gates?.Add(report))));
 
     public void OnShardFailed(int shard, Errno status) =>
         Fail(status, $"shard {shard}: the device failed a write ({ErrnoText.Of(status)})");

@@ -21,6 +21,11 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
 
     public bool IsClosed { get; private set; }
 
+    /// <summary>True if the client is known to stamp its changes. Requests that a follower passes on may be of any
+    /// client.</summary>
+    public bool SendsStamps =>
+        connection.PeerHello.Role is PeerRole.Client && (connection.PeerHello.Features & HelloFeatures.Snapshots) != 0;
+
     /// <summary>True if reads wait until the client has taken other answers.</summary>
     public bool HasWaitingReads => !_waiting.IsEmpty;
 

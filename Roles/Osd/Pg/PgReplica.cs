@@ -33,12 +33,15 @@ internal sealed partial class PgReplica : IStateMachine
         Writes = new PgWrites(this, shard);
         Reads = new PgReads(this, shard);
         Images = new PgImages(this, shard);
+        Stamps = new PgStamps(this, shard);
         Followers = new PgFollowers(this, shard);
     }
 
     public PgWrites Writes { get; }
     public PgReads Reads { get; }
     public PgImages Images { get; }
+
+    public PgStamps Stamps { get; }
     public PgFollowers Followers { get; }
 
     /// <summary>This replica's part in scrubs.</summary>
@@ -193,6 +196,7 @@ internal sealed partial class PgReplica : IStateMachine
             return;
         }
         SessionVerdict verdict = _sessions.Apply(entry.Index.Value, in op);
+        Stamps.OnApplied(in op);
         // The entry that opened the session is lost.
         if (_isSalvaged && verdict == SessionVerdict.UnknownSession) { verdict = SessionVerdict.Fresh; }
         if (entry.Waiter is WriteTicket { Op: { } write }) { write.Verdict = verdict; }
@@ -303,6 +307,8 @@ internal sealed partial class PgReplica : IStateMachine
 
     public void OnLeaderReady(Term term)
     {
+        Stamps.OnLeaderReady();
+        _shard.Gates.LookSoon();
         Images.ForgetPurged();
         Images.ProposePurges();
         Writes.PumpWaiting();

@@ -40,6 +40,7 @@ internal abstract class PgShard
         WriteOps = new OpPool<WriteOp>(options.MaxOps, () => new WriteOp(this));
         ReadOps = new OpPool<ReadOp>(options.MaxOps, () => new ReadOp(this));
         Stalls = new StallWatch(this);
+        Gates = new LeaderGates(this, owner);
         Repairs = new BlockRepair(this, log);
         Scrubs = new ScrubDriver(this, options, log);
         Recovery = new ShardRecovery(this, options, owner);
@@ -69,6 +70,8 @@ internal abstract class PgShard
     public OpPool<WriteOp> WriteOps { get; }
     public OpPool<ReadOp> ReadOps { get; }
     public StallWatch Stalls { get; }
+
+    public LeaderGates Gates { get; }
 
     /// <inheritdoc cref="OsdOptions.MaxAnswerBytes"/>
     public int MaxAnswerBytes => _options.MaxAnswerBytes;

@@ -108,6 +108,11 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Answer(link, request.Tag, DataStatus.NoSpace, header.ImageId);
             return;
         }
+        if (!_pg.Stamps.TryAccept(link, in request, ref header))
+        {
+            _pg.Answer(link, request.Tag, DataStatus.Again, header.ImageId);
+            return;
+        }
         WriteOp? op = _shard.WriteOps.TryRent();
         if (op is null)
         {
@@ -308,12 +313,14 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.Again);
             return;
         }
+        _pg.Stamps.Choose(ref op.Header);
         Errno status = _pg.Group.TryPropose(op.Header.Bytes, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
             op.PayloadCrcs, op.Ticket, out _);
         switch (status)
         {
             case Errno.None:
                 op.Stage = WriteOp.OpStage.Proposed;
+                _pg.Stamps.OnProposed(in op.Header);
                 op.ProposedNanos = _shard.Reactor.NowNanos;
                 _unproposed--;
                 if (op.NeedsMerge && _unproposed > 0 && IsFollowed(op)) { _shard.PumpLater(_pg); }

@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Access;
@@ -10,6 +11,9 @@ internal interface IShardOwner
 {
     /// <summary>Takes a shard's changes since its last report.</summary>
     void OnShardReport(ShardReport report);
+
+    /// <summary>Sends answers of the shard's gates to the monitors at once.</summary>
+    void OnGateReports(List<GateReport> reports);
 
     /// <summary>Ends this OSD, so that it is replaced: the shard's part of the device
     /// can no longer be written.</summary>

@@ -169,10 +169,11 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                 }
                 break;
         }
-        if (op.Stamp != 0 && verdict == SessionVerdict.Fresh) { RaiseStamp(in op); }
+        if (op.Stamp != 0) { RaiseStamp(in op); }
         return verdict;
     }
 
+    /// <summary>Counts refused entries, too: their leader has given later ones at least the same stamp.</summary>
     private void RaiseStamp(in PgOpHeader op)
     {
         if (Find(op.ImageId) is not { } session || session.Stamp >= op.Stamp) { return; }

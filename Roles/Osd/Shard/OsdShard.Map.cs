@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Settings;
@@ -51,6 +52,8 @@ internal sealed partial class OsdShard
         TellPeers(delta);
         MapCopy?.OnMapChanged(delta);
         if (Keys is not null && (delta.Full || delta.Cluster || delta.Clients.Count > 0)) { RecheckClients(); }
+        if (Map.Cluster?.Has(ClusterFlag.Snapshots) is true) { _ = TryKeepSnapshots(); }
+        Gates.OnMapChanged(delta);
         bool mayFree = TakeUnfreed(delta);
         SuspendWhenRemoved();
         foreach (PgId id in delta.Pgs) { NoteChanged(id); }

@@ -214,7 +214,8 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     {
         if (owned.OwnerInstance == Core.ImageOptions.Instance)
         {
-            _ = await Core.Authority.ReleaseAsync(owned.Id, owned.OwnerGeneration, Core.Reactor.NowNanos + TakeNanos);
+            _ = await Core.Authority.ReleaseAsync(owned.Id, owned.OwnerGeneration, allClosed: false,
+                Core.Reactor.NowNanos + TakeNanos);
         }
         // owned by an earlier process: only an owner can give the image back
         else if (await TryOpenAsync(ImageOpenMode.Write, TakeNanos) is { } owner) { await owner.CloseAsync(); }

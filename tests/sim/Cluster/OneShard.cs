@@ -243,6 +243,10 @@ internal sealed class OneShard : IShardOwner, IDisposable
 
     public void OnShardReport(ShardReport report) => Reports.Add(report);
 
+    public List<GateReport> GateReports { get; } = [];
+
+    public void OnGateReports(List<GateReport> reports) => GateReports.AddRange(reports);
+
     public void OnShardFailed(int shard, Errno status) => throw new SimFailure($"the shard failed: {status}");
 
     public ControlReply OnProcessRequest(ControlRequest request) => new();

@@ -109,6 +109,8 @@ public sealed class OsdHeartbeatTests : IShardOwner
 
     void IShardOwner.OnShardReport(ShardReport report) { }
 
+    void IShardOwner.OnGateReports(List<GateReport> reports) { }
+
     void IShardOwner.OnShardFailed(int shard, Errno status) => throw new InvalidOperationException();
 
     ControlReply IShardOwner.OnProcessRequest(ControlRequest request) => new();

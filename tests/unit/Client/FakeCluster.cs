@@ -505,7 +505,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     }
 
     public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver,
-        Guid onlyFrom, long deadlineNanos)
+        Guid onlyFrom, bool finishes, long deadlineNanos)
     {
         await ReactorTask.Completed;
         OnlyFrom = onlyFrom;
@@ -542,8 +542,8 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         return RenewAnswer;
     }
 
-    public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen,
-        IoLoad load, long deadlineNanos)
+    public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, ulong snapshot, string description,
+        bool isOpen, IoLoad load, long deadlineNanos)
     {
         await ReactorTask.Completed;
         Load = load;
@@ -554,11 +554,26 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     /// <summary>Announcements less those of a close.</summary>
     public int Readers { get; private set; }
 
-    public async ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, long deadlineNanos)
+    public async ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, bool allClosed, long deadlineNanos)
     {
         await ReactorTask.Completed;
         Releases++;
+        WereAllClosed = allClosed;
         IsOwnerAlive = false;
         return Errno.None;
+    }
+
+    public bool WereAllClosed { get; private set; }
+    public List<GateReport> GateReports { get; } = [];
+    public List<SnapshotRecord> Snapshots { get; } = [];
+
+    public void Report(GateReport report) => GateReports.Add(report);
+
+    public async ReactorTask<(Errno Status, SnapshotRecord? Found, string Text)> FindSnapshotAsync(ImageId image,
+        string name, long deadlineNanos)
+    {
+        await ReactorTask.Completed;
+        SnapshotRecord? found = Snapshots.Find(snapshot => snapshot.Name == name);
+        return (found is null ? Errno.NotFound : Errno.None, found, "");
     }
 }

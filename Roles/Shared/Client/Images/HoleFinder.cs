@@ -21,6 +21,7 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
 
     private readonly OpenImage _image = router.Image;
     private int _askedForNothing; // parts sent since the last lists that complete lists might have avoided
+    private int _mappedForNothing; // the same for maps that seek
     private int _nextList;
     private int _listsUnderWay;
     private int _listEra;
@@ -29,7 +30,7 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     private bool _hasListFailed;
     private long _listAgainNanos;
     private uint _listFrom;
-    private ImageIo? _seeking; // for a read-only client: the map that waits for the lists
+    private ImageIo? _seeking; // the map that waits for the lists
 
     /// <summary>True if objects that are not listed hold nothing. An old map does not show that a PG has been recovered
     /// from a replica with more objects.</summary>
@@ -38,7 +39,8 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     /// <summary>True if the I/O has no effect and no result where nothing is stored, and
     /// this client owns the image.</summary>
     public bool MaySkipHoles(ImageIo io) =>
-        _image.Generation != 0 && io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap && !io.IsZeroFill;
+        _image.Generation != 0 && io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap && !io.IsZeroFill
+        && io.ChangedSince == 0;
 
     /// <summary>Begins with what a new owner knows. Lists that are under way do not count for it.</summary>
     public void StartOver(StoredObjects stored) =>
@@ -49,18 +51,18 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     public bool TryPrepareMap(ImageIo io)
     {
         if (TrySeek(io)) { return false; }
-        LimitMap(io, isListed: MaySkipHoles(io) && MayTrustLists);
+        LimitMap(io, MaySkipHoles(io) && MayTrustLists ? _image.Stored : null);
         return true;
     }
 
     /// <summary>Limits a block map to one range: up to the next object that may hold data, or as much as a bitmap
     /// covers.</summary>
-    /// <param name="isListed">True if all PGs have listed their objects.</param>
-    private void LimitMap(ImageIo io, bool isListed)
+    /// <param name="listed">Null unless all PGs have listed their objects.</param>
+    private void LimitMap(ImageIo io, StoredObjects? listed)
     {
         if (io.LengthBytes <= ImageIo.MaxMapRangeBytes) { return; }
         long end = io.OffsetBytes + io.LengthBytes;
-        long unstored = isListed ? Math.Min(end, NextStoredBytes(io.OffsetBytes, end)) - io.OffsetBytes : 0;
+        long unstored = listed is null ? 0 : Math.Min(end, NextBytes(listed, io.OffsetBytes, end)) - io.OffsetBytes;
         io.LimitMap(Math.Max(unstored, ImageIo.MaxMapRangeBytes), isHole: unstored > ImageIo.MaxMapRangeBytes);
     }
 
@@ -74,7 +76,7 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
             return;
         }
         long at = io.OffsetBytes + progress.IssuedBytes, end = io.OffsetBytes + io.LengthBytes;
-        long to = Math.Min(end, NextStoredBytes(at, end));
+        long to = Math.Min(end, NextBytes(_image.Stored, at, end));
         if (to == end && progress.PartsMade == 0)
         {
             to = Math.Max(at, (end - 1) / router.Pool!.ObjectBytes * router.Pool.ObjectBytes);
@@ -85,55 +87,59 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     }
 
     /// <summary>Returns the start of the first object at or after <paramref name="at"/> that may hold data.</summary>
-    private long NextStoredBytes(long at, long end)
+    private long NextBytes(StoredObjects objects, long at, long end)
     {
         long objectBytes = router.Pool!.ObjectBytes;
-        long index = _image.Stored.FindFrom(at / objectBytes, ((end - 1) / objectBytes) + 1);
+        long index = objects.FindFrom(at / objectBytes, ((end - 1) / objectBytes) + 1);
         return Math.Max(at, index * objectBytes);
     }
 
     /// <summary>True if the number of requests that found nothing has reached the cost of new lists.</summary>
-    private bool AreListsDue =>
-        _askedForNothing >= router.Pgs.Length && !_isListing && _image.IsUsable
+    private bool AreListsDue(int inVain) =>
+        inVain >= router.Pgs.Length && !_isListing && _image.IsUsable
             && router.Reactor.NowNanos >= _listAgainNanos;
 
     /// <summary>Starts new lists if they are due. The owner's I/O does not wait for them.</summary>
     public void ListIfDue()
     {
-        if (_image.Generation != 0 && AreListsDue) { List(from: 0); }
+        if (_image.Generation == 0 || !AreListsDue(_askedForNothing)) { return; }
+        _askedForNothing = 0;
+        List(_image.Stored, from: 0, since: 0);
     }
 
-    private void List(uint from)
+    private void List(StoredObjects into, uint from, ulong since)
     {
-        (_isListing, _hasListFailed, _nextList, _askedForNothing) = (true, false, 0, 0);
-        (_listFrom, _listEra) = (from, _image.Stored.Era);
+        (_isListing, _hasListFailed, _nextList) = (true, false, 0);
+        (_image.Listed, _image.ListedSince, _listFrom, _listEra) = (into, since, from, into.Era);
         SendLists();
     }
 
     /// <summary>Asks each PG for its next object, for this one map, after maps that showed no data. A read-only client
-    /// does not hear of new objects, so its lists are good only for I/O that began before them.</summary>
+    /// does not hear of new objects, so its lists are good only for I/O that began before them. Nor does an owner
+    /// know what has changed since a snapshot.</summary>
     private bool TrySeek(ImageIo io)
     {
-        if (_image.Generation != 0 || io.LengthBytes <= ImageIo.MaxMapRangeBytes || !AreListsDue) { return false; }
+        if (io.LengthBytes <= ImageIo.MaxMapRangeBytes) { return false; }
+        if (MaySkipHoles(io) || !AreListsDue(_mappedForNothing)) { return false; }
         Reached.Mark("client: reader looks for the next object");
-        (_seeking, _image.Stored) = (io, new StoredObjects());
-        List((uint)(io.OffsetBytes / router.Pool!.ObjectBytes));
+        (_seeking, _mappedForNothing) = (io, 0);
+        List(new StoredObjects(), (uint)(io.OffsetBytes / router.Pool!.ObjectBytes), io.ChangedSince);
         return true;
     }
 
     private void EndSeek(ImageIo io, bool isListed)
     {
-        LimitMap(io, isListed);
+        LimitMap(io, isListed ? _image.Listed : null);
         if (io.IsMapHole) { io.Progress.IssuedBytes = io.LengthBytes; } // no other part is needed
         resume(io);
     }
 
-    /// <summary>Counts requests in a row that found nothing, for a read-only client.</summary>
+    /// <summary>Counts requests in a row that found nothing, for maps that may seek.</summary>
     public void NoteMap(ImageIo io)
     {
-        if (io.Status != Errno.None) { return; }
+        if (io.Status != Errno.None || MaySkipHoles(io)) { return; }
         bool isHole = io.FindRunEnd(io.OffsetBytes, out bool hasData) == io.OffsetBytes + io.LengthBytes && !hasData;
-        _askedForNothing = isHole ? _askedForNothing + io.Progress.PartsMade : 0;
+        _mappedForNothing = isHole ? _mappedForNothing + io.Progress.PartsMade : 0;
     }
 
     private void SendLists()
@@ -149,7 +155,7 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
         if (_listsUnderWay > 0) { return; } // this method runs again when the next list ends
         _isListing = false;
         bool isListed = _nextList == router.Pgs.Length && !_hasListFailed;
-        if (isListed) { _image.Stored.Complete(_listEra); }
+        if (isListed) { _image.Listed!.Complete(_listEra); }
         else { _listAgainNanos = router.Reactor.NowNanos + ListAgainNanos; }
         if (_seeking is not { } io) { return; }
         _seeking = null;

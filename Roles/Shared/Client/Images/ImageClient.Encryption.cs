@@ -21,7 +21,7 @@ internal sealed partial class ImageClient
         if (image.Encryption is not { } how)
         {
             (string? wrong, bool mayPass) = _options.Keys is null ? default
-                : await _options.Keys.WhyNotPlainAsync(Reactor, Name, deadline);
+                : await _options.Keys.WhyNotPlainAsync(Reactor, _image.LiveName, deadline);
             return new ImageOpenResult(wrong is null ? Errno.None : Errno.NotPermitted, wrong ?? "")
             {
                 MayPass = mayPass,
@@ -38,7 +38,7 @@ internal sealed partial class ImageClient
         {
             (Errno status, ImageKeyRecord? slots, string text) = await _authority.KeysAsync(image.Id, deadline);
             if (slots is null) { return new ImageOpenResult(status, text); }
-            UnlockResult unlocked = await keys.UnlockAsync(Reactor, Name, image, slots, deadline);
+            UnlockResult unlocked = await keys.UnlockAsync(Reactor, _image.LiveName, image, slots, deadline);
             if (unlocked.Key is null)
             {
                 return new ImageOpenResult(Errno.NotPermitted, unlocked.Text) { MayPass = unlocked.MayPass };

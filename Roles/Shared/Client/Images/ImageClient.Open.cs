@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.ImageKeys;
@@ -16,17 +17,23 @@ internal sealed partial class ImageClient
 
     private static ImageOpenResult NoBuffer => new(Errno.NoBuffers, "no buffer is free");
 
+    private static ImageOpenResult SnapshotIsReadOnly => new(Errno.ReadOnly, "a snapshot can only be read");
+
     /// <summary>True if this client holds an ownership that it has to give back.</summary>
     private bool HoldsOwnership => Generation != 0 && _image.Fault == Errno.None && !_image.HasJoined;
 
     /// <summary>Opens an image; once per client. A failed open leaves nothing behind (but see
     /// <see cref="ImageOpenMode.Fence"/>), and the client cannot be used again.</summary>
+    /// <param name="image">IMAGE, or IMAGE@SNAPSHOT for reading only.</param>
     /// <param name="description">Names this client to other clients that are refused because of it.</param>
     public async ReactorTask<ImageOpenResult> OpenAsync(
         string pool, string image, ImageOpenMode mode, string description, long timeoutNanos)
     {
         Invariant.Require(_router.Pool is null);
         _image.Name = $"{pool}/{image}";
+        string? snapshot = null;
+        if (image.Split('@', 2) is [string live, string name]) { (image, snapshot) = (live, name); }
+        if (snapshot is not null && mode != ImageOpenMode.ReadOnly) { return SnapshotIsReadOnly; }
         long deadline = Reactor.NowNanos + timeoutNanos;
         ImageOpenResult ready = await WaitForMapAsync(deadline);
         if (!ready.IsOk) { return ready; }
@@ -39,7 +46,19 @@ internal sealed partial class ImageClient
         {
             return new ImageOpenResult(Errno.NotFound, $"there is no image '{image}' in pool '{pool}'{unseen}");
         }
-        if (mode != ImageOpenMode.Fence) // which reads and writes nothing
+        if (snapshot is not null)
+        {
+            (Errno status, SnapshotRecord? found, string text) =
+                await _authority.FindSnapshotAsync(info.Id, snapshot, deadline);
+            if (found is null) { return new ImageOpenResult(status, text); }
+            _image.Snapshot = found;
+        }
+        else if (info.Unfinished is not null && mode == ImageOpenMode.ReadOnly && !_options.Finishes)
+        {
+            return new ImageOpenResult(Errno.Invalid,
+                $"it is unfinished: 'fastblock image info {Name}' names the command that has to end first");
+        }
+        if (mode != ImageOpenMode.Fence && !_options.KeepsCiphertext) // a fence reads and writes nothing
         {
             long began = Reactor.NowNanos;
             ImageOpenResult unlocked = await FindKeyAsync(info, deadline);
@@ -66,6 +85,7 @@ internal sealed partial class ImageClient
         if (opened.IsOk)
         {
             _image.State = ClientState.Open;
+            _rounds.Follow();
             return granted;
         }
         _image.IsClosing = true;
@@ -86,8 +106,13 @@ internal sealed partial class ImageClient
     /// <param name="mode">Write or TakeOver.</param>
     /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
     /// <returns>After a failure, the client is a reader. Busy = another client owns the image.</returns>
-    public ReactorTask<ImageOpenResult> OwnAsync(ImageOpenMode mode, Guid onlyFrom, long timeoutNanos) =>
-        _ownership.OwnAsync(mode, onlyFrom, timeoutNanos);
+    public async ReactorTask<ImageOpenResult> OwnAsync(ImageOpenMode mode, Guid onlyFrom, long timeoutNanos)
+    {
+        if (Snapshot != 0) { return SnapshotIsReadOnly; }
+        ImageOpenResult result = await _ownership.OwnAsync(mode, onlyFrom, timeoutNanos);
+        _rounds.Follow();
+        return result;
+    }
 
     /// <summary>Gives the ownership back, and goes on as a reader. New writes end with ReadOnly; those in flight have a
     /// limited time to end.</summary>
@@ -99,7 +124,7 @@ internal sealed partial class ImageClient
     {
         Invariant.Require(_router.Pool is not null && _options.IsShared);
         return new SharedImage(Name, ImageId, Generation, Array.ConvertAll(_router.Pgs, static pg => pg.Window),
-            _image.Stored, _key, _image.Meter!);
+            _image.Stored, _key, _image.Meter!, _image.Gate, _image.Snapshot);
     }
 
     /// <summary>Joins an image that another client of this process has open; once per client, instead of opening it.
@@ -107,7 +132,8 @@ internal sealed partial class ImageClient
     public async ReactorTask<ImageOpenResult> JoinAsync(SharedImage open, long timeoutNanos)
     {
         Invariant.Require(_router.Pool is null);
-        (_image.Name, _image.HasJoined) = (open.Name, true);
+        (_image.Name, _image.Snapshot, _image.HasJoined) = (open.Name, open.Snapshot, true);
+        if (!Sabotage.Is(SabotageKind.StampPerCore)) { _image.Gate = open.Gate; }
         ImageOpenResult ready = await WaitForMapAsync(Reactor.NowNanos + timeoutNanos);
         if (!ready.IsOk) { return ready; }
         if (!Map.TryGetImage(open.Id, out ImageInfo? image) || !Map.TryGetPool(image.Pool, out PoolInfo? pool))
@@ -205,6 +231,7 @@ internal sealed partial class ImageClient
         _image.Meter!.Leave(_counts);
         _ownership.StopRenewals();
         _ownership.StopSignsOfLife();
+        Reactor.Disarm(_rounds);
         _router.Stop();
         _image.Cipher?.Dispose();
     }

@@ -3,6 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Client.Images.Gates;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
@@ -25,6 +26,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     private readonly ImageRouter _router;
     private readonly HoleFinder _holes;
     private readonly ImageOwnership _ownership;
+    private readonly OwnerRounds _rounds;
+    private readonly HeldChanges _held;
     private readonly RingQueue<ImageIo> _stalled = new(64);
     private readonly RingQueue<ImageIo> _over = new(64);
     private readonly IoCounts _counts = new();
@@ -45,6 +48,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         _router = new ImageRouter(links, options, prng, _image, listener: this);
         _holes = new HoleFinder(_router, resume: IssueParts);
         _ownership = new ImageOwnership(_authority, _router, _holes, listener: this);
+        _rounds = new OwnerRounds(Reactor, _image, _authority);
+        _held = new HeldChanges(Reactor, _image, resume: IssueParts);
     }
 
     public Reactor Reactor { get; }
@@ -54,6 +59,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     public long SizeBytes => _image.SizeBytes;
     public bool IsReadOnly => _image.IsReadOnly;
     public ImageClientStats Stats { get => _image.Stats; init => _image.Stats = value; }
+
+    /// <summary>Id of the snapshot that is open; 0 = the live image.</summary>
+    public ulong Snapshot => _image.Snapshot?.Id ?? 0;
 
     /// <summary>The owner generation, or 0 for a reader.</summary>
     public ulong Generation => _image.Generation;
@@ -89,7 +97,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             EndLater(io);
             return;
         }
-        if (io.Op != ImageOp.BlockMap || _holes.TryPrepareMap(io)) { IssueParts(io); }
+        if (io.IsChange ? _held.TryPass(io) : io.Op != ImageOp.BlockMap || _holes.TryPrepareMap(io)) { IssueParts(io); }
     }
 
     void IRequestListener.OnFinished(ObjectOp op, Errno status)
@@ -162,6 +170,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     void IOwnershipListener.EndChanges(Errno status)
     {
+        _held.FailAll(status);
         for (int i = _stalled.Count; i > 0 && _stalled.TryPopFront(out ImageIo? io); i--)
         {
             if (io.Op == ImageOp.Read) { _stalled.PushBack(io); } else { EndStalled(io, status); }
@@ -180,6 +189,11 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             Fence(Errno.NotFound, "the image was removed" + _authority.Unseen(_image.RightTo(IsReadOnly)));
             return;
         }
+        if (Snapshot != 0 && Snapshot <= image.Snapshots.Taken && !image.Snapshots.IsReadable(Snapshot))
+        {
+            Fence(Errno.NotFound, "the snapshot was removed");
+            return;
+        }
         if (_image.GrantedGeneration != 0 && image.OwnerGeneration > _image.GrantedGeneration)
         {
             string or = image.Owned ? "" : _ownership.OrNoRight;
@@ -187,7 +201,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             if (_image.Fault != Errno.None) { return; }
         }
         _image.Follow(image);
+        _rounds.Follow();
         _router.OnMapChanged(imagesOnly);
+        _held.Resume();
     }
 
     /// <inheritdoc cref="IOwnershipListener.Fence"/>
@@ -206,6 +222,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     /// become free, and send more.</summary>
     private void FailAll(Errno status)
     {
+        _held.FailAll(status);
         while (_stalled.TryPopFront(out ImageIo? io) || _stalledZeroFills.TryPopFront(out io))
         {
             EndStalled(io, status);
@@ -256,7 +273,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             case ImageOp.Discard or ImageOp.WriteZeroes:
                 return IsReadOnly ? Errno.ReadOnly : Errno.None;
             case ImageOp.BlockMap:
-                return io.OffsetBytes % Units.BlockBytes == 0 ? Errno.None : Errno.Invalid;
+                bool isInOrder = Snapshot == 0 || io.ChangedSince <= Snapshot;
+                return io.OffsetBytes % Units.BlockBytes == 0 && isInOrder ? Errno.None : Errno.Invalid;
             default:
                 return Errno.Invalid;
         }
@@ -376,7 +394,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         _openIos--;
         if (io.IsChange) { _openChanges--; }
         if (io.IsChange || io.Op == ImageOp.Read) { Count(io); }
-        if (io.Op == ImageOp.BlockMap && Generation == 0) { _holes.NoteMap(io); }
+        if (io.Op == ImageOp.BlockMap) { _holes.NoteMap(io); }
         io.Complete();
         if (_openIos == 0 && _image.IsClosing && !_drained.IsSet) { _drained.Set(true); }
     }

@@ -26,6 +26,9 @@ internal sealed record ImageClientOptions
     /// <summary>Finds the keys of encrypted images. Null = this client opens none.</summary>
     public IImageKeys? Keys { get; init; }
 
+    /// <summary>True if an encrypted image is read and written as it is stored, without its key.</summary>
+    public bool KeepsCiphertext { get; init; }
+
     /// <summary>Gets a line when the client is cut off from an OSD; null = no lines.</summary>
     public Log? Log { get; init; }
 

@@ -6,6 +6,9 @@ internal struct ImageIoProgress
     /// <summary>Bytes from the start that have been cut into parts.</summary>
     public long IssuedBytes;
 
+    /// <summary>Id of the newest snapshot that a change follows.</summary>
+    public ulong Stamp;
+
     /// <summary>Parts made so far, which is also the number of the next read piece.</summary>
     public int PartsMade;
 

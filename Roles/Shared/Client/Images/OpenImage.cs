@@ -1,5 +1,7 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Images.Gates;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Metrics;
@@ -12,8 +14,16 @@ internal sealed class OpenImage
 {
     private ulong _sizeGeneration;
 
-    /// <summary>POOL/IMAGE, as it was opened.</summary>
+    /// <summary>POOL/IMAGE or POOL/IMAGE@SNAPSHOT, as it was opened.</summary>
     public string Name { get; set; } = "";
+
+    /// <summary>POOL/IMAGE, by which keys and rights go.</summary>
+    public string LiveName => Name.Split('@')[0];
+
+    /// <summary>The snapshot that is open; null = the live image.</summary>
+    public SnapshotRecord? Snapshot { get; set; }
+
+    public ChangeGate Gate { get; set; } = new();
 
     /// <summary>The newest record of the image that the map has shown.</summary>
     public ImageInfo Info { get; private set; } = new();
@@ -50,6 +60,12 @@ internal sealed class OpenImage
     /// <summary>The objects that may hold data.</summary>
     public StoredObjects Stored { get; set; } = new();
 
+    /// <summary>Takes the objects that the lists under way name.</summary>
+    public StoredObjects? Listed { get; set; }
+
+    /// <summary>Snapshot since which the objects of those lists have changed; 0 = they hold data.</summary>
+    public ulong ListedSince { get; set; }
+
     /// <summary>Sums of all cores, for the renewals; null until the image is opened or joined.</summary>
     public IoMeter? Meter { get; set; }
 
@@ -61,10 +77,11 @@ internal sealed class OpenImage
     {
         if (image.Changed >= Info.Changed) { Info = image; }
         if (image.SizeGeneration < _sizeGeneration) { return; }
-        SizeBytes = image.SizeGeneration > _sizeGeneration ? image.SizeBytes : Math.Max(SizeBytes, image.SizeBytes);
+        SizeBytes = Snapshot?.SizeBytes
+            ?? (image.SizeGeneration > _sizeGeneration ? image.SizeBytes : Math.Max(SizeBytes, image.SizeBytes));
         _sizeGeneration = image.SizeGeneration;
     }
 
     /// <summary>Returns the option of 'auth rights' that allows I/O to this image.</summary>
-    public string RightTo(bool isRead) => $"--{(isRead ? "read" : "write")} {Name}";
+    public string RightTo(bool isRead) => $"--{(isRead ? "read" : "write")} {LiveName}";
 }

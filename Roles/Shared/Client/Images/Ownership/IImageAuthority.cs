@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images.Ownership;
@@ -12,6 +13,9 @@ internal interface IImageAuthority
 {
     /// <summary>The newest map that has been received; updated in place.</summary>
     ClusterMap Map { get; }
+
+    /// <summary>Features that the client announces and uses. With fewer, it acts like an older version.</summary>
+    HelloFeatures Features => AnnouncedFeatures.OfClient;
 
     void AddListener(IRouteListener listener);
 
@@ -33,11 +37,20 @@ internal interface IImageAuthority
     /// <returns>The key slots, or the reason why there are none.</returns>
     ReactorTask<(Errno Status, ImageKeyRecord? Slots, string Text)> KeysAsync(ImageId image, long deadlineNanos);
 
+    /// <summary>Finds a snapshot by its name, and waits for a map that has it.</summary>
+    /// <returns>The snapshot, or the reason why there is none.</returns>
+    ReactorTask<(Errno Status, SnapshotRecord? Found, string Text)> FindSnapshotAsync(ImageId image, string name,
+        long deadlineNanos);
+
+    /// <summary>Sends an owner's answer in the round of a snapshot. It may get lost.</summary>
+    void Report(GateReport report);
+
     /// <summary>Asks to own the image.</summary>
     /// <param name="takeOver">Takes the image even from a live owner.</param>
     /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
+    /// <param name="finishes">See <see cref="ImageClientOptions.Finishes"/>.</param>
     ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver, Guid onlyFrom,
-        long deadlineNanos);
+        bool finishes, long deadlineNanos);
 
     /// <summary>Renews the ownership, and reports the recent I/O.</summary>
     /// <returns>None; Stale = another client owns the image now; anything else: the outcome is unknown, ask
@@ -47,8 +60,9 @@ internal interface IImageAuthority
     /// <summary>Announces that this client has opened the image for reading, or has closed it. Readers are listed, but
     /// do not exclude other clients.</summary>
     /// <returns>None and the time to live; anything else: the monitors may not know, announce again.</returns>
-    ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen, IoLoad load,
-        long deadlineNanos);
+    ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, ulong snapshot, string description, bool isOpen,
+        IoLoad load, long deadlineNanos);
 
-    ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, long deadlineNanos);
+    /// <param name="allClosed">True if every PG has opened and closed the session: no change can follow.</param>
+    ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, bool allClosed, long deadlineNanos);
 }

@@ -40,6 +40,9 @@ internal sealed class ImageOwnership
     private uint _signs;
     private string _refusalText = "";
 
+    /// <summary>Generation whose session every PG has opened and closed.</summary>
+    private ulong _closedGeneration;
+
     public ImageOwnership(IImageAuthority authority, ImageRouter router, HoleFinder holes, IOwnershipListener listener)
     {
         (_authority, _router, _holes, _listener) = (authority, router, holes, listener);
@@ -80,7 +83,7 @@ internal sealed class ImageOwnership
     public async ReactorTask<ImageOpenResult> AcquireAsync(ImageOpenMode mode, Guid onlyFrom, long deadline)
     {
         OwnershipGrant grant = await _authority.AcquireAsync(_image.Id, Description,
-            mode is ImageOpenMode.TakeOver or ImageOpenMode.Fence, onlyFrom, deadline);
+            mode is ImageOpenMode.TakeOver or ImageOpenMode.Fence, onlyFrom, _router.Options.Finishes, deadline);
         if (grant.Status == Errno.None)
         {
             (_image.GrantedGeneration, _ttlNanos, _refusalText) = (grant.Generation, grant.TtlNanos, "");
@@ -102,7 +105,8 @@ internal sealed class ImageOwnership
     /// <summary>Gives a generation back to the monitors, within a time limit; 0 = there is none.</summary>
     public async ReactorTask ReleaseAsync(ulong generation)
     {
-        if (generation != 0) { _ = await _authority.ReleaseAsync(_image.Id, generation, CloseDeadline); }
+        if (generation == 0) { return; }
+        _ = await _authority.ReleaseAsync(_image.Id, generation, generation == _closedGeneration, CloseDeadline);
     }
 
     /// <inheritdoc cref="ImageClient.OwnAsync"/>
@@ -168,13 +172,20 @@ internal sealed class ImageOwnership
     }
 
     /// <summary>Closes the session on every PG, within a time limit.</summary>
-    public async ReactorTask CloseSessionsAsync(long deadline) =>
-        _ = await Sessions.AskAllAsync(DataOp.CloseSession, deadline);
+    public async ReactorTask CloseSessionsAsync(long deadline)
+    {
+        _closedGeneration = Array.TrueForAll(_router.Pgs, static pg => pg.HasSession) ? _image.GrantedGeneration : 0;
+        if (await Sessions.AskAllAsync(DataOp.CloseSession, deadline) != Errno.None) { _closedGeneration = 0; }
+    }
 
     /// <summary>Tells the monitors that this reader has closed. Not worth a long wait: they forget a reader after its
     /// time to live.</summary>
-    public async ReactorTask WithdrawReaderAsync() => _ = await _authority.AnnounceReaderAsync(_image.Id, Description,
-        isOpen: false, _image.Meter!.Take(_reactor.NowNanos), _reactor.NowNanos + _router.Options.ReaderCloseNanos);
+    public async ReactorTask WithdrawReaderAsync() =>
+        _ = await AnnounceAsync(isOpen: false, _image.Meter!.Take(_reactor.NowNanos), _router.Options.ReaderCloseNanos);
+
+    private ReactorTask<OwnershipGrant> AnnounceAsync(bool isOpen, IoLoad load, long timeoutNanos) =>
+        _authority.AnnounceReaderAsync(_image.Id, _image.Snapshot?.Id ?? 0, Description, isOpen, load,
+            _reactor.NowNanos + timeoutNanos);
 
     public void StopRenewals() => _reactor.Disarm(_renewTimer);
 
@@ -205,6 +216,7 @@ internal sealed class ImageOwnership
     public void OnSessionRequestDone(PgRequests pg, DataOp op, Errno status)
     {
         if (_image.Fault != Errno.None || _image.GrantedGeneration == 0) { return; }
+        if (status != Errno.None) { _closedGeneration = 0; }
         // A session that stays open must not keep a closing client from giving the image back.
         if (status == Errno.None || (op == DataOp.CloseSession && _image.IsClosing))
         {
@@ -282,8 +294,7 @@ internal sealed class ImageOwnership
         ulong granted = _image.GrantedGeneration;
         if (granted == 0)
         {
-            OwnershipGrant known = await _authority.AnnounceReaderAsync(_image.Id, Description, isOpen: true, load,
-                _reactor.NowNanos + _ttlNanos);
+            OwnershipGrant known = await AnnounceAsync(isOpen: true, load, _ttlNanos);
             _isRenewing = false;
             if (known.TtlNanos > 0) { _ttlNanos = known.TtlNanos; }
             if (_image.IsUsable) { ArmRenewal(); }

@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Monitors;
+using Fastblock.Roles.Shared.Client.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 
@@ -18,6 +19,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     private readonly Reactor _reactor;
     private readonly MonClient _mons;
     private readonly Guid _instance;
+    private readonly GateReporter _gates;
     private readonly List<IRouteListener> _listeners = [];
 
     /// <param name="instance">Uuid of this client process: the same that the MonClient
@@ -27,10 +29,13 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         _reactor = reactor;
         _mons = mons;
         _instance = instance;
+        _gates = new GateReporter(reactor, mons, new GatesRequest { Instance = UuidBytes.ToBytes(instance) });
         mons.AddListener(this);
     }
 
     public ClusterMap Map => _mons.Map;
+
+    public HelloFeatures Features { get; init; } = AnnouncedFeatures.OfClient;
 
     /// <summary>The only owner from which an image is taken over; Guid.Empty = any owner.</summary>
     public Guid OnlyFrom { get; init; }
@@ -73,27 +78,45 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             : (StatusOf(reply.Status), null, $"its keys: {reply.Text}");
     }
 
+    public async ReactorTask<(Errno Status, SnapshotRecord? Found, string Text)> FindSnapshotAsync(ImageId image,
+        string name, long deadlineNanos)
+    {
+        if (name.Length == 0) { return (Errno.Invalid, null, "the name of the snapshot is missing"); }
+        ControlReply reply = await new SnapshotCalls(_mons, deadlineNanos - _reactor.NowNanos).FindAsync(image, name);
+        if (reply.Status != ControlStatus.StatusOk) { return (StatusOf(reply.Status), null, reply.Text); }
+        if (reply.SnapshotListResult?.Snapshots is not [{ Record: { Id: > 0 } found }]
+            || !ImageInfo.IsValidSize(found.SizeBytes))
+        {
+            return (Errno.Protocol, null, "the monitors sent an invalid snapshot");
+        }
+        return await WaitForMapOfAsync(reply, deadlineNanos) ? (Errno.None, found, "")
+            : (Errno.TimedOut, null, "the monitors did not send their map in time");
+    }
+
+    public void Report(GateReport report) => _gates.Add(report);
+
+    private ReactorTask<bool> WaitForMapOfAsync(ControlReply reply, long deadlineNanos) =>
+        _mons.WaitForEpochAsync(new Epoch(reply.Revision), deadlineNanos - _reactor.NowNanos);
+
     public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver,
-        Guid onlyFrom, long deadlineNanos)
+        Guid onlyFrom, bool finishes, long deadlineNanos)
     {
         ControlReply reply = await AskToOwnAsync(image, description, takeOver,
-            onlyFrom == Guid.Empty ? OnlyFrom : onlyFrom, deadlineNanos);
+            onlyFrom == Guid.Empty ? OnlyFrom : onlyFrom, finishes, deadlineNanos);
         string note = "";
         if (reply.Status == ControlStatus.StatusWrongState && !takeOver && OwnerThatHasEnded(image) is { } dead)
         {
             // Only from that owner: another client may have been faster.
-            reply = await AskToOwnAsync(image, description, takeOver: true, dead.OwnerInstance, deadlineNanos);
+            reply = await AskToOwnAsync(image, description, takeOver: true, dead.OwnerInstance, finishes,
+                deadlineNanos);
             note = $"taken over from {dead.OwnerDescription}, which has ended without giving the image back";
         }
         Errno status = reply.Status != ControlStatus.StatusWrongState ? StatusOf(reply.Status)
             : reply.ImageAcquireResult is { KeptAwayUntilMs: > 0 } ? Errno.Stale : Errno.Busy;
         if (status == Errno.None && reply.ImageAcquireResult is not { Generation: > 0 }) { status = Errno.Protocol; }
         // This monitor may lag behind the leader: wait for the map that names this client as
-        // owner, with the current size.
-        if (status == Errno.None)
-        {
-            _ = await _mons.WaitForEpochAsync(new Epoch(reply.Revision), deadlineNanos - _reactor.NowNanos);
-        }
+        // owner, with the current size and stamp.
+        if (status == Errno.None) { _ = await WaitForMapOfAsync(reply, deadlineNanos); }
         return status == Errno.None
             ? new OwnershipGrant(status, reply.ImageAcquireResult.Generation,
                 reply.ImageAcquireResult.TtlMs * Units.NanosPerMilli, note)
@@ -119,8 +142,8 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             : StatusOf(reply.Status);
     }
 
-    public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, string description, bool isOpen,
-        IoLoad load, long deadlineNanos)
+    public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, ulong snapshot, string description,
+        bool isOpen, IoLoad load, long deadlineNanos)
     {
         ControlReply reply = await _mons.RequestAsync(new ControlRequest
         {
@@ -131,6 +154,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Instance = UuidBytes.ToBytes(_instance),
                 Description = description,
                 Closed = !isOpen,
+                Snapshot = snapshot,
                 Load = load,
             },
         }, deadlineNanos - _reactor.NowNanos);
@@ -138,12 +162,13 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         return new OwnershipGrant(StatusOf(reply.Status), 0, ttlNanos, reply.Text);
     }
 
-    public async ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, long deadlineNanos)
+    public async ReactorTask<Errno> ReleaseAsync(ImageId image, ulong generation, bool allClosed, long deadlineNanos)
     {
         ControlReply reply = await _mons.RequestAsync(new ControlRequest
         {
             ImageRelease = new ImageReleaseRequest
             {
+                AllClosed = allClosed,
                 Image = image.Value,
                 Instance = UuidBytes.ToBytes(_instance),
                 Generation = generation,
@@ -164,7 +189,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     }
 
     private ReactorTask<ControlReply> AskToOwnAsync(ImageId image, string description, bool takeOver,
-        Guid onlyFrom, long deadlineNanos) =>
+        Guid onlyFrom, bool finishes, long deadlineNanos) =>
         _mons.RequestAsync(new ControlRequest
         {
             ImageAcquire = new ImageAcquireRequest
@@ -177,8 +202,9 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Process = Processes?.Own ?? "",
                 Host = Processes is null ? "" : HostName.Full,
                 Ban = Ban,
+                Finishes = finishes,
                 KnowsEncryption = true,
-                MoreFeatures = (ulong)(AnnouncedFeatures.OfClient & ~HelloFeatures.EncryptedImages),
+                MoreFeatures = (ulong)(Features & ~HelloFeatures.EncryptedImages),
             },
         }, deadlineNanos - _reactor.NowNanos);
 

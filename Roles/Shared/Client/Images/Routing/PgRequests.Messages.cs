@@ -54,6 +54,8 @@ internal sealed partial class PgRequests
             Sequence = op.Sequence,
             LowestUnfinished = op.Sequence == 0 ? 0 : Window.LowestUnfinished,
             ImageSizeBytes = (ulong)_image.SizeBytes,
+            Stamp = op.NeedsSequence ? op.Io!.Progress.Stamp : _image.Snapshot?.Id ?? 0,
+            Since = op.Op == DataOp.ListObjects ? _image.ListedSince : op.Io?.ChangedSince ?? 0,
             BlockCrcs = crcs,
         };
         int bodyBytes = request.Write(_router.Scratch.Body);
@@ -218,6 +220,9 @@ internal sealed partial class PgRequests
                 OnAnswered(op);
                 Finish(op, Errno.Differs);
                 break;
+            case DataStatus.NoSuchSnapshot:
+                Finish(op, Errno.NotFound); // it may be the earlier one of a map; the cluster map ends an open one
+                break;
             case DataStatus.NoSpace:
                 Finish(op, Errno.NoSpace);
                 break;
@@ -362,7 +367,7 @@ internal sealed partial class PgRequests
         {
             return false;
         }
-        foreach (uint index in list.Slice(2, (int)list[0])) { _image.Stored.Add(index); }
+        foreach (uint index in list.Slice(2, (int)list[0])) { _image.Listed!.Add(index); }
         op.ObjectIndex = list[1];
         return true;
     }

@@ -1,0 +1,144 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
+using Fastblock.Roles.Shared.Replication;
+
+namespace Fastblock.Roles.Osd.Pg;
+
+/// <summary>The stamps of one PG: which snapshots a change belongs to, and when a snapshot can no longer change. The
+/// stamps of an image never fall along the log. docs/internals/wire-protocol.md, "Snapshots".</summary>
+internal sealed class PgStamps(PgReplica pg, PgShard shard)
+{
+    /// <summary>Leader: stamps that are in the log and above the applied ones, by image. Never iterated.</summary>
+    private readonly Dictionary<ulong, ulong> _proposed = [];
+
+    /// <summary>Decides whether this replica may serve a snapshot now. A leader that may not logs the stamp that it
+    /// lacks.</summary>
+    /// <param name="asked">Epoch of the map that the client used.</param>
+    /// <returns>Ok, or the status to answer.</returns>
+    public DataStatus Admit(ImageId id, ulong snapshot, Epoch asked)
+    {
+        DataStatus status = FindSnapshot(id, snapshot, asked);
+        if (status != DataStatus.Ok) { return status; }
+        if (pg.Group is not { IsRecovering: false, IsCorrupted: false } group) { return DataStatus.NotLeader; }
+        // After a start, a session may be ahead of the objects.
+        if ((pg.Sessions.Find(id) is { } session && session.Stamp >= snapshot && session.AsOf <= group.Applied.Value)
+            || Sabotage.Is(SabotageKind.SnapshotReadWithoutStamp))
+        {
+            return DataStatus.Ok;
+        }
+        if (!group.IsLeader) { return DataStatus.NotLeader; }
+        if (!pg.Writes.HasRoomFor(id)) { return DataStatus.NoSpace; }
+        if (LastLogged(id) < snapshot) { _ = TryLog(id, snapshot, waiter: null); }
+        return DataStatus.Again;
+    }
+
+    private DataStatus FindSnapshot(ImageId id, ulong snapshot, Epoch asked)
+    {
+        bool isMapOld = asked > shard.Map.Epoch;
+        if (!shard.Map.TryGetImage(id, out ImageInfo? image))
+        {
+            return isMapOld ? DataStatus.Again : DataStatus.NoSuchImage;
+        }
+        if (image.Pool != pg.Id.Pool) { return DataStatus.Invalid; }
+        if (image.State == ImageState.Purging) { return DataStatus.NoSuchImage; }
+        ImageSnapshots known = image.Snapshots;
+        if (known.IsReadable(snapshot)) { return DataStatus.Ok; }
+        if (known.IsRaising && snapshot == known.Stamp)
+        {
+            return Sabotage.Is(SabotageKind.SnapshotReadBeforeTaken) ? DataStatus.Ok : DataStatus.Again;
+        }
+        return isMapOld && snapshot > known.Stamp ? DataStatus.Again : DataStatus.NoSuchSnapshot;
+    }
+
+    /// <summary>Leader: lets a new request in, and puts its stamp into the header.</summary>
+    /// <returns>False if the client has to ask again.</returns>
+    public bool TryAccept(ClientLink link, in DataRequest request, ref PgOpHeader header)
+    {
+        if (request.Op == DataOp.OpenSession) { return link.SendsStamps || KnowsOwner(in request); }
+        if (!request.IsMutation) { return true; }
+        if (shard.Gates.Holds(pg, request.Image)) { return false; }
+        if (request.Stamp != 0 && request.Stamp > LastLogged(request.Image) && !TryBelieve(in request, ref header))
+        {
+            return false;
+        }
+        if (Sabotage.Is(SabotageKind.StampChosenOnArrival)) { header.Stamp = StampFor(in header); }
+        return true;
+    }
+
+    /// <summary>True if the map has every snapshot from before this ownership. The entry that opens the session then
+    /// stamps the changes of a client that sends no stamps.</summary>
+    private bool KnowsOwner(in DataRequest request) => request.Epoch <= shard.Map.Epoch
+        || (shard.Map.TryGetImage(request.Image, out ImageInfo? image)
+            && image.OwnerGeneration >= request.OwnerGeneration);
+
+    /// <summary>Checks a new stamp against the map. One that is too high would keep all changes out of later
+    /// snapshots. Without monitors the client is believed, since its I/O must go on.</summary>
+    private bool TryBelieve(in DataRequest request, ref PgOpHeader header)
+    {
+        if (request.Stamp <= shard.Map.Epoch.Value && shard.Map.TryGetImage(request.Image, out ImageInfo? image))
+        {
+            header.Stamp = Math.Min(request.Stamp, Math.Max(image.Snapshots.Stamp, image.Snapshots.Hold));
+            return true;
+        }
+        header.Stamp = request.Stamp;
+        return !shard.HasMonitors(shard.Reactor.NowNanos) && request.Stamp <= request.Epoch.Value
+            && !pg.Group!.HasOlderMember(HelloFeatures.Snapshots);
+    }
+
+    /// <summary>Leader: sets the stamp of an entry, right before it is proposed.</summary>
+    public void Choose(ref PgOpHeader header)
+    {
+        if (header.Kind is PgOpKind.Rewrite or PgOpKind.PurgeImage or PgOpKind.CloseSession) { return; }
+        if (Sabotage.Is(SabotageKind.StampChosenOnArrival) && header.Sequence != 0) { return; }
+        header.Stamp = StampFor(in header);
+    }
+
+    private ulong StampFor(in PgOpHeader header)
+    {
+        ulong stamp = Math.Max(header.Stamp, LastLogged(header.ImageId));
+        return shard.Map.TryGetImage(header.ImageId, out ImageInfo? image) && !Sabotage.Is(SabotageKind.TakenIgnored)
+            ? Math.Max(stamp, image.Snapshots.Taken) : stamp;
+    }
+
+    /// <summary>Returns the highest stamp in a serving leader's log. All entries of earlier terms are
+    /// applied.</summary>
+    private ulong LastLogged(ImageId image) =>
+        _proposed.TryGetValue(image.Value, out ulong stamp) ? stamp : pg.Sessions.Find(image)?.Stamp ?? 0;
+
+    /// <summary>Leader: logs an entry that only raises the stamp.</summary>
+    /// <returns>False if that is not possible now.</returns>
+    public bool TryLog(ImageId image, ulong stamp, IProposalWaiter? waiter)
+    {
+        PgOpHeader header = new() { Kind = PgOpKind.Stamp, Image = image.Value, Stamp = stamp };
+        if (!pg.IsServing
+            || pg.Images.FindImage(image, default, out header.ImageBytes, out header.SizeGeneration) != DataStatus.Ok)
+        {
+            return false;
+        }
+        Choose(ref header);
+        if (pg.Group!.TryPropose(header.Bytes, null, 0, default, waiter, out _) != Errno.None) { return false; }
+        OnProposed(in header);
+        return true;
+    }
+
+    public void OnProposed(in PgOpHeader header)
+    {
+        if (header.Stamp != 0 && header.Stamp > LastLogged(header.ImageId)) { _proposed[header.Image] = header.Stamp; }
+    }
+
+    public void OnApplied(in PgOpHeader op)
+    {
+        if (_proposed.Count > 0 && _proposed.TryGetValue(op.Image, out ulong stamp) && stamp <= op.Stamp)
+        {
+            _ = _proposed.Remove(op.Image);
+        }
+    }
+
+    /// <summary>Forgets the proposals of earlier terms: each is applied or gone.</summary>
+    public void OnLeaderReady() => _proposed.Clear();
+}
