@@ -144,7 +144,7 @@ internal sealed class CommandQueue
     /// longer leads without knowing it may have missed changes.</summary>
     private void Confirm(PendingCommand command)
     {
-        if (command.Session is null) { return; }
+        if (command.Session is null || command.Reply is null) { return; }
         switch (_leadership.Group!.TryBeginRead(new Confirmation(this, command)))
         {
             case ReadStatus.Ready:

@@ -20,6 +20,10 @@ internal static class MonMetrics
             () => counters.Conflicts, labels);
         registry.AddCounter("fastblock_mon_handovers", "Whole stores handed to monitors that were too far behind.",
             () => counters.StateTransfers, labels);
+        registry.AddCounter("fastblock_mon_snapshots_taken", "Snapshots that this monitor has taken as the leader.",
+            () => counters.SnapshotsTaken, labels);
+        registry.AddCounter("fastblock_mon_snapshot_retries", "Attempts at snapshots that had to be given up.",
+            () => counters.SnapshotRetries, labels);
         registry.AddGauge("fastblock_mon_leader", "1 when this monitor leads.", () => counters.IsLeader, labels);
         registry.AddGauge("fastblock_mon_revision", "Revision of the store.", () => counters.Revision, labels);
         registry.AddGauge("fastblock_mon_connections", "Connections of clients, OSDs and tools.",

@@ -85,7 +85,7 @@ internal sealed partial class MonServer
             return;
         }
         if (request.CommandCase is ControlRequest.CommandOneofCase.OsdHeartbeat
-            or ControlRequest.CommandOneofCase.ServerReport)
+            or ControlRequest.CommandOneofCase.ServerReport or ControlRequest.CommandOneofCase.Gates)
         {
             OnHeartbeat(session, id, request, caller);
             return;
@@ -149,7 +149,8 @@ internal sealed partial class MonServer
         if (RequestRules.Of(request.CommandCase).ListsPeers) { UpdatePeersSeen(command.Session); }
         MonVerdict verdict = await EvaluateAsync(command);
         command.Reply = verdict.Reply;
-        if (verdict.Reply.Status is not ControlStatus.StatusOk) { Counters.Refusals++; }
+        if (verdict.Awaits is { } job) { _snapshots.Park(command, job); }
+        else if (verdict.Reply.Status is not ControlStatus.StatusOk) { Counters.Refusals++; }
         else if (request.MonBackup is { Revision: 0 })
         {
             _events.NoteBackup(command.Caller, _reactor.Clock.WallMillis);

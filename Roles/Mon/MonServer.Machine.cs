@@ -56,6 +56,7 @@ internal sealed partial class MonServer
         {
             Group?.SetTarget(null);
             _queue.RefuseQueued();
+            _snapshots.Stop();
         }
     }
 
@@ -103,6 +104,7 @@ internal sealed partial class MonServer
 
     private void FlushDisk()
     {
+        _disk.HasSnapshots = HasSnapshots;
         _ = _disk.TryFlush();
         if (_releaseWanted > 0 && _disk.DurableApplied > 0 && Group is not null && _installing is null)
         {

@@ -10,14 +10,15 @@ using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Kv;
-using Fastblock.Storage.Log;
 using Fastblock.Storage.Label;
+using Fastblock.Storage.Log;
 
 namespace Fastblock.Roles.Mon;
 
@@ -58,6 +59,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     private readonly OldStoreGuard _oldStore;
     private readonly MapRecovery _recovery;
     private readonly WatchService _watches;
+    private readonly SnapshotService _snapshots;
     private readonly KvStore _kv = new();
     private readonly RaftReplay _replay = new();
     private readonly MonDisk _disk;
@@ -90,6 +92,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             Steps = _queue.Steps,
             ListMons = ListMons,
             AllMonsHave = features => Group!.CanAll(features),
+            HasRoomForSnapshots = () => _kv.LogBytes <= _diskLog!.TotalBytes / 4,
             Self = () => (Id.Value, _keys?.Own?.Key.Secret.ToArray() ?? []),
         };
         _upkeep = new MonUpkeep(_facts);
@@ -99,6 +102,9 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _recovery = new MapRecovery(reactor, _facts, _leadership, _queue, _oldStore, _dialer, log);
         _watches = new WatchService(reactor, _store, _leadership, _commands.Access, _sessions,
             mayPush: () => _installing is null && !_oldStore.IsStoreOld);
+        _snapshots = new SnapshotService(reactor, _facts, _upkeep, _commands.Removal, _queue,
+            mayWork: () => _leadership.IsRunning && IsLeader && !IsStoreOld);
+        _upkeep.Rounds.OnNews = _snapshots.Wake;
         _ticker = new CallbackTimer(OnTick);
         _tickTimer = new CallbackTimer(OnTickDue);
     }
@@ -139,6 +145,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     public Func<ControlRequest, ControlReply>? ProcessRequests { get; init; }
 
     public MonCounters Counters { get; } = new();
+
+    private bool HasSnapshots => _store.Map.Cluster?.Has(ClusterFlag.Snapshots) == true;
 
     private RaftGroup? Group => _leadership.Group;
 
@@ -190,6 +198,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _leadership.IsRunning = false;
         _reactor.Disarm(_ticker);
         _reactor.Disarm(_tickTimer);
+        _snapshots.Stop();
         _host?.Stop();
         foreach (ControlSession session in _sessions.ToArray()) { session.Connection.Close(Errno.ShutDown); }
         if (_diskLog is not null) { _ = await _diskLog.CloseAsync(); }
@@ -291,6 +300,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         if (Group.IsLeader || !Group.LeaderHint.IsNone) { _leaderSeen = nowNanos; }
         if (Group.IsReady) { EnqueueTickSoon(); }
         TendEvents(nowNanos);
+        _snapshots.OnTick(nowNanos);
         _queue.Pump();
         FlushDisk();
         _watches.Pump();
@@ -304,6 +314,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         Counters.Revision = (long)_store.Revision;
         Counters.Sessions = _sessions.Count;
         Counters.Queued = _queue.Count;
+        (Counters.SnapshotsTaken, Counters.SnapshotRetries) = (_upkeep.Rounds.Taken, _upkeep.Rounds.Failed);
         if (!IsLeader) { Counters.ClearRecovery(); }
         else if (_reactor.NowNanos >= _nextRecoveryCount)
         {
@@ -352,6 +363,11 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         }
         if (peer.Role is not (PeerRole.Client or PeerRole.Osd or PeerRole.Mon)) { return "unknown role"; }
         if (WhyNotByKey(in peer) is { } refusal) { return refusal; }
+        if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && HasSnapshots
+            && !peer.Features.HasFlag(HelloFeatures.Snapshots))
+        {
+            return SnapshotSwitch.TooOld($"mon.{peer.NodeId}");
+        }
         // A monitor that is not a member, or no longer one, may ask for the list of members.
         return peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && _roster.Find(peer.NodeId) is null
             ? $"mon.{peer.NodeId} is not a member of this cluster" : null;

@@ -20,7 +20,7 @@ internal sealed class PendingCommand(Func<PendingCommand, ReactorTask<MonChanges
     /// <summary>The peer that asks; null for the leader's own work.</summary>
     public Caller? Caller { get; init; }
 
-    /// <summary>The answer, once it has been decided.</summary>
+    /// <summary>The answer, once it has been decided. It stays null if the decision answers later itself.</summary>
     public ControlReply? Reply { get; set; }
 
     public ReactorTask<MonChanges?> DecideAsync() => decide(this);

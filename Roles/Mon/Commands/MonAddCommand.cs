@@ -102,6 +102,7 @@ internal static class MonAddCommand
             MonAdd = new MonAddRequest
             {
                 StoreUuid = UuidBytes.ToBytes(store),
+                Features = (ulong)AnnouncedFeatures.OfMon,
                 Address = address.ToString(),
                 CheckOnly = checkOnly,
                 PublicKey = KeyBytes.Of(key?.Public ?? default),

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -77,6 +78,10 @@ internal sealed class ClusterCommands(MonFacts facts)
             return Invalid(
                 $"no peer can connect to {address}: give the address that others reach the monitor by, and "
                     + $"'fastblock mon --listen' where it listens");
+        }
+        if (Map.Cluster!.Has(ClusterFlag.Snapshots) && (request.Features & (ulong)HelloFeatures.Snapshots) == 0)
+        {
+            return Refuse(ControlStatus.StatusWrongState, SnapshotSwitch.TooOld("the new monitor"));
         }
         IReadOnlyList<MonInfo> mons = Map.Cluster!.Mons;
         int staying = 0;

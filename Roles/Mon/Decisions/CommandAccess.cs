@@ -87,6 +87,7 @@ internal sealed class CommandAccess(MonFacts facts)
                 && WhyNotImages(request, client, right) is not null => Refusal(client, "restart hosts", "--may host"),
             CommandRight.Read when request.ImageOffer is { } offer =>
                 WhyNotImages(request, client, right) ?? WhyNotNqn(offer, client),
+            CommandRight.Backup => WhyNotBackup(request, client),
             CommandRight.Read or CommandRight.Write or CommandRight.Manage => WhyNotImages(request, client, right),
             _ => Refuse(ControlStatus.StatusPermission, $"{client.Name} is a client: only nodes may ask this"),
         };
@@ -143,13 +144,24 @@ internal sealed class CommandAccess(MonFacts facts)
         return null;
     }
 
+    private MonVerdict? WhyNotBackup(ControlRequest request, ClientInfo client)
+    {
+        foreach (CommandTarget target in _targets.Of(request))
+        {
+            if (client.AllowsBackup(target.Pool!.Value, target.Image)) { continue; }
+            string name = IsAllowed(client, AuthLevel.Read, target) ? target.Name : "POOL/IMAGE";
+            return Refusal(client, $"{target.Doing} {name}", $"--backup {name}");
+        }
+        return null;
+    }
+
     /// <summary>An offer under the NQN of a subsystem makes its number 1 a reused one, which can fail I/O of its
     /// hosts. The offer of volume 1 itself changes nothing.</summary>
     private MonVerdict? WhyNotNqn(ImageOfferRequest offer, ClientInfo client)
     {
         bool isAllowed = !Map.Fabrics.TryGetSubsystem(offer.Nqn, out SubsystemInfo? subsystem)
             || (subsystem.TryGetNamespace(1, out NamespaceInfo first)
-                && first.IsSameAs(new NamespaceInfo(1, new ImageId(offer.Image), HasLargeBlocks: offer.LargeBlocks)))
+                && first.IsSameAs(new(1, new ImageId(offer.Image), offer.Snapshot, HasLargeBlocks: offer.LargeBlocks)))
             || _targets.Volumes("", offer.Nqn).TrueForAll(volume => IsAllowed(client, AuthLevel.Manage, volume));
         return isAllowed ? null : Refuse(ControlStatus.StatusPermission,
             $"{offer.Nqn} is the NQN of a subsystem that {client.Name} may not manage: give another one with --nqn");

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
@@ -32,6 +33,23 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.ImageOffer => Image("serve", request.ImageOffer.Image),
         CommandOneofCase.HostView => Image("serve", request.HostView.Image),
         CommandOneofCase.Reservation => Image("write to", request.Reservation.Image),
+        CommandOneofCase.ImageCreateUnfinished => [Pool("make images in", request.ImageCreateUnfinished.Pool)],
+        CommandOneofCase.ImageProgress => Image("write to", request.ImageProgress.Image),
+        CommandOneofCase.Trash => Image("remove or restore", request.Trash.Image),
+        CommandOneofCase.SnapshotCreate when request.SnapshotCreate is var create => create.Group != 0
+            ? Members("take snapshots of", 0, create.Group)
+            : Images("take snapshots of", create.Snapshots.Select(one => one.Image)),
+        CommandOneofCase.SnapshotList => Members("read", request.SnapshotList.Image, request.SnapshotList.Group),
+        CommandOneofCase.SnapshotRemove =>
+            Members("remove snapshots of", request.SnapshotRemove.Image, request.SnapshotRemove.Group),
+        CommandOneofCase.SnapshotRename => Image("rename snapshots of", request.SnapshotRename.Image),
+        CommandOneofCase.SnapshotLock =>
+            Members("lock snapshots of", request.SnapshotLock.Image, request.SnapshotLock.Group),
+        CommandOneofCase.GroupChange =>
+            [Pool("change groups in", request.GroupChange.Pool), .. Images("group", request.GroupChange.Images)],
+        CommandOneofCase.ScheduleChange when request.ScheduleChange.Schedule is { } plan => plan.Image != 0
+            ? Image("schedule snapshots of", plan.Image)
+            : [Pool("schedule snapshots in", plan.Pool), .. Members("schedule snapshots of", 0, plan.Group)],
         CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway", null, null, "POOL")],
         CommandOneofCase.Turn => [new CommandTarget("restart hosts without managing", NoPool, null, "*")],
         CommandOneofCase.SubsystemCreate => [new CommandTarget("make subsystems", null, null, "POOL")],
@@ -43,7 +61,7 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.NamespaceRemove => Volumes("change a subsystem with", request.NamespaceRemove.Subsystem),
         CommandOneofCase.NamespaceAdd =>
         [
-            Image("let hosts use", request.NamespaceAdd.Pool, request.NamespaceAdd.Image),
+            Image("let hosts use", request.NamespaceAdd.Pool, request.NamespaceAdd.Image.Split('@')[0]),
             .. Volumes("change a subsystem with", request.NamespaceAdd.Subsystem),
         ],
         _ => [new CommandTarget("use this command on", NoPool, null, "*")],
@@ -51,6 +69,18 @@ internal sealed class CommandTargets(MonFacts facts)
 
     private CommandTarget Pool(string doing, string name) =>
         new(doing, Map.TryGetPool(name, out PoolInfo? pool) ? pool.Id : NoPool, null, name);
+
+    /// <summary>The caller has given a number, and does not learn the name.</summary>
+    private static CommandTarget Pool(string doing, uint id) => new(doing, new PoolId(id), null, "POOL");
+
+    /// <summary>Decisions refuse more images than a group can have.</summary>
+    private List<CommandTarget> Images(string doing, IEnumerable<ulong> ids) =>
+        [.. ids.Distinct().Take(ClusterLimits.MaxGroupImages + 1).SelectMany(id => Image(doing, id))];
+
+    /// <summary>Finds the images of a group, or with group 0 the image. An empty group counts as its pool.</summary>
+    private List<CommandTarget> Members(string doing, ulong image, ulong group) => group == 0 ? Image(doing, image)
+        : !Map.Snapshots.Groups.TryGetValue(group, out ImageGroupRecord? found) ? []
+        : found.Images.Count == 0 ? [Pool(doing, found.Pool)] : Images(doing, found.Images);
 
     /// <summary>An image that does not exist counts as its whole pool. So a client without rights does not learn
     /// whether it exists.</summary>

@@ -15,7 +15,7 @@ internal sealed class GrantNames(MonFacts facts)
     /// <returns>Null, or what is wrong.</returns>
     public MonVerdict? TryResolve(AuthGrantName name, out AuthGrant grant)
     {
-        grant = new AuthGrant { Level = name.Level };
+        grant = new AuthGrant { Level = name.Level, Backup = name.Backup };
         if (name.Level is < AuthLevel.Read or > AuthLevel.Manage)
         {
             return MonVerdict.Invalid("a right to images is read, write or manage");
@@ -40,7 +40,7 @@ internal sealed class GrantNames(MonFacts facts)
     /// <returns>Null if the pool or image is gone.</returns>
     public AuthGrantName? NameOf(AccessGrant grant)
     {
-        AuthGrantName name = new() { Level = grant.Level, Pool = "*" };
+        AuthGrantName name = new() { Level = grant.Level, Pool = "*", Backup = grant.Backup };
         if (grant.Pool is not { } id) { return name; }
         if (!Map.TryGetPool(id, out PoolInfo? pool)) { return null; }
         name.Pool = pool.Name;

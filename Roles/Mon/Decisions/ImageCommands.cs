@@ -10,7 +10,7 @@ using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>Decides the creation, change and removal of images. PGs free the data of removed and cut images afterwards
+/// <summary>Decides the creation and change of images. PGs free the data of cut images afterwards
 /// (<see cref="ImagesToFree"/>).</summary>
 internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshIds ids)
 {
@@ -21,7 +21,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (!Map.TryGetPool(request.Pool, out PoolInfo? pool)) { return NoSuchPool(request.Pool); }
         if (!Names.IsValid(request.Name)) { return Invalid($"'{request.Name}' is not an image name: {Names.Rule}"); }
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
-        if (Map.TryGetImage(pool.Id, request.Name, out _)) { return ImageExists(pool.Name, request.Name); }
+        if (Map.TryGetImage(pool.Id, request.Name, out _)) { return ImageExists(pool.Id, request.Name); }
+        if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
         if (Map.ImageCount >= ClusterLimits.MaxImages)
         {
             return Refuse(ControlStatus.StatusFailed,
@@ -36,6 +37,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             Pool = pool.Id,
             SizeBytes = request.SizeBytes,
             Encryption = ImageCipherInfo.Of(request.Cipher, request.KeyCheck),
+            Unfinished = mark,
             CreatedMillis = wallMillis,
         };
         changes.Put(image);
@@ -80,7 +82,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             image.OwnerGeneration > 0 ? FreedBehind(image, "lay beyond") : ""));
     }
 
-    private string FreedBehind(ImageInfo image, string what)
+    public string FreedBehind(ImageInfo image, string what)
     {
         _ = Map.TryGetPool(image.Pool, out PoolInfo? pool);
         return $"what {what} is freed in the background by {pool!.PgCount} PGs; 'fastblock status' shows how far "
@@ -90,58 +92,34 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     public MonVerdict Rename(ImageRenameRequest request)
     {
         if (!TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
-        if (!Names.IsValid(request.NewName))
-        {
-            return Invalid($"'{request.NewName}' is not an image name: {Names.Rule}");
-        }
-        if (Map.TryGetImage(image!.Pool, request.NewName, out _)) { return ImageExists(request.Pool, request.NewName); }
+        return Rename(image!, request.NewName);
+    }
+
+    public MonVerdict Rename(ImageInfo image, string name)
+    {
+        if (!Names.IsValid(name)) { return Invalid($"'{name}' is not an image name: {Names.Rule}"); }
+        if (Map.TryGetImage(image.Pool, name, out _)) { return ImageExists(image.Pool, name); }
         MonChanges changes = new(facts.Store);
-        changes.Put(image with { Name = request.NewName });
+        changes.Put(image with { Name = name });
         return Do(changes);
     }
 
-    /// <summary>Removes an image. The name is free immediately. The PGs delete the objects, and the record is deleted
-    /// when all have reported. The owner generation is raised, so that no write of a forgotten owner arrives after the
-    /// purge.</summary>
-    public MonVerdict Remove(ImageRemoveRequest request, long nowNanos)
+    /// <summary>Copies the mark of an unfinished image from a request.</summary>
+    /// <returns>Null, or the refusal.</returns>
+    public static MonVerdict? ReadMark(UnfinishedRecord? asked, out UnfinishedRecord? mark)
     {
-        if (!TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
-        if (Map.Fabrics.TryFindImage(image!.Id, out SubsystemInfo? subsystem, out NamespaceInfo volume))
-        {
-            string name = Nqns.Shorten(Map.Cluster!.Uuid, subsystem.Nqn);
-            return Refuse(ControlStatus.StatusWrongState,
-                $"{request.Pool}/{request.Name} is volume {volume.Nsid} of subsystem {name}: first 'fastblock subsystem "
-                    + $"remove {ShellText.Quote(name)} {request.Pool}/{request.Name}'");
-        }
-        if (facts.ImageUsers.IsOwnerAlive(image, nowNanos))
-        {
-            return Refuse(ControlStatus.StatusWrongState,
-                $"{request.Pool}/{request.Name} is in use by {ImageUsers.OwnerOf(image)}: stop it first; "
-                    + $"{facts.ImageUsers.IfItIsDead(image, nowNanos)}");
-        }
-        if (TooManyFreeing() is { } tooMany) { return tooMany; }
-        MonChanges changes = new(facts.Store);
-        if (facts.Store.TryGet(MapKeys.Reservation(image.Id), out _))
-        {
-            changes.Delete(MapKeys.Reservation(image.Id));
-        }
-        if (image.Encryption is not null) { changes.Delete(MapKeys.ImageKey(image.Id)); }
-        AuthCommands.Forget(facts, changes, image.Pool, image.Id);
-        changes.Put(image with
-        {
-            State = ImageState.Purging,
-            Owned = false,
-            OwnerGeneration = image.OwnerGeneration + 1,
-        });
-        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, FreedBehind(image, "was written to it")));
+        mark = asked is null ? null : new() { Kind = asked.Kind, Source = asked.Source, DoneBytes = asked.DoneBytes };
+        return mark is null || (mark is { Kind: > 0, DoneBytes: >= 0, Source.Length: <= ClusterLimits.MaxSourceChars }
+            && RequestChecks.IsPrintable(mark.Source)) ? null
+            : Invalid($"the mark needs a kind, and a source of at most {ClusterLimits.MaxSourceChars} characters");
     }
 
     /// <summary>Returns null if one more image may be removed or cut.</summary>
-    private MonVerdict? TooManyFreeing() => toFree.TryAdd() ? null : Refuse(ControlStatus.StatusAgain,
+    public MonVerdict? TooManyFreeing() => toFree.TryAdd() ? null : Refuse(ControlStatus.StatusAgain,
         $"{toFree.Count} images that were removed or cut are not freed yet; 'fastblock status' shows the PGs "
             + $"that they wait for");
 
-    private bool TryFindImage(string poolName, string name, out ImageInfo? image, out MonVerdict refusal)
+    public bool TryFindImage(string poolName, string name, out ImageInfo? image, out MonVerdict refusal)
     {
         image = null;
         refusal = default;
@@ -156,8 +134,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         return false;
     }
 
-    private static MonVerdict ImageExists(string pool, string name) => Refuse(ControlStatus.StatusExists,
-        $"there is an image {pool}/{name} already");
+    private MonVerdict ImageExists(PoolId pool, string name) => Refuse(ControlStatus.StatusExists,
+        $"there is an image {Map.FullName(pool, name)} already");
 
     private static string? WhyNotSize(long bytes) => bytes switch
     {

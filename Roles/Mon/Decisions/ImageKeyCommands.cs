@@ -37,10 +37,15 @@ internal sealed class ImageKeyCommands(MonFacts facts, ImageCommands images)
             ? Answer(new ControlReply { ImageKeysResult = new ImageKeysResult { Keys = record } }) : refusal;
 
     /// <summary>Adds a slot, and removes others. At least one remains: without any, the contents are lost.</summary>
-    public MonVerdict Change(ImageKeyChangeRequest request, long wallMillis)
+    public MonVerdict Change(ImageKeyChangeRequest request, LeaderTime now)
     {
         if (!TryFind(request.Image, out ImageKeyRecord record, out MonVerdict refusal)) { return refusal; }
         if (request.Add is { } added && WhyNot(added) is { } wrong) { return Invalid(wrong); }
+        // The monitors cannot tell whether the remaining slots open anything.
+        if (request.Remove.Count > 0 && facts.Locks.FindLock(new ImageId(request.Image), now) is { } locked)
+        {
+            return WrongState($"{locked}, and the image keeps all its keys until then");
+        }
         uint next = NextNumber(record); // above those that are removed, so that no number changes its meaning at once
         foreach (uint number in request.Remove)
         {
@@ -58,7 +63,7 @@ internal sealed class ImageKeyCommands(MonFacts facts, ImageCommands images)
                 return Refuse(ControlStatus.StatusFailed,
                     $"the image has {ClusterLimits.MaxImageKeys} keys, which is the limit: remove one first");
             }
-            Add(record, request.Add, next, wallMillis);
+            Add(record, request.Add, next, now.WallMillis);
             given = next;
         }
         if (record.Slots.Count == 0 && !Sabotage.Is(SabotageKind.LastKeyRemoved))

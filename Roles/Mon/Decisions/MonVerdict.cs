@@ -1,5 +1,6 @@
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.Store;
 
 namespace Fastblock.Roles.Mon.Decisions;
@@ -8,6 +9,9 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// none).</summary>
 internal readonly record struct MonVerdict(ControlReply Reply, MonChanges? Changes)
 {
+    /// <summary>A job whose end brings a better answer: the command should be decided again then.</summary>
+    public SnapshotJob? Awaits { get; init; }
+
     public static MonVerdict Answer(ControlReply reply) => new(reply, null);
 
     public static MonVerdict Do(MonChanges changes, ControlReply? reply = null) =>
@@ -15,6 +19,14 @@ internal readonly record struct MonVerdict(ControlReply Reply, MonChanges? Chang
 
     public static MonVerdict Refuse(ControlStatus status, string text) => new(ControlCodec.Reply(status, text), null);
     public static MonVerdict Invalid(string text) => Refuse(ControlStatus.StatusInvalid, text);
+
+    public static MonVerdict WrongState(string text) => Refuse(ControlStatus.StatusWrongState, text);
+
+    public static MonVerdict NoSuchImage(ulong id) =>
+        Refuse(ControlStatus.StatusNotFound, $"there is no image with id {id} any more");
+
+    public static MonVerdict NoSuchGroup(string name) =>
+        Refuse(ControlStatus.StatusNotFound, $"there is no group {name}: 'fastblock group ls' lists them");
 
     public static MonVerdict NoSuchOsd(uint id) =>
         Refuse(ControlStatus.StatusNotFound, $"there is no osd.{id}: 'fastblock osd ls' lists them");

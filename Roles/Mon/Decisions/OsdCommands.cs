@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
@@ -173,6 +174,11 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             return Invalid("host, rack, disk or size is not valid");
         }
+        bool knowsSnapshots = ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Snapshots);
+        if (!knowsSnapshots && Map.Cluster.Has(ClusterFlag.Snapshots))
+        {
+            return Refuse(ControlStatus.StatusPermission, SnapshotSwitch.TooOld($"osd.{request.Id}"));
+        }
         if (await votes.WhyUnreachableAsync(osd!, publicAddress, clusterAddress, nowNanos) is { } why)
         {
             return Refuse(ControlStatus.StatusWrongState, why);
@@ -195,9 +201,11 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             In = osd.In || osd.AutoOut, // the monitors undo their own changes, never the operator's
             AutoOut = false,
             Boots = osd.Boots + 1,
+            KeepsSnapshots = osd.KeepsSnapshots && knowsSnapshots, // the format has no way back
         };
         changes.Put(booted);
         facts.OsdReports.Of(osd.Id).OnBooted(nowNanos);
+        facts.OsdReports.Of(osd.Id).Features = (HelloFeatures)request.Features;
         OsdBootResult result = new() { Boots = booted.Boots, Positions = facts.Witness.Of(osd.Id) };
         return Do(changes, new ControlReply { OsdBootResult = result });
     }
@@ -225,6 +233,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         report.Epoch = request.Epoch;
         report.Version = ServersSeen.Clean(request.Version);
         report.WritesOnce = request.WritesOnce;
+        report.Features |= (HelloFeatures)request.Features;
         report.OnPeers(request.HeardPeers, request.SilentPeers);
         report.OnCondition(request.Condition, nowNanos);
         NoteOwners(request.Condition, nowNanos);

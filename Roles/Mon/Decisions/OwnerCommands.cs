@@ -34,6 +34,10 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
                 $"description, process and host must be printable, each at most {ClusterLimits.MaxTextChars} "
                     + $"characters");
         }
+        if (image!.Unfinished is not null && !request.Finishes && request.Ban is null) // a fence writes nothing
+        {
+            return WrongState(UnfinishedText.Of(Map, image));
+        }
         HelloFeatures lacking = image!.ClientsNeed & ~(HelloFeatures)request.MoreFeatures
             & ~(request.KnowsEncryption ? HelloFeatures.EncryptedImages : 0);
         if (lacking != 0 && !Sabotage.Is(SabotageKind.PlainTextAccepted))
@@ -98,8 +102,23 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         // Another client now owns the image: the caller has what it wanted, and its generation is void anyway.
         if (!IsOwner(image!, request.Instance, request.Generation)) { return Answer(new ControlReply()); }
         MonChanges changes = new(facts.Store);
-        changes.Put(image! with { Owned = false });
+        changes.Put(image! with { Owned = false, ClosedGeneration = request.AllClosed ? request.Generation : 0 });
         facts.ImageUsers.Forget(image!.Id);
+        return Do(changes);
+    }
+
+    /// <summary>Sets, advances or clears the mark of an unfinished image.</summary>
+    public MonVerdict Progress(ImageProgressRequest request)
+    {
+        if (!TryFindImage(request.Image, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
+        if (!IsOwner(image!, request.Instance, request.Generation))
+        {
+            return Refuse(ControlStatus.StatusPermission, $"image {image!.Name} is no longer owned by this client");
+        }
+        if (ImageCommands.ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
+        if (image!.Unfinished is null && WhyNotAllMons(facts, HelloFeatures.Snapshots) is { } old) { return old; }
+        MonChanges changes = new(facts.Store);
+        changes.Put(image with { Unfinished = mark });
         return Do(changes);
     }
 
@@ -127,8 +146,16 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
             return Invalid(
                 $"a reader needs a uuid and a description of at most {ClusterLimits.MaxTextChars} characters");
         }
-        if (request.Closed) { facts.ImageUsers.ForgetReader(image.Id, instance); }
-        else if (!facts.ImageUsers.TryNoteReader(image.Id, instance, request.Description, nowNanos))
+        if (request.Closed) { facts.ImageUsers.ForgetReader(image.Id, instance, request.Snapshot); }
+        else if (request.Snapshot == 0 && image.Unfinished is not null && image.OwnerInstance != instance)
+        {
+            return WrongState(UnfinishedText.Of(Map, image));
+        }
+        else if (request.Snapshot != 0 && !image.Snapshots.IsReadable(request.Snapshot))
+        {
+            return Refuse(ControlStatus.StatusNotFound, $"that snapshot of {Map.FullName(image.Id)} was removed");
+        }
+        else if (!facts.ImageUsers.TryNoteReader(image.Id, instance, request.Description, nowNanos, request.Snapshot))
         {
             return Refuse(ControlStatus.StatusFailed, $"the monitors remember at most {MonLimits.Readers} readers");
         }
@@ -154,8 +181,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
     private bool TryFindImage(ulong id, out ImageInfo? image, out MonVerdict refusal)
     {
         refusal = default;
-        if (Map.TryGetImage(new ImageId(id), out image) && image.State is ImageState.Ready) { return true; }
-        refusal = Refuse(ControlStatus.StatusNotFound, $"there is no image with id {id} any more");
+        if (Map.TryGetImage(new ImageId(id), out image) && image.IsNamed) { return true; }
+        refusal = NoSuchImage(id);
         return false;
     }
 
@@ -163,8 +190,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         image.Owned && image.OwnerGeneration == generation
         && UuidBytes.TryRead(instance, out Guid uuid) && image.OwnerInstance == uuid;
 
-    private string FullName(ImageInfo image) =>
-        $"{(Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "")}/{image.Name}";
+    private string FullName(ImageInfo image) => Map.FullName(image.Id);
 
     // ---- fences that last ----
 

@@ -18,7 +18,7 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
 {
     private ClusterMap Map => facts.Map;
 
-    public async ReactorTask<MonVerdict> SetAsync(PoolSetRequest request)
+    public async ReactorTask<MonVerdict> SetAsync(PoolSetRequest request, LeaderTime now)
     {
         if (!Map.TryGetPool(request.Name, out PoolInfo? old)) { return NoSuchPool(request.Name); }
         if (request.SetDomain && !PoolInfo.IsValid(request.FailureDomain))
@@ -36,6 +36,10 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         if (!request.AllowLessSafety && LessSafety(old, pool) is { } loss)
         {
             return Refuse(ControlStatus.StatusWrongState, $"{loss}: confirm that with --allow-less-safety");
+        }
+        if (LessSafety(old, pool) is { } risk && await FindLockAsync(pool.Id, now) is { } locked)
+        {
+            return WrongState($"{risk}, but {locked}");
         }
         if (pool.Replicas < old.Replicas && !facts.AllMonsHave(HelloFeatures.DeviceClasses))
         {
@@ -56,6 +60,35 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         MonChanges changes = new(facts.Store);
         if (!request.CheckOnly) { changes.Put(pool with { GrowsFrom = least < pool.Replicas ? least : 0 }); }
         return Do(changes, new ControlReply { PoolSetResult = new PoolSetResult { CopyBytes = bytes } });
+    }
+
+    /// <summary>Sets the grace time and the longest lock. Present locks and images in the trash keep theirs.</summary>
+    public MonVerdict Keep(PoolKeepRequest request)
+    {
+        if (!Map.TryGetPool(request.Name, out PoolInfo? pool)) { return NoSuchPool(request.Name); }
+        if (request.GraceMs is < 0 or > ClusterLimits.MaxKeepMillis
+            || request.MaxLockMs is < 0 or > ClusterLimits.MaxKeepMillis)
+        {
+            return Invalid("a grace time or a lock is at most 100 years");
+        }
+        MonChanges changes = new(facts.Store);
+        changes.Put(pool with
+        {
+            GraceMillis = request.HasGraceMs ? request.GraceMs : pool.GraceMillis,
+            MaxLockMillis = request.HasMaxLockMs ? request.MaxLockMs : pool.MaxLockMillis,
+        });
+        return Do(changes);
+    }
+
+    private async ReactorTask<string?> FindLockAsync(PoolId pool, LeaderTime now)
+    {
+        if (Map.Snapshots.UptimeMillis == 0) { return null; }
+        foreach (ImageInfo image in Map.Images)
+        {
+            if (facts.Steps.IsDue(1 + (image.Snapshots.Count / 16))) { await facts.Steps.RestAsync(); }
+            if (image.Pool == pool && facts.Locks.FindLock(image.Id, now) is { } locked) { return locked; }
+        }
+        return null;
     }
 
     private static string? LessSafety(PoolInfo old, PoolInfo now) =>

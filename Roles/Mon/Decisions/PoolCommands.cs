@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -78,19 +79,30 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
     public MonVerdict Remove(PoolRemoveRequest request)
     {
         if (!Map.TryGetPool(request.Name, out PoolInfo? pool)) { return NoSuchPool(request.Name); }
-        int ready = 0;
+        int ready = 0, trashed = 0;
         MonChanges changes = new(facts.Store);
         foreach (ImageInfo image in Map.Images)
         {
             if (image.Pool != pool.Id) { continue; }
             // The image's PGs are deleted as a whole, with what is left of it.
             if (image.State is ImageState.Purging) { changes.Delete(MapKeys.Image(image.Id)); }
+            else if (image.Trash is not null) { trashed++; }
             else { ready++; }
         }
         if (ready > 0)
         {
             return Refuse(ControlStatus.StatusWrongState, $"pool {pool.Name} has {ready} images: remove them first");
         }
+        if (trashed > 0)
+        {
+            return WrongState($"pool {pool.Name} has {trashed} images in the trash: first 'fastblock trash purge "
+                + $"{pool.Name} --force'");
+        }
+        if (Map.Snapshots.Groups.Values.FirstOrDefault(one => one.Pool == pool.Id.Value) is { } group)
+        {
+            return WrongState($"pool {pool.Name} has a group: first 'fastblock group rm {Map.FullName(group)}'");
+        }
+        changes.DeleteSchedules(schedule => schedule.Pool == pool.Id.Value);
         changes.Delete(MapKeys.Pool(pool.Id));
         AuthCommands.Forget(facts, changes, pool.Id, image: null);
         foreach (PgInfo? pg in Map.PgsOf(pool.Id))

@@ -26,6 +26,8 @@ internal static class RequestChecks
     public static MonVerdict? WhyNotAllMons(MonFacts facts, HelloFeatures features)
     {
         if (features is HelloFeatures.None || facts.AllMonsHave(features)) { return null; }
+        // Older monitors are refused since the flag was set, so one that is down holds nothing up.
+        if (features is HelloFeatures.Snapshots && facts.Map.Cluster!.Has(ClusterFlag.Snapshots)) { return null; }
         string version = features is HelloFeatures.EncryptedImages ? "a version with encrypted images" : "this version";
         return MonVerdict.Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
             $"not every monitor is known to have {version}: start all of them, upgraded, or remove those that are "

@@ -38,6 +38,9 @@ internal sealed class RequestDispatcher
     private readonly ImageCommands _images;
     private readonly ImageKeyCommands _imageKeys;
     private readonly OwnerCommands _owners;
+    private readonly SnapshotCommands _snapshots;
+    private readonly GroupCommands _groups;
+    private readonly ScheduleCommands _schedules;
     private readonly SubsystemCommands _subsystems;
     private readonly HostSecretCommands _hostSecrets;
     private readonly GatewayCommands _gateways;
@@ -66,6 +69,10 @@ internal sealed class RequestDispatcher
         _images = new ImageCommands(facts, upkeep.Images, ids);
         _imageKeys = new ImageKeyCommands(facts, _images);
         _owners = new OwnerCommands(facts, ids);
+        Removal = new ImageRemoval(facts, _images);
+        _snapshots = new SnapshotCommands(facts, upkeep.Rounds);
+        _groups = new GroupCommands(facts);
+        _schedules = new ScheduleCommands(facts, upkeep.Schedules);
         _subsystems = new SubsystemCommands(facts, prng);
         _hostSecrets = new HostSecretCommands(facts, _subsystems);
         _gateways = new GatewayCommands(facts);
@@ -78,6 +85,8 @@ internal sealed class RequestDispatcher
     }
 
     public CommandAccess Access { get; }
+
+    public ImageRemoval Removal { get; }
 
     /// <summary>Decides one command.</summary>
     /// <param name="caller">The peer that asks. Its rights at this moment count.</param>
@@ -194,18 +203,21 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.PoolCreate => await _pools.CreateAsync(request.PoolCreate, wallMillis),
             ControlRequest.CommandOneofCase.PoolCreateOfClass =>
                 await _pools.CreateAsync(request.PoolCreateOfClass, wallMillis),
-            ControlRequest.CommandOneofCase.PoolSet => await _poolChange.SetAsync(request.PoolSet),
+            ControlRequest.CommandOneofCase.PoolSet =>
+                await _poolChange.SetAsync(request.PoolSet, new(nowNanos, wallMillis)),
             ControlRequest.CommandOneofCase.PoolRemove => _pools.Remove(request.PoolRemove),
             ControlRequest.CommandOneofCase.PgRecover =>
                 await _lostMajority.RecoverAsync(request.PgRecover, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ImageCreate => _images.Create(request.ImageCreate, wallMillis),
             ControlRequest.CommandOneofCase.ImageResize => _images.Resize(request.ImageResize),
             ControlRequest.CommandOneofCase.ImageRename => _images.Rename(request.ImageRename),
-            ControlRequest.CommandOneofCase.ImageRemove => _images.Remove(request.ImageRemove, nowNanos),
+            ControlRequest.CommandOneofCase.ImageRemove =>
+                Removal.Remove(request.ImageRemove, new(nowNanos, wallMillis)),
             ControlRequest.CommandOneofCase.ImageCreateEncrypted =>
                 _imageKeys.Create(request.ImageCreateEncrypted, wallMillis),
             ControlRequest.CommandOneofCase.ImageKeys => _imageKeys.List(request.ImageKeys),
-            ControlRequest.CommandOneofCase.ImageKeyChange => _imageKeys.Change(request.ImageKeyChange, wallMillis),
+            ControlRequest.CommandOneofCase.ImageKeyChange =>
+                _imageKeys.Change(request.ImageKeyChange, new(nowNanos, wallMillis)),
             ControlRequest.CommandOneofCase.ImageAcquire =>
                 _owners.Acquire(request.ImageAcquire, NameOf(caller), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ImageRelease => _owners.Release(request.ImageRelease),
@@ -234,6 +246,28 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.AuthList => _auth.List(request.AuthList, rights, nowNanos),
             ControlRequest.CommandOneofCase.AuthMode => _authMode.SetMode(request.AuthMode, wallMillis),
             ControlRequest.CommandOneofCase.AuthStatus => _authMode.Status(),
+            ControlRequest.CommandOneofCase.SnapshotCreate =>
+                await _snapshots.CreateAsync(request, NameOf(caller), nowNanos),
+            _ => DispatchSnapshots(request, caller, rights, new LeaderTime(nowNanos, wallMillis)),
+        };
+
+    private MonVerdict DispatchSnapshots(ControlRequest request, Caller caller, ClientInfo? rights, LeaderTime now) =>
+        request.CommandCase switch
+        {
+            ControlRequest.CommandOneofCase.Gates => _snapshots.NoteGates(request.Gates, caller, rights),
+            ControlRequest.CommandOneofCase.SnapshotList => _snapshots.List(request.SnapshotList, View(rights), now),
+            ControlRequest.CommandOneofCase.SnapshotRemove => _snapshots.Remove(request.SnapshotRemove, rights, now),
+            ControlRequest.CommandOneofCase.SnapshotRename => _snapshots.Rename(request.SnapshotRename, now),
+            ControlRequest.CommandOneofCase.SnapshotLock => _snapshots.Lock(request.SnapshotLock, rights, now),
+            ControlRequest.CommandOneofCase.GroupChange => _groups.Change(request.GroupChange),
+            ControlRequest.CommandOneofCase.GroupList => _groups.List(request.GroupList, View(rights)),
+            ControlRequest.CommandOneofCase.ScheduleChange => _schedules.Change(request.ScheduleChange, now),
+            ControlRequest.CommandOneofCase.ScheduleList => _schedules.List(View(rights)),
+            ControlRequest.CommandOneofCase.ImageCreateUnfinished when request.ImageCreateUnfinished is var create =>
+                create.Cipher == 0 ? _images.Create(create, now.WallMillis) : _imageKeys.Create(create, now.WallMillis),
+            ControlRequest.CommandOneofCase.ImageProgress => _owners.Progress(request.ImageProgress),
+            ControlRequest.CommandOneofCase.Trash => Removal.Change(request.Trash, now),
+            ControlRequest.CommandOneofCase.PoolKeep => _poolChange.Keep(request.PoolKeep),
             _ => Answer(UnknownRequest.Reply()),
         };
 }

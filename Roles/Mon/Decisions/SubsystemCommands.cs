@@ -85,16 +85,17 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     public MonVerdict Add(NamespaceAddRequest request)
     {
         if (!TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal)) { return refusal; }
-        if (!Map.TryGetImage(request.Pool, request.Image, out ImageInfo? image))
+        if (FindVolume(request.Pool, request.Image) is not (ImageId image, ulong snapshot))
         {
-            return Refuse(ControlStatus.StatusNotFound, $"there is no image {request.Pool}/{request.Image}");
+            string kind = request.Image.Contains('@', StringComparison.Ordinal) ? "snapshot" : "image";
+            return Refuse(ControlStatus.StatusNotFound, $"there is no {kind} {request.Pool}/{request.Image}");
         }
-        if (Fabrics.TryFindImage(image.Id, out SubsystemInfo? other, out NamespaceInfo found))
+        if (Fabrics.TryFindImage(image, out SubsystemInfo? other, out NamespaceInfo found, snapshot))
         {
             return Refuse(ControlStatus.StatusExists,
                 $"{request.Pool}/{request.Image} is volume {found.Nsid} of subsystem {NameOf(other.Nqn)} already");
         }
-        NamespaceInfo added = new(request.Nsid & ~NamespaceInfo.LargeBlocksAsked, image.Id,
+        NamespaceInfo added = new(request.Nsid & ~NamespaceInfo.LargeBlocksAsked, image, snapshot,
             HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked);
         if (added.Nsid > ClusterLimits.MaxNamespaces)
         {
@@ -129,7 +130,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             return Refuse(ControlStatus.StatusNotFound, $"there is no image with id {request.Image} any more");
         }
-        NamespaceInfo offered = new(1, image.Id, HasLargeBlocks: request.LargeBlocks);
+        NamespaceInfo offered = new(1, image.Id, request.Snapshot, HasLargeBlocks: request.LargeBlocks);
         bool isReused = HadOther(request.Nqn, offered);
         MonChanges changes = new(facts.Store);
         if (Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded)
@@ -154,7 +155,8 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             return Invalid($"this needs an NQN, an image and a path of at most {MaxPathChars} characters");
         }
         string name = $"{request.Nqn}\n{keyName}\n{request.Path}";
-        NamespaceInfo volume = new(request.Nsid, new ImageId(request.Image), HasLargeBlocks: request.LargeBlocks);
+        NamespaceInfo volume =
+            new(request.Nsid, new ImageId(request.Image), request.Snapshot, HasLargeBlocks: request.LargeBlocks);
         MonChanges changes = new(facts.Store);
         if (request.Identified) { Views.Set(changes, name, volume); }
         bool isKnown = request.Identified || Views.IsLast(name, volume);
@@ -165,9 +167,10 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     public MonVerdict Remove(NamespaceRemoveRequest request)
     {
         if (!TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal)) { return refusal; }
-        ImageId? image = Map.TryGetImage(request.Pool, request.Image, out ImageInfo? info) ? info.Id : null;
+        (ImageId, ulong)? named = FindVolume(request.Pool, request.Image);
         List<NamespaceInfo> volumes = [.. subsystem.Namespaces];
-        int at = volumes.FindIndex(volume => request.Nsid > 0 ? volume.Nsid == request.Nsid : volume.Image == image);
+        int at = volumes.FindIndex(volume =>
+            request.Nsid > 0 ? volume.Nsid == request.Nsid : (volume.Image, volume.Snapshot) == named);
         if (at < 0)
         {
             string what = request.Nsid > 0 ? $"volume {request.Nsid}" : $"volume {request.Pool}/{request.Image}";
@@ -277,7 +280,15 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     {
         Retired.Note(changes, subsystem.Nqn, volume);
         string reservation = MapKeys.Reservation(volume.Image);
-        if (facts.Store.TryGet(reservation, out _)) { changes.Delete(reservation); }
+        if (volume.Snapshot == 0 && facts.Store.TryGet(reservation, out _)) { changes.Delete(reservation); }
+    }
+
+    /// <param name="name">IMAGE or IMAGE@SNAP.</param>
+    private (ImageId Image, ulong Snapshot)? FindVolume(string pool, string name)
+    {
+        string[] parts = name.Split('@', 2);
+        if (!Map.TryGetImage(pool, parts[0], out ImageInfo? image)) { return null; }
+        return (parts.Length == 1 ? 0 : Map.Snapshots.Find(image.Id, parts[1])?.Id) is { } id ? (image.Id, id) : null;
     }
 
     /// <summary>Finds a subsystem by its short name or its NQN.</summary>

@@ -41,7 +41,9 @@ internal static class CommandEvents
     {
         CommandOneofCase.OsdNew or CommandOneofCase.OsdBoot or CommandOneofCase.OsdStop or CommandOneofCase.NodeKey
             or CommandOneofCase.ImageAcquire or CommandOneofCase.ImageRelease or CommandOneofCase.GatewayAnnounce
-            or CommandOneofCase.ImageOffer or CommandOneofCase.HostView => null,
+            or CommandOneofCase.ImageOffer or CommandOneofCase.HostView or CommandOneofCase.ImageProgress => null,
+        CommandOneofCase.GroupChange => SnapshotEvents.Of(map, request.GroupChange),
+        CommandOneofCase.ScheduleChange => SnapshotEvents.Of(map, request.ScheduleChange),
         CommandOneofCase.Reservation => request.Reservation.Action is ReservationAction.ReservationPreempt
             or ReservationAction.ReservationClear
             ? OfImage(map, request.Reservation.Image, "RESERVATION_TAKEN", "had its reservation preempted or cleared")
@@ -79,7 +81,7 @@ internal static class CommandEvents
 
     private static NewEvent? OfImage(ClusterMap map, ulong id, string code, string text) =>
         map.TryGetImage(new ImageId(id), out ImageInfo? image)
-            ? new NewEvent(EventRing.Images, code, $"image {RecordEvents.FullName(map, image)} {text}")
+            ? new NewEvent(EventRing.Images, code, $"image {map.FullName(image.Id)} {text}")
             {
                 Image = image,
             }

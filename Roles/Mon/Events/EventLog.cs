@@ -70,6 +70,7 @@ internal sealed class EventLog(MonStore store)
         else
         {
             events = new RecordEvents(store.Map, request).Find(changes, leader);
+            SnapshotEvents.Add(events, store.Map, changes, request);
             CommandEvents.AddOfKeys(events, store, changes, isAsked: request is not null);
             if (events.Count == 0 && request is not null && CommandEvents.Of(request, store.Map) is { } other)
             {
@@ -79,7 +80,7 @@ internal sealed class EventLog(MonStore store)
         string by = caller is { Role: PeerRole.Client } ? caller.Name : "";
         foreach (NewEvent one in events)
         {
-            EventRecord record = RecordOf(one, by, wallMillis);
+            EventRecord record = RecordOf(one, one.By ?? by, wallMillis);
             if (one.Ring is EventRing.Administrators)
             {
                 EventStore.Append(changes, one.Ring, record);

@@ -12,6 +12,9 @@ internal sealed record NewEvent(EventRing Ring, string Code, string Text, Health
     /// none.</summary>
     public string Subject { get; init; } = "";
 
+    /// <summary>Name of the key that caused it; null = that of the command.</summary>
+    public string? By { get; init; }
+
     /// <summary>The image that it concerns; null = none.</summary>
     public ImageInfo? Image { get; init; }
 }

@@ -41,9 +41,6 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         return _events;
     }
 
-    public static string FullName(ClusterMap map, ImageInfo image) =>
-        $"{(map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "")}/{image.Name}";
-
     private void Add(string code, string text) => _events.Add(new NewEvent(EventRing.Cluster, code, text));
 
     private void AddOfServer(string subject, string code, string text, HealthLevel level = HealthOk) =>
@@ -61,6 +58,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         {
             if (old.Has(flag) == now.Has(flag)) { continue; }
             Add(now.Has(flag) ? "FLAG_SET" : "FLAG_UNSET", $"{name} was {(now.Has(flag) ? "set" : "unset")}");
+        }
+        if (!old.Has(ClusterFlag.Snapshots) && now.Has(ClusterFlag.Snapshots))
+        {
+            Add("SNAPSHOTS_ENABLED", "the cluster uses snapshots: servers of older versions are refused from now on");
         }
         if (old.Auth != now.Auth)
         {
@@ -150,6 +151,11 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         if (map.TryGetPool(id, out PoolInfo? old))
         {
             if (value is null) { Add("POOL_REMOVED", $"pool {old.Name} was removed"); }
+            else if (request?.PoolKeep is not null && PoolInfo.TryRead(value, default, out PoolInfo kept))
+            {
+                Add("POOL_CHANGED", $"pool {kept.Name} has the grace time {PeriodText.Format(kept.GraceMillis)} and "
+                    + $"the longest lock {PeriodText.Format(kept.MaxLockMillis)}");
+            }
             else if (request?.PoolSet is not null && PoolInfo.TryRead(value, default, out PoolInfo set))
             {
                 Add("POOL_CHANGED", $"pool {set.Name} has {set.Replicas} replicas, the failure domain "
@@ -173,6 +179,13 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             Say("IMAGE_CREATED", $"was made, with {size}{(now.Encryption is null ? "" : ", encrypted")}");
         }
         else if (old.State != now.State) { Say("IMAGE_REMOVED", "was removed"); }
+        else if (old.Trash is null && now.Trash is not null) { Say("IMAGE_TRASHED", "was moved to the trash"); }
+        else if (old.Trash != now.Trash) { Say("IMAGE_RESTORED", $"is back from the trash, as {now.Name}"); }
+        else if (old.Unfinished?.Kind != now.Unfinished?.Kind)
+        {
+            string command = UnfinishedText.CommandOf((now.Unfinished ?? old.Unfinished)!.Kind);
+            Say("IMAGE_REWRITTEN", $"{(now.Unfinished is null ? "was" : "is being")} written by '{command}'");
+        }
         else if (old.Name != now.Name) { Say("IMAGE_RENAMED", $"is now called {now.Name}"); }
         else if (old.SizeBytes != now.SizeBytes)
         {
@@ -195,7 +208,7 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         }
 
         void Say(string code, string text, HealthLevel level = HealthOk, string subject = "") => _events.Add(
-            new NewEvent(EventRing.Images, code, $"image {FullName(map, old ?? now)} {text}", level)
+            new NewEvent(EventRing.Images, code, $"image {map.FullName(now.Pool, (old ?? now).Name)} {text}", level)
             {
                 Image = now,
                 Subject = subject,

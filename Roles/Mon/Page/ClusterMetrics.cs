@@ -27,6 +27,7 @@ internal static class ClusterMetrics
         gauges.Add("fastblock_mon_osds_in", "OSDs that are given data.", status.OsdsIn);
         gauges.Add("fastblock_mon_size_bytes", "Room of all OSDs.", status.SizeBytes);
         gauges.Add("fastblock_mon_used_bytes", "Room taken on all OSDs.", status.UsedBytes);
+        gauges.Add("fastblock_mon_images_in_trash", "Images in the trash.", status.ImagesInTrash);
         foreach (OsdLoad osd in overview.Osds)
         {
             gauges.Add("fastblock_mon_osd_up", "1 while the OSD is up.", osd.Up ? 1 : 0,
@@ -67,6 +68,9 @@ internal static class ClusterMetrics
         gauges.Add("fastblock_mon_pool_provisioned_bytes", "Sum of the sizes of the pool's images.",
             pool.ProvisionedBytes, name);
         gauges.Add("fastblock_mon_pool_stored_bytes", "One copy of the pool's data.", pool.StoredBytes, name);
+        gauges.Add("fastblock_mon_pool_snapshots", "Snapshots of the pool's images.", pool.Snapshots, name);
+        gauges.Add("fastblock_mon_pool_snapshot_bytes", "The part of one copy that only snapshots need.",
+            pool.SnapshotBytes, name);
         gauges.Add("fastblock_mon_pool_used_bytes", "All copies of the pool's data.", pool.UsedBytes, name);
         gauges.Add("fastblock_mon_pool_available_bytes", "Room for one copy until the pool's fullest OSD is full.",
             pool.AvailableBytes, name);

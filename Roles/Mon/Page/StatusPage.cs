@@ -212,12 +212,13 @@ internal static class StatusPage
         if (pools.Count == 0) { return $"{html}<p>No pool yet: <code>fastblock pool create NAME</code></p></section>"; }
         pools.Sort((a, b) => a.StoredBytes != b.StoredBytes ? b.StoredBytes.CompareTo(a.StoredBytes)
             : a.Id.CompareTo(b.Id));
-        _ = html.Append("<table><thead><tr><th>Pool<th>Images<th class=\"wide\">Provisioned<th>Stored<th>Available"
-            + "<tbody>");
+        _ = html.Append("<table><thead><tr><th>Pool<th>Images<th class=\"wide\">Provisioned<th>Stored"
+            + "<th class=\"wide\">In snapshots<th>Available<tbody>");
         foreach (PoolUsage pool in pools.GetRange(0, Math.Min(pools.Count, PoolsShown)))
         {
             _ = html.Append(CultureInfo.InvariantCulture, $"<tr><th scope=\"row\">{Html.Of(pool.Name)}<td>{pool.Images}"
                 + $"<td class=\"wide\">{SizeText.Format(pool.ProvisionedBytes)}<td>{SizeText.Format(pool.StoredBytes)}"
+                + $"<td class=\"wide\">{SizeText.Format(pool.SnapshotBytes)}"
                 + $"<td>{SizeText.Format(pool.AvailableBytes)}");
         }
         return $"{html}</table>{More(pools.Count - PoolsShown, "df")}</section>";

@@ -128,5 +128,6 @@ internal sealed class PgMaker(MonFacts facts)
             PreferredLeader = members[0].Osd,
             Recovery = pg.State is PgState.Creating ? null : new PgRecovery(wallMillis, FromIncarnation: 0),
         });
+        if (pg.State is not PgState.Creating) { changes.DoubtSnapshots(pg.Id.Pool); }
     }
 }

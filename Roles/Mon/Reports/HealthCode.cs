@@ -208,6 +208,14 @@ internal sealed class HealthCode
         "{0} images have an owner that was not heard lately",
         "nothing to do: the next one that opens the image takes it over");
 
+    public static readonly HealthCode ImageUnfinished = new("IMAGE_UNFINISHED", HealthLevel.HealthWarn,
+        "{0} images were left unfinished by an import, a copy or a rollback",
+        "no client can open them: repeat the command, which goes on where it ended, or remove the image");
+
+    public static readonly HealthCode SnapshotLate = new("SNAPSHOT_LATE", HealthLevel.HealthWarn,
+        "{0} schedules have missed two snapshots or more",
+        "remove the cause that is named; the schedule then catches up with one snapshot");
+
     public static readonly HealthCode GatewayDown = new("GATEWAY_DOWN", HealthLevel.HealthWarn,
         "{0} of {1} NVMe gateways are gone",
         "start it ('fastblock join' on its host), or look into its log; hosts go on at the others, if any are left; "

@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
@@ -81,7 +82,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
 
     private async ReactorTask CheckImagesAsync(HealthResult result, MapView view, long nowNanos)
     {
-        List<string> silent = [];
+        List<string> silent = [], unfinished = [], late = [];
         foreach (ImageInfo image in Map.Images)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
@@ -89,8 +90,21 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             {
                 silent.Add(Describe(view, image, image.Name));
             }
+            if (image is { IsNamed: true, Unfinished: { } mark } && !facts.ImageUsers.IsOwnerAlive(image, nowNanos))
+            {
+                string name = view.Sees(image.Pool, image.Id) ? Map.FullName(image.Id) : $"image {image.Id.Value}";
+                unfinished.Add($"{name}: {UnfinishedText.CommandOf(mark.Kind)}");
+            }
+        }
+        foreach (ScheduleRecord schedule in Map.Snapshots.Schedules.Values)
+        {
+            if (upkeep.Schedules.WhyLate(schedule) is not { } why) { continue; }
+            late.Add(SnapshotSchedules.IsSeen(view, schedule)
+                ? $"schedule of {SnapshotSchedules.TargetOf(Map, schedule)}: {why}" : $"schedule {schedule.Id}");
         }
         AddItem(result, HealthCode.OwnerSilent, silent);
+        AddItem(result, HealthCode.ImageUnfinished, unfinished);
+        AddItem(result, HealthCode.SnapshotLate, late);
     }
 
     private static string Describe(MapView view, ImageInfo image, string name, string how = "") =>
@@ -177,7 +191,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             foreach (NamespaceInfo volume in subsystem.Namespaces)
             {
                 if (Steps.IsDue()) { await Steps.RestAsync(); }
-                bool isOthers = Map.TryGetImage(volume.Image, out ImageInfo? image)
+                bool isOthers = Map.TryGetImage(volume.Image, out ImageInfo? image) && volume.Snapshot == 0
                     && facts.ImageUsers.IsOwnerAlive(image, nowNanos)
                     && !Map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out _);
                 if (isOthers && Map.TryGetPool(image!.Pool, out PoolInfo? pool))

@@ -60,8 +60,10 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (image.State is ImageState.Purging) { result.ImagesPurging++; }
+            else if (image.Trash is not null) { result.ImagesInTrash++; }
             else { result.Images++; }
         }
+        result.Snapshots = (uint)Map.Snapshots.Count;
         await AddFreeingAsync(result, view);
         foreach (GatewayInfo gateway in Map.Fabrics.Gateways)
         {
@@ -158,7 +160,8 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
             result.Sessions.Add(new SessionStatus
             {
                 Image = image!.Id.Value,
-                ImageName = image.Name,
+                ImageName = Map.Snapshots.Find(image.Id, reader.Snapshot) is { } snapshot
+                    ? $"{image.Name}@{snapshot.Name}" : image.Name,
                 PoolName = Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "",
                 Instance = UuidBytes.ToBytes(reader.Instance),
                 Description = reader.Description,

@@ -50,6 +50,8 @@ internal sealed class UsageReport(MonFacts facts)
             {
                 continue;
             }
+            pool.Snapshots += (uint)image.Snapshots.Count;
+            if (!image.IsNamed) { continue; }
             pool.Images++;
             pool.ProvisionedBytes = Units.SaturatingAdd(pool.ProvisionedBytes, image.SizeBytes);
         }
@@ -75,6 +77,7 @@ internal sealed class UsageReport(MonFacts facts)
         PgStat? leaderStat = facts.LeaderStat(pg, out OsdId leader);
         if (leaderStat is not null && osds.TryGetValue(leader.Value, out OsdUsage? leading)) { leading.PgsLeading++; }
         if (!pools.TryGetValue(pg.Id.Pool.Value, out PoolUsage? pool)) { return; }
+        pool.SnapshotBytes = Units.SaturatingAdd(pool.SnapshotBytes, leaderStat?.SnapshotBytes ?? 0);
         long largest = leaderStat?.UsedBytes ?? 0;
         foreach (PgMember member in pg.Holders)
         {

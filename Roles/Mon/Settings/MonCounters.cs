@@ -7,6 +7,8 @@ internal sealed class MonCounters
     public long Refusals { get; set; }
     public long Transactions { get; set; }
     public long Conflicts { get; set; }
+    public long SnapshotsTaken { get; set; }
+    public long SnapshotRetries { get; set; }
     public long StateTransfers { get; set; }
     public long IsLeader { get; set; }
     public long Revision { get; set; }

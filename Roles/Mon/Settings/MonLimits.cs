@@ -117,6 +117,22 @@ internal static class MonLimits
     /// <summary>Images per transaction when they are freed: keeps each one short.</summary>
     public const int ImagesPerTransaction = 1024;
 
+    /// <summary>Images whose snapshots wait or are being taken. Further requests are answered Again.</summary>
+    public const int ImagesInRounds = 4096;
+
+    /// <summary>The part of them that schedules may fill.</summary>
+    public const int ImagesScheduled = 512;
+
+    /// <summary>Records after which a transaction of rounds takes no further job. That of an image may have
+    /// kilobytes.</summary>
+    public const int RoundRecords = 256;
+
+    /// <summary>Old snapshots of a schedule that go with one new snapshot.</summary>
+    public const int SnapshotsExpired = 16;
+
+    /// <summary>Snapshots in one page of a list, beside further images of the last id.</summary>
+    public const int SnapshotsListed = 500;
+
     /// <summary>Time limit of one page of a store or a map that another node sends or takes.</summary>
     public const long PageTimeoutNanos = 10 * Units.NanosPerSecond;
 }

@@ -6,4 +6,5 @@ namespace Fastblock.Roles.Mon.State;
 /// <summary>A client that has an image open for reading only.</summary>
 /// <param name="Instance">Uuid of the client process.</param>
 /// <param name="Description">Host, pid and front end, for people.</param>
-internal sealed record ImageReader(ImageId Image, Guid Instance, string Description, long HeardNanos);
+/// <param name="Snapshot">0 = it reads the image itself.</param>
+internal sealed record ImageReader(ImageId Image, Guid Instance, string Description, long HeardNanos, ulong Snapshot);

@@ -16,7 +16,7 @@ internal sealed class ImageUsers(long ttlNanos)
     /// <summary>Owners that only OSDs have heard since their last renewal, and when that began.</summary>
     private readonly SortedDictionary<ulong, long> _withoutMonitors = [];
 
-    private readonly SortedDictionary<(ulong Image, Guid Instance), ImageReader> _readers = [];
+    private readonly SortedDictionary<(ulong Image, Guid Instance, ulong Snapshot), ImageReader> _readers = [];
     private long _sinceNanos;
 
     /// <inheritdoc cref="MonFacts.Reset"/>
@@ -89,16 +89,17 @@ internal sealed class ImageUsers(long ttlNanos)
 
     /// <summary>Notes a client that has the image open for reading.</summary>
     /// <returns>False if there are too many readers.</returns>
-    public bool TryNoteReader(ImageId image, Guid instance, string description, long nowNanos)
+    public bool TryNoteReader(ImageId image, Guid instance, string description, long nowNanos, ulong snapshot)
     {
-        bool isKnown = _readers.ContainsKey((image.Value, instance));
+        bool isKnown = _readers.ContainsKey((image.Value, instance, snapshot));
         if (!isKnown && _readers.Count >= MonLimits.Readers) { ForgetReaders(nowNanos); }
         if (!isKnown && _readers.Count >= MonLimits.Readers) { return false; }
-        _readers[(image.Value, instance)] = new ImageReader(image, instance, description, nowNanos);
+        _readers[(image.Value, instance, snapshot)] = new ImageReader(image, instance, description, nowNanos, snapshot);
         return true;
     }
 
-    public void ForgetReader(ImageId image, Guid instance) => _ = _readers.Remove((image.Value, instance));
+    public void ForgetReader(ImageId image, Guid instance, ulong snapshot) =>
+        _ = _readers.Remove((image.Value, instance, snapshot));
 
     /// <summary>Returns the readers that were heard within their time to live, by image.</summary>
     public IReadOnlyCollection<ImageReader> Readers(long nowNanos)
@@ -109,11 +110,11 @@ internal sealed class ImageUsers(long ttlNanos)
 
     private void ForgetReaders(long nowNanos)
     {
-        List<(ulong, Guid)>? gone = null;
-        foreach (((ulong, Guid) key, ImageReader reader) in _readers)
+        List<(ulong, Guid, ulong)>? gone = null;
+        foreach (((ulong, Guid, ulong) key, ImageReader reader) in _readers)
         {
             if (nowNanos - Math.Max(reader.HeardNanos, _sinceNanos) >= ttlNanos) { (gone ??= []).Add(key); }
         }
-        foreach ((ulong, Guid) key in gone ?? []) { _ = _readers.Remove(key); }
+        foreach ((ulong, Guid, ulong) key in gone ?? []) { _ = _readers.Remove(key); }
     }
 }

@@ -56,6 +56,14 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Returns true if all monitors have announced the features, at the time of the call.</summary>
     public Func<HelloFeatures, bool> AllMonsHave { get; set; } = _ => true;
 
+    /// <summary>Returns false if the monitor's log is too small for further snapshots.</summary>
+    public Func<bool> HasRoomForSnapshots { get; set; } = () => true;
+
+    public LockClock Locks { get; } = new(store);
+
+    /// <summary>Revision and time at which this leadership began.</summary>
+    public (ulong Revision, long Nanos) Began { get; private set; }
+
     public PeersSeen PeersSeen { get; } = new();
     public ServersSeen Servers { get; } = new();
 
@@ -83,6 +91,8 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         Witness.Reset();
         RestoreMarks.Reset();
         Servers.Reset();
+        Locks.Reset(nowNanos);
+        Began = (Store.Revision, nowNanos);
     }
 
     /// <summary>Renews the grace period after this monitor itself was away (paused, or overloaded). The silence of

@@ -71,6 +71,12 @@ internal sealed class OsdReport
     /// <summary>True if all shards have the format that writes small writes once; null = not heard yet.</summary>
     public bool? WritesOnce { get; set; }
 
+    /// <summary>Features that the OSD has told this leader.</summary>
+    public HelloFeatures Features { get; set; }
+
+    /// <inheritdoc cref="OsdInfo.KeepsSnapshots"/>
+    public bool KeepsSnapshots => WritesOnce == true && Features.HasFlag(HelloFeatures.Snapshots);
+
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; set; }
 

@@ -109,6 +109,7 @@ internal sealed class OsdReports
             if (isInTheWay) { NoteStranger(report, stat, map); }
             else { _ = report.Strangers.Remove(stat.Pg); }
             stat.UsedBytes = Math.Clamp(stat.UsedBytes, 0, report.SizeBytes);
+            stat.SnapshotBytes = Math.Clamp(stat.SnapshotBytes, 0, stat.UsedBytes);
             report.Pgs.Set(stat.Pg, stat);
         }
     }

@@ -47,8 +47,7 @@ internal sealed class ChangeGroups
             foreach (string key in group.Keys)
             {
                 if (!scope.Wants(key)) { continue; }
-                bool isThere = state is State.Seen && store.TryGet(key, out _);
-                if (isThere && !scope.Shows(store.Map, key)) { continue; } // the client is too old for it
+                bool isThere = state is State.Seen && scope.Shows(store.Map, key); // the client may be too old for it
                 entries.Add((key, isThere && store.TryGet(key, out StoreValue value) ? value : null));
             }
         }

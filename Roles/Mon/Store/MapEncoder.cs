@@ -149,9 +149,10 @@ internal sealed class MapEncoder(MonStore store)
 
     private List<(string, StoreValue?)> Everything(WatchScope scope, Func<ClusterMap, string, bool> isWanted)
     {
-        List<(string, StoreValue?)> entries = new(scope.View.SeesAll ? store.Count : 0);
+        List<(string, StoreValue?)> entries = new(scope.View.SeesAll ? store.Count - store.Map.Snapshots.Count : 0);
         foreach ((string key, StoreValue value) in store.Values)
         {
+            if (MapKeys.IsSnap(key) && !scope.Wants(key)) { break; } // no later key is watched
             bool isSent = scope.Wants(key) && isWanted(store.Map, key) && scope.Shows(store.Map, key);
             if (isSent) { entries.Add((key, value)); }
         }
@@ -163,8 +164,9 @@ internal sealed class MapEncoder(MonStore store)
         List<(string, StoreValue?)> entries = [];
         foreach (string key in store.ChangesSince(from)!.Keys)
         {
-            if (!scope.Wants(key) || !scope.Shows(store.Map, key)) { continue; }
-            entries.Add((key, store.TryGet(key, out StoreValue value) ? value : null));
+            if (!scope.Wants(key)) { continue; }
+            // a client that is too old for a record may have its earlier value
+            entries.Add((key, scope.Shows(store.Map, key) && store.TryGet(key, out StoreValue value) ? value : null));
         }
         return entries;
     }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
@@ -46,6 +47,37 @@ internal sealed class MonChanges(MonStore store)
 
     /// <summary>Puts a client. Its record was read from the store, with all fields.</summary>
     public void Put(AuthRecord client) => Put(MapKeys.Client(client.Name), client.ToByteArray());
+
+    public void Put(SnapshotRecord snapshot) =>
+        Put(MapKeys.Snapshot(snapshot.Image, snapshot.Id), snapshot.ToByteArray());
+
+    /// <summary>Puts an image without some of its snapshots. Each replica then frees their blocks.</summary>
+    public void PutWithout(ImageInfo image, IEnumerable<ulong> snapshots)
+    {
+        SortedSet<ulong> gone = [.. snapshots];
+        foreach (ulong id in gone) { Delete(MapKeys.Snapshot(image.Id.Value, id)); }
+        ulong[] left = Array.FindAll(image.Snapshots.Live, id => !gone.Contains(id));
+        Put(image with { Snapshots = image.Snapshots with { Live = left } });
+    }
+
+    /// <summary>Deletes the schedules of a target that is being removed.</summary>
+    public void DeleteSchedules(Func<ScheduleRecord, bool> isMeant)
+    {
+        foreach (ScheduleRecord schedule in store.Map.Snapshots.Schedules.Values.Where(isMeant))
+        {
+            Delete(MapKeys.Schedule(schedule.Id));
+        }
+    }
+
+    /// <summary>Notes that a PG may have lost writes. Diffs from the pool's present snapshots would not show
+    /// that.</summary>
+    public void DoubtSnapshots(PoolId id)
+    {
+        if (store.Map.Cluster!.Has(ClusterFlag.Snapshots) && store.Map.TryGetPool(id, out PoolInfo? pool))
+        {
+            Put(pool with { RecoveredAt = store.Revision + 1 });
+        }
+    }
 
     /// <summary>Takes the next number of a durable counter. It is never given out again once the
     /// transaction is committed.</summary>

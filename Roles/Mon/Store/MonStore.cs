@@ -10,8 +10,8 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Mon.Store;
 
 /// <summary>The replicated state of the monitors: an ordered map from keys to values, versioned by revision. The parts
-/// under "map/" and "auth/" also exist as typed records. Only committed transactions change the store, which is the
-/// same on every monitor. It lives in memory; the owner makes it durable.</summary>
+/// under "map/", "auth/" and "snap/" also exist as typed records. Only committed transactions change the store, which
+/// is the same on every monitor. It lives in memory; the owner makes it durable.</summary>
 internal sealed class MonStore
 {
     private readonly SortedDictionary<string, StoreValue> _values = new(StringComparer.Ordinal);
@@ -172,7 +172,7 @@ internal sealed class MonStore
 
     /// <summary>True for records that also exist as typed ones.</summary>
     private static bool IsOfMap(string key) =>
-        key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal) || IsClient(key);
+        key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal) || IsClient(key) || MapKeys.IsSnap(key);
 
     private static bool IsClient(string key) => key.StartsWith(MapKeys.Clients, StringComparison.Ordinal);
 

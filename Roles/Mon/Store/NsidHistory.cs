@@ -10,7 +10,7 @@ namespace Fastblock.Roles.Mon.Store;
 /// has identified last (docs/decisions/numbers-of-nvme-volumes.md). A name is the NQN, or the NQN with a host.
 /// <para>A hash of name and number selects one of <see cref="Lists"/> keys. Its value has the newest entries first,
 /// each of 16 bytes: the hash and the image, little-endian. So the history is bounded without upkeep. With large
-/// blocks an image counts as another one: its id has bit 63 set.</para></summary>
+/// blocks an image counts as another one: its id has bit 63 set. A snapshot has a hash of both ids.</para></summary>
 /// <param name="table">Begins the keys. The entries of one table displace none of another.</param>
 internal sealed class NsidHistory(MonStore store, string table)
 {
@@ -56,7 +56,8 @@ internal sealed class NsidHistory(MonStore store, string table)
     }
 
     private static ulong IdOf(NamespaceInfo volume) =>
-        volume.Image.Value | (volume.HasLargeBlocks ? NamespaceInfo.LargeBlocks : 0);
+        (volume.Snapshot == 0 ? volume.Image.Value : Mix.Fold(volume.Image.Value, volume.Snapshot) >> 1)
+            | (volume.HasLargeBlocks ? NamespaceInfo.LargeBlocks : 0);
 
     private byte[] Stored(string key) => store.TryGet(key, out StoreValue value) ? value.Bytes : [];
 

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Mon.Planner;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 
@@ -20,6 +21,10 @@ internal sealed class MonUpkeep(MonFacts facts)
     public OsdStates Osds { get; } = new(facts);
     public LeaderlessPgs Leaderless { get; } = new(facts);
     public ImagesToFree Images { get; } = new(facts);
+    public SnapshotRounds Rounds { get; } = new(facts);
+
+    public SnapshotSchedules Schedules => field ??= new(facts, Rounds);
+
     public PgPlanner Planner { get; } = new(facts);
 
     /// <summary>Does the leader's own work. Called every tick and after heartbeats.</summary>
@@ -40,6 +45,7 @@ internal sealed class MonUpkeep(MonFacts facts)
         if (changes.IsEmpty && facts.Options.MovesPgs) { await Planner.RebalanceAsync(changes); }
         await Planner.Progress.MeasureAsync(nowNanos);
         facts.Witness.Store(changes, nowNanos);
+        facts.Locks.Store(changes, nowNanos);
         return changes.IsEmpty ? null : changes;
     }
 

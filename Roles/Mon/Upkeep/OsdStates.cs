@@ -37,6 +37,7 @@ internal sealed class OsdStates(MonFacts facts)
             if (isKnown && report is { HasStats: true })
             {
                 now = now with { Full = IsFull(osd, report, nowNanos), NearFull = IsNearFull(osd, report, shared) };
+                if (report.KeepsSnapshots && !now.KeepsSnapshots) { now = now with { KeepsSnapshots = true }; }
             }
             if (IsToBePutOut(now, nowNanos, inCount, known))
             {

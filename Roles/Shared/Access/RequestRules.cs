@@ -68,21 +68,22 @@ internal static class RequestRules
         // The renewal of an owner needs the right to write.
         Case.ImageRenew => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
-        // These decisions ask for Snapshots themselves, until the cluster has its flag. Each gate is checked apart.
+        // The right to answer for a gate is checked for each report.
         Case.Gates => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        Case.SnapshotCreate => new(Right.Backup, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.SnapshotCreate => new(Right.Backup, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
         Case.SnapshotList => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SnapshotRemove => new(Right.Backup, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SnapshotRename => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SnapshotLock => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        Case.GroupChange => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.GroupChange => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
         Case.GroupList => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        Case.ScheduleChange => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ScheduleChange => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
         Case.ScheduleList => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        Case.ImageCreateUnfinished => new(Right.Manage, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.ImageCreateUnfinished => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
+        // The next two decisions ask for Snapshots themselves, where they set a new mark.
         Case.ImageProgress => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.Trash => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        Case.PoolKeep => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolKeep => new(Right.Admin, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
 
         Case.SubsystemCreate => new(Right.Manage, By.Leader, Needs.FabricsRecords, TakesId: false, ListsPeers: false),
         Case.SubsystemRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

@@ -6,7 +6,8 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>A right of a client to images.</summary>
 /// <param name="Pool">Null = all pools, those to come included.</param>
 /// <param name="Image">Null = all images of the pool, those to come included.</param>
-internal readonly record struct AccessGrant(AuthLevel Level, PoolId? Pool, ImageId? Image)
+/// <param name="Backup">True if the client may also take snapshots, and remove its own.</param>
+internal readonly record struct AccessGrant(AuthLevel Level, PoolId? Pool, ImageId? Image, bool Backup = false)
 {
     /// <summary>True if this covers an image of a pool.</summary>
     public bool Covers(PoolId pool, ImageId image) =>

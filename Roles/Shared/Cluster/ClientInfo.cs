@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -70,6 +71,10 @@ internal sealed record ClientInfo
         return false;
     }
 
+    /// <summary>True if the client may take snapshots of an image, or with null of every image of the pool.</summary>
+    public bool AllowsBackup(PoolId pool, ImageId? image) => IsAdmin || Grants.Any(grant =>
+        (grant.Backup || grant.Level >= AuthLevel.Manage) && grant.Covers(pool, image ?? default));
+
     /// <returns>False if the bytes are no valid record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, Epoch changed, out ClientInfo info)
     {
@@ -89,7 +94,7 @@ internal sealed record ClientInfo
             // A grant without a pool is none. It must not be read as one for all pools.
             if (!grant.AllPools && grant.Pool == 0) { return false; }
             grants.Add(new AccessGrant(grant.Level, grant.AllPools ? null : new PoolId(grant.Pool),
-                grant.Image == 0 ? null : new ImageId(grant.Image)));
+                grant.Image == 0 ? null : new ImageId(grant.Image), grant.Backup));
         }
         info = new ClientInfo
         {
@@ -122,6 +127,7 @@ internal sealed record ClientInfo
                 AllPools = grant.Pool is null,
                 Pool = grant.Pool?.Value ?? 0,
                 Image = grant.Image?.Value ?? 0,
+                Backup = grant.Backup,
             });
         }
         return record.ToByteArray();

@@ -52,6 +52,9 @@ internal static class ClusterLimits
     /// <summary>Maximum images of a group, or of snapshots that share one moment.</summary>
     public const int MaxGroupImages = 256;
 
+    /// <summary>Longest text by which an unfinished image names its source.</summary>
+    public const int MaxSourceChars = 256;
+
     public const int MaxGroups = 10_000;
 
     public const int MaxSchedules = 1024;

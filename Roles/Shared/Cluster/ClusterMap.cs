@@ -34,6 +34,9 @@ internal sealed class ClusterMap
     /// <summary>Clients with keys, and their rights. Empty at clients, which do not see them.</summary>
     public ClientTable Clients { get; private set; } = ClientTable.Empty;
 
+    /// <summary>Names of snapshots, groups and schedules. Empty at clients, which ask the monitors.</summary>
+    public SnapshotTable Snapshots { get; private set; } = SnapshotTable.Empty;
+
     /// <summary>OSDs by ascending id; not to be changed.</summary>
     public List<OsdInfo> Osds => _osds.Values;
 
@@ -108,7 +111,7 @@ internal sealed class ClusterMap
     public bool TryGetImage(ImageId id, [NotNullWhen(true)] out ImageInfo? image) =>
         _images.TryGetValue(id.Value, out image);
 
-    /// <summary>Finds an image by name, except for those being purged.</summary>
+    /// <summary>Finds an image by name, except for those being purged or in the trash.</summary>
     public bool TryGetImage(PoolId pool, string name, [NotNullWhen(true)] out ImageInfo? image) =>
         _imagesByName.TryGetValue((pool.Value, name), out image);
 
@@ -118,6 +121,20 @@ internal sealed class ClusterMap
         image = null;
         return TryGetPool(pool, out PoolInfo? info) && TryGetImage(info.Id, name, out image);
     }
+
+    /// <summary>Returns POOL/NAME.</summary>
+    public string FullName(PoolId pool, string name) =>
+        $"{(TryGetPool(pool, out PoolInfo? info) ? info.Name : "")}/{name}";
+
+    /// <summary>Returns POOL/IMAGE, or the id of an image that the map lacks.</summary>
+    public string FullName(ImageId id) =>
+        TryGetImage(id, out ImageInfo? image) ? FullName(image.Pool, image.Name) : $"image {id.Value}";
+
+    /// <summary>Returns POOL/IMAGE@SNAP.</summary>
+    public string FullName(SnapshotRecord snapshot) => $"{FullName(new ImageId(snapshot.Image))}@{snapshot.Name}";
+
+    /// <summary>Returns POOL/GROUP.</summary>
+    public string FullName(ImageGroupRecord group) => FullName(new PoolId(group.Pool), group.Name);
 
     /// <summary>Applies one changed record. Unknown keys are ignored, so that newer monitors may add some.</summary>
     /// <returns>False if the value is no valid record; the map keeps the old one.</returns>
@@ -161,6 +178,11 @@ internal sealed class ClusterMap
             if (!ClientInfo.TryRead(value, revision, out ClientInfo client) || client.Name != name) { return false; }
             Clients = Clients.With(name, client);
         }
+        else if (MapKeys.IsSnap(key))
+        {
+            if (Snapshots.With(key, value) is not { } table) { return false; }
+            Snapshots = table;
+        }
         else if (!Fabrics.TryPut(key, value, revision)) { return false; }
         Advance(revision);
         return true;
@@ -174,6 +196,7 @@ internal sealed class ClusterMap
         else if (MapKeys.TryParsePg(key, out PgId pgId)) { Set(pgId, null); }
         else if (MapKeys.TryParseImage(key, out ImageId imageId)) { Set(imageId, null); }
         else if (MapKeys.TryParseClient(key, out string name)) { Clients = Clients.With(name, null); }
+        else if (MapKeys.IsSnap(key)) { Snapshots = Snapshots.Without(key); }
         else { Fabrics.Remove(key); }
         Advance(revision);
     }
@@ -203,6 +226,7 @@ internal sealed class ClusterMap
         Fabrics.Follow(source.Fabrics, delta);
         if (delta.Full || delta.Clients.Count > 0) { Clients = source.Clients; }
         if (delta.Full || delta.Cluster) { Cluster = source.Cluster; }
+        Snapshots = source.Snapshots;
         Era = source.Era;
         Advance(source.Epoch);
     }
@@ -219,6 +243,7 @@ internal sealed class ClusterMap
         Fabrics = other.Fabrics;
         Clients = other.Clients;
         Cluster = other.Cluster;
+        Snapshots = other.Snapshots;
         Era = other.Era;
         Epoch = other.Epoch;
     }
@@ -255,7 +280,7 @@ internal sealed class ClusterMap
         if (image is null) { return; }
         _images[id.Value] = image;
         if (image.IsFreeing) { _freeing[id.Value] = image; }
-        if (image.State == ImageState.Ready) { _imagesByName[(image.Pool.Value, image.Name)] = image; }
+        if (image.IsNamed) { _imagesByName[(image.Pool.Value, image.Name)] = image; }
     }
 
     private PoolPgs PoolOf(PoolId id)

@@ -76,13 +76,15 @@ internal sealed class FabricsMap
             : new ReservationInfo { Image = image };
 
     /// <summary>Finds the subsystem that has an image, or a snapshot of it, among its volumes.</summary>
-    public bool TryFindImage(ImageId image, [NotNullWhen(true)] out SubsystemInfo? subsystem, out NamespaceInfo found)
+    /// <param name="snapshot">Only this one, where 0 is the image itself; null = any.</param>
+    public bool TryFindImage(ImageId image, [NotNullWhen(true)] out SubsystemInfo? subsystem, out NamespaceInfo found,
+        ulong? snapshot = null)
     {
         foreach (SubsystemInfo one in _subsystems.Values)
         {
             foreach (NamespaceInfo volume in one.Namespaces)
             {
-                if (volume.Image == image)
+                if (volume.Image == image && volume.Snapshot == (snapshot ?? volume.Snapshot))
                 {
                     (subsystem, found) = (one, volume);
                     return true;

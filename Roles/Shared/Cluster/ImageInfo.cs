@@ -33,7 +33,8 @@ internal sealed record ImageInfo
 
     /// <summary>Features without which a client would misuse the image. Monitors hide the image from other clients,
     /// and do not let them own it.</summary>
-    public HelloFeatures ClientsNeed => Encryption is null ? HelloFeatures.None : HelloFeatures.EncryptedImages;
+    public HelloFeatures ClientsNeed => (Encryption is null ? HelloFeatures.None : HelloFeatures.EncryptedImages)
+        | (Unfinished is null && Trash is null ? HelloFeatures.None : HelloFeatures.Snapshots);
 
     public ImageSnapshots Snapshots { get; init; } = ImageSnapshots.None;
 

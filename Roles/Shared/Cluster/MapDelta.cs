@@ -31,6 +31,9 @@ internal sealed class MapDelta
     /// <summary>Names of clients whose keys or rights have changed.</summary>
     public List<string> Clients { get; } = [];
 
+    /// <summary>Keys of changed records of snapshots, groups and schedules.</summary>
+    public List<string> Snapshots { get; } = [];
+
     /// <summary>Returns a copy that can be kept.</summary>
     public MapDelta Copy()
     {
@@ -44,6 +47,7 @@ internal sealed class MapDelta
         copy.Gateways.AddRange(Gateways);
         copy.Reservations.AddRange(Reservations);
         copy.Clients.AddRange(Clients);
+        copy.Snapshots.AddRange(Snapshots);
         return copy;
     }
 
@@ -60,6 +64,7 @@ internal sealed class MapDelta
         Gateways.Clear();
         Reservations.Clear();
         Clients.Clear();
+        Snapshots.Clear();
     }
 
     /// <summary>Notes the record behind <paramref name="key"/>.</summary>
@@ -72,6 +77,7 @@ internal sealed class MapDelta
         else if (MapKeys.TryParsePool(key, out PoolId pool)) { Pools.Add(pool); }
         else if (key == MapKeys.Cluster) { Cluster = true; }
         else if (MapKeys.TryParseClient(key, out string client)) { Clients.Add(client); }
+        else if (MapKeys.IsSnap(key)) { Snapshots.Add(key); }
         else { AddFabrics(key); }
     }
 

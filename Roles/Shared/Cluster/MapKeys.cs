@@ -29,6 +29,24 @@ internal static class MapKeys
     /// <summary>Key slots of encrypted images, which no watch shows.</summary>
     public const string ImageKeys = "key/";
 
+    /// <summary>Records of snapshots, groups and schedules, which only nodes see.</summary>
+    public const string SnapPrefix = "snap/";
+    public const string Snapshots = "snap/of/";
+    public const string Groups = "snap/group/";
+    public const string Schedules = "snap/schedule/";
+
+    /// <summary><see cref="SnapshotTable.UptimeMillis"/>, 8 bytes little-endian.</summary>
+    public const string Uptime = "snap/uptime";
+
+    public static bool IsSnap(string key) => key.StartsWith(SnapPrefix, StringComparison.Ordinal);
+
+    public static string Snapshot(ulong image, ulong id) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Snapshots}{image:x16}/{id:x16}");
+
+    public static string Group(ulong id) => Groups + id.ToString("x16", CultureInfo.InvariantCulture);
+
+    public static string Schedule(ulong id) => Schedules + id.ToString("x16", CultureInfo.InvariantCulture);
+
     /// <summary>True if the map of a watcher with this view may lack images.</summary>
     public static bool HidesImages(ulong view) => view != 0 && (view & ViewOfAllImages) == 0;
 
@@ -109,6 +127,19 @@ internal static class MapKeys
         id = new PgId(new PoolId((uint)pool), (uint)number);
         return true;
     }
+
+    public static bool TryParseSnapshot(string key, out ImageId image, out ulong id)
+    {
+        (ulong value, id) = (0, 0);
+        bool ok = key.Length == Snapshots.Length + 33 && key.StartsWith(Snapshots, StringComparison.Ordinal)
+            && key[^17] == '/' && TryHex(key.AsSpan(^33..^17), out value) && TryHex(key.AsSpan(^16), out id);
+        image = new ImageId(value);
+        return ok;
+    }
+
+    public static bool TryParseGroup(string key, out ulong id) => TryHex(key, Groups, 16, out id);
+
+    public static bool TryParseSchedule(string key, out ulong id) => TryHex(key, Schedules, 16, out id);
 
     private static bool TryHex(string key, string prefix, int digits, out ulong value)
     {

@@ -6,6 +6,12 @@ internal static class Names
 {
     public const string Rule = "use 1 to 64 letters, digits, '.', '_' or '-', beginning with a letter or digit";
 
+    public const string SnapshotRule =
+        "use 1 to 64 letters, digits, '.', '_', '-', ':' or '+', beginning with a letter or digit";
+
+    /// <summary>Names of snapshots are often dates, so they may also have ':' and '+'.</summary>
+    public static bool IsValidSnapshot(string name) => IsValid(name.Replace(':', '-').Replace('+', '-'));
+
     public static bool IsValid(string name)
     {
         if (name.Length is 0 or > ClusterLimits.MaxNameChars || !char.IsAsciiLetterOrDigit(name[0])) { return false; }

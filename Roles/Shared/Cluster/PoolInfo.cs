@@ -31,6 +31,15 @@ internal sealed record PoolInfo
     /// not degraded.</summary>
     public int GrowsFrom { get; init; }
 
+    /// <summary>Time for which removed images stay in the trash; 0 = they are freed at once.</summary>
+    public long GraceMillis { get; init; }
+
+    /// <summary>Longest lock of a snapshot; 0 = none are allowed.</summary>
+    public long MaxLockMillis { get; init; }
+
+    /// <summary>A recovery may have changed the snapshots with lower ids.</summary>
+    public ulong RecoveredAt { get; init; }
+
     public long CreatedMillis { get; init; }
 
     /// <summary>Revision of the last change of this record.</summary>
@@ -55,6 +64,9 @@ internal sealed record PoolInfo
             FailureDomain = (FailureDomain)record.FailureDomain,
             DeviceClass = record.DeviceClass,
             GrowsFrom = record.GrowsFrom < record.Replicas ? (int)record.GrowsFrom : 0,
+            GraceMillis = Math.Clamp(record.GraceMs, 0, ClusterLimits.MaxKeepMillis),
+            MaxLockMillis = Math.Clamp(record.MaxLockMs, 0, ClusterLimits.MaxKeepMillis),
+            RecoveredAt = record.RecoveredAt,
             CreatedMillis = record.CreatedMs,
             Changed = changed,
         };
@@ -82,6 +94,9 @@ internal sealed record PoolInfo
         FailureDomain = (FailureDomainKind)FailureDomain,
         DeviceClass = DeviceClass,
         GrowsFrom = (uint)GrowsFrom,
+        GraceMs = GraceMillis,
+        MaxLockMs = MaxLockMillis,
+        RecoveredAt = RecoveredAt,
         CreatedMs = CreatedMillis,
     }.ToByteArray();
 }

@@ -117,7 +117,12 @@ internal sealed class MonNode
     {
         ControlReply reply = _world.Ask(new ControlRequest
         {
-            MonAdd = new MonAddRequest { StoreUuid = UuidBytes.ToBytes(store), Address = Address.ToString() },
+            MonAdd = new MonAddRequest
+            {
+                StoreUuid = UuidBytes.ToBytes(store),
+                Address = Address.ToString(),
+                Features = (ulong)AnnouncedFeatures.OfMon,
+            },
         }, seconds: 120);
         if (reply.Status is not ControlStatus.StatusOk)
         {

@@ -17,7 +17,7 @@ internal sealed class SnapshotCalls(MonClient mon, long timeoutNanos)
 
     /// <inheritdoc cref="CreateAsync(SnapshotCreateRequest)"/>
     public ReactorTask<ControlReply> CreateAsync(ImageId image, string name) =>
-        CreateAsync(new SnapshotCreateRequest { Snapshots = { new SnapshotName { Image = image.Value, Name = name } } });
+        CreateAsync(new() { Snapshots = { new SnapshotName { Image = image.Value, Name = name } } });
 
     public ReactorTask<ControlReply> RemoveAsync(ImageId image, string name) =>
         AskAsync(new ControlRequest { SnapshotRemove = new() { Image = image.Value, Name = name } });

@@ -1,0 +1,158 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides the removal of images, at once or through the trash. An image in the trash keeps its data,
+/// snapshots, keys and rights.</summary>
+internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
+{
+    /// <summary>Time between two searches for images whose grace time has passed.</summary>
+    private const long SearchNanos = 10 * Units.NanosPerSecond;
+
+    private readonly Queue<ImageId> _expired = new();
+    private long _nextSearchNanos;
+
+    private ClusterMap Map => facts.Map;
+
+    public MonVerdict Remove(ImageRemoveRequest request, LeaderTime now)
+    {
+        if (!images.TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict missing))
+        {
+            return missing;
+        }
+        if (WhyInUse(image!, now.Nanos) is { } why) { return WrongState(why); }
+        if (image!.Snapshots.Count > 0)
+        {
+            string name = Map.FullName(image.Id);
+            return WrongState($"{name} has {image.Snapshots.Count} snapshots: first 'fastblock snap purge {name}', or "
+                + $"keep them with 'fastblock trash mv {name}'");
+        }
+        bool isWorthless = image.Unfinished?.Kind is UnfinishedKind.Import or UnfinishedKind.Copy;
+        return GraceOf(image) > 0 && !isWorthless ? Move(image, GraceOf(image), now) : Free(image, now);
+    }
+
+    public MonVerdict Change(TrashRequest request, LeaderTime now)
+    {
+        if (!Map.TryGetImage(new ImageId(request.Image), out ImageInfo? image) || image.State is not ImageState.Ready
+            || image.IsNamed != (request.Change is TrashChange.Move))
+        {
+            return NoSuchImage(request.Image);
+        }
+        return request.Change switch
+        {
+            TrashChange.Move when request.GraceMs is < 0 or > ClusterLimits.MaxKeepMillis =>
+                Invalid("a grace time is at most 100 years"),
+            TrashChange.Move when WhyInUse(image, now.Nanos) is { } why => WrongState(why),
+            TrashChange.Move => RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots)
+                ?? Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),
+            TrashChange.Restore => images.Rename(image with { Trash = null },
+                request.Name.Length > 0 ? request.Name : image.Name),
+            TrashChange.Remove when !request.Force && facts.Locks.IsInGrace(image.Trash!, now) => WrongState(
+                $"its grace time lasts until {WallTime.Format(image.Trash!.EndsMillis)}: --force removes it now"),
+            TrashChange.Remove => Free(image, now),
+            _ => Invalid("this monitor does not know that change of the trash"),
+        };
+    }
+
+    /// <summary>Removes one image whose grace time has passed.</summary>
+    /// <returns>Null if there is none.</returns>
+    public async ReactorTask<MonChanges?> ExpireAsync(LeaderTime now)
+    {
+        if (_expired.Count == 0 && now.Nanos >= _nextSearchNanos && Map.Snapshots.UptimeMillis > 0)
+        {
+            _nextSearchNanos = now.Nanos + SearchNanos;
+            foreach (ImageInfo image in Map.Images)
+            {
+                if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+                if (IsExpired(image, now)) { _expired.Enqueue(image.Id); }
+            }
+        }
+        while (_expired.TryDequeue(out ImageId id))
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (!Map.TryGetImage(id, out ImageInfo? image) || !IsExpired(image, now)) { continue; }
+            if (Free(image, now).Changes is { } changes) { return changes; }
+        }
+        return null;
+    }
+
+    private bool IsExpired(ImageInfo image, LeaderTime now) =>
+        image.Trash is { EndsMillis: not 0 } trash && !facts.Locks.IsInGrace(trash, now);
+
+    private long GraceOf(ImageInfo image) => Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.GraceMillis : 0;
+
+    private string? WhyInUse(ImageInfo image, long nowNanos)
+    {
+        string name = Map.FullName(image.Id);
+        if (Map.Fabrics.TryFindImage(image.Id, out SubsystemInfo? subsystem, out NamespaceInfo volume))
+        {
+            string nqn = Nqns.Shorten(Map.Cluster!.Uuid, subsystem.Nqn);
+            if (Map.Snapshots.Find(image.Id, volume.Snapshot) is { } snapshot) { name = Map.FullName(snapshot); }
+            return $"{name} is volume {volume.Nsid} of subsystem {nqn}: first 'fastblock subsystem remove "
+                + $"{ShellText.Quote(nqn)} {name}'";
+        }
+        if (facts.ImageUsers.IsOwnerAlive(image, nowNanos))
+        {
+            return $"{name} is in use by {ImageUsers.OwnerOf(image)}: stop it first; "
+                + facts.ImageUsers.IfItIsDead(image, nowNanos);
+        }
+        return Map.Snapshots.Groups.Values.FirstOrDefault(one => one.Images.Contains(image.Id.Value)) is { } group
+            ? $"{name} is in a group: first 'fastblock group remove {Map.FullName(group)} {name}'" : null;
+    }
+
+    /// <param name="graceMillis">0 = the image stays until an operator removes it.</param>
+    private MonVerdict Move(ImageInfo image, long graceMillis, LeaderTime now)
+    {
+        MonChanges changes = new(facts.Store);
+        long since = Math.Max(1, now.WallMillis);
+        changes.Put(image with
+        {
+            Trash = graceMillis == 0 ? new TrashInfo(since, 0, 0)
+                : new TrashInfo(since, since + graceMillis, facts.Locks.After(graceMillis, changes, now.Nanos)),
+            Owned = false,
+            OwnerGeneration = image.OwnerGeneration + (image.Owned ? 1u : 0),
+        });
+        string until = graceMillis == 0 ? "" : $" until {WallTime.Format(since + graceMillis)}";
+        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
+            $"it stays in the trash{until}; 'fastblock trash restore {Map.FullName(image.Id)}' brings it back"));
+    }
+
+    /// <summary>Removes an image for good. The name is free immediately. The PGs delete the objects, and the record is
+    /// deleted when all have reported. The owner generation is raised, so that no write of a forgotten owner arrives
+    /// after the purge.</summary>
+    private MonVerdict Free(ImageInfo image, LeaderTime now)
+    {
+        if (facts.Locks.FindLock(image.Id, now) is { } locked) { return WrongState(locked); }
+        if (images.TooManyFreeing() is { } tooMany) { return tooMany; }
+        MonChanges changes = new(facts.Store);
+        if (facts.Store.TryGet(MapKeys.Reservation(image.Id), out _))
+        {
+            changes.Delete(MapKeys.Reservation(image.Id));
+        }
+        if (image.Encryption is not null) { changes.Delete(MapKeys.ImageKey(image.Id)); }
+        AuthCommands.Forget(facts, changes, image.Pool, image.Id);
+        changes.DeleteSchedules(schedule => schedule.Image == image.Id.Value);
+        changes.PutWithout(image with
+        {
+            State = ImageState.Purging,
+            Owned = false,
+            OwnerGeneration = image.OwnerGeneration + 1,
+            Trash = null,
+            Unfinished = null,
+        }, image.Snapshots.Live);
+        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, images.FreedBehind(image, "was written to it")));
+    }
+}

@@ -1,0 +1,241 @@
+using System;
+using System.Collections.Generic;
+using System.Collections.Immutable;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Snapshots;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides the commands about snapshots of images and groups. <see cref="SnapshotRounds"/> takes them. A
+/// removal is one transaction, and needs no OSD.</summary>
+internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
+{
+    /// <summary>Time after its last repetition at which a command counts as given up.</summary>
+    private const long WantedNanos = 2 * Units.NanosPerSecond;
+
+    private ClusterMap Map => facts.Map;
+
+    /// <summary>Makes a job, or finds that of an earlier copy of the request. The round stores the final
+    /// answer.</summary>
+    public async ReactorTask<MonVerdict> CreateAsync(ControlRequest command, string keyName, long nowNanos)
+    {
+        _ = UuidBytes.TryRead(command.ClientInstance, out Guid instance);
+        if (instance == Guid.Empty) { return Invalid("a request for a snapshot needs an identity"); }
+        (Guid, ulong, string) asker = (instance, command.ClientSequence, keyName);
+        if (rounds.Jobs.Find(one => one.Asker == asker) is not { } job)
+        {
+            SnapshotCreateRequest request = command.SnapshotCreate;
+            ImageGroupRecord? group = Map.Snapshots.Groups.GetValueOrDefault(request.Group);
+            if (request.Group != 0 && group is null) { return NoSuchGroup($"with id {request.Group}"); }
+            if (group is { Images.Count: 0 }) { return WrongState($"group {Map.FullName(group)} has no images"); }
+            SnapshotName[] parts = group is null ? [.. request.Snapshots]
+                : [.. group.Images.Select(id => new SnapshotName { Image = id, Name = request.Name })];
+            if (WhyNotParts(parts) is { } wrong) { return Invalid(wrong); }
+            job = new SnapshotJob(parts) { Group = group, Asker = asker };
+            if ((await job.WhyNotAsync(facts) ?? SnapshotSwitch.WhyNotOsds(facts, nowNanos)) is { } refusal)
+            {
+                return Answer(refusal);
+            }
+            if (request.CheckOnly) { return Answer(new ControlReply()); }
+            if (!rounds.TryAdd(job)) { return Refuse(ControlStatus.StatusAgain, "too many snapshots are being taken"); }
+        }
+        job.WantedUntilNanos = nowNanos + WantedNanos;
+        return Refuse(ControlStatus.StatusAgain, job.Trouble) with { Awaits = job };
+    }
+
+    public MonVerdict NoteGates(GatesRequest request, Caller caller, ClientInfo? client)
+    {
+        rounds.Note(request, caller, client);
+        return Answer(new ControlReply());
+    }
+
+    public MonVerdict List(SnapshotListRequest request, MapView view, LeaderTime now)
+    {
+        bool isOne = request.Name.Length > 0 || request.Id != 0;
+        if (Find(request.Image, request.Group, isOne ? request.Name : null, out ImmutableList<SnapshotRecord> all,
+            request.Id) is { } refusal)
+        {
+            return refusal;
+        }
+        OpenSnapshots open = new(facts, now.Nanos);
+        SnapshotListResult page = new();
+        for (int i = SnapshotTable.IndexAfter(all, request.After); i < all.Count; i++)
+        {
+            SnapshotRecord one = all[i];
+            page.More = page.Snapshots.Count >= MonLimits.SnapshotsListed && one.Id != all[i - 1].Id;
+            if (page.More) { break; }
+            if (PoolOf(one) is not { } pool || !view.Sees(pool.Id, new ImageId(one.Image))) { continue; }
+            page.Snapshots.Add(new SnapshotStatus
+            {
+                Record = one,
+                Locked = facts.Locks.IsLocked(one, now),
+                UnsafeBase = one.Id < pool.RecoveredAt,
+                Open = open.IsOpen(one),
+            });
+        }
+        return Answer(new ControlReply { SnapshotListResult = page });
+    }
+
+    /// <summary>Removes a snapshot with all its parts, or all of an image that may go. The text of the answer then
+    /// tells why others stay.</summary>
+    public MonVerdict Remove(SnapshotRemoveRequest request, ClientInfo? client, LeaderTime now)
+    {
+        if (request is { All: true, Group: not 0 }) { return Invalid("a group's snapshots are removed one by one"); }
+        if (Find(request.Image, request.Group, request.All ? null : request.Name, out ImmutableList<SnapshotRecord> all)
+            is { } missing)
+        {
+            return missing;
+        }
+        OpenSnapshots open = new(facts, now.Nanos);
+        ControlReply reply = new();
+        List<SnapshotRecord> gone = [];
+        foreach (SnapshotRecord one in all)
+        {
+            if (WhyStays(one, request, client, open, now) is not { } refusal) { gone.Add(one); }
+            else if (!request.All || refusal.Reply.Status is ControlStatus.StatusAgain) { return refusal; }
+            else { reply.Text = refusal.Reply.Text; }
+        }
+        MonChanges changes = new(facts.Store);
+        foreach (IGrouping<ulong, SnapshotRecord> of in gone.GroupBy(one => one.Image))
+        {
+            if (!Map.TryGetImage(new ImageId(of.Key), out ImageInfo? image)) { continue; }
+            changes.PutWithout(image, of.Select(one => one.Id));
+        }
+        reply.SnapshotListResult = new SnapshotListResult { Removed = (uint)gone.Count };
+        return Do(changes, reply);
+    }
+
+    /// <summary>Renames a snapshot. One of a schedule becomes the operator's: retention no longer removes it.</summary>
+    public MonVerdict Rename(SnapshotRenameRequest request, LeaderTime now)
+    {
+        if (Find(request.Image, 0, request.Name, out ImmutableList<SnapshotRecord> found) is { } none) { return none; }
+        if (WhyNotName(request.NewName) is { } wrong) { return Invalid(wrong); }
+        (SnapshotRecord snapshot, ImageId id) = (found[0].Clone(), new ImageId(request.Image));
+        if (facts.Locks.IsLocked(snapshot, now)) { return WrongState(facts.Locks.Describe(snapshot, now)); }
+        if (snapshot.Group != 0) { return WrongState($"{Map.FullName(snapshot)} is a part of a group's snapshot"); }
+        if (Map.Snapshots.Find(id, request.NewName) is not null
+            || rounds.Jobs.Exists(job => job.Parts.Any(one => one.Image == id.Value && one.Name == request.NewName)))
+        {
+            return Answer(SnapshotJob.Exists($"{Map.FullName(id)}@{request.NewName}"));
+        }
+        (snapshot.Name, snapshot.Schedule) = (request.NewName, 0);
+        MonChanges changes = new(facts.Store);
+        changes.Put(snapshot);
+        return Do(changes);
+    }
+
+    public MonVerdict Lock(SnapshotLockRequest request, ClientInfo? client, LeaderTime now)
+    {
+        if (Find(request.Image, request.Group, request.Name, out ImmutableList<SnapshotRecord> parts) is { } missing)
+        {
+            return missing;
+        }
+        if (request.ForMs <= 0 && request.UntilMs <= now.WallMillis)
+        {
+            return Invalid($"that date has passed: the monitors' clock shows {WallTime.Format(now.WallMillis)}");
+        }
+        long millis = request.ForMs > 0 ? request.ForMs : request.UntilMs - now.WallMillis;
+        MonChanges changes = new(facts.Store);
+        foreach (SnapshotRecord one in parts)
+        {
+            if (PoolOf(one) is not { } pool || client?.Allows(AuthLevel.Manage, pool.Id, new(one.Image)) == false)
+            {
+                return Refuse(ControlStatus.StatusPermission, "this key may not manage a former image of the group");
+            }
+            if (WhyNotLock(pool, millis) is { } tooLong) { return tooLong; }
+            if (now.WallMillis + millis < one.LockedUntilMs && facts.Locks.IsLocked(one, now))
+            {
+                return WrongState($"{facts.Locks.Describe(one, now)}, and a lock can only be extended");
+            }
+            SnapshotRecord locked = one.Clone();
+            facts.Locks.Lock(locked, millis, changes, now);
+            changes.Put(locked);
+        }
+        return Do(changes);
+    }
+
+    public static MonVerdict? WhyNotLock(PoolInfo pool, long millis) => millis <= pool.MaxLockMillis ? null
+        : WrongState($"pool {pool.Name} allows "
+            + (pool.MaxLockMillis == 0 ? "no locks" : $"locks of at most {PeriodText.Format(pool.MaxLockMillis)}")
+            + $": an administrator changes that with 'fastblock pool set {pool.Name} --max-lock TIME'");
+
+    private MonVerdict? WhyStays(SnapshotRecord snapshot, SnapshotRemoveRequest request, ClientInfo? client,
+        OpenSnapshots open, LeaderTime now)
+    {
+        (string name, ImageId image) = (Map.FullName(snapshot), new ImageId(snapshot.Image));
+        if (client is not null && PoolOf(snapshot) is { } pool && !client.Allows(AuthLevel.Manage, pool.Id, image)
+            && !(snapshot.Creator == client.Name && client.AllowsBackup(pool.Id, image)))
+        {
+            return Refuse(ControlStatus.StatusPermission,
+                $"{client.Name} may remove only its own snapshots, and @{snapshot.Name} needs --manage");
+        }
+        if (facts.Locks.IsLocked(snapshot, now)) { return WrongState(facts.Locks.Describe(snapshot, now)); }
+        if (open.SubsystemOf(snapshot) is { } nqn)
+        {
+            return WrongState($"{name} is a volume of a subsystem: first 'fastblock subsystem remove "
+                + $"{ShellText.Quote(Nqns.Shorten(Map.Cluster!.Uuid, nqn))} {name}'");
+        }
+        if (request.Force) { return null; }
+        if (request.Group == 0 && Map.Snapshots.Groups.TryGetValue(snapshot.Group, out ImageGroupRecord? group))
+        {
+            return WrongState($"{name} is a part of a group's snapshot: 'fastblock group snap rm "
+                + $"{Map.FullName(group)}@{snapshot.Name}' removes all parts, --force this one alone");
+        }
+        if (Map.TryGetImage(image, out ImageInfo? info) && info.Unfinished is { } mark)
+        {
+            return WrongState($"an unfinished '{UnfinishedText.CommandOf(mark.Kind)}' may need {name}: let that "
+                + "command end first, or give --force");
+        }
+        if (open.ReaderOf(snapshot) is { } reader)
+        {
+            return WrongState($"{name} is open in {reader}: stop that first; with --force its reads fail");
+        }
+        return !open.MayBeOpen(snapshot) ? null
+            : Refuse(ControlStatus.StatusAgain, "the leading monitor has not heard all readers yet");
+    }
+
+    /// <summary>Finds snapshots of a group, or with group 0 of an image.</summary>
+    /// <param name="name">Null = all. Otherwise those with this name, or with <paramref name="id"/>.</param>
+    /// <returns>Null, or the refusal.</returns>
+    private MonVerdict? Find(ulong image, ulong group, string? name, out ImmutableList<SnapshotRecord> found,
+        ulong id = 0)
+    {
+        found = Map.Snapshots.Of(image, group);
+        ImageGroupRecord? of = Map.Snapshots.Groups.GetValueOrDefault(group);
+        if (group != 0 && of is null) { return NoSuchGroup($"with id {group}"); }
+        if (group == 0 && !(Map.TryGetImage(new ImageId(image), out ImageInfo? info) && info.IsNamed))
+        {
+            return NoSuchImage(image);
+        }
+        if (name is null) { return null; }
+        if (id == 0 && WhyNotName(name) is { } wrong) { return Invalid(wrong); }
+        found = found.FindAll(one => id != 0 ? one.Id == id : one.Name == name);
+        string owner = of is null ? Map.FullName(new ImageId(image)) : Map.FullName(of);
+        return !found.IsEmpty ? null : Refuse(ControlStatus.StatusNotFound,
+            $"there is no snapshot {(id != 0 ? $"{id} of {owner}" : $"{owner}@{name}")}: "
+                + $"'fastblock {(of is null ? "" : "group ")}snap ls {owner}' lists them");
+    }
+
+    private PoolInfo? PoolOf(SnapshotRecord snapshot) =>
+        Map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image)
+            && Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool : null;
+
+    private static string? WhyNotParts(SnapshotName[] parts) =>
+        parts.Length is 0 or > ClusterLimits.MaxGroupImages
+            ? $"1 to {ClusterLimits.MaxGroupImages} images can share one moment"
+        : parts.DistinctBy(part => part.Image).Count() < parts.Length ? "an image is named twice"
+        : parts.Select(part => WhyNotName(part.Name)).FirstOrDefault(why => why is not null);
+
+    private static string? WhyNotName(string name) =>
+        Names.IsValidSnapshot(name) ? null : $"that is not a snapshot name: {Names.SnapshotRule}";
+}

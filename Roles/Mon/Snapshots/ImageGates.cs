@@ -1,0 +1,95 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Raft;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.Snapshots;
+
+/// <summary>The gates of one image in one round, and their answers: none, its owner, or the leaders of its
+/// PGs.</summary>
+internal sealed class ImageGates
+{
+    /// <summary>By the number of the PG; an owner has place 0.</summary>
+    private readonly Gate[] _gates;
+
+    private ImageGates(ImageInfo image, int places) => (Image, _gates) = (image, new Gate[places]);
+
+    private record struct Gate(bool IsNeeded, GateStep Step, ulong Term);
+
+    /// <summary>The image when the round began.</summary>
+    public ImageInfo Image { get; }
+
+    public bool AreLeaders { get; private init; }
+
+    public int Count { get; private set; }
+
+    public int Held { get; private set; }
+
+    public int Raised { get; private set; }
+
+    /// <summary>True if a change may have passed a gate during its hold.</summary>
+    public bool IsBroken { get; private set; }
+
+    /// <summary>A PG that had no leader when the gates were chosen; null = all had one.</summary>
+    public PgId? Leaderless { get; private set; }
+
+    public static async ReactorTask<ImageGates> ChooseAsync(MonFacts facts, ImageInfo image, bool isOwnerSilent,
+        long nowNanos)
+    {
+        if ((!image.Owned && image.ClosedGeneration == image.OwnerGeneration)
+            || !facts.Map.TryGetPool(image.Pool, out PoolInfo? pool))
+        {
+            return new ImageGates(image, 0);
+        }
+        if (!isOwnerSilent && facts.ImageUsers.IsOwnerAlive(image, nowNanos)
+            && image.OwnerFeatures.HasFlag(HelloFeatures.Snapshots))
+        {
+            ImageGates owner = new(image, 1) { Count = 1 };
+            owner._gates[0].IsNeeded = true;
+            return owner;
+        }
+        ImageGates leaders = new(image, pool.PgCount) { AreLeaders = true };
+        long objects = (image.SizeBytes + pool.ObjectBytes - 1) / pool.ObjectBytes;
+        for (uint i = 0; i < objects && leaders.Count < pool.PgCount && leaders.Leaderless is null; i++)
+        {
+            PgId id = Placement.PgOf(pool, new ObjectId(image.Id, i));
+            if (leaders._gates[id.Number].IsNeeded) { continue; }
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            leaders._gates[id.Number].IsNeeded = true;
+            leaders.Count++;
+            if (!facts.Map.TryGetPg(id, out PgInfo? pg) || facts.LeaderStat(pg) is null) { leaders.Leaderless = id; }
+        }
+        return leaders;
+    }
+
+    /// <summary>Takes an answer. Answers repeat, and those of a deposed leader may come late.</summary>
+    /// <param name="isHolding">True in step 1. There a newer leader may still take the place of a gate.</param>
+    public void Note(GateReport report, bool isHolding)
+    {
+        (uint place, ulong term) = AreLeaders ? (new PgId(report.Pg).Number, report.Term) : (0, 0);
+        if (place >= _gates.Length) { return; }
+        ref Gate gate = ref _gates[place];
+        if (!gate.IsNeeded || gate.Step is GateStep.Raised || term < gate.Term) { return; }
+        GateStep step = report.Step;
+        if (step is GateStep.Broken && Sabotage.Is(SabotageKind.BrokenHoldCounted))
+        {
+            step = isHolding ? GateStep.Held : GateStep.Raised;
+        }
+        bool isOther = !isHolding && term != gate.Term && !Sabotage.Is(SabotageKind.GateOfAnotherTerm);
+        if (step is GateStep.Broken || isOther) { IsBroken = true; }
+        else if (step == (isHolding ? GateStep.Held : GateStep.Raised))
+        {
+            if (!isHolding) { Raised++; }
+            else if (gate.Step is GateStep.None) { Held++; }
+            (gate.Step, gate.Term) = (step, term);
+        }
+    }
+
+    /// <summary>Names a gate that has not reached a step.</summary>
+    public string NameMissing(GateStep step) => !AreLeaders ? "its owner" : "the leader of pg "
+        + new PgId(Image.Pool, (uint)Array.FindIndex(_gates, gate => gate.IsNeeded && gate.Step != step));
+}

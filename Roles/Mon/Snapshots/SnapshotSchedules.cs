@@ -1,0 +1,123 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.Snapshots;
+
+/// <summary>Makes the jobs of schedules. A target is due if its newest snapshot of the schedule is not from the present
+/// period. So no progress is stored, missed runs become one, and a clock may jump either way.</summary>
+internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
+{
+    /// <summary>The periods of different schedules begin up to this much after the full hour or day.</summary>
+    private const long SpreadMillis = 600_000;
+
+    /// <summary>Time for the attempts of one job, and the pause after a refusal.</summary>
+    private const long RetryNanos = 10 * Units.NanosPerSecond;
+
+    private SortedDictionary<ulong, Pass> _passes = [];
+
+    /// <summary>The last look at the targets of a schedule.</summary>
+    private sealed record Pass(ScheduleRecord Schedule, long Period)
+    {
+        public long NextNanos { get; set; } = long.MaxValue;
+
+        /// <summary>Reason why a target has missed two periods; null = none has.</summary>
+        public string? Late { get; set; }
+    }
+
+    private ClusterMap Map => facts.Map;
+
+    /// <returns>POOL, POOL/IMAGE or POOL/GROUP.</returns>
+    public static string TargetOf(ClusterMap map, ScheduleRecord schedule) =>
+        map.Snapshots.Groups.TryGetValue(schedule.Group, out ImageGroupRecord? group) ? map.FullName(group)
+        : schedule.Image != 0 ? map.FullName(new ImageId(schedule.Image))
+        : map.FullName(new PoolId(schedule.Pool), "").TrimEnd('/');
+
+    public static bool IsSeen(MapView view, ScheduleRecord schedule) => schedule.Image == 0
+        ? view.SeesWhole(new PoolId(schedule.Pool)) : view.Sees(new PoolId(schedule.Pool), new ImageId(schedule.Image));
+
+    /// <returns>The reason why a schedule has missed two periods; null if it has not.</returns>
+    public string? WhyLate(ScheduleRecord schedule) => _passes.GetValueOrDefault(schedule.Id)?.Late;
+
+    /// <summary>Looks at the schedules that have work. Called about once a second.</summary>
+    public async ReactorTask RunAsync(LeaderTime now)
+    {
+        SortedDictionary<ulong, Pass> passes = [];
+        foreach (ScheduleRecord schedule in Map.Snapshots.Schedules.Values)
+        {
+            long period = PeriodOf(schedule, now.WallMillis);
+            Pass? pass = _passes.GetValueOrDefault(schedule.Id);
+            if (pass?.Schedule != schedule || pass.Period != period || now.Nanos >= pass.NextNanos)
+            {
+                string? late = pass?.Late;
+                await LookAsync(pass = new Pass(schedule, period), late, now);
+            }
+            passes.Add(schedule.Id, pass);
+        }
+        _passes = passes;
+    }
+
+    private static long PeriodOf(ScheduleRecord schedule, long wallMillis) =>
+        (wallMillis - (long)(Mix.Bits(schedule.Id) % (ulong)Math.Min(schedule.EveryMs, SpreadMillis)))
+            / schedule.EveryMs;
+
+    /// <param name="lateBefore">Of the pass before. A new job for a late target does not end the warning.</param>
+    private async ReactorTask LookAsync(Pass pass, string? lateBefore, LeaderTime now)
+    {
+        ScheduleRecord schedule = pass.Schedule;
+        ImageGroupRecord? group = Map.Snapshots.Groups.GetValueOrDefault(schedule.Group);
+        ILookup<ulong, SnapshotJob> jobs =
+            rounds.Jobs.Where(job => job.Schedule == schedule).ToLookup(job => group is null ? job.Parts[0].Image : 0);
+        foreach (ImageInfo image in TargetsOf(schedule, group))
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (group is null && (image.Pool.Value != schedule.Pool || !image.IsNamed || image.Unfinished is not null))
+            {
+                continue;
+            }
+            SnapshotRecord? newest =
+                Map.Snapshots.Of(image.Id.Value, schedule.Group).FindLast(one => one.Schedule == schedule.Id);
+            if (newest is not null && PeriodOf(schedule, newest.CreatedMs) == pass.Period) { continue; }
+            string? why = jobs[group is null ? image.Id.Value : 0].FirstOrDefault()?.Trouble
+                ?? (rounds.Images >= MonLimits.ImagesScheduled ? "too many snapshots are due at once" : null);
+            string? refusal = why is null ? await StartAsync(schedule, group, image, now) : null;
+            pass.NextNanos = Math.Min(pass.NextNanos, now.Nanos + (refusal is null ? 0 : RetryNanos));
+            long since = newest?.CreatedMs ?? Math.Max(schedule.CreatedMs, image.CreatedMillis);
+            if (pass.Period - PeriodOf(schedule, since) > 2) { pass.Late ??= why ?? refusal ?? lateBefore; }
+        }
+    }
+
+    /// <summary>Returns the images to look at. The first member stands for a group.</summary>
+    private IEnumerable<ImageInfo> TargetsOf(ScheduleRecord schedule, ImageGroupRecord? group)
+    {
+        if (schedule is { Image: 0, Group: 0 }) { return Map.Images; }
+        ImageId id = new(group?.Images.FirstOrDefault() ?? schedule.Image);
+        return Map.TryGetImage(id, out ImageInfo? image) ? [image] : [];
+    }
+
+    /// <returns>Null, or the reason why the target can have no snapshot now.</returns>
+    private async ReactorTask<string?> StartAsync(ScheduleRecord schedule, ImageGroupRecord? group, ImageInfo image,
+        LeaderTime now)
+    {
+        string name = string.Create(CultureInfo.InvariantCulture, $"auto{schedule.Id}-"
+            + $"{Retention.DayOf(now.WallMillis):yyyyMMdd}-{TimeSpan.FromMilliseconds(now.WallMillis):hhmmss}");
+        IEnumerable<ulong> images = group?.Images ?? [image.Id.Value];
+        SnapshotJob job = new([.. images.Select(id => new SnapshotName { Image = id, Name = name })])
+        {
+            Group = group,
+            Schedule = schedule,
+            WantedUntilNanos = now.Nanos + RetryNanos,
+        };
+        if (await job.WhyNotAsync(facts) is { } refusal) { return refusal.Text; }
+        _ = rounds.TryAdd(job);
+        return null;
+    }
+}

@@ -1,0 +1,21 @@
+using Fastblock.Net.Proto;
+
+namespace Fastblock.Roles.Shared.Cluster;
+
+/// <summary>Words for an image that a long command has written only in part.</summary>
+internal static class UnfinishedText
+{
+    public static string CommandOf(UnfinishedKind kind) => kind switch
+    {
+        UnfinishedKind.Import => "image import",
+        UnfinishedKind.Copy => "image cp",
+        UnfinishedKind.Diff => "image import-diff",
+        UnfinishedKind.Rollback => "snap rollback",
+        _ => "a newer command",
+    };
+
+    /// <summary>Returns the refusal for other clients.</summary>
+    public static string Of(ClusterMap map, ImageInfo image) =>
+        $"{map.FullName(image.Id)} is unfinished: '{CommandOf(image.Unfinished!.Kind)}' has written only a part. "
+            + "Wait for that command, or repeat it";
+}
