@@ -9,6 +9,7 @@ using Fastblock.Tests.Sim.Links;
 using Fastblock.Tests.Sim.Nvmf;
 using Fastblock.Tests.Sim.Protocol;
 using Fastblock.Tests.Sim.Restores;
+using Fastblock.Tests.Sim.Snapshots;
 using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Harness;
@@ -68,6 +69,8 @@ internal static class FixedSeeds
         ["gateways"] = new Entry(8, world => new GatewayScenario(world)),
         ["lanes"] = new Entry(40, world => new LaneScenario(world)),
         ["monitors"] = new Entry(12, world => new MonitorScenario(world)),
+        ["snapshots"] = new Entry(20, world => new SnapshotScenario(world, isTight: false), TakesShortRoom: false),
+        ["fullsnapshots"] = new Entry(6, world => new SnapshotScenario(world, isTight: true), TakesShortRoom: false),
     };
 
     /// <summary>Seeds beyond the ranges that reach rare cases.</summary>

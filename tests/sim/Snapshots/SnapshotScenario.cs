@@ -1,0 +1,239 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Monitors;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.World;
+
+namespace Fastblock.Tests.Sim.Snapshots;
+
+/// <summary>Snapshots of single volumes and of all at once, while every party crashes, stands still or hears late.
+/// I/O runs in chains across cores, machines and volumes: each begins when the one before is answered, so a snapshot
+/// without one moment shows a later link without an earlier one. In every other seed PGs move.</summary>
+/// <param name="isTight">True if the snapshots fill the devices.</param>
+internal sealed class SnapshotScenario(SimWorld world, bool isTight)
+    : RebalanceScenario(world, draw => Shape(draw, world.Seed, isTight)), IMapListener
+{
+    private const long SettleNanos = 300 * Units.NanosPerSecond;
+
+    private readonly List<OwnerNode> _owners = [];
+    private SnapshotOperator _operator = null!;
+    private ClientSeat _seat = null!;
+    private long _ticks;
+    private long _ios;
+
+    public List<Volume> Volumes { get; } = [];
+
+    /// <summary>The open volumes of all cores of all owners.</summary>
+    public List<VolumePort> Ports { get; } = [];
+
+    public bool IsTight => isTight;
+    public bool IsOver { get; private set; }
+
+    /// <summary>True if the log takes writes of a whole allocation unit.</summary>
+    public bool WritesUnits => Draw.LogBytes >= 8 * Units.MiB;
+
+    public override long Operations => _ios;
+    public override long ScrubIntervalNanos => World.Seed % 3 == 0 ? 5 * Units.NanosPerSecond : 0;
+
+    protected override bool ChangesOsds => Draw.MovesPgs;
+
+    public override string Describe() => $"{base.Describe()}; {_operator?.Commands} snapshots";
+
+    /// <summary>Returns the next number in the order of all that clients do and see.</summary>
+    public long Tick() => ++_ticks;
+
+    public void CountIo() => _ios++;
+
+    public long Pause(int maxMillis) =>
+        World.Prng.Between(1, maxMillis * Units.NanosPerMilli) * (World.TroubleSeconds > 0 ? 8 : 1);
+
+    /// <summary>Begins a fast chain and a slow one.</summary>
+    public void Burst()
+    {
+        Chain(links: 12, maxPauseNanos: 1);
+        Chain(links: 6, 10 * Units.NanosPerMilli);
+    }
+
+    void IMapListener.OnMapChanged(ClusterMap map, MapDelta delta)
+    {
+        if (delta.Images.Exists(id => map.TryGetImage(id, out ImageInfo? one) && one.Snapshots.IsInRound)) { Burst(); }
+    }
+
+    private static ClusterDraw Shape(ClusterDraw draw, ulong seed, bool isTight)
+    {
+        draw = draw with
+        {
+            Mons = seed % 5 == 0 ? 1 : 3,
+            Images = 0,
+            ObjectBytes = draw.ObjectBytes > 64u << 10 ? 256u << 10 : 64u << 10,
+            ImageBytes = (320 * Units.KiB) + (draw.Depth % 3 * 3 * Units.SectorBytes),
+            PgCount = Math.Max(2, draw.PgCount / 4),
+            Replicas = Math.Min(3, draw.Replicas),
+            MovesPgs = !isTight && seed % 2 == 0,
+            KillClients = false,
+        };
+        if (!draw.MovesPgs) { draw = draw with { Osds = 3, OutAfterNanos = 0, LossyFrames = seed % 4 == 1 }; }
+        return !isTight ? draw : (draw with { Shards = 1, Replicas = 3, LeastReserveBytes = 0, MoveObjects = 2 })
+            .WithData((2 + (draw.Depth % 3)) * Units.MiB);
+    }
+
+    public override void Run()
+    {
+        foreach (OsdNode osd in Osds) { osd.WriteOnce = WriteOnceMode.All; } // later ones may have the older format
+        base.Run();
+    }
+
+    protected override void BeginWork()
+    {
+        AdminNode admin = new(this, "maker");
+        admin.Start();
+        for (int i = 0; i < 3; i++)
+        {
+            ImageCreateRequest request = new() { Pool = PoolName, Name = $"v{i}", SizeBytes = Draw.ImageBytes };
+            ControlReply made = admin.Command("image create", new ControlRequest { ImageCreate = request });
+            Volumes.Add(new Volume(request.Name, new ImageId(made.ImageCreateResult.Id), request.SizeBytes));
+        }
+        admin.Stop();
+        _owners.AddRange([new(this, "owner0", Volumes[..2]), new(this, "owner1", Volumes[2..])]);
+        if (Draw.TakeOverPerMillion > 0) { _owners.Add(new OwnerNode(this, "rival", Volumes) { IsRival = true }); }
+        _owners.ForEach(owner => owner.Start());
+        _seat = new ClientSeat(this, World.AddHost("backup").Start().Seats[0], ClientOptions());
+        _seat.Mon.AddListener(this);
+        _operator = new SnapshotOperator(this, _seat);
+        Every(300, () => Chain(links: 6, 50 * Units.NanosPerMilli));
+        World.RunFor(3 * Units.NanosPerSecond);
+        Do("the first snapshot", async () => _ = await _operator.TakeAsync(Volumes)); // needs word of all OSDs
+    }
+
+    protected override void MakeTrouble()
+    {
+        Prng prng = World.Prng;
+        _operator.Begin(keep: isTight ? 40 : 1 << prng.Below(6), resizes: prng.Below(2) == 0);
+        NemesisPlan plan = NemesisPlan.Draw(prng, maxDown: 2);
+        Nemesis ofOwners = new(World, _owners, plan with { IntervalNanos = Units.NanosPerSecond + Pause(3000) });
+        ofOwners.Begin();
+        if (prng.Below(3) > 0) { Every(1000, DelayMaps); }
+        WatchScrubs(() => false);
+        base.MakeTrouble();
+        ofOwners.HealAll();
+    }
+
+    protected override void Settle()
+    {
+        IsOver = true;
+        Await("all I/O and all commands end", () => _operator.IsAtRest && _owners.TrueForAll(owner => owner.IsAtRest),
+            SettleNanos, Waits);
+        if (isTight) { Do("the devices fill up", FillAsync); }
+        else { base.Settle(); }
+        Do("all snapshots are read", async () =>
+        {
+            _ = await _operator.TakeAsync(Volumes);
+            foreach (TakenSnapshot one in _operator.Live.OrderBy(one => one.Id)) { await _operator.AuditAsync(one); }
+        });
+        if (!isTight) { AuditReplicas(); }
+        Do("half of the snapshots are removed", () => RemoveAsync(keep: Math.Min(6, _operator.Live.Count / 2)));
+        base.Settle(); // a full replica may catch up only now
+        AuditReplicas();
+        ScrubAll();
+        RequireAllFreed();
+    }
+
+    private async ReactorTask FillAsync()
+    {
+        do { _ = await _operator.TakeAsync(Volumes); }
+        while (await _operator.CoverAsync(ImageOp.Write));
+    }
+
+    private async ReactorTask RemoveAsync(int keep)
+    {
+        List<TakenSnapshot> live = _operator.Live;
+        while (live.Count > keep) { await _operator.RemoveAsync(live[World.Prng.Below(live.Count)]); }
+    }
+
+    private void AuditReplicas()
+    {
+        foreach (TakenSnapshot snapshot in _operator.Live)
+        {
+            TakenSnapshot? since = _operator.Before(snapshot).LastOrDefault();
+            int compared = Osds.Where(osd => !IsRetired(osd))
+                .Sum(osd => osd.Server!.Shards.Sum(shard => new ReplicaAudit(this, osd, shard, snapshot).Run(since)));
+            Require(compared >= Draw.Replicas * snapshot.Contents!.Length, $"{snapshot} lacks replicas");
+        }
+    }
+
+    /// <summary>Without snapshots and data, the volumes must take no room. They stay, since their removal would also
+    /// free what was forgotten.</summary>
+    private void RequireAllFreed()
+    {
+        Do("room comes back", async () =>
+        {
+            await RemoveAsync(keep: 0);
+            while (!await _operator.CoverAsync(ImageOp.Write)) { await _seat.PauseAsync(1000); }
+            Require(await _operator.CoverAsync(ImageOp.Discard), "a discard without snapshots lacks room");
+        });
+        for (int second = 0; Used() is { Length: > 0 } used; second++)
+        {
+            Require(second < 120, $"space is not freed:{used}{State()}");
+            World.RunFor(Units.NanosPerSecond);
+        }
+        AwaitEqualReplicas();
+    }
+
+    private string Used() => string.Concat(
+        from osd in Osds
+        where !IsRetired(osd)
+        from shard in osd.Server!.Shards
+        from pg in shard.Pgs
+        where shard.Objects.UsedBytesOf(pg.Id) > 0
+        select $" {osd.Host.Name} pg {pg.Id} uses {shard.Objects.UsedBytesOf(pg.Id)} bytes");
+
+    private void Chain(int links, long maxPauseNanos)
+    {
+        _ = Ports.RemoveAll(port => !port.Seat.Process.IsAlive);
+        List<VolumePort> ready = Ports.FindAll(port => port.Client.Outstanding < 6 && !port.Seat.Process.IsPaused);
+        if (links == 0 || IsOver || ready.Count == 0) { return; }
+        VolumePort next = ready[World.Prng.Below(ready.Count)];
+        next.Seat.Do(() => LinkAsync().Start());
+
+        async ReactorTask LinkAsync()
+        {
+            await next.WorkAsync();
+            World.Schedule(World.Prng.Between(1, maxPauseNanos), () => Chain(links - 1, maxPauseNanos));
+        }
+    }
+
+    /// <summary>Lets one machine hear late from one monitor. Its other core may listen to another one.</summary>
+    private void DelayMaps()
+    {
+        List<ISimNode> nodes = [.. _owners, .. _owners, .. Osds, .. Mons];
+        SimHost from = Mons[World.Prng.Below(Mons.Count)].Host, to = nodes[World.Prng.Below(nodes.Count)].Host;
+        World.Network.SlowDown(from, to, Units.NanosPerMilli << World.Prng.Below(10));
+        World.Schedule(Pause(2000), () => World.Network.SlowDown(from, to, 0));
+    }
+
+    private void Every(int maxPauseMillis, Action action) => World.Schedule(Pause(maxPauseMillis), () =>
+    {
+        if (IsOver) { return; }
+        action();
+        Every(maxPauseMillis, action);
+    });
+
+    private void Do(string what, Func<ReactorTask> work)
+    {
+        _operator.Start(work);
+        Await(what, () => _operator.IsAtRest, SettleNanos, Waits);
+    }
+
+    private string Waits() => string.Concat(_operator.Asked)
+        + string.Concat(_seat.Mon.Map.Images.Select(image => $"\n  {image.Name}: {image.Snapshots}"))
+        + string.Concat(Ports.Select(port => $"\n  {port.Client.Name}: {port.Client.Outstanding} I/Os")) + State();
+}

@@ -1,0 +1,20 @@
+using System.Collections.Generic;
+using Fastblock.Tests.Sim.Harness;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Snapshots;
+
+/// <summary>Goal: a snapshot has one moment, never changes, knows its changed blocks, and gives its room back. Method:
+/// see <see cref="SnapshotScenario"/>.</summary>
+public sealed class SnapshotSeedTests
+{
+    public static IEnumerable<object[]> Seeds(string name) => FixedSeeds.For(name);
+
+    [Theory]
+    [MemberData(nameof(Seeds), "snapshots")]
+    public void Snapshots_keep_their_promise(ulong seed) => FixedSeeds.Check("snapshots", seed);
+
+    [Theory]
+    [MemberData(nameof(Seeds), "fullsnapshots")]
+    public void Snapshots_keep_their_promise_on_full_devices(ulong seed) => FixedSeeds.Check("fullsnapshots", seed);
+}
