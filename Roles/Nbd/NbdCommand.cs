@@ -18,7 +18,10 @@ internal static class NbdCommand
 
     public static Command Create()
     {
-        Argument<string> image = new("POOL/IMAGE") { Description = "What to export." };
+        Argument<string> image = new("POOL/IMAGE")
+        {
+            Description = "What to export. POOL/IMAGE@SNAP exports a snapshot, for reading only.",
+        };
         Option<string[]> listen = new("--listen")
         {
             Description = "TCP address, or path of a unix socket (anything with a slash); may be given several times. "
@@ -37,6 +40,11 @@ internal static class NbdCommand
         Option<bool> takeOver = new("--take-over")
         {
             Description = "Become the owner even if another client that is alive owns the image: that one is fenced.",
+        };
+        Option<string?> since = new("--changed-since")
+        {
+            Description = "Offer the blocks that have changed since this snapshot, as qemu:dirty-bitmap:SNAP.",
+            HelpName = "SNAP",
         };
         Option<string?> export = new("--export")
         {
@@ -66,10 +74,11 @@ internal static class NbdCommand
         };
         ManualCommand nbd = new("nbd", "Export an image over the NBD protocol, until SIGINT or SIGTERM.",
             "fastblock nbd vol/demo", "fastblock nbd vol/demo --socket /run/demo.sock --export demo",
-            "fastblock nbd vol/demo --listen 0.0.0.0:10809 --tls-dir /etc/fastblock/tls");
+            "fastblock nbd vol/demo --listen 0.0.0.0:10809 --tls-dir /etc/fastblock/tls",
+            "fastblock nbd vol/demo@tuesday --changed-since monday");
         nbd.Arguments.Add(image);
         foreach (Option option in (Option[])[listen, socket, readOnly, takeOver, export, cores, metrics, tls, tlsDir,
-            CommonOptions.ImageKey])
+            since, CommonOptions.ImageKey])
         {
             nbd.Options.Add(option);
         }
@@ -77,12 +86,13 @@ internal static class NbdCommand
         {
             using ConfigReload reload = new(parsed, "nbd");
             FastblockConfig config = reload.AtStart;
-            ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
+            ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             NbdServeOptions options = new()
             {
                 Image = spec,
                 Listen = AddressesOf(parsed.GetValue(listen) ?? [], parsed.GetValue(socket) ?? [], config),
-                ReadOnly = parsed.GetValue(readOnly),
+                ReadOnly = parsed.GetValue(readOnly) || spec.Snapshot is not null,
+                ChangedSince = parsed.GetValue(since) is string name ? ImageSpec.ParseName(name, "snapshot") : null,
                 TakeOver = parsed.GetValue(takeOver),
                 ExportName = ExportNameOf(parsed.GetValue(export) ?? spec.ToString()),
                 CoreMask = parsed.GetValue(cores) is string mask ? CoreMask.Parse(mask) : config.Nbd.CoreMask,
@@ -94,7 +104,8 @@ internal static class NbdCommand
             if (options is { ReadOnly: true, TakeOver: true })
             {
                 throw new OperatorException(ExitCode.Usage,
-                    "--take-over makes no sense with --read-only, which owns nothing");
+                    spec.Snapshot is null ? "--take-over makes no sense with --read-only, which owns nothing"
+                        : "--take-over makes no sense with a snapshot, which has no owner");
             }
             return FrontEndProcess.Run(parsed, options, process => NbdService.RunAsync(process, options));
         });

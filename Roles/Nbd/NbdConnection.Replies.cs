@@ -161,26 +161,27 @@ internal sealed partial class NbdConnection
     }
 
     /// <summary>Sends runs of equal blocks, starting with the first requested byte. The map starts
-    /// with the block of that byte.</summary>
+    /// with the block of that byte. Each context has a map and a chunk of its own.</summary>
     private void SendBlockStatus(NbdRequest request, ImageIo io)
     {
+        (uint context, uint ifSet, uint ifClear) = io.ChangedSince != 0 ? (NbdHandshake.BitmapId, DirtyBitmap.Dirty, 0U)
+            : (NbdHandshake.AllocationId, 0U, NbdWire.STATE_HOLE | NbdWire.STATE_ZERO);
         int maxExtents = (request.Flags & NbdWire.CMD_FLAG_REQ_ONE) != 0 ? 1 : NbdLimits.MaxExtents;
         long at = request.OffsetBytes;
         long end = io.OffsetBytes + io.LengthBytes;
         int bytes = 0;
         for (int count = 0; count < maxExtents && at < end; count++)
         {
-            long runEnd = io.FindRunEnd(at, out bool hasData);
+            long runEnd = io.FindRunEnd(at, out bool isSet);
             if (bytes + 8 > _extents.Length) { Array.Resize(ref _extents, _extents.Length * 2); }
             BinaryPrimitives.WriteUInt32BigEndian(_extents.AsSpan(bytes), (uint)(runEnd - at));
-            BinaryPrimitives.WriteUInt32BigEndian(_extents.AsSpan(bytes + 4),
-                hasData ? 0 : NbdWire.STATE_HOLE | NbdWire.STATE_ZERO);
+            BinaryPrimitives.WriteUInt32BigEndian(_extents.AsSpan(bytes + 4), isSet ? ifSet : ifClear);
             bytes += 8;
             at = runEnd;
         }
-        Span<byte> body = Chunk(request.Cookie, NbdWire.REPLY_FLAG_DONE, NbdWire.REPLY_TYPE_BLOCK_STATUS,
-            4, dataBytes: bytes);
-        BinaryPrimitives.WriteUInt32BigEndian(body, NbdHandshake.ContextId);
+        Span<byte> body = Chunk(request.Cookie, request.IosInFlight == 0 ? NbdWire.REPLY_FLAG_DONE : (ushort)0,
+            NbdWire.REPLY_TYPE_BLOCK_STATUS, 4, dataBytes: bytes);
+        BinaryPrimitives.WriteUInt32BigEndian(body, context);
         Send(20 + 4, 0);
         if (!_isStreamClosed) { _stream.Send(_extents.AsSpan(0, bytes), default); }
     }

@@ -150,7 +150,8 @@ internal sealed partial class NbdConnection
         // Zeros that keep their space are written like data. A client that accepts only a fast way gets an error, and
         // writes the zeros itself.
         if ((flags & SlowZero) == SlowZero && type == NbdWire.CMD_WRITE_ZEROES) { return NbdError.ENOTSUP; }
-        if (type is NbdWire.CMD_BLOCK_STATUS && (!_handshake.HasContext || length == 0)) { return NbdError.EINVAL; }
+        bool hasContext = _handshake.HasAllocation || _handshake.HasBitmap;
+        if (type is NbdWire.CMD_BLOCK_STATUS && (!hasContext || length == 0)) { return NbdError.EINVAL; }
         return NbdError.None;
     }
 
@@ -275,8 +276,13 @@ internal sealed partial class NbdConnection
     private void StartBlockStatus(NbdRequest request)
     {
         long start = request.OffsetBytes / Units.BlockBytes * Units.BlockBytes;
+        long length = request.OffsetBytes + request.LengthBytes - start;
         request.IsStarted = true;
-        Submit(request, ImageOp.BlockMap, start, request.OffsetBytes + request.LengthBytes - start);
+        ImageIo? changes = _handshake.HasBitmap ? RentIo(request, ImageOp.BlockMap, start, length) : null;
+        if (_handshake.HasAllocation) { Submit(request, ImageOp.BlockMap, start, length); }
+        if (changes is null) { return; }
+        changes.ChangedSince = _export.Bitmap!.Snapshot;
+        _server.Export.Image.Submit(changes);
     }
 
     /// <summary>Gets a buffer for the next piece of a write and lets the socket fill it. The data is aligned as in the

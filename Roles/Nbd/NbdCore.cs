@@ -20,8 +20,8 @@ internal sealed class NbdCore(ClientCore core, NbdServer first, Log log) : IDisp
 
     /// <summary>Joins the image and starts to serve.</summary>
     /// <returns>Null, or the reason for the failure.</returns>
-    public ReactorTask<string?> OpenAsync(MultiCoreImage image, NbdServeOptions options) => image.JoinAsync(core.Images,
-        JoinNanos, client => Server.Open(new NbdExport(options.ExportName, client, options.ReadOnly)));
+    public ReactorTask<string?> OpenAsync(MultiCoreImage image, NbdExport export) => image.JoinAsync(core.Images,
+        JoinNanos, client => Server.Open(export.With(client)));
 
     /// <summary>Serves a connection that was accepted elsewhere, and owns it from now on.</summary>
     public void Serve(int fd)

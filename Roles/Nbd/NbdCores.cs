@@ -13,7 +13,7 @@ internal sealed class NbdCores(FrontEndProcess process, ClientCores clients, Nbd
 
     /// <summary>Starts the other cores of the mask. Each joins the image that the first one has open.</summary>
     /// <returns>Null, or the reason why a core cannot start.</returns>
-    public async ReactorTask<string?> OpenAsync(MultiCoreImage image, NbdServeOptions options)
+    public async ReactorTask<string?> OpenAsync(MultiCoreImage image, NbdExport export)
     {
         try
         {
@@ -25,7 +25,7 @@ internal sealed class NbdCores(FrontEndProcess process, ClientCores clients, Nbd
         }
         for (int i = 0; i < _cores.Count; i++)
         {
-            if (await _cores[i].OpenAsync(image, options) is string wrong) { return wrong; }
+            if (await _cores[i].OpenAsync(image, export) is string wrong) { return wrong; }
             NbdMetrics.Register(process.Metrics, core: i + 1, _cores[i].Server, image.Clients[i + 1]);
         }
         return null;

@@ -5,16 +5,19 @@ namespace Fastblock.Roles.Nbd;
 
 /// <summary>The export of a server: one image under one name. The empty name means the same image, as clients expect of
 /// a server with one export.</summary>
-internal sealed class NbdExport(string name, IImage image, bool readOnly)
+internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyBitmap? bitmap = null)
 {
     public string Name { get; } = name;
     public IImage Image { get; } = image;
     public bool IsReadOnly { get; } = readOnly || image.IsReadOnly;
 
+    /// <summary>Null = the export offers none.</summary>
+    public DirtyBitmap? Bitmap { get; } = bitmap;
+
     public bool Matches(string asked) => asked.Length == 0 || string.Equals(asked, Name, StringComparison.Ordinal);
 
     /// <summary>Returns the same export for a client that may only read.</summary>
-    public NbdExport AsReadOnly() => IsReadOnly ? this : new NbdExport(Name, Image, readOnly: true);
+    public NbdExport AsReadOnly() => IsReadOnly ? this : new NbdExport(Name, Image, readOnly: true, Bitmap);
 
     /// <param name="structured">True if the client accepts structured replies, and so may ask for unfragmented
     /// ones.</param>
@@ -27,4 +30,7 @@ internal sealed class NbdExport(string name, IImage image, bool readOnly)
         if (structured) { flags |= NbdWire.FLAG_SEND_DF; }
         return (ushort)flags;
     }
+
+    /// <summary>Returns the same export with another core's client of the image.</summary>
+    public NbdExport With(IImage other) => new(Name, other, IsReadOnly, Bitmap);
 }

@@ -15,7 +15,8 @@ namespace Fastblock.Roles.Nbd;
 /// Control path: allocates. Every length is checked against a limit before it is used.</summary>
 internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule.Off)
 {
-    public const uint ContextId = 1;
+    public const uint AllocationId = 1;
+    public const uint BitmapId = 2;
     private const string BaseAllocation = "base:allocation";
     private static readonly UTF8Encoding Utf8 = new(false, throwOnInvalidBytes: false); // invalid bytes never throw
 
@@ -32,7 +33,10 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
     public bool IsStructured { get; private set; }
 
     /// <summary>True if the client has chosen base:allocation, and so may ask for block status.</summary>
-    public bool HasContext { get; private set; }
+    public bool HasAllocation { get; private set; }
+
+    /// <summary>The same for the export's dirty bitmap.</summary>
+    public bool HasBitmap { get; private set; }
 
     /// <summary>Bytes to be sent now; call <see cref="ClearOutput"/> afterwards.</summary>
     public ReadOnlySpan<byte> Output => _output.WrittenSpan;
@@ -227,7 +231,7 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
     {
         bool isSet = option == NbdWire.OPT_SET_META_CONTEXT;
         // A failed or repeated SET clears an earlier one.
-        if (isSet) { HasContext = false; }
+        if (isSet) { (HasAllocation, HasBitmap) = (false, false); }
         if (!IsStructured || !TryString(ref data, out string name) || data.Length < sizeof(uint))
         {
             Reply(option, NbdWire.REP_ERR_INVALID);
@@ -235,7 +239,7 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
         }
         uint count = BinaryPrimitives.ReadUInt32BigEndian(data);
         data = data[sizeof(uint)..];
-        bool matched = count == 0 && !isSet; // LIST without queries selects all contexts
+        bool allocation = count == 0 && !isSet, bitmap = allocation; // LIST without queries selects all contexts
         for (uint i = 0; i < count; i++)
         {
             if (!TryString(ref data, out string query))
@@ -243,7 +247,8 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
                 Reply(option, NbdWire.REP_ERR_INVALID);
                 return;
             }
-            matched |= query == BaseAllocation || (query == "base:" && !isSet);
+            allocation |= query == BaseAllocation || (query == "base:" && !isSet);
+            bitmap |= query == export.Bitmap?.Context || (query is "qemu:" or "qemu:dirty-bitmap:" && !isSet);
         }
         if (!data.IsEmpty)
         {
@@ -255,15 +260,18 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
             Reply(option, NbdWire.REP_ERR_UNKNOWN);
             return;
         }
-        if (matched)
-        {
-            byte[] context = Encoding.UTF8.GetBytes(BaseAllocation);
-            Reply(option, NbdWire.REP_META_CONTEXT, sizeof(uint) + context.Length);
-            U32(isSet ? ContextId : 0);
-            _output.Write(context);
-            HasContext |= isSet;
-        }
+        if (allocation) { NameContext(option, isSet ? AllocationId : 0, BaseAllocation); }
+        if (bitmap && export.Bitmap is { } dirty) { NameContext(option, isSet ? BitmapId : 0, dirty.Context); }
+        if (isSet) { (HasAllocation, HasBitmap) = (allocation, bitmap); }
         Reply(option, NbdWire.REP_ACK);
+    }
+
+    private void NameContext(uint option, uint id, string name)
+    {
+        byte[] context = Encoding.UTF8.GetBytes(name);
+        Reply(option, NbdWire.REP_META_CONTEXT, sizeof(uint) + context.Length);
+        U32(id);
+        _output.Write(context);
     }
 
     /// <summary>Reads a 32-bit length and that many bytes of UTF-8.</summary>

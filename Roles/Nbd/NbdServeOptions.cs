@@ -16,6 +16,9 @@ internal sealed record NbdServeOptions() : FrontEndOptions("nbd")
 
     public bool ReadOnly { get; init; }
 
+    /// <summary>Name of the snapshot with which the dirty bitmap begins; null = there is no bitmap.</summary>
+    public string? ChangedSince { get; init; }
+
     /// <summary>True to fence a living owner.</summary>
     public bool TakeOver { get; init; }
 

@@ -72,6 +72,7 @@ internal sealed class NbdService : IImageFaultListener
             await server.EndAsync();
             return ExitCode.Ok;
         }
+        DirtyBitmap? bitmap = await FindBitmapAsync(server);
         OpenAsync(image).Start();
         ImageOpenResult opened = await _opened;
         if (_process.IsEnding)
@@ -91,7 +92,8 @@ internal sealed class NbdService : IImageFaultListener
         }
         if (opened.Text.Length > 0) { log.Info($"image {_options.Image}: {opened.Text}"); }
         image.FaultListener = this;
-        if (await others.OpenAsync(image, _options) is string wrong)
+        NbdExport export = new(_options.ExportName, image.First, _options.ReadOnly, bitmap);
+        if (await others.OpenAsync(image, export) is string wrong)
         {
             if (await StopInTimeAsync(server, others, image)) { await server.EndAsync(); }
             if (_process.IsEnding && _process.Fault == Errno.None) { return ExitCode.Ok; } // a signal came meanwhile
@@ -99,7 +101,7 @@ internal sealed class NbdService : IImageFaultListener
                 $"image '{_options.Image}' cannot be served on all cores: {wrong}");
         }
         server.PassOn = fd => others.TryServe(fd, server.Load);
-        server.Open(new NbdExport(_options.ExportName, image.First, _options.ReadOnly));
+        server.Open(export);
         foreach (StreamAddress address in bound)
         {
             log.Info($"export '{_options.ExportName}' of image {_options.Image}, "
@@ -124,9 +126,24 @@ internal sealed class NbdService : IImageFaultListener
                 + $"been done; nothing of it is done later");
     }
 
+    private async ReactorTask<DirtyBitmap?> FindBitmapAsync(NbdServer server)
+    {
+        if (_options.ChangedSince is not { } name) { return null; }
+        try
+        {
+            return await DirtyBitmap.FindAsync(_session, _options.Image, name);
+        }
+        catch (OperatorException)
+        {
+            await server.QuiesceAsync();
+            await server.EndAsync();
+            throw;
+        }
+    }
+
     private async ReactorTask OpenAsync(MultiCoreImage image)
     {
-        ImageOpenResult result = await image.OpenAsync(_options.Image.Pool, _options.Image.Image, Mode,
+        ImageOpenResult result = await image.OpenAsync(_options.Image.Pool, _options.Image.NameInPool, Mode,
             ClientDescription.Of("nbd"), _session.LeftNanos);
         if (!_opened.IsSet) { _opened.Set(result); }
     }

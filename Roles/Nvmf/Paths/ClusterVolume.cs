@@ -19,6 +19,9 @@ internal sealed class ClusterVolume(IReadOnlyList<ImageCore> cores) : IVolume
 
     public ImageId Id => _image.First.ImageId;
 
+    /// <inheritdoc cref="ImageClient.Snapshot"/>
+    public ulong Snapshot => _image.First.Snapshot;
+
     /// <summary>Opens the image for reading. Once; after a failure the volume cannot be used.</summary>
     /// <param name="description">Names this gateway to other clients.</param>
     public async ReactorTask<ImageOpenResult> OpenAsync(string pool, string image, string description,

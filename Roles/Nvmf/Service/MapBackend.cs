@@ -24,16 +24,20 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
     /// <summary>False for a gateway of one image. No registered gateway serves its subsystem.</summary>
     public required bool FollowsRecords { get; init; }
 
+    public SnapshotVolumes Snapshots { get; } = new(cores[0].Reactor, mon);
+
     public IVolumeBackend.VolumeDescription? Describe(in NamespaceInfo volume)
     {
-        if (volume.Snapshot != 0 || mon.Map.Cluster is not { } cluster
+        SnapshotRecord? snapshot = volume.Snapshot == 0 ? null : Snapshots.Find(in volume);
+        if ((volume.Snapshot != 0 && snapshot is null) || mon.Map.Cluster is not { } cluster
             || !mon.Map.TryGetImage(volume.Image, out ImageInfo? image) || image.State == ImageState.Purging
             || !mon.Map.TryGetPool(image.Pool, out PoolInfo? pool))
         {
             return null;
         }
-        return new IVolumeBackend.VolumeDescription($"{pool.Name}/{image.Name}",
-            VolumeIds.UuidOf(cluster.Uuid, volume.Image, volume.Variant), image.SizeBytes, isReadOnly)
+        return new IVolumeBackend.VolumeDescription($"{pool.Name}/{NameOf(image, snapshot)}",
+            VolumeIds.UuidOf(cluster.Uuid, volume.Image, volume.Variant), snapshot?.SizeBytes ?? image.SizeBytes,
+            isReadOnly || snapshot is not null)
         {
             AtomicBytes = ImageClient.AtomicBytesOf(pool),
         };
@@ -121,9 +125,22 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
         {
             return (null, new ImageOpenResult(Errno.NotFound, $"the image was removed{mon.Unseen("--write POOL")}"));
         }
+        SnapshotRecord? snapshot = null;
+        if (volume.Snapshot != 0 && (snapshot = await Snapshots.AskAsync(volume)) is null)
+        {
+            return (null, new ImageOpenResult(Errno.NotFound, "the monitors do not name the snapshot"));
+        }
         ClusterVolume opened = new(cores);
-        ImageOpenResult result = await opened.OpenAsync(pool.Name, image.Name,
+        ImageOpenResult result = await opened.OpenAsync(pool.Name, NameOf(image, snapshot),
             ClientDescription.Of("nvmf"), OpenNanos);
+        if (result.IsOk && opened.Snapshot != volume.Snapshot)
+        {
+            await opened.CloseAsync();
+            result = new ImageOpenResult(Errno.Again, "another snapshot has just got its name");
+        }
         return (result.IsOk ? opened : null, result);
     }
+
+    private static string NameOf(ImageInfo image, SnapshotRecord? snapshot) =>
+        snapshot is null ? image.Name : $"{image.Name}@{snapshot.Name}";
 }

@@ -25,7 +25,7 @@ internal static class NvmfCommand
         Argument<string?> image = new("POOL/IMAGE")
         {
             Description = "Serve only this image, to every host that can connect. Without it: all subsystems of the "
-                + "cluster ('fastblock subsystem').",
+                + "cluster ('fastblock subsystem'). POOL/IMAGE@SNAP serves a snapshot, for reading only.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         Option<string[]> listen = new("--listen")
@@ -87,9 +87,9 @@ internal static class NvmfCommand
             string given = parsed.GetValue(name) ?? config.Nvmf.Name;
             NvmfServeOptions options = new()
             {
-                Image = only is null ? null : ImageSpec.Parse(only),
+                Image = only is null ? null : ImageSpec.ParseImageOrSnapshot(only),
                 Nqn = NqnOf(parsed.GetValue(nqn)),
-                ReadOnly = parsed.GetValue(readOnly),
+                ReadOnly = parsed.GetValue(readOnly) || only?.Contains('@', StringComparison.Ordinal) is true,
                 HasLargeBlocks = VolumeAddition.IsLarge(parsed.GetValue(blockSize)),
                 Name = ImageSpec.ParseName(given.Length > 0 ? given : HostName.Full, "gateway"),
                 Listen = AddressesOf(parsed.GetValue(listen) ?? [], config, out List<NetAddress> rdma),

@@ -67,6 +67,7 @@ internal sealed class NvmfService
         {
             FollowsRecords = only is null,
         };
+        await backend.Snapshots.LoadAsync(only is null ? [.. map.Fabrics.Subsystems] : [only]);
         Gateway gateway = new(cores.ConvertAll(core => core.Target),
             new GatewayOptions { Version = ThisAssembly.Version }, backend, log)
         {
@@ -102,6 +103,7 @@ internal sealed class NvmfService
         counters.RegisterCores();
         RecordWatcher records = new(_session.Reactor, _session.Mon, gateway, counters,
             new SecretWatcher(_session.Reactor, _session.Mon, gateway, log), only, offered);
+        backend.Snapshots.OnLearned = records.RunSoon;
         records.Start();
         foreach (PortRecord port in ports) { log.Info($"listening at {port.Text}"); }
         if (only is not null)
@@ -183,6 +185,8 @@ internal sealed class NvmfService
     /// <summary>Makes a subsystem of one image, without any record.</summary>
     private async ReactorTask<SubsystemInfo> SubsystemForAsync(ClusterMap map, ImageSpec spec)
     {
+        ulong snapshot = spec.Snapshot is null ? 0
+            : (await NamedSnapshot.FindAsync(_session, spec, $"image '{spec}' cannot be opened")).Record.Id;
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool)
             || !map.TryGetImage(pool.Id, spec.Image, out ImageInfo? image))
         {
@@ -191,18 +195,19 @@ internal sealed class NvmfService
         }
         long deadline = _session.Reactor.NowNanos + _session.LeftNanos;
         if (image.Encryption is null
-            && await _session.ImageKeys.WhyNotPlainAsync(_session.Reactor, spec.ToString(), deadline) is ({ } wrong, _))
+            && await _session.ImageKeys.WhyNotPlainAsync(_session.Reactor, $"{spec.Live}", deadline) is ({ } wrong, _))
         {
             throw new OperatorException(ExitCode.Permission, $"image '{spec}' cannot be opened: {wrong}");
         }
-        string name = $"{spec.Pool}.{spec.Image}";
+        string serial = snapshot == 0 ? $"image-{image.Id.Value}" : $"s{image.Id.Value:x}-{snapshot:x}";
+        string name = $"{spec.Pool}.{spec.NameInPool.Replace('@', '.')}";
         return new SubsystemInfo
         {
             Nqn = _options.Nqn.Length > 0 ? _options.Nqn
-                : Nqns.Resolve(map.Cluster!.Uuid, Names.IsValid(name) ? name : spec.Image)!,
-            Serial = $"image-{image.Id.Value}",
+                : Nqns.Resolve(map.Cluster!.Uuid, Names.IsValid(name) ? name : snapshot == 0 ? spec.Image : serial)!,
+            Serial = serial,
             AnyHost = true,
-            Namespaces = [new NamespaceInfo(1, image.Id, HasLargeBlocks: _options.HasLargeBlocks)],
+            Namespaces = [new NamespaceInfo(1, image.Id, snapshot, HasLargeBlocks: _options.HasLargeBlocks)],
         };
     }
 

@@ -39,7 +39,12 @@ internal sealed class RecordWatcher(Reactor reactor, MonClient mon, Gateway gate
         }
         bool concerns = delta.Full || delta.Subsystems.Count > 0 || delta.Gateways.Count > 0 || delta.Images.Count > 0
             || delta.Pools.Count > 0;
-        if (!concerns || _isQueued) { return; }
+        if (concerns) { RunSoon(); }
+    }
+
+    public void RunSoon()
+    {
+        if (_isQueued) { return; }
         _isQueued = true;
         reactor.Enqueue(this);
     }

@@ -96,7 +96,8 @@ internal sealed partial class Gateway
         {
             _ = volume.KnownTo.Add((controller.Host.Subsystem, view.Nsid, controller.PathName));
         }
-        NamespaceInfo info = new(view.Nsid, volume.Image, HasLargeBlocks: volume.BlockBytes == Units.BlockBytes);
+        NamespaceInfo info = new(view.Nsid, volume.Image, volume.Snapshot,
+            HasLargeBlocks: volume.BlockBytes == Units.BlockBytes);
         bool? isKnown = null;
         while (isKnown is null && !controller.IsDead && controller.ViewOf(view.Nsid) == view)
         {

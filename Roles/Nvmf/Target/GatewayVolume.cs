@@ -29,6 +29,9 @@ internal sealed class GatewayVolume
     /// <inheritdoc cref="NamespaceInfo.Variant"/>
     public ulong Variant { get; }
 
+    /// <inheritdoc cref="NamespaceInfo.Snapshot"/>
+    public ulong Snapshot => Variant & ~NamespaceInfo.LargeBlocks;
+
     /// <summary>Size of the blocks that commands count: 512 or 4,096.</summary>
     public int BlockBytes { get; }
 

@@ -17,6 +17,8 @@ internal sealed partial class IoCommands
     {
         int bytes = request.Command.Opcode == NvmeOpcode.ReservationRelease ? sizeof(ulong) : KeysBytes;
         ushort status = CheckData(request, bytes);
+        // A snapshot has no owner, and must not change the reservation of its image.
+        if (request.View!.Volume.Snapshot != 0) { status = NvmeStatus.WriteProtected; }
         if (status != NvmeStatus.Success)
         {
             request.Status = status;

@@ -1,3 +1,4 @@
+using System;
 using System.Diagnostics.CodeAnalysis;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
@@ -36,6 +37,10 @@ internal sealed record ImageSpec(string Pool, string Image)
     public static ImageSpec ParseSnapshot(string text) => ParseImageOrSnapshot(text) is { Snapshot: not null } spec
         ? spec : throw new OperatorException(ExitCode.Usage,
             $"'{text}' is not a snapshot: write pool/image@snapshot, as in vol/demo@monday");
+
+    /// <summary>Parses "image" or "image@snapshot", or throws a usage error.</summary>
+    public static ImageSpec ParseInPool(string pool, string text) => text.Contains('@', StringComparison.Ordinal)
+        ? ParseSnapshot($"{pool}/{text}") : new ImageSpec(pool, ParseName(text, "image"));
 
     /// <summary>Requires a valid name of a pool or an image; <paramref name="what"/> says which.</summary>
     public static string ParseName(string text, string what) => Names.IsValid(text) ? text

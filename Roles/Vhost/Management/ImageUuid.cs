@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Binary;
+using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Vhost.Management;
 
@@ -10,8 +11,9 @@ internal static class ImageUuid
     private const byte Version = 0x80;
     private const ulong Variant = 1UL << 63;
 
-    public static Guid Of(Guid cluster, ulong imageId)
+    public static Guid Of(Guid cluster, ulong imageId, ulong snapshot = 0)
     {
+        if (snapshot != 0) { imageId ^= Mix.Bits(snapshot); }
         Span<byte> bytes = stackalloc byte[16];
         _ = cluster.TryWriteBytes(bytes, bigEndian: true, out _);
         bytes[6] = (byte)((bytes[6] & 0x0F) | Version);

@@ -28,7 +28,7 @@ internal static class VhostDiskCommands
     private static ManualCommand CreateCreate()
     {
         Argument<string> name = NameArgument();
-        Argument<string> image = new("POOL/IMAGE") { Description = "What is on it." };
+        Argument<string> image = new("POOL/IMAGE") { Description = "What is on it; a snapshot (@SNAP) is read-only." };
         Option<bool> readOnly = new("--read-only")
         {
             Description = "The guest cannot write to it; needs no ownership of the image.",
@@ -48,12 +48,12 @@ internal static class VhostDiskCommands
         return Does(create, (parsed, client) =>
         {
             string disk = parsed.GetRequiredValue(name);
-            ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
+            ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             client.Call("bdev_fastblock_create", json =>
             {
                 json.WriteString("name", disk);
                 json.WriteString("pool_name", spec.Pool);
-                json.WriteString("image_name", spec.Image);
+                json.WriteString("image_name", spec.NameInPool);
                 json.WriteBoolean("readonly", parsed.GetValue(readOnly));
                 json.WriteBoolean("incoming", parsed.GetValue(incoming));
             }).Dispose();

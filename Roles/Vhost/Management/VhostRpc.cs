@@ -55,14 +55,13 @@ internal sealed class VhostRpc : IRpcMethods
 
     private async ReactorTask<Action<Utf8JsonWriter>> CreateBdevAsync(RpcParameters given)
     {
-        string pool = ImageSpec.ParseName(given.RequiredText("pool_name"), "pool"),
-            image = ImageSpec.ParseName(given.RequiredText("image_name"), "image");
-        ImageSpec spec = new(pool, image);
-        string name = given.Text("name") ?? image;
+        string pool = ImageSpec.ParseName(given.RequiredText("pool_name"), "pool");
+        ImageSpec spec = ImageSpec.ParseInPool(pool, given.RequiredText("image_name"));
+        string name = given.Text("name") ?? spec.NameInPool.Replace('@', '.');
         long? poolId = given.Number("pool_id"), size = given.Number("image_size"),
             objectBytes = given.Number("object_size"), block = given.Number("block_size");
         string? monitor = given.Text("monitor_address");
-        bool isReadOnly = given.Flag("readonly"), isIncoming = given.Flag("incoming");
+        bool isReadOnly = given.Flag("readonly") || spec.Snapshot is not null, isIncoming = given.Flag("incoming");
         given.End();
         if (isReadOnly && isIncoming)
         {
@@ -100,6 +99,7 @@ internal sealed class VhostRpc : IRpcMethods
         VhostVolume volume = _server.VolumeOf(given.RequiredText("name"));
         long mib = given.Number("new_size") ?? throw Refused("'new_size' is missing: the size in MiB");
         given.End();
+        if (volume.Spec.Image.Snapshot is not null) { throw Refused("a snapshot keeps its size"); }
         if (mib is 0 or > ClusterLimits.MaxImageBytes / MibBytes)
         {
             throw Refused($"'new_size' {mib}: an image has 1 to {ClusterLimits.MaxImageBytes / MibBytes} MiB");
@@ -265,7 +265,7 @@ internal sealed class VhostRpc : IRpcMethods
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool))
         {
             throw new OperatorException(ExitCode.NotFound,
-                $"there is no pool '{spec.Pool}'{_server.Session.Mon.Unseen($"--write {spec}")}");
+                $"there is no pool '{spec.Pool}'{_server.Session.Mon.Unseen($"--write {spec.Live}")}");
         }
         if (poolId is { } id && id != (long)pool.Id.Value)
         {
@@ -276,6 +276,7 @@ internal sealed class VhostRpc : IRpcMethods
             throw Refused($"objects of pool '{spec.Pool}' have {pool.ObjectBytes} bytes, not {bytes}");
         }
         if (size is not > 0) { return; }
+        if (spec.Snapshot is not null) { throw Refused("'image_size' makes no sense with a snapshot"); }
         if (map.TryGetImage(pool.Id, spec.Image, out ImageInfo? known))
         {
             if (known.SizeBytes != size) { throw Refused($"image '{spec}' has {known.SizeBytes} bytes, not {size}"); }

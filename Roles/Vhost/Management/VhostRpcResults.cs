@@ -81,7 +81,7 @@ internal static class VhostRpcResults
         json.WriteStartObject("driver_specific");
         json.WriteStartObject("fastblock");
         json.WriteString("pool_name", spec.Image.Pool);
-        json.WriteString("image_name", spec.Image.Image);
+        json.WriteString("image_name", spec.Image.NameInPool);
         json.WriteBoolean("readonly", spec.IsReadOnly);
         json.WriteBoolean("incoming", spec.IsIncoming);
         json.WriteString("problem", volume.Problem);

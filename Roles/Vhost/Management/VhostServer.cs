@@ -83,7 +83,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
     /// <summary>Returns the uuid of the volume's image, the same on every host; empty
     /// while the image is not known.</summary>
     public Guid UuidOf(VhostVolume volume) => session.Mon.Map.Cluster is { } cluster && volume.Spec.ImageId != 0
-        ? ImageUuid.Of(cluster.Uuid, volume.Spec.ImageId) : Guid.Empty;
+        ? ImageUuid.Of(cluster.Uuid, volume.Spec.ImageId, volume.Spec.SnapshotId) : Guid.Empty;
 
     public VhostController ControllerOf(string name) =>
         _controllers.TryGetValue(name, out VhostController? controller) ? controller

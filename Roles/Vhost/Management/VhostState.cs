@@ -28,12 +28,13 @@ internal static class VhostState
             using JsonDocument document = JsonDocument.Parse(SmallFile.ReadBytes(path, MaxBytes));
             foreach (JsonElement volume in document.RootElement.GetProperty("volumes").EnumerateArray())
             {
-                volumes.Add(new VolumeSpec(NameIn(volume, "name"), ImageSpec.Parse(
+                volumes.Add(new VolumeSpec(NameIn(volume, "name"), ImageSpec.ParseImageOrSnapshot(
                     volume.GetProperty("image").GetString()!), volume.GetProperty("read_only").GetBoolean())
                 {
                     BlockBytes = volume.GetProperty("block_size").GetInt32(),
                     CoreMask = volume.TryGetProperty("core_mask", out JsonElement mask) ? mask.GetUInt64() : 0,
                     ImageId = volume.GetProperty("image_id").GetUInt64(),
+                    SnapshotId = volume.TryGetProperty("snapshot_id", out JsonElement id) ? id.GetUInt64() : 0,
                     IsLost = volume.GetProperty("lost").GetBoolean(),
                     IsIncoming = volume.TryGetProperty("incoming", out JsonElement incoming) && incoming.GetBoolean(),
                     GivenBackBy = volume.TryGetProperty("given_back_by", out JsonElement owner) ? owner.GetGuid()
@@ -101,6 +102,7 @@ internal static class VhostState
         json.WriteNumber("block_size", spec.BlockBytes);
         json.WriteNumber("core_mask", spec.CoreMask);
         json.WriteNumber("image_id", spec.ImageId);
+        if (spec.SnapshotId != 0) { json.WriteNumber("snapshot_id", spec.SnapshotId); }
         json.WriteBoolean("lost", spec.IsLost);
         json.WriteBoolean("incoming", spec.IsIncoming);
         json.WriteString("given_back_by", spec.GivenBackBy);

@@ -231,10 +231,11 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     {
         MultiCoreImage image = new(_ports[0]!.Images, isShared: _cores.Count > 1);
         _opening = image;
-        ImageOpenResult opened = await image.OpenAsync(Spec.Image.Pool, Spec.Image.Image,
+        ImageOpenResult opened = await image.OpenAsync(Spec.Image.Pool, Spec.Image.NameInPool,
             mode, ClientDescription.Of($"vhost '{Spec.Name}'"), timeoutNanos);
         _opening = null;
-        if (opened.IsOk && Spec.ImageId != 0 && image.First.ImageId.Value != Spec.ImageId)
+        if (opened.IsOk && Spec.ImageId != 0
+            && (image.First.ImageId.Value, image.First.Snapshot) != (Spec.ImageId, Spec.SnapshotId))
         {
             await image.CloseAsync();
             opened = new ImageOpenResult(Errno.NotFound, $"image {Spec.Image} is another one than the guest had");
@@ -248,7 +249,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private void Use(MultiCoreImage image)
     {
         ImageClient client = image.First;
-        Spec = Spec with { ImageId = client.ImageId.Value };
+        Spec = Spec with { ImageId = client.ImageId.Value, SnapshotId = client.Snapshot };
         client.FaultListener = this; // of this client only: the others would report the same fault again
         (_image, _ports[0]!.Port.Image) = (image, client);
         Device.SizeBytes = client.SizeBytes;

@@ -15,6 +15,9 @@ internal sealed record VolumeSpec(string Name, ImageSpec Image, bool IsReadOnly)
     /// <summary>Id of the image, because another image may now have its name; 0 = not known yet.</summary>
     public ulong ImageId { get; init; }
 
+    /// <summary>The same for a snapshot; 0 = the live image.</summary>
+    public ulong SnapshotId { get; init; }
+
     /// <summary>True while the guest runs on another host: it will migrate here, or has migrated away. The image is
     /// taken only when the guest starts here.</summary>
     public bool IsIncoming { get; init; }

@@ -49,7 +49,17 @@ internal sealed class OneClient
     /// <inheritdoc cref="ClientLink.HasWaitingReads"/>
     public bool HasWaitingReads => _link.HasWaitingReads;
 
-    public void Open(OsdShard shard) => Send(shard, new DataRequest { Tag = 1, Op = DataOp.OpenSession });
+    /// <summary>Stamp of the next changes, or snapshot of the next reads.</summary>
+    public ulong Stamp { get; set; }
+
+    /// <summary>Epoch of the client's map; null = that of the shard.</summary>
+    public Epoch? Epoch { get; set; }
+
+    public ulong Generation { get; set; } = 1;
+
+    public void Open(OsdShard shard) => Open(shard, tag: 1);
+
+    public void Open(OsdShard shard, ulong tag) => Send(shard, new DataRequest { Tag = tag, Op = DataOp.OpenSession });
 
     /// <summary>Connects again, after a restart of the shard.</summary>
     public void Reconnect(OneShard world) => _link = new ClientLink(world.Shard!, _answers);
@@ -155,10 +165,11 @@ internal sealed class OneClient
     private void Send(OsdShard shard, DataRequest request, PooledBuffer? data = null)
     {
         request.Pg = OneShard.Pg;
-        request.Epoch = shard.Map.Epoch;
+        request.Epoch = Epoch ?? shard.Map.Epoch;
+        request.Stamp = Stamp;
         request.Image = Image.Id;
         request.ObjectIndex = request.Op == DataOp.OpenSession ? 0U : 1U;
-        request.OwnerGeneration = 1;
+        request.OwnerGeneration = Generation;
         request.LowestUnfinished = request.Op == DataOp.OpenSession ? 0UL : 1UL;
         shard.OnDataRequest(_link, in request, data);
     }

@@ -42,9 +42,10 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
         return bench;
     }
 
-    public ImageOpenResult Open(ImageOpenMode mode, long timeoutNanos = 30 * Units.NanosPerSecond)
+    public ImageOpenResult Open(ImageOpenMode mode, long timeoutNanos = 30 * Units.NanosPerSecond,
+        string image = "demo")
     {
-        ReactorTask<ImageOpenResult> task = Client.OpenAsync("vol", "demo", mode, "test", timeoutNanos);
+        ReactorTask<ImageOpenResult> task = Client.OpenAsync("vol", image, mode, "test", timeoutNanos);
         for (int i = 0; i < 100_000 && !task.IsCompleted; i++) { Step(); }
         Assert.True(task.IsCompleted);
         return task.TakeResult();

@@ -130,7 +130,8 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     public IKeyRing? Keys { get; set; }
     public TransportCounters Counters { get; } = new();
 
-    public void PutImage(long sizeBytes, Epoch at, ulong generation = 0, ImageCipherInfo? encryption = null) =>
+    public void PutImage(long sizeBytes, Epoch at, ulong generation = 0, ImageCipherInfo? encryption = null,
+        ImageSnapshots? snapshots = null) =>
         Put(MapKeys.Image(new ImageId(1)), new ImageInfo
         {
             Id = new ImageId(1),
@@ -139,6 +140,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
             SizeBytes = sizeBytes,
             OwnerGeneration = generation,
             Encryption = encryption,
+            Snapshots = snapshots ?? ImageSnapshots.None,
         }.ToBytes(), at);
 
     public void NotifyMapChanged()
@@ -278,6 +280,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         {
             throw new InvalidOperationException("the client sent an unsound request");
         }
+        Seen?.Add((request.Op, request.Stamp, request.Since));
         DataReply reply = new() { Tag = request.Tag, Pg = request.Pg, Epoch = Map.Epoch };
         DataStatus? scripted = Script?.Invoke(frame.Connection, request.Op, request.Sequence);
         if (scripted == NoAnswer) { return; }
@@ -562,6 +565,9 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         IsOwnerAlive = false;
         return Errno.None;
     }
+
+    /// <summary>Takes each request that arrives, if it is set.</summary>
+    public List<(DataOp Op, ulong Stamp, ulong Since)>? Seen { get; set; }
 
     public bool WereAllClosed { get; private set; }
     public List<GateReport> GateReports { get; } = [];

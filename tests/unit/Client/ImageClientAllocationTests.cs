@@ -14,11 +14,13 @@ public sealed class ImageClientAllocationTests : IImageIoListener
     /// block at depth 8 over a fake cluster that recycles everything, and compare this
     /// thread's allocation counter.</summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_read_or_write_allocates_nothing_in_steady_state(bool isEncrypted)
+    [InlineData(false, 0)]
+    [InlineData(true, 0)]
+    [InlineData(false, 20)]
+    public void A_read_or_write_allocates_nothing_in_steady_state(bool isEncrypted, ulong stamp)
     {
         ClientBench bench = isEncrypted ? EncryptionTests.Open() : ClientBench.Opened(new FakeCluster());
+        if (stamp != 0) { ChangeGateTests.Show(bench, ChangeGateTests.Taken(stamp)); }
         bench.Cluster.TrackSequences = false;
         ImageIo[] ios = new ImageIo[8];
         PooledBuffer[] buffers = new PooledBuffer[8];

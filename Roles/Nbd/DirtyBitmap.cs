@@ -1,0 +1,37 @@
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
+
+namespace Fastblock.Roles.Nbd;
+
+/// <summary>The blocks of an export that have changed since a snapshot, as a metadata context of QEMU.</summary>
+/// <param name="Name">Name of that snapshot.</param>
+/// <param name="Snapshot">Its id.</param>
+internal sealed record DirtyBitmap(string Name, ulong Snapshot)
+{
+    /// <summary>Flag of an extent that has changed.</summary>
+    public const uint Dirty = 1;
+
+    public string Context => $"qemu:dirty-bitmap:{Name}";
+
+    /// <summary>Finds the snapshot, and throws unless a backup can rely on the changes since.</summary>
+    public static async ReactorTask<DirtyBitmap> FindAsync(ClusterSession session, ImageSpec export, string name)
+    {
+        string doing = $"--changed-since {name}";
+        SnapshotStatus since = await NamedSnapshot.FindAsync(session, export with { Snapshot = name }, doing);
+        if (since.UnsafeBase)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                $"{doing}: a recovery may have changed that snapshot; make a full backup once");
+        }
+        if (export.Snapshot is not null && since.Record.Id
+            > (await NamedSnapshot.FindAsync(session, export, $"image '{export}' cannot be opened")).Record.Id)
+        {
+            throw new OperatorException(ExitCode.Usage, $"{doing}: that snapshot is newer than '{export}'");
+        }
+        return new DirtyBitmap(name, since.Record.Id);
+    }
+}
