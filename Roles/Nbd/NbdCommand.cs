@@ -92,7 +92,7 @@ internal static class NbdCommand
                 Image = spec,
                 Listen = AddressesOf(parsed.GetValue(listen) ?? [], parsed.GetValue(socket) ?? [], config),
                 ReadOnly = parsed.GetValue(readOnly) || spec.Snapshot is not null,
-                ChangedSince = parsed.GetValue(since) is string name ? ImageSpec.ParseName(name, "snapshot") : null,
+                ChangedSince = parsed.GetValue(since) is string name ? ImageSpec.ParseSnapshotName(name) : null,
                 TakeOver = parsed.GetValue(takeOver),
                 ExportName = ExportNameOf(parsed.GetValue(export) ?? spec.ToString()),
                 CoreMask = parsed.GetValue(cores) is string mask ? CoreMask.Parse(mask) : config.Nbd.CoreMask,

@@ -239,6 +239,7 @@ internal sealed class OsdHeartbeat
             SizeBytes = TotalSize(),
             Full = !_isComplete.AsSpan().Contains(false),
             OpenMetrics = _options.HasOpenMetrics,
+            Features = (ulong)_options.Features,
             Metrics = _options.Metrics?.Invoke(),
             Load = RecentLoad(),
             Condition = TakeCondition(),

@@ -54,6 +54,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
                 Nqn = nqn,
                 Nsid = volume.Nsid,
                 Image = volume.Image.Value,
+                Snapshot = volume.Snapshot,
                 LargeBlocks = volume.HasLargeBlocks,
                 Path = path,
                 Identified = isIdentified,

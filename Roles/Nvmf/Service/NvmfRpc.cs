@@ -83,7 +83,7 @@ internal sealed class NvmfRpc : IRpcMethods
     {
         string nqn = given.RequiredText("nqn");
         RpcParameters one = given.Group("namespace");
-        ImageSpec image = ImageSpec.Parse(one.RequiredText("bdev_name"));
+        ImageSpec image = ImageSpec.ParseImageOrSnapshot(one.RequiredText("bdev_name"));
         long nsid = one.Number("nsid") ?? 0;
         bool isLarge = one.Number("block_size") is { } bytes && VolumeAddition.IsLarge(bytes, $"'block_size' {bytes}");
         one.End(); // identifiers are given by the cluster

@@ -146,6 +146,7 @@ internal sealed class NvmfService
             {
                 Nqn = only.Nqn,
                 Image = volume.Image.Value,
+                Snapshot = volume.Snapshot,
                 LargeBlocks = volume.HasLargeBlocks,
             },
         }, _session.LeftNanos);

@@ -31,7 +31,7 @@ internal sealed record ImageSpec(string Pool, string Image)
 
     /// <summary>Parses "pool/image" or "pool/image@snapshot", or throws a usage error.</summary>
     public static ImageSpec ParseImageOrSnapshot(string text) => text.Split('@', 2) is [string image, string snapshot]
-        ? Parse(image) with { Snapshot = ParseName(snapshot, "snapshot") } : Parse(text);
+        ? Parse(image) with { Snapshot = ParseSnapshotName(snapshot) } : Parse(text);
 
     /// <summary>Parses "pool/image@snapshot", or throws a usage error.</summary>
     public static ImageSpec ParseSnapshot(string text) => ParseImageOrSnapshot(text) is { Snapshot: not null } spec
@@ -45,6 +45,9 @@ internal sealed record ImageSpec(string Pool, string Image)
     /// <summary>Requires a valid name of a pool or an image; <paramref name="what"/> says which.</summary>
     public static string ParseName(string text, string what) => Names.IsValid(text) ? text
         : throw new OperatorException(ExitCode.Usage, $"'{text}' is not a {what} name: {Names.Rule}");
+
+    public static string ParseSnapshotName(string text) => Names.IsValidSnapshot(text) ? text
+        : throw new OperatorException(ExitCode.Usage, $"'{text}' is not a snapshot name: {Names.SnapshotRule}");
 
     public override string ToString() => $"{Pool}/{NameInPool}";
 }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
@@ -111,8 +112,15 @@ internal sealed class MonitorKeeper(ClusterScenario scenario)
         return text;
     }
 
-    public static ControlRequest AddRequest(MonNode mon, Guid store) =>
-        new() { MonAdd = new MonAddRequest { StoreUuid = UuidBytes.ToBytes(store), Address = mon.Address.ToString() } };
+    public static ControlRequest AddRequest(MonNode mon, Guid store) => new()
+    {
+        MonAdd = new MonAddRequest
+        {
+            StoreUuid = UuidBytes.ToBytes(store),
+            Address = mon.Address.ToString(),
+            Features = (ulong)AnnouncedFeatures.OfMon,
+        },
+    };
 
     public static ControlRequest RemoveRequest(MonNode mon, bool force = false) =>
         new() { MonRemove = new MonRemoveRequest { Id = mon.Id, Force = force } };

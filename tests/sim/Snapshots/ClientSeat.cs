@@ -27,7 +27,7 @@ internal sealed class ClientSeat
         Mon = new MonClient(seat.Reactor, seat.Transport, options, scenario.World.Prng.Fork());
         MonImageAuthority authority = new(seat.Reactor, Mon, options.Instance)
         {
-            Features = isOlder ? HelloFeatures.EncryptedImages : AnnouncedFeatures.OfClient,
+            OwnFeatures = isOlder ? HelloFeatures.EncryptedImages : AnnouncedFeatures.OfClient,
         };
         _links = new OsdLinks(seat.Reactor, seat.Transport, authority,
             new ImageClientOptions { Instance = options.Instance, MaxRequests = 64, IsShared = true });

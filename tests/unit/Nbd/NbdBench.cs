@@ -20,12 +20,12 @@ internal sealed class NbdBench : INbdServer
     public const int ImageBytes = 40 << 20;
     private readonly List<(NbdConnection Connection, FakeStream Stream)> _all = [];
 
-    public NbdBench(bool readOnly = false, long budgetBytes = 48 << 20)
+    public NbdBench(bool readOnly = false, long budgetBytes = 48 << 20, DirtyBitmap? bitmap = null)
     {
         Reactor = new Reactor(0, Clock, new Prng(1), new NullEventSource(),
             new BufferPool([(4096, 600), (65536, 1800), (512 * 1024, 80)], poison: true));
         Image = new MemoryImage(Reactor, ImageBytes, readOnly);
-        Export = new NbdExport("vol/demo", Image, readOnly);
+        Export = new NbdExport("vol/demo", Image, readOnly, bitmap);
         Share = NbdShare.Of(budgetBytes);
         Budget = new ByteBudget(budgetBytes / 4, Share.GuaranteedBytes);
         Zeros = Reactor.Buffers.TryRent(65536)!;
@@ -62,12 +62,13 @@ internal sealed class NbdBench : INbdServer
     }
 
     /// <summary>Connects and negotiates to the transmission phase with GO.</summary>
-    public FakeStream Ready(bool structured = true, bool context = true)
+    public FakeStream Ready(bool structured = true, bool context = true, string[]? queries = null)
     {
         FakeStream stream = Connect();
         stream.Type([0, 0, 0, 3]);
         if (structured) { Option(stream, NbdWire.OPT_STRUCTURED_REPLY, []); }
-        if (structured && context) { Option(stream, NbdWire.OPT_SET_META_CONTEXT, Context("", "base:allocation")); }
+        queries ??= ["base:allocation"];
+        if (structured && context) { Option(stream, NbdWire.OPT_SET_META_CONTEXT, Context("", queries)); }
         Option(stream, NbdWire.OPT_GO, GoData(""));
         Pump();
         Assert.False(stream.IsClosed);

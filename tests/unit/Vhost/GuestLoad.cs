@@ -36,12 +36,14 @@ internal sealed class GuestLoad(GuestRig rig, RingDriver driver, int imageBytes,
     public int InFlight { get; private set; }
     public int Done { get; private set; }
 
+    public bool OnlyReads { get; init; }
+
     /// <summary>Makes one request available, if there is room for it.</summary>
     public bool TrySubmit()
     {
         int area = Array.IndexOf(_requests, null);
         if (area < 0) { return false; }
-        BlkType type = Types[_prng.Below(Types.Length)];
+        BlkType type = OnlyReads ? BlkType.Read : Types[_prng.Below(Types.Length)];
         bool hasRange = type is not (BlkType.Flush or BlkType.GetId);
         int sectors = hasRange ? 1 + _prng.Below(MaxSectors) : 0;
         int sector = hasRange ? _prng.Below((Model.Length / 512) - sectors) : 0;

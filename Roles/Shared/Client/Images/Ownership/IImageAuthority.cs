@@ -15,7 +15,7 @@ internal interface IImageAuthority
     ClusterMap Map { get; }
 
     /// <summary>Features that the client announces and uses. With fewer, it acts like an older version.</summary>
-    HelloFeatures Features => AnnouncedFeatures.OfClient;
+    HelloFeatures OwnFeatures => AnnouncedFeatures.OfClient;
 
     void AddListener(IRouteListener listener);
 

@@ -35,7 +35,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     public ClusterMap Map => _mons.Map;
 
-    public HelloFeatures Features { get; init; } = AnnouncedFeatures.OfClient;
+    public HelloFeatures OwnFeatures { get; init; } = AnnouncedFeatures.OfClient;
 
     /// <summary>The only owner from which an image is taken over; Guid.Empty = any owner.</summary>
     public Guid OnlyFrom { get; init; }
@@ -204,7 +204,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Ban = Ban,
                 Finishes = finishes,
                 KnowsEncryption = true,
-                MoreFeatures = (ulong)(Features & ~HelloFeatures.EncryptedImages),
+                MoreFeatures = (ulong)(OwnFeatures & ~HelloFeatures.EncryptedImages),
             },
         }, deadlineNanos - _reactor.NowNanos);
 
