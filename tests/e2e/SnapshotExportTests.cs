@@ -105,7 +105,7 @@ public sealed class SnapshotExportTests : IDisposable
 
         Run("snap rm vol/a@s --force --yes", "snap create vol/a@s");
         vhost.KillAndStartAgain();
-        Shell.Until("the refusal", () => vhost.Log.Contains("another one than the guest had", StringComparison.Ordinal));
+        Shell.Until("the refusal", () => vhost.Log.Contains("is another one", StringComparison.Ordinal));
     }
 
     [Fact]

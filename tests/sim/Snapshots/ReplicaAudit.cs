@@ -67,7 +67,7 @@ internal sealed class ReplicaAudit(SnapshotScenario scenario, OsdNode osd, OsdSh
             if (isAnswered && client.Answers[0] == DataStatus.Ok) { return client.LastData; }
             if (!isAnswered || attempt == 600) // a shunned OSD serves nothing for minutes
             {
-                throw new SimFailure($"{osd.Host.Name} pg {pg}: no {op} of {snapshot}: {string.Concat(client.Answers)}");
+                throw new SimFailure($"{osd.Host.Name} {pg}: no {op} of {snapshot}: {string.Concat(client.Answers)}");
             }
             scenario.World.RunFor(Units.NanosPerSecond);
         }

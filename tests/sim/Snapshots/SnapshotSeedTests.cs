@@ -1,4 +1,6 @@
+using System;
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 
@@ -17,4 +19,12 @@ public sealed class SnapshotSeedTests
     [Theory]
     [MemberData(nameof(Seeds), "fullsnapshots")]
     public void Snapshots_keep_their_promise_on_full_devices(ulong seed) => FixedSeeds.Check("fullsnapshots", seed);
+
+    [Theory]
+    [InlineData(SabotageKind.GroupWithoutHolds, 1)]
+    [InlineData(SabotageKind.StampPerCore, 1)]
+    [InlineData(SabotageKind.HoldAndStampReadApart, 1)]
+    [InlineData(SabotageKind.BrokenHoldCounted, 1)]
+    public void A_snapshot_without_one_moment_is_noticed(object kind, ulong first) => Assert.Contains("fits no moment",
+        FixedSeeds.FindBug("snapshots", (SabotageKind)kind, first, first + 200)?.Failure, StringComparison.Ordinal);
 }
