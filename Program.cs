@@ -6,9 +6,11 @@ using Fastblock.Native.Linux;
 using Fastblock.Roles.Bench;
 using Fastblock.Roles.Cli;
 using Fastblock.Roles.Cli.Access;
+using Fastblock.Roles.Cli.Copy;
 using Fastblock.Roles.Cli.Events;
 using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Cli.Servers;
+using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Cli.Watch;
 using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
@@ -77,6 +79,12 @@ internal static class Program
         return root;
     }
 
+    private static Command With(Command parent, Command[] more)
+    {
+        foreach (Command command in more) { parent.Subcommands.Add(command); }
+        return parent;
+    }
+
     /// <summary>All commands, in the groups and the order in which `--help` lists them.</summary>
     private static CommandGroup[] Groups() =>
     [
@@ -86,8 +94,10 @@ internal static class Program
         new("Servers", [MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
             VhostCommand.Create(), NvmfCommand.Create(), NbdCommand.Create(), RestartCommand.Create(),
             OkToStopCommand.Create()]),
-        new("Images", [PoolCommand.Create(), ImageCommand.Create(), SubsystemCommand.Create(),
-            SessionCommand.Create()]),
+        new("Images", [PoolCommand.Create(), With(ImageCommand.Create(), CopyCommands.OfImage()),
+            With(SnapCommand.Create(), CopyCommands.OfSnap()),
+            GroupCommand.Create(With(SnapCommand.OfGroup(), CopyCommands.OfGroupSnap())), TrashCommand.Create(),
+            SubsystemCommand.Create(), SessionCommand.Create()]),
         new("Watching", [StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),
             EventsCommand.Create(), VersionsCommand.Create(), LogCommand.Create()]),
         new("Repair", [DoctorCommand.Create(), PgCommand.Create(), FsckCommand.Create(), InspectCommand.Create()]),

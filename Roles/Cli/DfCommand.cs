@@ -54,12 +54,13 @@ internal static class DfCommand
 
     private static void WritePools(TextWriter output, DfResult df)
     {
-        TextTable pools = new("POOL", ">ID", ">IMAGES", ">PROVISIONED", ">STORED", ">USED", ">MAX AVAIL");
+        TextTable pools = new("POOL", ">ID", ">IMAGES", ">PROVISIONED", ">STORED", ">USED", ">MAX AVAIL",
+            ">SNAPSHOTS", ">IN SNAPSHOTS");
         foreach (PoolUsage pool in df.Pools)
         {
             pools.Add(pool.Name, Text(pool.Id), Text(pool.Images), SizeText.Format(pool.ProvisionedBytes),
                 SizeText.Format(pool.StoredBytes), SizeText.Format(pool.UsedBytes),
-                SizeText.Format(pool.AvailableBytes));
+                SizeText.Format(pool.AvailableBytes), Text(pool.Snapshots), SizeText.Format(pool.SnapshotBytes));
         }
         pools.WriteTo(output);
     }
@@ -80,6 +81,8 @@ internal static class DfCommand
             json.WriteNumber("stored_bytes", pool.StoredBytes);
             json.WriteNumber("used_bytes", pool.UsedBytes);
             json.WriteNumber("available_bytes", pool.AvailableBytes);
+            json.WriteNumber("snapshots", pool.Snapshots);
+            json.WriteNumber("snapshot_bytes", pool.SnapshotBytes);
             json.WriteEndObject();
         }
         json.WriteEndArray();

@@ -156,14 +156,15 @@ internal static class PoolCommand
     private static void WriteText(TextWriter output, ClusterMap map)
     {
         TextTable table = new("POOL", ">ID", ">REPLICAS", ">PGS", ">OBJECT SIZE", "FAILURE DOMAIN", ">IMAGES",
-            "CLASS");
+            "CLASS", ">GRACE", ">MAX LOCK");
         foreach (PoolInfo pool in map.Pools)
         {
             table.Add(pool.Name, pool.Id.Value.ToString(CultureInfo.InvariantCulture),
                 pool.Replicas.ToString(CultureInfo.InvariantCulture),
                 pool.PgCount.ToString(CultureInfo.InvariantCulture), SizeText.Format(pool.ObjectBytes),
                 ConfigKey.Lower(pool.FailureDomain), ImagesOf(map, pool).ToString(CultureInfo.InvariantCulture),
-                pool.DeviceClass.Length > 0 ? pool.DeviceClass : "any");
+                pool.DeviceClass.Length > 0 ? pool.DeviceClass : "any", PeriodText.Format(pool.GraceMillis),
+                PeriodText.Format(pool.MaxLockMillis));
         }
         table.WriteTo(output);
     }
@@ -182,6 +183,8 @@ internal static class PoolCommand
             json.WriteString("failure_domain", ConfigKey.Lower(pool.FailureDomain));
             json.WriteString("class", pool.DeviceClass);
             json.WriteNumber("images", ImagesOf(map, pool));
+            json.WriteNumber("grace_ms", pool.GraceMillis);
+            json.WriteNumber("max_lock_ms", pool.MaxLockMillis);
             json.WriteEndObject();
         }
         json.WriteEndArray();
@@ -192,7 +195,7 @@ internal static class PoolCommand
         int count = 0;
         foreach (ImageInfo image in map.Images)
         {
-            if (image.Pool == pool.Id && image.State is ImageState.Ready) { count++; }
+            if (image.Pool == pool.Id && image.IsNamed) { count++; }
         }
         return count;
     }

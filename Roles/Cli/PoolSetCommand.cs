@@ -1,12 +1,13 @@
 using System.CommandLine;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock pool set</c>: changes the replicas, the failure domain or the device class of a pool.
+/// <summary><c>fastblock pool set</c>: changes the placement of a pool, its grace time or its longest lock.
 /// </summary>
 internal static class PoolSetCommand
 {
@@ -25,10 +26,15 @@ internal static class PoolSetCommand
             Description = "Confirm fewer replicas, or a narrower failure domain.",
         };
         Option<bool> check = new("--check") { Description = "Only show how much would be copied." };
+        Option<string?> grace = PeriodText.Option("--grace",
+            "Time for which 'image rm' keeps images in the trash, such as 7d; 0 = it frees them at once.");
+        Option<string?> maxLock = PeriodText.Option("--max-lock",
+            "Longest lock that a snapshot may get, such as 90d; 0 = none. Present locks stay.");
         ManualCommand set = new("set", "Change a pool while it is in use. Its data move as needed.",
-            "fastblock pool set vol --replicas 3 --failure-domain host", "fastblock pool set vol --class nvme --check");
+            "fastblock pool set vol --replicas 3 --failure-domain host", "fastblock pool set vol --class nvme --check",
+            "fastblock pool set vol --grace 7d --max-lock 90d");
         set.Arguments.Add(name);
-        foreach (Option option in (Option[])[replicas, domain, deviceClass, lessSafety, check])
+        foreach (Option option in (Option[])[replicas, domain, deviceClass, lessSafety, check, grace, maxLock])
         {
             set.Options.Add(option);
         }
@@ -45,14 +51,24 @@ internal static class PoolSetCommand
                 AllowLessSafety = parsed.GetValue(lessSafety),
                 CheckOnly = parsed.GetValue(check),
             };
-            if (request is { Replicas: 0, SetDomain: false, SetClass: false })
+            PoolKeepRequest keep = new() { Name = request.Name };
+            if (PeriodText.Of(parsed, grace) is { } graceMillis) { keep.GraceMs = graceMillis; }
+            if (PeriodText.Of(parsed, maxLock) is { } lockMillis) { keep.MaxLockMs = lockMillis; }
+            bool moves = request is not { Replicas: 0, SetDomain: false, SetClass: false };
+            if (!moves && !keep.HasGraceMs && !keep.HasMaxLockMs)
             {
-                throw new OperatorException(ExitCode.Usage, "pool set: give --replicas, --failure-domain or --class");
+                throw new OperatorException(ExitCode.Usage,
+                    "pool set: give --replicas, --failure-domain, --class, --grace or --max-lock");
             }
             return ClusterSession.Run(parsed, async session =>
             {
                 long bytes = (await session.AskAsync(new ControlRequest { PoolSet = request },
                     $"pool '{request.Name}' was not changed")).PoolSetResult.CopyBytes;
+                if ((keep.HasGraceMs || keep.HasMaxLockMs) && !request.CheckOnly)
+                {
+                    _ = await new SnapSession(session).AskAsync(new ControlRequest { PoolKeep = keep },
+                        $"grace time and longest lock of pool '{request.Name}' were not changed");
+                }
                 CommandOutput.Print(session.Json, json =>
                 {
                     json.WriteStartObject();
@@ -62,6 +78,7 @@ internal static class PoolSetCommand
                     json.WriteEndObject();
                 }, output => output.WriteLine(request.CheckOnly
                     ? $"{SizeText.Format(bytes)} would be copied; nothing was changed"
+                    : !moves ? $"pool '{request.Name}' is set"
                     : $"pool '{request.Name}' is set; {SizeText.Format(bytes)} will be copied, as 'fastblock status' "
                         + "shows"));
                 return ExitCode.Ok;

@@ -75,7 +75,9 @@ internal static class StatusCommand
         output.WriteLine($"    pools:   {Count(status.Pools, "pool")}, {Count(status.Pgs, "pg")}");
         string purging = status.ImagesPurging > 0 ? $", {status.ImagesPurging} being removed" : "";
         string shrinking = status.ImagesShrinking > 0 ? $", {status.ImagesShrinking} becoming smaller" : "";
-        output.WriteLine($"    images:  {Count(status.Images, "image")}{purging}{shrinking}");
+        string trash = status.ImagesInTrash > 0 ? $", {status.ImagesInTrash} in the trash" : "";
+        string snapshots = status.Snapshots > 0 ? $"; {Count(status.Snapshots, "snapshot")}" : "";
+        output.WriteLine($"    images:  {Count(status.Images, "image")}{purging}{shrinking}{trash}{snapshots}");
         foreach (ImageFreeing image in status.Freeing)
         {
             output.WriteLine(
@@ -127,6 +129,8 @@ internal static class StatusCommand
         json.WriteNumber("images", status.Images);
         json.WriteNumber("images_purging", status.ImagesPurging);
         json.WriteNumber("images_shrinking", status.ImagesShrinking);
+        json.WriteNumber("images_in_trash", status.ImagesInTrash);
+        json.WriteNumber("snapshots", status.Snapshots);
         json.WriteStartArray("freeing");
         foreach (ImageFreeing image in status.Freeing)
         {

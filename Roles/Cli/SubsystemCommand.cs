@@ -5,6 +5,7 @@ using System.Globalization;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -144,7 +145,10 @@ internal static class SubsystemCommand
     private static ManualCommand CreateAdd()
     {
         Argument<string> name = NameArgument();
-        Argument<string> spec = ImageCommand.SpecArgument();
+        Argument<string> spec = new("POOL/IMAGE")
+        {
+            Description = "The image, for example vol/demo. With @SNAP it is a snapshot, which hosts can only read.",
+        };
         Option<uint> nsid = new("--nsid")
         {
             Description = "Number of the volume in the subsystem, 1 to 1024 (default: the next that no other image "
@@ -153,7 +157,8 @@ internal static class SubsystemCommand
         };
         Option<string?> blockSize = VolumeAddition.BlockSizeOption();
         ManualCommand add = new("add", "Offer an image as a volume. Connected hosts see it at once.",
-            "fastblock subsystem add db vol/demo", "fastblock subsystem add db vol/demo --block-size 4096");
+            "fastblock subsystem add db vol/demo", "fastblock subsystem add db vol/demo --block-size 4096",
+            "fastblock subsystem add db vol/demo@monday");
         add.Arguments.Add(name);
         add.Arguments.Add(spec);
         add.Options.Add(nsid);
@@ -161,7 +166,7 @@ internal static class SubsystemCommand
         return add.Does(parsed =>
         {
             string subsystem = parsed.GetRequiredValue(name);
-            ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
+            ImageSpec image = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(spec));
             bool isLarge = VolumeAddition.IsLarge(parsed.GetValue(blockSize));
             return ClusterSession.Run(parsed,
                 session => AddAsync(session, subsystem, image, parsed.GetValue(nsid), isLarge));
@@ -173,7 +178,9 @@ internal static class SubsystemCommand
     {
         ClusterMap map = await session.MapAsync();
         _ = Find(session, map, name, $"--manage {spec.Pool}");
-        (_, ImageInfo image) = ImageShowCommands.Find(session, map, spec, "--manage");
+        (_, ImageInfo image) = ImageShowCommands.Find(session, map, spec.Live, "--manage");
+        ulong snapshot = spec.Snapshot is null ? 0 : (await new SnapSession(session).ListAsync(
+            new SnapshotListRequest { Image = image.Id.Value, Name = spec.Snapshot }))[0].Record.Id;
         ControlRequest request = VolumeAddition.RequestOf(name, spec, nsid, hasLargeBlocks);
         ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
         ClusterSession.Require(VolumeAddition.Explain(request, reply), $"'{spec}' was not added");
@@ -182,13 +189,13 @@ internal static class SubsystemCommand
             Console.Error.WriteLine($"fastblock: volume number {reply.SubsystemResult.Nsid} has stood for another "
                 + $"image: {NamespaceInfo.ReuseDanger}");
         }
-        NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, HasLargeBlocks: hasLargeBlocks);
+        NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, snapshot, HasLargeBlocks: hasLargeBlocks);
         string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id, added.Variant));
         List<string> lines =
         [
             $"'{spec}' is volume {reply.SubsystemResult.Nsid} of subsystem '{name}'; on Linux: /dev/disk/by-id/{link}",
         ];
-        if (image.Owned && !map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out _)
+        if (snapshot == 0 && image.Owned && !map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out _)
             && !OwnerProcesses.Instance.HasSurelyEnded(image.OwnerProcess))
         {
             lines.Add($"{image.OwnerDescription} has it open: hosts can only read it until that one is stopped");
@@ -219,8 +226,8 @@ internal static class SubsystemCommand
             }
             else
             {
-                ImageSpec image = ImageSpec.Parse(text);
-                (request.Pool, request.Image) = (image.Pool, image.Image);
+                ImageSpec image = ImageSpec.ParseImageOrSnapshot(text);
+                (request.Pool, request.Image) = (image.Pool, image.NameInPool);
             }
             return ClusterSession.Run(parsed, session => ChangeAsync(session,
                 new ControlRequest { NamespaceRemove = request },

@@ -3,12 +3,16 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
 using System.IO;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Client.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Google.Protobuf;
 
 namespace Fastblock.Roles.Cli;
 
@@ -29,7 +33,15 @@ internal static class SubsystemListCommand
     {
         ClusterMap map = await session.MapAsync();
         IReadOnlyCollection<SubsystemInfo> subsystems =
-            name is null ? map.Fabrics.Subsystems : [SubsystemCommand.Find(session, map, name, "--read POOL")];
+            name is null ? [.. map.Fabrics.Subsystems] : [SubsystemCommand.Find(session, map, name, "--read POOL")];
+        // The map of a client lacks the names and sizes of snapshots.
+        foreach (NamespaceInfo volume in subsystems.SelectMany(one => one.Namespaces).Where(one => one.Snapshot != 0))
+        {
+            ControlReply reply = await new SnapshotCalls(session.Mon, session.LeftNanos)
+                .ListAsync(new SnapshotListRequest { Image = volume.Image.Value, Id = volume.Snapshot });
+            if (reply.SnapshotListResult?.Snapshots is not [{ Record: { } found }]) { continue; }
+            _ = map.TryPut(MapKeys.Snapshot(found.Image, found.Id), found.ToByteArray(), map.Epoch);
+        }
         CommandOutput.Print(session.Json, json => WriteJson(json, map, subsystems, session.Mon.View),
             output => WriteText(output, map, subsystems, session.Mon.View));
         return ExitCode.Ok;
@@ -169,6 +181,12 @@ internal static class SubsystemListCommand
         bool isThere = map.TryGetImage(volume.Image, out image) && image.State is ImageState.Ready;
         name = isThere && map.TryGetPool(image!.Pool, out PoolInfo? pool) ? $"{pool.Name}/{image.Name}"
             : image is null && MapKeys.HidesImages(view) ? "(hidden)" : "(removed)";
+        if (isThere && volume.Snapshot != 0)
+        {
+            SnapshotRecord? snapshot = map.Snapshots.Find(volume.Image, volume.Snapshot);
+            name += $"@{snapshot?.Name ?? "(unknown)"}";
+            image = image! with { SizeBytes = snapshot?.SizeBytes ?? 0, Owned = false };
+        }
         return isThere;
     }
 

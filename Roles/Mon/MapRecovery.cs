@@ -181,6 +181,12 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
                 + $"monitor of this one "
                 + "('fastblock mon add --force'); --force continues without them, should all of them be lost for good");
         }
+        if (newest.MayLoseLocks && !request.Force)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusWrongState,
+                $"osd.{newest.Osd} had no room for the names and locks of all snapshots: restore the newest backup of "
+                + "the monitors; --force continues, and snapshots that it lacks lose their names and locks");
+        }
         MonRecoverResult result = newest.Compare(_store.Map);
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
@@ -285,7 +291,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         ulong raised = Math.Max(guard.KnownEpoch, Math.Max(_store.Revision, newest.Epoch)) + EpochMargin;
         ulong era = reactor.Prng.Next() | 1;
-        List<(string Key, byte[]? Value)> records = newest.RecordsFor(_store);
+        List<(string Key, byte[]? Value)> records = newest.RecordsFor(_store, raised);
         ulong generation = newest.NewestGeneration(_store.Map) + GenerationMargin;
         // First, because the records have to be newer than those that replicas followed.
         Enqueue(() => new MonChanges(_store) { RaiseTo = Sabotage.Is(SabotageKind.EpochNotRaised) ? 0 : raised },

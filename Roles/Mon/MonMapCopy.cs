@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
@@ -34,7 +36,7 @@ internal sealed class MonMapCopy(uint? osd)
         foreach ((string key, StoreValue value) in store.Values)
         {
             bool isOfMap = key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal)
-                || MapKeys.TryParseClient(key, out _);
+                || MapKeys.TryParseClient(key, out _) || MapKeys.IsSnap(key);
             if (!isOfMap || key == MapKeys.Eras) { continue; }
             whole.Entries.Add(new MapEntry
             {
@@ -73,6 +75,9 @@ internal sealed class MonMapCopy(uint? osd)
 
     public bool HasIn(OsdId osd) => _map.TryGetOsd(osd, out OsdInfo? info) && info.In;
 
+    /// <summary>True if the cluster may have locks, and the copy lacks the records of some snapshots.</summary>
+    public bool MayLoseLocks => _map.Snapshots.UptimeMillis > 0 && RecoveredSnapshots.CountMissing(_map) > 0;
+
     /// <summary>Lists the monitors that the store does not know; empty if there are none.</summary>
     public string OtherMons(ClusterMap store)
     {
@@ -100,8 +105,10 @@ internal sealed class MonMapCopy(uint? osd)
     };
 
     /// <summary>Returns the records to put, and with null those to delete.</summary>
-    public List<(string Key, byte[]? Value)> RecordsFor(MonStore store)
+    /// <param name="revision">The raised revision of the store.</param>
+    public List<(string Key, byte[]? Value)> RecordsFor(MonStore store, ulong revision = 0)
     {
+        RecoveredSnapshots.Complete(_records, _map, store.Map, revision);
         List<(string, byte[]?)> records = [];
         foreach ((string key, byte[] value) in _records)
         {
@@ -110,7 +117,7 @@ internal sealed class MonMapCopy(uint? osd)
         foreach ((string key, StoreValue _) in store.Values)
         {
             bool isOfMap = key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal)
-                || (NeedsKeys && MapKeys.TryParseClient(key, out _));
+                || (NeedsKeys && MapKeys.TryParseClient(key, out _)) || MapKeys.IsSnap(key);
             if (isOfMap && key != MapKeys.Eras
                 && !_records.ContainsKey(key) && !(IsOfFabrics(key) && !HasFabrics))
             {
@@ -183,6 +190,8 @@ internal sealed class MonMapCopy(uint? osd)
         {
             bool isThere = than.TryGetImage(image.Id, out ImageInfo? other)
                 && other.CreatedMillis == image.CreatedMillis;
+            int snapshots = isThere ? image.Snapshots.Live.Except(other!.Snapshots.Live).Count() : 0;
+            if (snapshots > 0) { Tell($"{snapshots} snapshots of image {of.FullName(image.Id)}"); }
             if (isThere || image.State is ImageState.Purging) { continue; }
             string name = of.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name
                 : image.Pool.Value.ToString(System.Globalization.CultureInfo.InvariantCulture);

@@ -97,7 +97,7 @@ internal static class AuthListCommand
         foreach (AuthGrantName grant in client.Grants)
         {
             json.WriteStartObject();
-            json.WriteString("level", RightsOptions.LevelName(grant.Level));
+            json.WriteString("level", RightsOptions.LevelName(grant));
             json.WriteString("pool", grant.Pool);
             json.WriteString("image", grant.Image.Length > 0 ? grant.Image : null);
             json.WriteEndObject();

@@ -18,6 +18,9 @@ internal sealed class RightsOptions
     private readonly Option<string[]> _manage = Images("--manage",
         "Images that it may also make, resize, rename and remove.");
 
+    private readonly Option<string[]> _backup = Images("--backup",
+        "Images that it may read and take snapshots of. It may remove only its own snapshots.");
+
     private readonly Option<string[]> _may = new("--may")
     {
         Description = "Rights for the whole cluster: admin (everything), add-osds ('osd mkfs'), see-status (status, "
@@ -27,7 +30,7 @@ internal sealed class RightsOptions
 
     public void AddTo(Command command)
     {
-        foreach (Option option in (Option[])[_read, _write, _manage, _may]) { command.Options.Add(option); }
+        foreach (Option option in (Option[])[_read, _write, _manage, _backup, _may]) { command.Options.Add(option); }
     }
 
     /// <summary>Returns the rights that a command line names, at least one.</summary>
@@ -37,7 +40,8 @@ internal sealed class RightsOptions
         foreach (string word in Words(parsed, _may)) { may |= (ulong)RightOf(word); }
         List<AuthGrantName> grants = [];
         foreach ((Option<string[]> option, AuthLevel level) in ((Option<string[]>, AuthLevel)[])
-            [(_read, AuthLevel.Read), (_write, AuthLevel.Write), (_manage, AuthLevel.Manage)])
+            [(_read, AuthLevel.Read), (_write, AuthLevel.Write),
+                (_manage, AuthLevel.Manage), (_backup, AuthLevel.Read)])
         {
             foreach (string word in Words(parsed, option)) { grants.Add(GrantOf(level, word, option.Name)); }
         }
@@ -51,7 +55,7 @@ internal sealed class RightsOptions
         List<string> texts = NamesOf(may);
         foreach (AuthGrantName grant in grants)
         {
-            texts.Add($"{LevelName(grant.Level)} {grant.Pool}{(grant.Image.Length > 0 ? $"/{grant.Image}" : "")}");
+            texts.Add($"{LevelName(grant)} {grant.Pool}{(grant.Image.Length > 0 ? $"/{grant.Image}" : "")}");
         }
         return texts.Count > 0 ? string.Join(", ", texts) : "none";
     }
@@ -67,7 +71,7 @@ internal sealed class RightsOptions
         return names;
     }
 
-    public static string LevelName(AuthLevel level) => ConfigKey.Lower(level);
+    public static string LevelName(AuthGrantName grant) => grant.Backup ? "backup" : ConfigKey.Lower(grant.Level);
 
     private static AuthRight RightOf(string word) => word switch
     {
@@ -87,7 +91,7 @@ internal sealed class RightsOptions
         // vol/* is what people write for "all of vol"
         string image = parts.Length == 2 && parts[1] != "*" ? parts[1] : "";
         bool isSound = isAll || (parts.Length <= 2 && Names.IsValid(parts[0]) && (image == "" || Names.IsValid(image)));
-        return isSound ? new AuthGrantName { Level = level, Pool = parts[0], Image = image }
+        return isSound ? new() { Level = level, Pool = parts[0], Image = image, Backup = option == "--backup" }
             : throw new OperatorException(ExitCode.Usage,
                 $"{option} '{word}': write POOL/IMAGE, POOL, or '*' for all");
     }

@@ -17,7 +17,7 @@ internal static class ImageCommand
 {
     public static Command Create()
     {
-        ManualCommand image = new("image", "Make, list, resize, rename, fence and remove images.");
+        ManualCommand image = new("image", "Make, list, copy, resize, rename, fence and remove images.");
         image.Subcommands.Add(CreateCreate());
         foreach (Command show in ImageShowCommands.Create()) { image.Subcommands.Add(show); }
         foreach (Command owner in ImageOwnerCommands.Create()) { image.Subcommands.Add(owner); }
@@ -152,7 +152,8 @@ internal static class ImageCommand
     }
 
     private static ManualCommand CreateRemove() => OnImage(new ManualCommand("rm",
-        "Remove an image and everything in it. The name is free at once; the room is given back soon after.",
+        "Remove an image and everything in it. The name is free at once; the room is given back soon after, "
+            + "or after the grace time of the pool.",
         "fastblock image rm vol/demo"), RemoveAsync);
 
     /// <summary>Parses the size of an image. Each mistake has its own message.</summary>

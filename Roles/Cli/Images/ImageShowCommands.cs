@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
 using System.IO;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -22,7 +23,7 @@ internal static class ImageShowCommands
         Argument<string?> pool = new("POOL") { Description = "Only this pool.", Arity = ArgumentArity.ZeroOrOne };
         Option<bool> all = new("--all", "-a")
         {
-            Description = "Also images that were removed and are still being freed.",
+            Description = "Also images that are in the trash, or were removed and are still being freed.",
         };
         ManualCommand list = new("ls", "List the images.", "fastblock image ls", "fastblock image ls vol --json");
         list.Arguments.Add(pool);
@@ -52,7 +53,7 @@ internal static class ImageShowCommands
             List<string> names = [];
             foreach (ImageInfo known in map.Images)
             {
-                if (known.Pool == pool.Id && known.State is ImageState.Ready) { names.Add(known.Name); }
+                if (known.Pool == pool.Id && known.IsNamed) { names.Add(known.Name); }
             }
             string hint = NearestName.Hint(spec.Image, names);
             throw new OperatorException(ExitCode.NotFound,
@@ -83,7 +84,7 @@ internal static class ImageShowCommands
         List<(ImageInfo Image, PoolInfo Pool)> images = [];
         foreach (ImageInfo image in map.Images)
         {
-            if ((all || image.State is ImageState.Ready) && map.TryGetPool(image.Pool, out PoolInfo? owner)
+            if ((all || image.IsNamed) && map.TryGetPool(image.Pool, out PoolInfo? owner)
                 && (pool is null || owner.Name == pool))
             {
                 images.Add((image, owner));
@@ -129,6 +130,12 @@ internal static class ImageShowCommands
                 "    state:       shrinking; it cannot grow before that is done, 'fastblock status' shows how far "
                     + "it is");
         }
+        if (image.Unfinished is { } mark)
+        {
+            output.WriteLine($"    state:       unfinished; '{UnfinishedText.CommandOf(mark.Kind)}' has done "
+                + $"{SizeText.Format(mark.DoneBytes)}, and goes on when it is repeated");
+        }
+        if (image.Snapshots.Count > 0) { output.WriteLine($"    snapshots:   {image.Snapshots.Count}"); }
         if (image.Encryption is not null)
         {
             output.WriteLine($"    encrypted:   yes; 'fastblock image key ls {pool.Name}/{image.Name}' lists its keys");
@@ -163,6 +170,8 @@ internal static class ImageShowCommands
         json.WriteNumber("replicas", pool.Replicas);
         json.WriteNumber("created_ms", image.CreatedMillis);
         json.WriteBoolean("encrypted", image.Encryption is not null);
+        json.WriteNumber("snapshots", image.Snapshots.Count);
+        json.WriteString("unfinished", image.Unfinished is { } mark ? UnfinishedText.CommandOf(mark.Kind) : null);
         json.WriteBoolean("owned", image.Owned);
         json.WriteString("owner", image.Owned ? image.OwnerDescription : "");
         json.WriteNumber("owner_generation", image.OwnerGeneration);
@@ -172,43 +181,54 @@ internal static class ImageShowCommands
 
     /// <summary>Returns "ready", or the work still in progress on the image.</summary>
     private static string StateOf(ImageInfo image) =>
-        image.State is ImageState.Purging ? "removing" : image.IsShrinking ? "shrinking" : "ready";
+        image.State is ImageState.Purging ? "removing" : image.Trash is not null ? "trash"
+            : image.Unfinished is not null ? "unfinished" : image.IsShrinking ? "shrinking" : "ready";
 
-    /// <summary>Asks the leader of every PG of the pool, and adds up the answers.</summary>
-    private static async ReactorTask<ExitCode> UsageAsync(ClusterSession session, ImageSpec spec)
+    /// <summary>Asks the leader of every PG of the pool.</summary>
+    /// <returns>Number of PGs that did not answer.</returns>
+    internal static async ReactorTask<int> AskUsageAsync(ClusterSession session, PoolInfo pool, ImageId image,
+        Action<ImageUsageResult> add, long timeoutNanos = long.MaxValue)
     {
-        ClusterMap map = await session.MapAsync();
-        (PoolInfo pool, ImageInfo image) = Find(session, map, spec);
-        long allocated = 0;
         HashSet<ulong> counted = [];
-        ControlRequest request = new() { ImageUsage = new ImageUsageRequest { Image = image.Id.Value } };
-        await OsdCall.AskAllAsync(session, request, reply =>
+        await OsdCall.AskAllAsync(session, new ControlRequest { ImageUsage = new() { Image = image.Value } }, reply =>
         {
             if (reply.Status is not ControlStatus.StatusOk) { return true; }
-            allocated += reply.ImageUsageResult.AllocatedBytes;
-            foreach (ulong pg in reply.ImageUsageResult.Pgs)
-            {
-                if (new PgId(pg).Pool == pool.Id) { _ = counted.Add(pg); }
-            }
+            add(reply.ImageUsageResult);
+            counted.UnionWith(reply.ImageUsageResult.Pgs.Where(pg => new PgId(pg).Pool == pool.Id));
             return true;
-        });
+        }, timeoutNanos);
         int missing = pool.PgCount - counted.Count;
         if (missing > 0)
         {
             Console.Error.WriteLine($"fastblock: {missing} of {pool.PgCount} PGs did not answer: the sum is too low");
         }
+        return missing;
+    }
+
+    private static async ReactorTask<ExitCode> UsageAsync(ClusterSession session, ImageSpec spec)
+    {
+        ClusterMap map = await session.MapAsync();
+        (PoolInfo pool, ImageInfo image) = Find(session, map, spec);
+        long allocated = 0, kept = 0;
+        int missing = await AskUsageAsync(session, pool, image.Id, usage =>
+        {
+            allocated += usage.AllocatedBytes;
+            kept += usage.Kept.Sum(one => one.Bytes);
+        });
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
             json.WriteString("image", spec.ToString());
             json.WriteNumber("provisioned_bytes", image.SizeBytes);
             json.WriteNumber("used_bytes", allocated);
+            json.WriteNumber("snapshot_bytes", kept);
             json.WriteNumber("pgs_missing", Math.Max(0, missing));
             json.WriteEndObject();
         }, output =>
         {
-            TextTable table = new("NAME", ">PROVISIONED", ">USED");
-            table.Add(spec.ToString(), SizeText.Format(image.SizeBytes), SizeText.Format(allocated));
+            TextTable table = new("NAME", ">PROVISIONED", ">USED", ">IN SNAPSHOTS");
+            table.Add(spec.ToString(), SizeText.Format(image.SizeBytes), SizeText.Format(allocated),
+                SizeText.Format(kept));
             table.WriteTo(output);
         });
         return missing > 0 ? ExitCode.Failed : ExitCode.Ok;

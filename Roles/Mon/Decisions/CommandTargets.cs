@@ -47,9 +47,9 @@ internal sealed class CommandTargets(MonFacts facts)
             Members("lock snapshots of", request.SnapshotLock.Image, request.SnapshotLock.Group),
         CommandOneofCase.GroupChange =>
             [Pool("change groups in", request.GroupChange.Pool), .. Images("group", request.GroupChange.Images)],
-        CommandOneofCase.ScheduleChange when request.ScheduleChange.Schedule is { } plan => plan.Image != 0
-            ? Image("schedule snapshots of", plan.Image)
-            : [Pool("schedule snapshots in", plan.Pool), .. Members("schedule snapshots of", 0, plan.Group)],
+        CommandOneofCase.ScheduleChange when (request.ScheduleChange.Schedule ?? new()) is var plan =>
+            plan.Image != 0 ? Image("schedule snapshots of", plan.Image)
+                : [Pool("schedule snapshots in", plan.Pool), .. Members("schedule snapshots of", 0, plan.Group)],
         CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway", null, null, "POOL")],
         CommandOneofCase.Turn => [new CommandTarget("restart hosts without managing", NoPool, null, "*")],
         CommandOneofCase.SubsystemCreate => [new CommandTarget("make subsystems", null, null, "POOL")],

@@ -88,7 +88,7 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
         {
             return "the period of a schedule is 1m to 100 years";
         }
-        long kept = Retention.CountsOf(schedule.Keep ?? new KeepRule()).Sum(count => (long)count);
+        long kept = KeepRules.CountsOf(schedule.Keep ?? new KeepRule()).Sum(count => (long)count);
         long most = kept + (schedule.LockMs / schedule.EveryMs);
         return kept == 0 ? "a schedule must keep at least one snapshot"
             : most < ClusterLimits.MaxImageSnapshots ? null

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Snapshots;
 
@@ -12,12 +13,9 @@ internal sealed class Retention(KeepRule rule)
 
     private static readonly int EpochDay = new DateOnly(1970, 1, 1).DayNumber;
 
-    private readonly uint[] _most = CountsOf(rule);
+    private readonly uint[] _most = KeepRules.CountsOf(rule);
     private readonly SortedSet<long>[] _periods = [[], [], [], [], [], []];
     private long _asked;
-
-    public static uint[] CountsOf(KeepRule keep) =>
-        [keep.Last, keep.Hourly, keep.Daily, keep.Weekly, keep.Monthly, keep.Yearly];
 
     /// <summary>Returns the day in UTC.</summary>
     public static DateOnly DayOf(long wallMillis) =>

@@ -30,6 +30,10 @@ internal sealed class MapCopy
     /// <summary>Size of the epoch and the era.</summary>
     private const int StateBytes = 16;
 
+    /// <summary>Size of the log for each snapshot of the cluster. Their records then fill about a sixteenth of it. With
+    /// more snapshots, new ones are left out: the log is for the data first.</summary>
+    private const int LogBytesPerSnapshot = 2048;
+
     private const long StepNanos = Units.NanosPerMilli;
     private const long RetryNanos = 100 * Units.NanosPerMilli;
 
@@ -64,6 +68,8 @@ internal sealed class MapCopy
     }
 
     private static ReadOnlySpan<byte> Prefix => "k"u8;
+
+    private bool HasRoomForSnapshots => _shard.Map.Snapshots.Count <= _shard.SharedLog.TotalBytes / LogBytesPerSnapshot;
 
     /// <summary>Epoch that every record has reached; 0 = there is no copy.</summary>
     public Epoch Epoch { get; private set; }
@@ -155,6 +161,7 @@ internal sealed class MapCopy
         foreach (PgId id in delta.Pgs) { _waiting.Enqueue(MapKeys.Pg(id)); }
         foreach (ImageId id in delta.Images) { _waiting.Enqueue(MapKeys.Image(id)); }
         foreach (string key in delta.Fabrics) { _waiting.Enqueue(key); }
+        foreach (string key in delta.Snapshots) { _waiting.Enqueue(key); }
     }
 
     /// <summary>Queues the keys of the whole map, and of all stored records that it no longer has.</summary>
@@ -170,12 +177,13 @@ internal sealed class MapCopy
         foreach (PgInfo pg in map.Pgs) { _waiting.Enqueue(MapKeys.Pg(pg.Id)); }
         foreach (ImageInfo image in map.Images) { _waiting.Enqueue(MapKeys.Image(image.Id)); }
         foreach (string key in map.Fabrics.Keys) { _waiting.Enqueue(key); }
+        foreach (string key in map.Snapshots.Keys(HasRoomForSnapshots)) { _waiting.Enqueue(key); }
         KvScan scan = _shard.Kv.Scan(Prefix);
         while (scan.Next())
         {
             if (scan.Key.Length == Prefix.Length) { continue; }
             string key = Encoding.UTF8.GetString(scan.Key[1..]);
-            if (RecordOf(map, key).Read is not null) { continue; }
+            if (RecordOf(map, key).Read is not null && (HasRoomForSnapshots || !MapKeys.IsSnap(key))) { continue; }
             (MapKeys.TryParseClient(key, out _) ? _rights : _waiting).Enqueue(key);
         }
         _limit = _rights.Count + _waiting.Count + _mostWaiting;
@@ -232,7 +240,10 @@ internal sealed class MapCopy
         bool isStored = _shard.Kv.TryGet(stored, out ReadOnlySpan<byte> value);
         (Epoch changed, Func<byte[]>? read) = RecordOf(map, key);
         if (read is null) { return !isStored || _batch.TryDelete(stored); }
-        if (isStored && value.Length >= 8 && BinaryPrimitives.ReadUInt64LittleEndian(value) == changed.Value)
+        if (!isStored && !HasRoomForSnapshots && MapKeys.TryParseSnapshot(key, out _, out _)) { return true; }
+        // The table of snapshots has no epochs.
+        if (isStored && value.Length >= 8 && (MapKeys.IsSnap(key) ? value[8..].SequenceEqual(read())
+            : BinaryPrimitives.ReadUInt64LittleEndian(value) == changed.Value))
         {
             return true;
         }
@@ -249,6 +260,7 @@ internal sealed class MapCopy
     /// there is no such record.</returns>
     private static (Epoch Changed, Func<byte[]>? Read) RecordOf(ClusterMap map, string key)
     {
+        if (MapKeys.IsSnap(key)) { return (default, map.Snapshots.ReaderOf(key)); }
         if (MapKeys.TryParsePg(key, out PgId pg))
         {
             return map.TryGetPg(pg, out PgInfo? info) ? (info.Changed, info.ToBytes) : default;

@@ -1,5 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Setup.Manual;
@@ -9,6 +13,33 @@ namespace Fastblock.Roles.Setup.Manual;
 internal sealed record ClusterNames(ClusterMap Map, List<string> Clients)
 {
     public IReadOnlyList<MonInfo> Mons => Map.Cluster?.Mons ?? [];
+
+    /// <summary>Names of groups, if they were asked for.</summary>
+    public List<string> Groups { get; } = [];
+
+    /// <summary>Names of the snapshots that were asked for, without their image or group.</summary>
+    public SortedSet<string> Snapshots { get; } = new(StringComparer.Ordinal);
+
+    /// <param name="of">The image, or the group, whose snapshots are wanted; null = none.</param>
+    public async ReactorTask AskAsync(SnapshotCalls calls, bool wantsGroups, string? of)
+    {
+        SnapshotListRequest list = new();
+        if (wantsGroups)
+        {
+            foreach (ImageGroupRecord group in (await calls.GroupsAsync("", "")).GroupListResult?.Groups ?? [])
+            {
+                Groups.Add(Map.FullName(group));
+                if (Groups[^1] == of) { list.Group = group.Id; }
+            }
+        }
+        else if (of?.Split('/') is [string pool, string name] && Map.TryGetImage(pool, name, out ImageInfo? image))
+        {
+            list.Image = image.Id.Value;
+        }
+        if (list is { Image: 0, Group: 0 }) { return; }
+        ControlReply reply = await calls.ListAsync(list);
+        Snapshots.UnionWith(reply.SnapshotListResult?.Snapshots.Select(one => one.Record.Name) ?? []);
+    }
 
     /// <summary>Returns the hosts that have an OSD or a key.</summary>
     public SortedSet<string> Hosts()

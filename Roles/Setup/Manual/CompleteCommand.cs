@@ -4,6 +4,7 @@ using System.IO;
 using System.Threading;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Client.Snapshots;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
@@ -30,7 +31,8 @@ internal static class CompleteCommand
         {
             Command root = parsed.RootCommandResult.Command;
             Completion completion = new(root, parsed.GetRequiredValue(line));
-            completion.Find(withClients => TryAsk(root.Parse([.. completion.CommonWords, "status"]), withClients));
+            completion.Find(withClients =>
+                TryAsk(root.Parse([.. completion.CommonWords, "status"]), completion, withClients));
             CommandOutput.Print(parsed.GetValue(CommonOptions.Json), writer =>
             {
                 writer.WriteStartObject();
@@ -52,7 +54,7 @@ internal static class CompleteCommand
     }
 
     /// <summary>Asks on a thread of its own: a name server or a key file may hang, and the terminal must not.</summary>
-    private static ClusterNames? TryAsk(ParseResult parsed, bool withClients)
+    private static ClusterNames? TryAsk(ParseResult parsed, Completion completion, bool withClients)
     {
         if (parsed.Errors.Count > 0) { return null; }
         double seconds = parsed.GetResult(CommonOptions.Timeout) is { Implicit: false }
@@ -67,6 +69,8 @@ internal static class CompleteCommand
                 _ = ClusterSession.Run(CommonOptions.ConfigOf(parsed), json: false, limit, async session =>
                 {
                     names = new ClusterNames(await session.MapAsync(), []);
+                    await names.AskAsync(new SnapshotCalls(session.Mon, session.LeftNanos), completion.WantsGroups,
+                        completion.SnapshotsOf);
                     if (!withClients) { return ExitCode.Ok; }
                     ControlReply reply = await session.Mon.RequestAsync(
                         new ControlRequest { AuthList = new AuthListRequest() }, session.LeftNanos);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Cluster;
@@ -50,6 +51,12 @@ internal sealed class Completion
 
     /// <summary>True if the word may be the name of a file, after <see cref="Find"/>.</summary>
     public bool TakesFiles { get; private set; }
+
+    /// <summary>True if the cluster is to be asked for its groups.</summary>
+    public bool WantsGroups { get; private set; }
+
+    /// <summary>The image or group whose snapshots the cluster is to be asked for; null = none.</summary>
+    public string? SnapshotsOf { get; private set; }
 
     /// <param name="ask">Asks the cluster, with true also for its clients; null = no answer. Called at most once, and
     /// only for names.</param>
@@ -130,7 +137,7 @@ internal sealed class Completion
     {
         foreach (Command sub in _command.Subcommands)
         {
-            if (sub.Name == name) { return sub; }
+            if (sub.Name == name || sub.Aliases.Contains(name)) { return sub; }
         }
         return null;
     }
@@ -172,7 +179,21 @@ internal sealed class Completion
             case ("PATH" or "FILE" or "PROGRAM" or "DIR" or "FOLDER", _):
                 TakesFiles = true;
                 return null;
-            case ("POOL/IMAGE", _):
+            case ("SNAP", _) when _arguments.Count > 0:
+                SnapshotsOf = _arguments[0].Split('@')[0];
+                return names => OfferAll(names.Snapshots);
+            case (_, _) when kind.StartsWith("POOL/", StringComparison.Ordinal) && _word.Split('@') is [string of, _]:
+                (SnapshotsOf, WantsGroups) = (of[_prefix.Length..], kind == "POOL/GROUP@SNAP");
+                return _command.Name == "create" ? null
+                    : names => OfferAll(names.Snapshots.Select(name => $"{SnapshotsOf}@{name}"));
+            case ("POOL/GROUP", _) when _command.Name == "create":
+                return names => OfferNames(names.Map, wantsPool: false, isNew: true);
+            case ("POOL/GROUP" or "POOL/GROUP@SNAP", _):
+                WantsGroups = true;
+                return names => OfferAll(names.Groups.Select(name => kind == "POOL/GROUP" ? name : $"{name}@"));
+            case ("POOL/IMAGE@SNAP", _):
+                return names => OfferNames(names.Map, wantsPool: false, isNew: false, end: "@");
+            case ("POOL/IMAGE" or "POOL/IMAGE[@SNAP]", _):
             case ("POOL", _) when !isNew:
                 return names => OfferNames(names.Map, kind == "POOL", isNew);
             case ("ID", "osd"):
@@ -250,7 +271,7 @@ internal sealed class Completion
     }
 
     /// <summary>Offers images like files: first their pool with a slash, then the images in it.</summary>
-    private void OfferNames(ClusterMap map, bool wantsPool, bool isNew)
+    private void OfferNames(ClusterMap map, bool wantsPool, bool isNew, string end = "")
     {
         if (!_word.Contains('/', StringComparison.Ordinal))
         {
@@ -258,11 +279,13 @@ internal sealed class Completion
             return;
         }
         if (wantsPool || isNew) { return; }
+        bool wantsTrash = _parent?.Name == "trash" && _command.Name != "mv";
         foreach (ImageInfo image in map.Images)
         {
-            if (image.State is not ImageState.Purging && map.TryGetPool(image.Pool, out PoolInfo? pool))
+            if ((wantsTrash ? image.Trash is not null : image.IsNamed)
+                && map.TryGetPool(image.Pool, out PoolInfo? pool))
             {
-                Offer($"{_prefix}{pool.Name}/{image.Name}");
+                Offer($"{_prefix}{pool.Name}/{image.Name}{end}");
             }
         }
     }

@@ -1,5 +1,6 @@
 using System;
 using System.Buffers;
+using System.Collections.Generic;
 using System.IO;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -23,6 +24,37 @@ internal static class CommandOutput
         if (asJson) { PrintJson(json, JsonOptions); }
         else { text(Console.Out); }
         Console.Out.Flush();
+    }
+
+    /// <summary>Prints a result that is one object, or one line.</summary>
+    public static void PrintObject(bool asJson, Action<Utf8JsonWriter> fields, string line) =>
+        Print(asJson, json => WriteObject(json, fields), output => output.WriteLine(line));
+
+    /// <summary>Prints a list of objects, or a table with a row for each.</summary>
+    public static void PrintList<T>(bool asJson, IEnumerable<T> items, Action<Utf8JsonWriter, T> fields,
+        TextTable table, Func<T, string[]> row) => Print(asJson, json =>
+        {
+            json.WriteStartArray();
+            foreach (T item in items) { WriteObject(json, _ => fields(json, item)); }
+            json.WriteEndArray();
+        }, output =>
+        {
+            foreach (T item in items) { table.Add(row(item)); }
+            table.WriteTo(output);
+        });
+
+    public static void WriteStrings(Utf8JsonWriter json, string name, IEnumerable<string> values)
+    {
+        json.WriteStartArray(name);
+        foreach (string value in values) { json.WriteStringValue(value); }
+        json.WriteEndArray();
+    }
+
+    private static void WriteObject(Utf8JsonWriter json, Action<Utf8JsonWriter> fields)
+    {
+        json.WriteStartObject();
+        fields(json);
+        json.WriteEndObject();
     }
 
     /// <summary>Prints one JSON document of a stream, on one line.</summary>

@@ -33,7 +33,7 @@ internal static class VolumeAddition
         {
             Subsystem = subsystem,
             Pool = image.Pool,
-            Image = image.Image,
+            Image = image.NameInPool,
             Nsid = nsid > ClusterLimits.MaxNamespaces ? ClusterLimits.MaxNamespaces + 1
                 : nsid | (hasLargeBlocks ? NamespaceInfo.LargeBlocksAsked : 0),
         },

@@ -9,6 +9,6 @@ _fastblock() {
     while IFS=$'\t' read -r word _; do
         if [[ $word == '<files>' ]]; then compopt -o default; else COMPREPLY+=("${word#"$head"}"); fi
     done < <("${1/#\~/$HOME}" complete -- "$line" 2> /dev/null)
-    if [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == */ ]]; then compopt -o nospace; fi
+    if [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == *[/@] ]]; then compopt -o nospace; fi
 }
 complete -F _fastblock fastblock

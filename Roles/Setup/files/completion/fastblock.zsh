@@ -7,7 +7,7 @@ for answer in ${(f)"$(${~program} complete -- "${words[1,CURRENT-1]} $PREFIX" 2>
     case $answer in
         '<files>') files=yes ;;
         *$'\t'*) described+=("${word//:/\\:}:${answer#*$'\t'}") ;;
-        */) pools+=("$word") ;;
+        *[/@]) pools+=("$word") ;;
         *) described+=("${word//:/\\:}") ;;
     esac
 done

@@ -1,0 +1,64 @@
+using System;
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Threading;
+using Fastblock.Native.Linux;
+
+namespace Fastblock.Roles.Cli.Snapshots;
+
+/// <summary>The commands of --before and --after. Once the first has begun, the second runs exactly once: also after a
+/// failure, and on a signal. A guest that stays frozen is worse than a missing snapshot.</summary>
+internal sealed class FreezeHooks : IDisposable
+{
+    private readonly string? _before, _after;
+    private readonly Lock _running = new();
+    private readonly EndSignals _signals;
+    private bool _isFrozen;
+    private int _signalled;
+
+    public FreezeHooks(string? before, string? after)
+    {
+        (_before, _after) = (before, after);
+        // The signal ends the process when this returns. A second one does not wait for a command that hangs.
+        _signals = new EndSignals(context =>
+        {
+            if (Interlocked.Increment(ref _signalled) == 1) { _ = Thaw(); }
+        }, hasTerminal: true);
+    }
+
+    public void Dispose() => _signals.Dispose();
+
+    /// <returns>Null, or the failure.</returns>
+    public string? Freeze()
+    {
+        lock (_running)
+        {
+            _isFrozen = _signalled == 0;
+            return (_isFrozen ? Run(_before, "--before") : null) ?? (_signalled > 0 ? "interrupted" : null);
+        }
+    }
+
+    /// <returns>Null, or the failure.</returns>
+    public string? Thaw()
+    {
+        lock (_running)
+        {
+            if (!_isFrozen) { return "a signal made --after run early"; }
+            _isFrozen = false;
+            return Run(_after, "--after");
+        }
+    }
+
+    /// <summary>Runs a line of the shell. Its output goes to stderr, so that stdout has only the result.</summary>
+    private static string? Run(string? line, string option)
+    {
+        if (line is null) { return null; }
+        try
+        {
+            using Process shell = Process.Start("/bin/sh", ["-c", $"exec >&2; {line}"]);
+            shell.WaitForExit();
+            return shell.ExitCode == 0 ? null : $"{option} ended with exit code {shell.ExitCode}";
+        }
+        catch (Win32Exception failure) { return $"{option} could not be started: {failure.Message}"; }
+    }
+}

@@ -1,0 +1,144 @@
+using System;
+using System.CommandLine;
+using System.Globalization;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Snapshots;
+
+/// <summary><c>fastblock snap ...</c> and <c>fastblock group snap ...</c>, with the commands that change
+/// snapshots.</summary>
+internal static class SnapCommand
+{
+    public static Command Create() => new ManualCommand("snap", "Take, list, schedule, lock and remove snapshots.")
+    {
+        SnapCreateCommand.Create(isGroup: false), SnapListCommand.OfImage(), CreateRemove(isGroup: false),
+        CreatePurge(), CreateRename(), CreateLock(isGroup: false), ScheduleCommand.Create(),
+    };
+
+    public static Command OfGroup() => new ManualCommand("snap", "Take, list, lock and remove snapshots of a group.")
+    {
+        SnapCreateCommand.Create(isGroup: true), SnapListCommand.OfGroup(), CreateRemove(isGroup: true),
+        CreateLock(isGroup: true),
+    };
+
+    private static Option<bool> ForceOption() => new("--force")
+    {
+        Description = "Also if a client reads it, whose reads then fail, or if its group's snapshot loses a part.",
+    };
+
+    private static ManualCommand CreateRemove(bool isGroup)
+    {
+        (Argument<string> name, Option<bool> force) = (SnapSession.SnapshotArgument(isGroup), ForceOption());
+        ManualCommand remove = new("rm", "Remove a snapshot. Its room is given back soon after, also in a full pool.",
+            isGroup ? "fastblock group snap rm vol/db@monday" : "fastblock snap rm vol/demo@monday") { name, force };
+        remove.Aliases.Add("remove");
+        return remove.Does(parsed =>
+        {
+            ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(name));
+            return SnapSession.Run(parsed, async session =>
+            {
+                SnapshotRemoveRequest request = new() { Name = spec.Snapshot, Force = parsed.GetValue(force) };
+                (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--backup");
+                _ = await session.AskAsync(new() { SnapshotRemove = request }, $"snapshot '{spec}' was not removed");
+                CommandOutput.PrintObject(session.Json, json => json.WriteString("removed", spec.ToString()),
+                    $"snapshot '{spec}' removed");
+            });
+        });
+    }
+
+    private static ManualCommand CreatePurge()
+    {
+        (Argument<string> name, Option<bool> force) = (ImageCommand.SpecArgument(), ForceOption());
+        return new ManualCommand("purge", "Remove all snapshots of an image. Locked ones stay, with exit code 5.",
+            "fastblock snap purge vol/demo") { name, force }.Does(parsed =>
+        {
+            ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(name));
+            return SnapSession.Run(parsed, async session =>
+            {
+                ulong image = session.ImageOf(spec, "--manage");
+                ControlReply reply = await session.AskAsync(
+                    new() { SnapshotRemove = new() { Image = image, All = true, Force = parsed.GetValue(force) } },
+                    $"the snapshots of '{spec}' were not removed");
+                uint count = reply.SnapshotListResult.Removed;
+                CommandOutput.PrintObject(session.Json, json => json.WriteNumber("removed", count),
+                    $"{count} snapshot{(count == 1 ? "" : "s")} of '{spec}' removed");
+                if (reply.Text.Length == 0) { return; }
+                throw new OperatorException(ExitCode.WrongState, $"not all were removed: {reply.Text}");
+            });
+        });
+    }
+
+    private static ManualCommand CreateRename()
+    {
+        Argument<string> name = SnapSession.SnapshotArgument(isGroup: false);
+        Argument<string> target = new("NAME") { Description = "The new name, with or without POOL/IMAGE@." };
+        return new ManualCommand("rename", "Rename a snapshot. A schedule no longer removes it then.",
+            "fastblock snap rename vol/demo@monday vol/demo@before-upgrade") { name, target }.Does(parsed =>
+        {
+            ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(name));
+            string text = parsed.GetRequiredValue(target);
+            ImageSpec renamed =
+                ImageSpec.ParseSnapshot(text.Contains('@', StringComparison.Ordinal) ? text : $"{spec.Live}@{text}");
+            if (renamed.Live != spec.Live)
+            {
+                throw new OperatorException(ExitCode.Usage, $"a snapshot stays with its image, '{spec.Live}'");
+            }
+            return SnapSession.Run(parsed, async session =>
+            {
+                ulong id = session.ImageOf(spec, "--manage");
+                _ = await session.AskAsync(
+                    new() { SnapshotRename = new() { Image = id, Name = spec.Snapshot, NewName = renamed.Snapshot } },
+                    $"snapshot '{spec}' was not renamed");
+                CommandOutput.PrintObject(session.Json, json =>
+                {
+                    json.WriteString("renamed", spec.ToString());
+                    json.WriteString("snapshot", renamed.ToString());
+                }, $"snapshot '{spec}' is now '{renamed}'");
+            });
+        });
+    }
+
+    private static ManualCommand CreateLock(bool isGroup)
+    {
+        Argument<string> name = SnapSession.SnapshotArgument(isGroup);
+        Option<string?> until = new("--until")
+        {
+            Description = "End of the lock: 2030-01-31 or 2030-01-31T18:00, in UTC unless it has an offset.",
+            HelpName = "DATE",
+        };
+        Option<string?> length = PeriodText.Option("--for", "Length of the lock from now, such as 30d.");
+        string line = isGroup ? "fastblock group snap lock vol/db@monday" : "fastblock snap lock vol/demo@monday";
+        return new ManualCommand("lock", "Keep a snapshot until a date. No key removes it before, or ends the lock.",
+            $"{line} --for 30d", $"{line} --until 2030-01-31") { name, until, length }.Does(parsed =>
+        {
+            ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(name));
+            SnapshotLockRequest request = new() { Name = spec.Snapshot, ForMs = PeriodText.Of(parsed, length) ?? 0 };
+            if ((parsed.GetValue(until) is null) == (request.ForMs == 0))
+            {
+                throw new OperatorException(ExitCode.Usage, "snap lock: give either --until DATE or --for TIME");
+            }
+            if (parsed.GetValue(until) is { } date) { request.UntilMs = ParseDate(date); }
+            return SnapSession.Run(parsed, async session =>
+            {
+                (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--manage");
+                _ = await session.AskAsync(new() { SnapshotLock = request }, $"snapshot '{spec}' was not locked");
+                SnapshotListRequest find = new() { Image = request.Image, Group = request.Group, Name = request.Name };
+                long ends = (await session.ListAsync(find))[0].Record.LockedUntilMs;
+                CommandOutput.PrintObject(session.Json, json =>
+                {
+                    json.WriteString("snapshot", spec.ToString());
+                    json.WriteNumber("locked_until_ms", ends);
+                }, $"snapshot '{spec}' is locked until {WallTime.Format(ends)}");
+            });
+        });
+    }
+
+    /// <summary>Takes only dates that mean the same in every country: a lock cannot be undone.</summary>
+    internal static long ParseDate(string text) => DateTimeOffset.TryParseExact(text.Replace(' ', 'T'),
+        ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HH:mm:ssK"], CultureInfo.InvariantCulture,
+        DateTimeStyles.AssumeUniversal, out DateTimeOffset date) ? date.ToUnixTimeMilliseconds()
+        : throw new OperatorException(ExitCode.Usage, $"--until '{text}': write 2030-01-31 or 2030-01-31T18:00");
+}

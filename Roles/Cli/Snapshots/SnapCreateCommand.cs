@@ -1,0 +1,83 @@
+using System;
+using System.CommandLine;
+using System.Linq;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.ImageKeys;
+
+namespace Fastblock.Roles.Cli.Snapshots;
+
+/// <summary><c>fastblock snap create</c> and <c>fastblock group snap create</c>.</summary>
+internal static class SnapCreateCommand
+{
+    public static Command Create(bool isGroup)
+    {
+        Argument<string[]> names = new(isGroup ? "POOL/GROUP@SNAP" : "POOL/IMAGE@SNAP")
+        {
+            Description = isGroup ? "The group, and a name for its snapshot."
+                : "The image, and a name for its snapshot. Several have one moment.",
+            Arity = isGroup ? ArgumentArity.ExactlyOne : ArgumentArity.OneOrMore,
+        };
+        Option<string?> before = new("--before")
+        {
+            Description = "Shell command that runs first, to freeze a file system. If it fails, nothing is taken.",
+            HelpName = "COMMAND",
+        };
+        Option<string?> after = new("--after")
+        {
+            Description = "Shell command that runs last, to thaw it. It also runs after a failure or Ctrl-C.",
+            HelpName = "COMMAND",
+        };
+        ManualCommand create = isGroup
+            ? new("create", "Take a snapshot of all images of a group, at one moment.",
+                "fastblock group snap create vol/db@monday") { names, before, after }
+            : new("create", "Take a snapshot of an image, also while it is being written.",
+                "fastblock snap create vol/demo@monday", "fastblock snap create vol/data@monday vol/log@monday",
+                "fastblock snap create vol/demo@clean --before \"fsfreeze -f /mnt\" --after \"fsfreeze -u /mnt\"")
+            { names, before, after };
+        return create.Does(parsed =>
+        {
+            ImageSpec[] specs = Array.ConvertAll(parsed.GetRequiredValue(names), ImageSpec.ParseSnapshot);
+            using FreezeHooks? hooks = (parsed.GetValue(before) ?? parsed.GetValue(after)) is null ? null
+                : new FreezeHooks(parsed.GetValue(before), parsed.GetValue(after));
+            return SnapSession.Run(parsed, session => RunAsync(session, specs, isGroup, hooks));
+        });
+    }
+
+    private static async ReactorTask RunAsync(SnapSession session, ImageSpec[] specs, bool isGroup, FreezeHooks? hooks)
+    {
+        SnapshotCreateRequest request = new();
+        foreach (ImageSpec spec in specs)
+        {
+            (ulong image, request.Group) = await session.FindAsync(spec, isGroup, "--backup");
+            if (isGroup) { request.Name = spec.Snapshot; }
+            else { request.Snapshots.Add(new SnapshotName { Image = image, Name = spec.Snapshot }); }
+        }
+        string what = specs.Length == 1 ? $"snapshot '{specs[0]}'" : $"snapshot of {specs.Length} images";
+        string? notFrozen = null, notThawed = null;
+        if (hooks is not null)
+        {
+            // Nothing is frozen for a request that would be refused.
+            _ = await session.AskAsync(new ControlRequest { SnapshotCreate = new(request) { CheckOnly = true } },
+                $"{what} was not taken");
+            notFrozen = await BlockingWork.RunAsync(session.Cluster.Reactor, hooks.Freeze);
+            session.Cluster.RenewTimeout();
+        }
+        ControlReply reply = notFrozen is null ? await session.Calls.CreateAsync(request)
+            : ControlCodec.Reply(ControlStatus.StatusFailed, notFrozen);
+        if (hooks is not null) { notThawed = await BlockingWork.RunAsync(session.Cluster.Reactor, hooks.Thaw); }
+        if (notThawed is not null) { reply.Text += $"; {notThawed}"; }
+        ClusterSession.Require(reply, reply.Status is ControlStatus.StatusTimeout
+            ? $"it is unknown whether {what} was taken" : $"{what} was not taken");
+        CommandOutput.PrintObject(session.Json, json =>
+        {
+            json.WriteNumber("id", reply.SnapshotListResult.Id);
+            CommandOutput.WriteStrings(json, "snapshots", specs.Select(spec => spec.ToString()));
+        }, $"{what} taken");
+        if (notThawed is not null) { throw new OperatorException(ExitCode.Failed, $"{what} exists, but {notThawed}"); }
+    }
+}

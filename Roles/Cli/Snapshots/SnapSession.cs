@@ -1,0 +1,84 @@
+using System;
+using System.Collections.Generic;
+using System.CommandLine;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Client.Snapshots;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Snapshots;
+
+/// <summary>The session of a command about snapshots, groups or the trash. It has the map, and turns names into
+/// ids.</summary>
+internal sealed class SnapSession(ClusterSession session)
+{
+    public ClusterSession Cluster => session;
+
+    public ClusterMap Map => session.Mon.Map;
+
+    public bool Json => session.Json;
+
+    public SnapshotCalls Calls => new(session.Mon, session.LeftNanos);
+
+    public static ExitCode Run(ParseResult parsed, Func<SnapSession, ReactorTask> body) =>
+        ClusterSession.Run(parsed, async session =>
+        {
+            _ = await session.MapAsync();
+            await body(new SnapSession(session));
+            return ExitCode.Ok;
+        });
+
+    /// <summary>Parses POOL/GROUP, or throws a usage error.</summary>
+    public static ImageSpec ParseGroup(string text) => ImageSpec.TryParse(text, out ImageSpec? spec) ? spec
+        : throw new OperatorException(ExitCode.Usage,
+            $"'{text}' is not a group: write pool/group, as in vol/db ({Names.Rule})");
+
+    public static Argument<string> GroupArgument() =>
+        new("POOL/GROUP") { Description = "The group, for example vol/db." };
+
+    public static Argument<string?> PoolArgument() =>
+        new("POOL") { Description = "Only this pool.", Arity = ArgumentArity.ZeroOrOne };
+
+    public static Argument<string> SnapshotArgument(bool isGroup) => isGroup
+        ? new("POOL/GROUP@SNAP") { Description = "The group's snapshot, for example vol/db@monday." }
+        : new("POOL/IMAGE@SNAP") { Description = "The snapshot, for example vol/demo@monday." };
+
+    /// <inheritdoc cref="ClusterSession.AskAsync"/>
+    public async ReactorTask<ControlReply> AskAsync(ControlRequest request, string doing) =>
+        Require(await Calls.AskAsync(request), doing);
+
+    /// <inheritdoc cref="ImageShowCommands.Find"/>
+    public ulong ImageOf(ImageSpec spec, string right) =>
+        ImageShowCommands.Find(session, Map, spec.Live, right).Image.Id.Value;
+
+    public PoolId PoolOf(string name) =>
+        ImageShowCommands.FindPool(session, Map, ImageSpec.ParseName(name, "pool")).Id;
+
+    public async ReactorTask<IList<ImageGroupRecord>> GroupsAsync(string pool, string name)
+    {
+        ControlReply reply = await Calls.GroupsAsync(pool, name);
+        if (reply.Status is ControlStatus.StatusNotFound)
+        {
+            throw new OperatorException(ExitCode.NotFound, reply.Text + session.Mon.Unseen($"--read {pool}"));
+        }
+        return Require(reply, "groups").GroupListResult.Groups;
+    }
+
+    /// <summary>Finds an image or a group. The other id is 0.</summary>
+    public async ReactorTask<(ulong Image, ulong Group)> FindAsync(ImageSpec spec, bool isGroup, string right) =>
+        isGroup ? (0, (await GroupsAsync(spec.Pool, spec.Image))[0].Id) : (ImageOf(spec, right), 0);
+
+    public async ReactorTask<IList<SnapshotStatus>> ListAsync(SnapshotListRequest request) =>
+        Require(await Calls.ListAsync(request), "snapshots").SnapshotListResult.Snapshots;
+
+    private static ControlReply Require(ControlReply reply, string doing)
+    {
+        ClusterSession.Require(reply, doing);
+        return reply;
+    }
+}
