@@ -5,9 +5,13 @@ namespace Fastblock.Roles.Cli.Copy;
 /// <summary>The commands that copy the contents of images, by their parent commands.</summary>
 internal static class CopyCommands
 {
-    public static Command[] OfImage() => [];
+    public static Command[] OfImage() =>
+    [
+        ImportCommands.CreateImport(), ExportCommands.CreateExport(), ImportCommands.CreateCopy(),
+        DiffCommand.Create(), ExportCommands.CreateExportDiff(), ImportDiffCommand.Create(), MergeDiffCommand.Create(),
+    ];
 
-    public static Command[] OfSnap() => [];
+    public static Command[] OfSnap() => [RollbackCommands.CreateForImage()];
 
-    public static Command[] OfGroupSnap() => [];
+    public static Command[] OfGroupSnap() => [RollbackCommands.CreateForGroup()];
 }

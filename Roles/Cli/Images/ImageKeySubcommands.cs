@@ -50,31 +50,11 @@ internal static class ImageKeySubcommands
     /// <summary>Makes an encrypted image, whose data key nobody but this process sees.</summary>
     public static async ReactorTask<ExitCode> CreateImageAsync(ClusterSession session, ImageSpec image, long bytes)
     {
-        SecretPlace place = new(session.Config.Client.ImageKeys);
-        if (place.IsNowhere)
-        {
-            throw new OperatorException(ExitCode.Usage, "--encrypt needs --image-key FILE (made if there is none), - "
-                + "for a passphrase, or a program");
-        }
-        RequireOpenSsl();
-        string refused = $"image '{image}' was not made";
-        await RequireMakeableAsync(session, image, refused);
-        DataKey key = DataKey.Create(KernelSecrets.Instance);
-        NewImageKey first = KeyAt(session, place, image, note: null);
-        ImageKeySlot slot = await BlockingWork.RunAsync(session.Reactor, () => first.Wrap(key));
-        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest
-        {
-            ImageCreateEncrypted = new ImageCreateRequest
-            {
-                Pool = image.Pool,
-                Name = image.Image,
-                SizeBytes = bytes,
-                Cipher = ImageCipherInfo.AesXts,
-                KeyCheck = key.Check,
-                Key = slot,
-            },
-        }, session.LeftNanos);
-        first.RequireTaken(reply, refused,
+        ImageCreateRequest create = new() { Pool = image.Pool, Name = image.Image, SizeBytes = bytes };
+        (_, NewImageKey first) = await AddFirstKeyAsync(session, image, create);
+        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest { ImageCreateEncrypted = create },
+            session.LeftNanos);
+        first.RequireTaken(reply, $"image '{image}' was not made",
             $"it is unknown whether image '{image}' was made: keep its key, and see 'fastblock image ls'");
         CommandOutput.Print(session.Json, json =>
         {
@@ -89,6 +69,25 @@ internal static class ImageKeySubcommands
         }, output => output.WriteLine($"image '{image}' made, {SizeText.Format(bytes)}, encrypted; its key is "
             + $"{first.Text}; without that nobody can read it{(first.MadeFile is null ? "" : ": keep a copy")}"));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Makes the data key of a new image, and puts it into the request, wrapped with --image-key.</summary>
+    internal static async ReactorTask<(DataKey Key, NewImageKey First)> AddFirstKeyAsync(ClusterSession session,
+        ImageSpec image, ImageCreateRequest create)
+    {
+        SecretPlace place = new(session.Config.Client.ImageKeys);
+        if (place.IsNowhere)
+        {
+            throw new OperatorException(ExitCode.Usage, "--encrypt needs --image-key FILE (made if there is none), - "
+                + "for a passphrase, or a program");
+        }
+        RequireOpenSsl();
+        await RequireMakeableAsync(session, image, $"image '{image}' was not made");
+        DataKey key = DataKey.Create(KernelSecrets.Instance);
+        NewImageKey first = KeyAt(session, place, image, note: null);
+        create.Key = await BlockingWork.RunAsync(session.Reactor, () => first.Wrap(key));
+        (create.Cipher, create.KeyCheck) = (ImageCipherInfo.AesXts, key.Check);
+        return (key, first);
     }
 
     /// <summary>Finds the usual refusals before a key is made. A program that stores keys by the image's name would
@@ -316,7 +315,7 @@ internal static class ImageKeySubcommands
     private static NewImageKey KeyAt(ClusterSession session, SecretPlace place, ImageSpec image, string? note) =>
         new(place, image.ToString(), note, () => KeySlots.RoundsOfOneSecond(session.Reactor.Clock));
 
-    private static void RequireOpenSsl()
+    internal static void RequireOpenSsl()
     {
         if (OpenSslLibrary.WhyMissing is { } missing)
         {

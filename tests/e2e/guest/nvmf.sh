@@ -20,6 +20,10 @@ add_program "$(command -v nvme)"
 add_program "$(command -v mkfs.ext4)"
 add_program "$(command -v udevadm)"
 ln -s udevadm "$root/bin/systemd-udevd" # one program with two names
+if command -v dmsetup > /dev/null; then
+    add_modules dm-mod
+    add_program "$(command -v dmsetup)"
+fi
 memory=512
 if [ -n "${FASTBLOCK_RDMA:-}" ]; then
     libraries=/usr/lib/x86_64-linux-gnu

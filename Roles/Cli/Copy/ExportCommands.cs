@@ -1,0 +1,94 @@
+using System.CommandLine;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Cli.Copy.Files;
+using Fastblock.Roles.Cli.Copy.Formats;
+using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.ImageKeys;
+
+namespace Fastblock.Roles.Cli.Copy;
+
+/// <summary><c>fastblock image export</c> and <c>image export-diff</c>.</summary>
+internal static class ExportCommands
+{
+    private const string Diff = "diff";
+
+    private static readonly Option<bool> Ciphertext = new("--ciphertext")
+    {
+        Description = "For an encrypted image: the file is its ciphertext. No key is needed until the import.",
+    };
+
+    public static Command CreateExport() => Create(new ManualCommand("export",
+        "Write a snapshot or an image as a raw or qcow2 disk.", "fastblock image export vol/vm1@monday vm1.qcow2",
+        "fastblock image export vol/vm1@monday vm1.raw --rate 200M"), isDiff: false);
+
+    public static Command CreateExportDiff() => Create(new ManualCommand("export-diff",
+        "Write the changes between two snapshots, in the format of 'rbd export-diff'.",
+        "fastblock image export-diff vol/vm1@monday full.diff",
+        "fastblock image export-diff --from-snap monday vol/vm1@tuesday tuesday.diff"), isDiff: true);
+
+    private static ManualCommand Create(ManualCommand command, bool isDiff)
+    {
+        Argument<string> image = CopyOptions.Source(), file = CopyOptions.Named("FILE", "A file, or - for stdout.");
+        return command.With([image, file], isDiff ? CopyOptions.FromSnap : CopyOptions.Format, CopyOptions.Force,
+            CopyOptions.Plain, Ciphertext, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress)
+            .Does(parsed =>
+        {
+            ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
+            string path = parsed.GetRequiredValue(file);
+            string format = isDiff ? Diff
+                : parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfName(path) ?? DiskFormats.Raw;
+            CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, Ciphertext);
+            CopyResult.RequirePrintable(parsed, path);
+            using OutputFile output = OutputFile.Open(path, parsed.GetValue(CopyOptions.Force));
+            return CopyRun.Run(parsed, run => ExportAsync(run, spec, output, path, format));
+        });
+    }
+
+    private static async ReactorTask<ExitCode> ExportAsync(CopyRun run, ImageSpec spec, OutputFile file, string path,
+        string format)
+    {
+        string? fromSnap = CopyOptions.FromSnapOf(run.Parsed);
+        ImageInfo info = await run.FindAsync(spec);
+        IImageKeys? keys = KeysFor(run, spec, info);
+        SourceImage source = await SourceImage.OpenAsync(run, spec, info, keys, fromSnap);
+        await source.RequireStillAsync();
+        DiskWriter writer = format switch
+        {
+            Diff => new DiffWriter(file, new DiffHeader(fromSnap ?? "", spec.Snapshot ?? "", source.SizeBytes)),
+            DiskFormats.Qcow2 => new Qcow2Writer(file, source.SizeBytes),
+            _ => new RawWriter(file, source.SizeBytes),
+        };
+        if (writer is Qcow2Writer stream && !file.IsDraft) { await source.Extents(0).WalkAsync(stream.Reserve); }
+        string version = $"{format} {fromSnap} {spec} {(keys is null ? "ciphertext" : "plain")} {source.Version}";
+        long from = await run.BlockAsync(() => file.Resume(version, writer.State));
+        if (from == 0) { await run.BlockAsync(writer.Begin); }
+        long bytes = await run.CopyAsync(source.Extents(from), batch => run.BlockAsync(() => writer.Write(batch)),
+            async reached =>
+        {
+            await source.RequireStillAsync();
+            await run.BlockAsync(() => file.Save(version, reached, writer.State));
+            if (file.IsDraft) { run.Aftermath = $"{path}.partial stays, for a repetition of the command"; }
+        });
+        await source.RequireStillAsync();
+        await run.BlockAsync(writer.End);
+        await run.BlockAsync(file.Complete);
+        return new CopyResult($"{spec}", path, source.SizeBytes, bytes, from).Print(run.Json, "exported to");
+    }
+
+    /// <summary>Lets plain text leave an encrypted image only if the command line says so.</summary>
+    /// <returns>Null for ciphertext.</returns>
+    private static IImageKeys? KeysFor(CopyRun run, ImageSpec spec, ImageInfo info)
+    {
+        if (run.Parsed.GetValue(Ciphertext))
+        {
+            return info.Encryption is not null ? null : throw new OperatorException(ExitCode.Usage,
+                $"image '{spec.Live}' is not encrypted, so the file would be plain text: leave --ciphertext out");
+        }
+        return info.Encryption is null || run.Parsed.GetValue(CopyOptions.Plain) ? run.Keys
+            : throw new OperatorException(ExitCode.Usage,
+                $"image '{spec.Live}' is encrypted: give --ciphertext, or --plain for a file that anybody can read");
+    }
+}

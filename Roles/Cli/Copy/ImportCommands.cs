@@ -1,0 +1,104 @@
+using System;
+using System.CommandLine;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Copy.Files;
+using Fastblock.Roles.Cli.Copy.Formats;
+using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Copy;
+
+/// <summary><c>fastblock image import</c> and <c>image cp</c>: the commands that fill a new image.</summary>
+internal static class ImportCommands
+{
+    public static Command CreateImport()
+    {
+        Argument<string> file = CopyOptions.Named("FILE", "A file, a block device, or - for stdin."), image = Target();
+        Option<string?> size = new("--size")
+        {
+            Description = "Size that the disk must have. Only this shows that a raw stream was cut off.",
+            HelpName = "SIZE",
+        };
+        ManualCommand import = new("import", "Make an image from a raw or qcow2 disk.",
+            "fastblock image import debian.qcow2 vol/vm1", "fastblock image import /dev/vg0/vm2 vol/vm2 --format raw");
+        return import.With([file, image], CopyOptions.Format, size, CopyOptions.Encrypt, CommonOptions.ImageKey,
+            CopyOptions.DataKeyFile, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+        {
+            ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
+            long sizeBytes = parsed.GetValue(size) is { } text ? ImageCommand.ParseImageSize(text) : 0;
+            using InputFile input = SourceFile.Open(parsed, parsed.GetRequiredValue(file));
+            return CopyRun.Run(parsed, run => ImportAsync(run, input, spec, sizeBytes));
+        });
+    }
+
+    public static Command CreateCopy()
+    {
+        Argument<string> source = CopyOptions.Source(), image = Target();
+        ManualCommand copy = new("cp", "Copy a snapshot or an image into a new image, in any pool.",
+            "fastblock image cp vol/vm1@monday fast/vm1-test");
+        copy.Aliases.Add("copy");
+        return copy.With([source, image], CopyOptions.Encrypt, CopyOptions.Plain, CommonOptions.ImageKey,
+            CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+        {
+            ImageSpec from = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(source)),
+                to = ImageSpec.Parse(parsed.GetRequiredValue(image));
+            CopyOptions.RefuseBoth(parsed, CopyOptions.Encrypt, CopyOptions.Plain);
+            return CopyRun.Run(parsed, run => CopyAsync(run, from, to));
+        });
+    }
+
+    private static Argument<string> Target() => CopyOptions.Named("POOL/IMAGE", "The new image.");
+
+    private static async ReactorTask<ExitCode> ImportAsync(CopyRun run, InputFile file, ImageSpec spec, long sizeBytes)
+    {
+        _ = await NewImage.FindUnfinishedAsync(run, spec, UnfinishedKind.Import); // before a pipe is used up
+        string? format = run.Parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfName(file.Name);
+        using SourceFile source =
+            await run.BlockAsync(() => new SourceFile(run, file, DiskFormats.Open(file, format, sizeBytes)));
+        TargetImage target = await NewImage.MakeOrResumeAsync(run, spec, source.SizeBytes,
+            TargetImage.MarkOf(UnfinishedKind.Import, source.Version), run.Keys);
+        long from = target.Mark!.DoneBytes;
+        await source.ResumeAsync(from);
+        long bytes = await run.CopyAsync(source, async batch =>
+        {
+            if (file.IsPipe && source.SizeBytes > target.Image.SizeBytes) // a stream tells its size only at its end
+            {
+                await target.ResizeAsync(Math.Min(2 * source.SizeBytes, ClusterLimits.MaxImageBytes));
+            }
+            await target.Image.Port.WriteAsync(batch, isEmpty: true);
+        }, target.SaveAsync);
+        await target.ResizeAsync(source.SizeBytes);
+        await target.MarkAsync(null);
+        return new CopyResult(file.Name, $"{spec}", source.SizeBytes, bytes, from).Print(run.Json, "imported as");
+    }
+
+    private static async ReactorTask<ExitCode> CopyAsync(CopyRun run, ImageSpec from, ImageSpec to)
+    {
+        ImageInfo info = await run.FindAsync(from);
+        bool decrypts = info.Encryption is not null, encrypts = run.Parsed.GetValue(CopyOptions.Encrypt);
+        if (decrypts && !encrypts && !run.Parsed.GetValue(CopyOptions.Plain))
+        {
+            throw new OperatorException(ExitCode.Usage,
+                $"image '{from.Live}' is encrypted: give --encrypt for an encrypted copy, or --plain");
+        }
+        // If only one side is encrypted, --image-key is meant for that side.
+        SourceImage source = await SourceImage.OpenAsync(run, from, info, encrypts && !decrypts ? null : run.Keys);
+        await source.RequireStillAsync();
+        TargetImage target = await NewImage.MakeOrResumeAsync(run, to, source.SizeBytes,
+            TargetImage.MarkOf(UnfinishedKind.Copy, source.Version), decrypts ? null : run.Keys);
+        long done = target.Mark!.DoneBytes;
+        long bytes = await run.CopyAsync(source.Extents(done),
+            batch => target.Image.Port.WriteAsync(batch, isEmpty: true), async reached =>
+        {
+            await source.RequireStillAsync();
+            await target.SaveAsync(reached);
+        });
+        await source.RequireStillAsync();
+        await target.MarkAsync(null);
+        return new CopyResult($"{from}", $"{to}", source.SizeBytes, bytes, done).Print(run.Json, "copied to");
+    }
+}

@@ -1,0 +1,168 @@
+using System;
+using System.Collections.Generic;
+using System.CommandLine;
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Shared.Client.Copy;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
+using Fastblock.Roles.Shared.Client.Images.Routing;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Client.Snapshots;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.ImageKeys;
+
+namespace Fastblock.Roles.Cli.Copy.Work;
+
+/// <summary>One run of a copying command: its open images, its progress and its time limits. --timeout holds for each
+/// step, not for the whole.</summary>
+internal sealed class CopyRun
+{
+    /// <summary>Room for the replies and the ciphertext of the batches under way.</summary>
+    private static readonly (int Bytes, int Count)[] BufferClasses =
+    [
+        (Units.BlockBytes, 2048), ((int)(16 * Units.KiB), 256), ((int)(64 * Units.KiB), 128),
+        ((int)(512 * Units.KiB), 80), ImageCopier.BufferClass,
+    ];
+
+    private readonly ClusterSession _session;
+    private readonly OsdLinks _links;
+    private readonly List<CopyImage> _images = [];
+    private readonly CallbackTimer _tick;
+    private readonly long _timeoutNanos, _bytesPerSecond;
+    private Action? _showProgress;
+
+    private CopyRun(ClusterSession session, ParseResult parsed)
+    {
+        (_session, Parsed, _bytesPerSecond) = (session, parsed, CopyOptions.RateOf(parsed));
+        _timeoutNanos = (long)CommonOptions.TimeoutOf(parsed).TotalNanoseconds;
+        MonImageAuthority authority = new(Reactor, session.Mon, session.Instance)
+        {
+            Processes = OwnerProcesses.Instance,
+        };
+        _links = new OsdLinks(Reactor, session.Transport, authority, session.ImageOptions);
+        Snapshots = new SnapshotCalls(session.Mon, _timeoutNanos);
+        _tick = new CallbackTimer(_ => OnTick());
+    }
+
+    public ParseResult Parsed { get; }
+    public SnapshotCalls Snapshots { get; }
+    public Reactor Reactor => _session.Reactor;
+    public bool Json => _session.Json;
+
+    /// <summary>The keys of encrypted images that the operator has named.</summary>
+    public IImageKeys Keys => _session.ImageKeys;
+
+    /// <summary>Ends the message of a failure: the state that it leaves, and the way out.</summary>
+    public string Aftermath { get; set; } = "";
+
+    public static ExitCode Run(ParseResult parsed, Func<CopyRun, ReactorTask<ExitCode>> body) => ClusterSession.Run(
+        CommonOptions.ConfigOf(parsed), parsed.GetValue(CommonOptions.Json), CommonOptions.TimeoutOf(parsed),
+        session => new CopyRun(session, parsed).RunAsync(body), BufferClasses);
+
+    /// <summary>Returns the session with a new time limit.</summary>
+    public ClusterSession Step()
+    {
+        _session.RenewTimeout();
+        return _session;
+    }
+
+    /// <param name="right">The option of 'auth rights' that a missing image may need.</param>
+    public async ReactorTask<ImageInfo> FindAsync(ImageSpec spec, string right = "--read") =>
+        ImageShowCommands.Find(_session, await Step().MapAsync(), spec.Live, right).Image;
+
+    /// <returns>Null if the image has no such snapshot.</returns>
+    public async ReactorTask<SnapshotStatus?> TryFindAsync(ImageId image, string name)
+    {
+        ControlReply reply = await Snapshots.FindAsync(image, name);
+        if (reply.Status == ControlStatus.StatusNotFound) { return null; }
+        ClusterSession.Require(reply, $"snapshot '{name}'");
+        return reply.SnapshotListResult?.Snapshots is [{ Record: not null } found] ? found : null;
+    }
+
+    public async ReactorTask<SnapshotStatus> FindAsync(ImageId image, ImageSpec snapshot) =>
+        await TryFindAsync(image, snapshot.Snapshot!) ?? throw new OperatorException(ExitCode.NotFound,
+            $"there is no snapshot '{snapshot}': 'fastblock snap ls {snapshot.Live}' lists them");
+
+    /// <summary>Opens an image until the command ends.</summary>
+    /// <param name="id">The image that the name must still mean.</param>
+    /// <param name="keys">Null = the data is read and written as it is stored, also if that is ciphertext.</param>
+    /// <param name="snapshot">The snapshot that the name must still mean.</param>
+    public async ReactorTask<CopyImage> OpenAsync(ImageSpec spec, ImageId id, ImageOpenMode mode, IImageKeys? keys,
+        ulong snapshot = 0)
+    {
+        ImageClient client = new(_links, _session.ImageOptions with
+        {
+            Finishes = mode == ImageOpenMode.Write,
+            Keys = keys,
+            KeepsCiphertext = keys is null,
+        }, Reactor.Prng);
+        ImageOpenResult opened = await client.OpenAsync(spec.Pool, spec.NameInPool, mode,
+            ClientDescription.Of(Parsed.CommandResult.Command.Name), _timeoutNanos);
+        if (!opened.IsOk)
+        {
+            throw new OperatorException(OperatorException.CodeOf(opened.Status), $"image '{spec}': {opened.Text}");
+        }
+        _images.Add(new CopyImage(client, spec));
+        return client.ImageId == id && client.Snapshot == snapshot ? _images[^1]
+            : throw new OperatorException(ExitCode.WrongState, $"'{spec}' was replaced while it was opened");
+    }
+
+    /// <summary>Runs the copier with the rate and the progress that the command line asks for.</summary>
+    /// <returns>Bytes of data.</returns>
+    public async ReactorTask<long> CopyAsync(ICopySource source, Func<CopyBatch, ReactorTask> write,
+        Func<long, ReactorTask>? save = null)
+    {
+        using ProgressLine? line = ProgressLine.IsWanted(Parsed) ? new(Reactor.Clock, await source.CountAsync()) : null;
+        ImageCopier copier = new(Reactor, source, write) { BytesPerSecond = _bytesPerSecond, Save = save };
+        _showProgress = () => line?.Show(copier.DataBytes);
+        try { await copier.RunAsync(); }
+        finally { _showProgress = null; }
+        return copier.DataBytes;
+    }
+
+    /// <summary>Does work on files on another thread. The reactor must go on, or it would lose its images.</summary>
+    public ReactorTask<T> BlockAsync<T>(Func<T> work) => BlockingWork.RunAsync(Reactor, () =>
+    {
+        try { return work(); }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            throw new OperatorException(ExitCode.Failed, error.Message);
+        }
+    });
+
+    /// <inheritdoc cref="BlockAsync{T}"/>
+    public async ReactorTask BlockAsync(Action work) => await BlockAsync(() =>
+    {
+        work();
+        return true;
+    });
+
+    private async ReactorTask<ExitCode> RunAsync(Func<CopyRun, ReactorTask<ExitCode>> body)
+    {
+        OnTick();
+        try { return await body(this); }
+        catch (OperatorException error) when (Aftermath.Length > 0)
+        {
+            throw new OperatorException(error.Code, $"{error.Message}; {Aftermath}");
+        }
+        finally
+        {
+            Reactor.Disarm(_tick);
+            foreach (CopyImage image in _images) { image.BeginClose(); }
+            foreach (CopyImage image in _images) { await image.CloseAsync(); }
+        }
+    }
+
+    private void OnTick()
+    {
+        Reactor.Arm(_tick, Reactor.NowNanos + ProgressLine.PauseNanos);
+        _showProgress?.Invoke();
+        foreach (CopyImage image in _images) { image.Watch(ProgressLine.PauseNanos, _timeoutNanos); }
+    }
+}

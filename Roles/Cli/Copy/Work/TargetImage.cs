@@ -1,0 +1,146 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Copy;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.ImageKeys;
+
+namespace Fastblock.Roles.Cli.Copy.Work;
+
+/// <summary>An image that this command owns and writes. From before its first change until after its last, the monitors
+/// have it marked as unfinished, with the source and the offset reached.</summary>
+internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys)
+{
+    /// <summary>Length of one discard: each must end within --timeout.</summary>
+    private const long DiscardBytes = 4 * Units.GiB;
+
+    public CopyImage Image => image;
+    public ImageSpec Spec => image.Spec;
+    public ImageId Id => image.Client.ImageId;
+
+    /// <summary>The mark as the monitors have it; null = the image is complete.</summary>
+    public UnfinishedRecord? Mark { get; private set; } = image.Client.Info.Unfinished;
+
+    /// <param name="keys">Null = the data is written as it is stored.</param>
+    public static async ReactorTask<TargetImage> OwnAsync(CopyRun run, ImageSpec spec, ImageId id, IImageKeys? keys)
+    {
+        CopyImage image = await run.OpenAsync(spec, id, ImageOpenMode.Write, keys);
+        _ = await run.Step().MapAsync(); // the mark must be the last one of the previous owner
+        return new TargetImage(run, image, keys);
+    }
+
+    /// <summary>Returns a mark at offset 0.</summary>
+    /// <param name="version">Of the source; null = no later run may go on with this one's work.</param>
+    /// <param name="prefix">Begins the source in the mark.</param>
+    public static UnfinishedRecord MarkOf(UnfinishedKind kind, string? version, string prefix = "") =>
+        new() { Kind = kind, Source = prefix + (version ?? $"{Guid.NewGuid():N}") };
+
+    /// <summary>True if the image has this mark, at any offset.</summary>
+    public bool Has(UnfinishedRecord mark) => Mark?.Kind == mark.Kind && Mark.Source == WithCuts(mark).Source;
+
+    /// <param name="mark">Null = the image is complete.</param>
+    public async ReactorTask MarkAsync(UnfinishedRecord? mark)
+    {
+        mark = mark is null ? null : WithCuts(mark);
+        ClusterSession.Require(await run.Snapshots.AskAsync(new ControlRequest
+        {
+            ImageProgress = new ImageProgressRequest
+            {
+                Image = Id.Value,
+                Instance = UuidBytes.ToBytes(run.Step().Instance),
+                Generation = image.Client.Generation,
+                Unfinished = mark,
+            },
+        }), $"the progress of image '{Spec}' was not stored");
+        Mark = mark;
+    }
+
+    public ReactorTask SaveAsync(long reached) => MarkAsync(new UnfinishedRecord(Mark) { DoneBytes = reached });
+
+    public async ReactorTask ResizeAsync(long bytes)
+    {
+        if (bytes == image.SizeBytes) { return; }
+        // The request goes by name, which may be another image's by now.
+        if ((await run.FindAsync(Spec)).Id != Id) { throw Changed(); }
+        _ = await run.Step().AskAsync(new ControlRequest
+        {
+            ImageResize = new() { Pool = Spec.Pool, Name = Spec.Image, SizeBytes = bytes, AllowShrink = true },
+        }, $"image '{Spec}' was not resized");
+        _ = await run.Step().MapAsync();
+        if (bytes != image.SizeBytes) { throw Changed(); }
+
+        OperatorException Changed() => new(ExitCode.WrongState, $"another command has changed image '{Spec}'");
+    }
+
+    /// <summary>Undoes the work of an earlier run with another source, and begins under a new mark.</summary>
+    /// <param name="snapshot">The state before that run; null = no data.</param>
+    public async ReactorTask StartOverAsync(UnfinishedRecord mark, SnapshotStatus? snapshot, string prefix = "")
+    {
+        Console.Error.WriteLine($"fastblock: image '{Spec}' is unfinished, but its source or its size may have changed: "
+            + "starting over");
+        await MarkAsync(MarkOf(mark.Kind, version: null, prefix)); // neither source may go on from a half-undone image
+        if (snapshot is null) { await DiscardAllAsync(); }
+        else { _ = await RestoreAsync(snapshot); }
+        await MarkAsync(mark);
+    }
+
+    /// <summary>Writes back the blocks that have changed since a snapshot, from the offset of the mark on.</summary>
+    /// <returns>Bytes of data.</returns>
+    public async ReactorTask<long> RestoreAsync(SnapshotStatus snapshot)
+    {
+        CopyImage old = await OpenAsync(snapshot);
+        await ResizeAsync(old.SizeBytes);
+        long bytes = await run.CopyAsync(new ImageSource(old.Port, image.ChangesSince(snapshot), Mark!.DoneBytes),
+            batch => image.Port.WriteAsync(batch, isEmpty: false), SaveAsync);
+        await old.CloseAsync();
+        return bytes;
+    }
+
+    /// <summary>Throws unless the image reads like a snapshot. The list of changed blocks alone does not tell: a
+    /// rollback changes blocks, too.</summary>
+    /// <param name="snapshot">Null = all zeros.</param>
+    public async ReactorTask RequireSameAsync(SnapshotStatus? snapshot, OperatorException differs)
+    {
+        if (snapshot is null)
+        {
+            _ = await run.CopyAsync(new ImageSource(image.Port, changes: null), batch =>
+                Array.TrueForAll(batch.Extents.ToArray(), one => one.IsZero) ? ReactorTask.Completed : throw differs);
+            return;
+        }
+        if (snapshot.Record.SizeBytes != image.SizeBytes) { throw differs; }
+        CopyImage old = await OpenAsync(snapshot);
+        // Each side's data against the other side. Ranges that are holes in both are never read.
+        foreach ((CopyImage one, CopyImage other) in ((CopyImage, CopyImage)[])[(image, old), (old, image)])
+        {
+            _ = await run.CopyAsync(new ImageSource(one.Port, image.ChangesSince(snapshot)),
+                batch => other.Port.CompareAsync(batch, differs));
+        }
+        await old.CloseAsync();
+    }
+
+    public async ReactorTask TakeSnapshotAsync(string name) => ClusterSession.Require(
+        await run.Snapshots.CreateAsync(Id, name), $"snapshot '{Spec}@{name}' was not taken");
+
+    /// <summary>Adds the number of the image's cuts to the source. A cut between two runs removes data that was
+    /// done, so the second must start over.</summary>
+    private UnfinishedRecord WithCuts(UnfinishedRecord mark) => image.Client.Info.SizeGeneration == 0 ? mark
+        : new UnfinishedRecord(mark) { Source = $"{mark.Source.Split('#')[0]}#{image.Client.Info.SizeGeneration}" };
+
+    private ReactorTask<CopyImage> OpenAsync(SnapshotStatus snapshot) => run.OpenAsync(
+        Spec with { Snapshot = snapshot.Record.Name }, Id, ImageOpenMode.ReadOnly, keys, snapshot.Record.Id);
+
+    private async ReactorTask DiscardAllAsync()
+    {
+        ImageIo io = new(image.Port);
+        for (long at = 0; at < image.SizeBytes; at += DiscardBytes)
+        {
+            io.Prepare(ImageOp.Discard, at, Math.Min(DiscardBytes, image.SizeBytes - at));
+            await image.Port.DoAsync(io);
+        }
+    }
+}
