@@ -69,8 +69,10 @@ internal static class FixedSeeds
         ["gateways"] = new Entry(8, world => new GatewayScenario(world)),
         ["lanes"] = new Entry(40, world => new LaneScenario(world)),
         ["monitors"] = new Entry(12, world => new MonitorScenario(world)),
-        ["snapshots"] = new Entry(20, world => new SnapshotScenario(world, isTight: false), TakesShortRoom: false),
-        ["fullsnapshots"] = new Entry(6, world => new SnapshotScenario(world, isTight: true), TakesShortRoom: false),
+        ["snapshots"] = WithSnapshots(20, SnapshotTrouble.Moves),
+        ["fullsnapshots"] = WithSnapshots(6, SnapshotTrouble.FullDevices),
+        ["rottensnapshots"] = WithSnapshots(8, SnapshotTrouble.Damage),
+        ["oldsnapshots"] = WithSnapshots(4, SnapshotTrouble.OldMonitor),
     };
 
     /// <summary>Seeds beyond the ranges that reach rare cases.</summary>
@@ -126,6 +128,9 @@ internal static class FixedSeeds
     public static SimResult RunAnew(string name, ulong seed, SimOptions options) =>
         SimRunner.Run(name, seed, Scenarios[name].Create,
             options with { IsRoomShort = options.IsRoomShort && Scenarios[name].TakesShortRoom });
+
+    private static Entry WithSnapshots(ulong count, SnapshotTrouble trouble) =>
+        new(count, world => new SnapshotScenario(world, trouble), TakesShortRoom: false);
 
     private static SimResult Run(string name, ulong seed) =>
         Results.GetOrAdd((name, seed),

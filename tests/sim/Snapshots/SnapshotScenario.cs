@@ -17,16 +17,17 @@ namespace Fastblock.Tests.Sim.Snapshots;
 
 /// <summary>Snapshots of single volumes and of all at once, while every party crashes, stands still or hears late.
 /// I/O runs in chains across cores, machines and volumes: each begins when the one before is answered, so a snapshot
-/// without one moment shows a later link without an earlier one. In every other seed PGs move.</summary>
-/// <param name="isTight">True if the snapshots fill the devices.</param>
-internal sealed class SnapshotScenario(SimWorld world, bool isTight)
-    : RebalanceScenario(world, draw => Shape(draw, world.Seed, isTight)), IMapListener
+/// without one moment shows a later link without an earlier one.</summary>
+internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
+    : RebalanceScenario(world, draw => Shape(draw, world.Seed, trouble)), IMapListener
 {
     private const long SettleNanos = 300 * Units.NanosPerSecond;
 
     private readonly List<OwnerNode> _owners = [];
     private SnapshotOperator _operator = null!;
     private ClientSeat _seat = null!;
+    private MediumDamage? _damage;
+    private byte[]?[]? _monitorCopy;
     private long _ticks;
     private long _ios;
 
@@ -35,7 +36,7 @@ internal sealed class SnapshotScenario(SimWorld world, bool isTight)
     /// <summary>The open volumes of all cores of all owners.</summary>
     public List<VolumePort> Ports { get; } = [];
 
-    public bool IsTight => isTight;
+    public bool IsTight => trouble is SnapshotTrouble.FullDevices;
     public bool IsOver { get; private set; }
 
     /// <summary>True if the log takes writes of a whole allocation unit.</summary>
@@ -45,6 +46,7 @@ internal sealed class SnapshotScenario(SimWorld world, bool isTight)
     public override long ScrubIntervalNanos => World.Seed % 3 == 0 ? 5 * Units.NanosPerSecond : 0;
 
     protected override bool ChangesOsds => Draw.MovesPgs;
+    protected override bool KeepsItsWord => trouble is not SnapshotTrouble.Damage;
 
     public override string Describe() => $"{base.Describe()}; {_operator?.Commands} snapshots";
 
@@ -68,21 +70,23 @@ internal sealed class SnapshotScenario(SimWorld world, bool isTight)
         if (delta.Images.Exists(id => map.TryGetImage(id, out ImageInfo? one) && one.Snapshots.IsInRound)) { Burst(); }
     }
 
-    private static ClusterDraw Shape(ClusterDraw draw, ulong seed, bool isTight)
+    private static ClusterDraw Shape(ClusterDraw draw, ulong seed, SnapshotTrouble trouble)
     {
         draw = draw with
         {
-            Mons = seed % 5 == 0 ? 1 : 3,
+            Mons = seed % 5 == 0 || trouble is SnapshotTrouble.OldMonitor ? 1 : 3,
             Images = 0,
             ObjectBytes = draw.ObjectBytes > 64u << 10 ? 256u << 10 : 64u << 10,
             ImageBytes = (320 * Units.KiB) + (draw.Depth % 3 * 3 * Units.SectorBytes),
             PgCount = Math.Max(2, draw.PgCount / 4),
-            Replicas = Math.Min(3, draw.Replicas),
-            MovesPgs = !isTight && seed % 2 == 0,
+            Replicas = trouble is SnapshotTrouble.Moves ? Math.Min(3, draw.Replicas) : 3,
+            MovesPgs = trouble is SnapshotTrouble.Moves && seed % 2 == 0,
             KillClients = false,
         };
-        if (!draw.MovesPgs) { draw = draw with { Osds = 3, OutAfterNanos = 0, LossyFrames = seed % 4 == 1 }; }
-        return !isTight ? draw : (draw with { Shards = 1, Replicas = 3, LeastReserveBytes = 0, MoveObjects = 2 })
+        bool isLossy = seed % 4 == 1 && trouble is not SnapshotTrouble.Damage;
+        if (!draw.MovesPgs) { draw = draw with { Osds = 3, OutAfterNanos = 0, LossyFrames = isLossy }; }
+        if (trouble is not SnapshotTrouble.FullDevices) { return draw; }
+        return (draw with { Shards = 1, LeastReserveBytes = 0, MoveObjects = 2 })
             .WithData((2 + (draw.Depth % 3)) * Units.MiB);
     }
 
@@ -117,11 +121,16 @@ internal sealed class SnapshotScenario(SimWorld world, bool isTight)
     protected override void MakeTrouble()
     {
         Prng prng = World.Prng;
-        _operator.Begin(keep: isTight ? 40 : 1 << prng.Below(6), resizes: prng.Below(2) == 0);
+        _operator.Begin(keep: IsTight ? 40 : 1 << prng.Below(6), resizes: prng.Below(2) == 0);
         NemesisPlan plan = NemesisPlan.Draw(prng, maxDown: 2);
         Nemesis ofOwners = new(World, _owners, plan with { IntervalNanos = Units.NanosPerSecond + Pause(3000) });
         ofOwners.Begin();
         if (prng.Below(3) > 0) { Every(1000, DelayMaps); }
+        if (!KeepsItsWord) { (_damage = new MediumDamage(this, Osds[prng.Below(Osds.Count)])).Schedule(); }
+        if (trouble is SnapshotTrouble.OldMonitor)
+        {
+            World.Schedule(prng.Between(1, Draw.TroubleNanos / 2), () => _monitorCopy = Mons[0].Host.Disks[0].Copy());
+        }
         WatchScrubs(() => false);
         base.MakeTrouble();
         ofOwners.HealAll();
@@ -132,19 +141,36 @@ internal sealed class SnapshotScenario(SimWorld world, bool isTight)
         IsOver = true;
         Await("all I/O and all commands end", () => _operator.IsAtRest && _owners.TrueForAll(owner => owner.IsAtRest),
             SettleNanos, Waits);
-        if (isTight) { Do("the devices fill up", FillAsync); }
+        if (_damage is not null) { RequireRepair(_damage.Victim); }
+        if (_monitorCopy is not null) { RecoverMonitor(_monitorCopy); }
+        if (IsTight) { Do("the devices fill up", FillAsync); }
         else { base.Settle(); }
         Do("all snapshots are read", async () =>
         {
             _ = await _operator.TakeAsync(Volumes);
             foreach (TakenSnapshot one in _operator.Live.OrderBy(one => one.Id)) { await _operator.AuditAsync(one); }
         });
-        if (!isTight) { AuditReplicas(); }
+        if (!IsTight) { AuditReplicas(); }
         Do("half of the snapshots are removed", () => RemoveAsync(keep: Math.Min(6, _operator.Live.Count / 2)));
         base.Settle(); // a full replica may catch up only now
         AuditReplicas();
         ScrubAll();
         RequireAllFreed();
+    }
+
+    private void RecoverMonitor(byte[]?[] copy)
+    {
+        World.RunFor(10 * Units.NanosPerSecond); // the OSDs get the last changes
+        Mons[0].Host.CutPower();
+        Mons[0].Host.Disks[0].PutBack(copy);
+        Mons[0].Start();
+        Await("the old store is noticed", () => Mons[0].Server is { IsStoreOld: true }, SettleNanos, State);
+        AdminNode admin = new(this, "rescuer");
+        admin.Start();
+        _ = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
+        admin.Stop();
+        int listed = Mons[0].Server!.Store.Map.Images.Sum(image => image.Snapshots.Count);
+        Require(listed == _operator.Live.Count, $"{listed} snapshots are recovered, not {_operator.Live.Count}");
     }
 
     private async ReactorTask FillAsync()

@@ -21,6 +21,14 @@ public sealed class SnapshotSeedTests
     public void Snapshots_keep_their_promise_on_full_devices(ulong seed) => FixedSeeds.Check("fullsnapshots", seed);
 
     [Theory]
+    [MemberData(nameof(Seeds), "rottensnapshots")]
+    public void Damaged_snapshots_are_repaired(ulong seed) => FixedSeeds.Check("rottensnapshots", seed);
+
+    [Theory]
+    [MemberData(nameof(Seeds), "oldsnapshots")]
+    public void A_recovered_monitor_knows_the_snapshots(ulong seed) => FixedSeeds.Check("oldsnapshots", seed);
+
+    [Theory]
     [InlineData(SabotageKind.GroupWithoutHolds, 1)]
     [InlineData(SabotageKind.StampPerCore, 1)]
     [InlineData(SabotageKind.HoldAndStampReadApart, 1)]

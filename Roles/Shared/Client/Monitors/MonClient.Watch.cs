@@ -57,10 +57,11 @@ internal sealed partial class MonClient
         {
             Watch = new WatchRequest { FromRevision = _needFull ? 0 : Map.Epoch.Value, View = View },
         };
-        // rights of clients, which only nodes get
-        if (_options.Role is not PeerRole.Client && _transport.Keys is not null)
+        // records of snapshots and rights of clients, which only nodes get
+        if (_options.Role is not PeerRole.Client)
         {
-            request.Watch.Prefixes.AddRange([MapKeys.Prefix, MapKeys.Clients]);
+            request.Watch.Prefixes.AddRange([MapKeys.Prefix, MapKeys.SnapPrefix]);
+            if (_transport.Keys is not null) { request.Watch.Prefixes.Add(MapKeys.Clients); }
         }
         long deadline = _reactor.NowNanos + _options.AttemptNanos;
         ReactorTask<ControlReply> task = channel.RequestAsync(WithKnown(request), deadline, out _watchId);
