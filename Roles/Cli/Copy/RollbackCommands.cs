@@ -99,14 +99,12 @@ internal static class RollbackCommands
         }
         foreach (TargetImage target in targets) { await target.MarkAsync(null); }
         CopyResult result = new($"{spec}", $"{spec.Live}", size, bytes, done);
-        CommandOutput.Print(run.Json, json =>
+        CommandOutput.PrintObject(run.Json, json =>
         {
-            json.WriteStartObject();
             result.WriteFields(json);
             json.WriteString("undo_snapshot", undo);
-            json.WriteEndObject();
-        }, output => output.WriteLine($"'{spec.Live}' rolled back to '{spec.Snapshot}': {result.Amounts}"
-            + (undo is null ? "" : $"; snapshot '{undo}' has its former state")));
+        }, $"'{spec.Live}' rolled back to '{spec.Snapshot}': {result.Amounts}"
+            + (undo is null ? "" : $"; snapshot '{undo}' has its former state"));
         return ExitCode.Ok;
     }
 

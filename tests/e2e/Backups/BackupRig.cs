@@ -80,7 +80,7 @@ public sealed class BackupRig : IDisposable
 
     private bool HasProgress(string target) => !target.Contains('/', StringComparison.Ordinal)
         ? File.Exists(PathOf(target + ".partial.state"))
-        : Try($"fastblock image info {target} --json | grep 'done_bytes\": [1-9]'").Code == 0;
+        : Try($"fastblock image info {target} | grep 'has done [1-9]'").Code == 0;
 
     private string[] Arguments(string script) =>
         ["-ec", $"set -o pipefail; cd '{Cluster.Root}'; PATH=$PWD/bin:$PATH\n{script}"];

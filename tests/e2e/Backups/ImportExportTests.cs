@@ -21,7 +21,8 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
             "-o preallocation=metadata", "-c"];
         for (int i = 0; i < kinds.Length; i++)
         {
-            rig.Run($"qemu-img convert -f raw -O qcow2 {kinds[i]} q.raw q.qcow2; fastblock image import q.qcow2 vol/q{i}");
+            rig.Run($"qemu-img convert -f raw -O qcow2 {kinds[i]} q.raw q.qcow2");
+            rig.Run($"fastblock image import q.qcow2 vol/q{i}");
             rig.Same($"vol/q{i}", "q.raw");
         }
         rig.Run("""
@@ -73,7 +74,8 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try("fastblock image import huge.qcow2 vol/b").Refused(1, "at most 64 TiB");
         rig.Try("fastblock image export vol/b b.out").Refused(3, "no image");
 
-        rig.Try("head -c 8M /dev/urandom | fastblock image import - vol/b --size 9M --format raw").Refused(1, "cut off");
+        rig.Try("head -c 8M /dev/urandom | fastblock image import - vol/b --size 9M --format raw")
+            .Refused(1, "cut off");
         rig.Try("fastblock image export vol/b b.out").Refused(5, "unfinished");
         rig.Try("fastblock snap create vol/b@half").Refused(5, "unfinished");
         Assert.Empty(Directory.GetFiles(rig.PathOf(""), "b.out*"));

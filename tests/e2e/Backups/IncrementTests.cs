@@ -145,7 +145,8 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         for (int night = 1; night <= 3; night++)
         {
             rig.Change("vol/vm1", "vm1.raw", $"write -P {night} {night}M 2M");
-            rig.Run("while test -e backup/vm1/*$(date -u +%H%M%S).diff; do sleep 0.1; done; sh nightly vol/vm1 backup/vm1");
+            rig.Run("while test -e backup/vm1/*$(date -u +%H%M%S).diff; do sleep 0.1; done");
+            rig.Run("sh nightly vol/vm1 backup/vm1");
         }
         foreach (string script in scripts[1..]) { rig.Run($"export FASTBLOCK_CONFIG=$PWD/fastblock.toml\n{script}"); }
         Assert.Equal(2, Directory.GetFiles(rig.PathOf("backup/vm1"), "*.diff").Length);
@@ -156,7 +157,8 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
     private void Import(string name, long size, params (long, int)[] ranges)
     {
         rig.MakeDisk($"{name}.raw", size, ranges);
-        rig.Run($"n={name}; fastblock image import $n.raw vol/$n; fastblock snap create vol/$n@1; cp $n.raw {name}1.raw");
+        rig.Run($"n={name}; fastblock image import $n.raw vol/$n; fastblock snap create vol/$n@1");
+        rig.Run($"cp {name}.raw {name}1.raw");
     }
 
     private string RollBack(string command) =>

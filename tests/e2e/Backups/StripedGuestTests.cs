@@ -23,7 +23,7 @@ public sealed class StripedGuestTests
             + $"{disks}' && mkfs.ext4 -q /dev/dm-0 && mount /dev/dm-0 /data");
         guest.Run("cd /data; for i in $(seq 9999); do mkdir $i; seq $i 12000 > $i/f; rm -rf $((i - 500)); sync; "
             + "echo $i >> /tmp/synced; done > /dev/null 2>&1 &");
-        guest.Run("cd /data; while dd if=/dev/zero of=log bs=12k count=200 oflag=direct; do :; done > /dev/null 2>&1 &");
+        guest.Run("while dd if=/dev/zero of=/data/log bs=12k count=200 oflag=direct; do :; done > /dev/null 2>&1 &");
         string[] synced = new string[Snapshots];
         for (int n = 0; n < Snapshots; n++)
         {

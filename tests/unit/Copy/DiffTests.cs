@@ -103,7 +103,9 @@ public sealed class DiffTests : IDisposable
     {
         private int _minutes;
 
-        public long NowNanos => ++_minutes < looks ? _minutes * 60 * Units.NanosPerSecond : throw new TimeoutException();
+        public long NowNanos =>
+            ++_minutes < looks ? _minutes * 60 * Units.NanosPerSecond : throw new TimeoutException();
+
         public long WallMillis => 0;
     }
 }

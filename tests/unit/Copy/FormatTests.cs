@@ -65,7 +65,8 @@ public sealed class FormatTests : IDisposable
             using (OutputFile file = OutputFile.Open(path, replaces: false))
             {
                 DiskWriter writer = FormatBench.WriterOf(format, file, disk.Length);
-                Assert.Equal(seed < 3 ? 0 : extents[saved].Offset, file.Resume(seed == 0 ? "two" : "one", writer.State));
+                Assert.Equal(seed < 3 ? 0 : extents[saved].Offset,
+                    file.Resume(seed == 0 ? "two" : "one", writer.State));
                 if (seed < 3) { writer.Begin(); }
                 FormatBench.Change(random, disk, extents[(seed < 3 ? 0 : saved)..], writer);
                 writer.End();

@@ -98,7 +98,11 @@ public sealed class ImageCopierTests : IDisposable
 
     private void Run(ReactorTask copy, int millis)
     {
-        for (; millis > 0 && !copy.IsCompleted; millis--, _clock.NowNanos += Units.NanosPerMilli) { _reactor.RunOnce(); }
+        for (; millis > 0 && !copy.IsCompleted; millis--)
+        {
+            _reactor.RunOnce();
+            _clock.NowNanos += Units.NanosPerMilli;
+        }
     }
 
     private void Finish(ReactorTask copy)

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Formats;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
@@ -70,9 +69,8 @@ internal static class CopyOptions
         : SizeText.Parse(text, Rate.Name) is >= Units.MiB and long rate ? rate
         : throw new OperatorException(ExitCode.Usage, $"--rate {text}: must be at least 1M");
 
-    public static string? FromSnapOf(ParseResult parsed) => parsed.GetValue(FromSnap) is not { } name ? null
-        : Names.IsValidSnapshot(name) ? name
-        : throw new OperatorException(ExitCode.Usage, $"--from-snap '{name}': give only the name behind the @");
+    public static string? FromSnapOf(ParseResult parsed) =>
+        parsed.GetValue(FromSnap) is { } name ? ImageSpec.ParseSnapshotName(name) : null;
 
     public static void RefuseBoth(ParseResult parsed, Option one, Option other)
     {

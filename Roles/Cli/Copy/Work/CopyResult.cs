@@ -24,12 +24,7 @@ internal sealed record CopyResult(string Source, string Target, long SizeBytes, 
     public ExitCode Print(bool asJson, string verb)
     {
         if (OutputFile.IsStdout(Target)) { return ExitCode.Ok; }
-        CommandOutput.Print(asJson, json =>
-        {
-            json.WriteStartObject();
-            WriteFields(json);
-            json.WriteEndObject();
-        }, output => output.WriteLine($"'{Source}' {verb} '{Target}': {Amounts}"));
+        CommandOutput.PrintObject(asJson, WriteFields, $"'{Source}' {verb} '{Target}': {Amounts}");
         return ExitCode.Ok;
     }
 

@@ -24,6 +24,10 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
     public static async ReactorTask<SourceImage> OpenAsync(CopyRun run, ImageSpec spec, ImageInfo info,
         IImageKeys? keys, string? fromSnap = null)
     {
+        if (spec.Snapshot is null && info.Unfinished is not null)
+        {
+            throw new OperatorException(ExitCode.WrongState, UnfinishedText.Of(run.Step().Mon.Map, info));
+        }
         ImageSpec earlier = spec with { Snapshot = fromSnap };
         SnapshotStatus? snapshot = spec.Snapshot is null ? null : await run.FindAsync(info.Id, spec),
             since = fromSnap is null ? null : await run.FindAsync(info.Id, earlier);

@@ -81,8 +81,8 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     /// <param name="snapshot">The state before that run; null = no data.</param>
     public async ReactorTask StartOverAsync(UnfinishedRecord mark, SnapshotStatus? snapshot, string prefix = "")
     {
-        Console.Error.WriteLine($"fastblock: image '{Spec}' is unfinished, but its source or its size may have changed: "
-            + "starting over");
+        Console.Error.WriteLine($"fastblock: image '{Spec}' is unfinished, but its source or its size may have "
+            + "changed: starting over");
         await MarkAsync(MarkOf(mark.Kind, version: null, prefix)); // neither source may go on from a half-undone image
         if (snapshot is null) { await DiscardAllAsync(); }
         else { _ = await RestoreAsync(snapshot); }
