@@ -106,7 +106,7 @@ internal sealed class MonMapCopy(uint? osd)
 
     /// <summary>Returns the records to put, and with null those to delete.</summary>
     /// <param name="revision">The raised revision of the store.</param>
-    public List<(string Key, byte[]? Value)> RecordsFor(MonStore store, ulong revision = 0)
+    public List<(string Key, byte[]? Value)> RecordsFor(MonStore store, ulong revision)
     {
         RecoveredSnapshots.Complete(_records, _map, store.Map, revision);
         List<(string, byte[]?)> records = [];

@@ -28,7 +28,8 @@ public sealed class CommandRightsTests
     private const string Offline = "-";
 
     /// <summary>A command line by which nothing of lasting effect happens, and the keys that may run it. All others get
-    /// exit code 8; or 3 if the line begins with "?", since it names something that the others cannot see.</summary>
+    /// exit code 8; or 3 if the line begins with "?", since it names something that the others cannot see. With
+    /// "??" the thing may not exist, so 3 is a refusal only with advice.</summary>
     private static readonly (string Line, string Who)[] Rows =
     [
         ("status", "see admin"),
@@ -75,6 +76,29 @@ public sealed class CommandRightsTests
         ("image resize vol/write --size 16M", "manage admin"),
         ("image rename vol/write write", "manage admin"),
         ("image rm vol/nowhere", "manage admin"),
+        ("?snap create vol/read@s", "manage admin"),
+        ("?snap ls vol/read", "read manage admin"),
+        ("?snap rename vol/read@s s", "manage admin"),
+        ("?snap lock vol/read@s --for 1d", "manage admin"),
+        ("?snap schedule add vol/read --every 1s --keep 1", "manage admin"),
+        ("snap schedule ls", Known),
+        ("group create vol/g", "manage admin"),
+        ("?group add vol/g vol/read", "manage admin"),
+        ("group ls", Known),
+        ("?group snap create vol/g@g", "manage admin"),
+        ("?group snap ls vol/g", "read manage admin"),
+        ("?group snap lock vol/g@g --for 1d", "manage admin"),
+        ("?snap rm vol/read@g", "manage admin"),
+        ("?snap purge vol/write", "manage admin"),
+        ("group rm vol/g", "manage admin"),
+        ("?trash mv vol/read", "manage admin"),
+        ("trash ls", Known),
+        ("??snap schedule rm vol/read", "manage admin"),
+        ("??group remove vol/g vol/write", "manage admin"),
+        ("??group snap rm vol/g@none", "manage admin"),
+        ("??trash restore vol/old", "manage admin"),
+        ("?trash rm vol/older", "manage admin"),
+        ("?trash purge vol", "read write manage see admin"), // each key empties the part that it sees
         ("subsystem create s", "manage admin"),
         ("subsystem ls", Known),
         ("?subsystem add s vol/read", "manage admin"),
@@ -166,7 +190,8 @@ public sealed class CommandRightsTests
                         .Replace("FOLDER/", $"{folder.FullName}/{kind}.", StringComparison.Ordinal);
                     ExitCode code = Run($"{command} --config {config} --key {key} --timeout 10", out string said);
                     bool isRefused = code is ExitCode.Permission || (code is ExitCode.NotFound && line[0] == '?'
-                        && !Strangers.Contains(kind, StringComparison.Ordinal));
+                        && !Strangers.Contains(kind, StringComparison.Ordinal)
+                        && (line[1] != '?' || Advises(said, kind, key)));
                     if (MayRun(who, kind) == isRefused || code is ExitCode.Timeout or ExitCode.NoConnection
                         || (isRefused && !Advises(said, kind, key)))
                     {
@@ -226,6 +251,11 @@ public sealed class CommandRightsTests
     {
         cluster.Cli("image", "create", "vol/read", "--size", "16M").Ok();
         cluster.Cli("image", "create", "vol/write", "--size", "16M").Ok();
+        foreach (string name in (string[])["vol/old", "vol/older"])
+        {
+            cluster.Cli("image", "create", name, "--size", "1M").Ok();
+            cluster.Cli("trash", "mv", name, "--grace", "1d").Ok();
+        }
         Dictionary<string, string> keys = new()
         {
             ["none"] = "none",

@@ -16,11 +16,11 @@ internal static class SnapCreateCommand
 {
     public static Command Create(bool isGroup)
     {
-        Argument<string[]> names = new(isGroup ? "POOL/GROUP@SNAP" : "POOL/IMAGE@SNAP")
+        Argument<string> group = SnapSession.SnapshotArgument(isGroup: true);
+        Argument<string[]> names = new("POOL/IMAGE@SNAP")
         {
-            Description = isGroup ? "The group, and a name for its snapshot."
-                : "The image, and a name for its snapshot. Several have one moment.",
-            Arity = isGroup ? ArgumentArity.ExactlyOne : ArgumentArity.OneOrMore,
+            Description = "The image, and a name for its snapshot. Several have one moment.",
+            Arity = ArgumentArity.OneOrMore,
         };
         Option<string?> before = new("--before")
         {
@@ -34,14 +34,15 @@ internal static class SnapCreateCommand
         };
         ManualCommand create = isGroup
             ? new("create", "Take a snapshot of all images of a group, at one moment.",
-                "fastblock group snap create vol/db@monday") { names, before, after }
+                "fastblock group snap create vol/db@monday") { group, before, after }
             : new("create", "Take a snapshot of an image, also while it is being written.",
                 "fastblock snap create vol/demo@monday", "fastblock snap create vol/data@monday vol/log@monday",
                 "fastblock snap create vol/demo@clean --before \"fsfreeze -f /mnt\" --after \"fsfreeze -u /mnt\"")
             { names, before, after };
         return create.Does(parsed =>
         {
-            ImageSpec[] specs = Array.ConvertAll(parsed.GetRequiredValue(names), ImageSpec.ParseSnapshot);
+            ImageSpec[] specs = Array.ConvertAll(
+                isGroup ? [parsed.GetRequiredValue(group)] : parsed.GetRequiredValue(names), ImageSpec.ParseSnapshot);
             using FreezeHooks? hooks = (parsed.GetValue(before) ?? parsed.GetValue(after)) is null ? null
                 : new FreezeHooks(parsed.GetValue(before), parsed.GetValue(after));
             return SnapSession.Run(parsed, session => RunAsync(session, specs, isGroup, hooks));

@@ -23,17 +23,16 @@ internal sealed class LockClock(MonStore store)
     /// <summary>Returns the uptime after a duration from now, and starts the clock if this is its first use.</summary>
     public long After(long millis, MonChanges changes, long nowNanos)
     {
-        if (store.Map.Snapshots.UptimeMillis == 0) { changes.Put(MapKeys.Uptime, BitConverter.GetBytes(1L)); }
-        return Math.Max(1, Uptime(nowNanos)) + millis;
+        if (store.Map.Snapshots.UptimeMillis != 0) { return Uptime(nowNanos) + millis; }
+        Put(changes, 1, nowNanos);
+        return 1 + millis;
     }
 
     /// <summary>Stores the uptime once a minute. A change of leader loses the rest, which lengthens locks.</summary>
     public void Store(MonChanges changes, long nowNanos)
     {
         long uptime = Uptime(nowNanos);
-        if (uptime - _seen.Millis < StoreEveryMillis) { return; }
-        changes.Put(MapKeys.Uptime, BitConverter.GetBytes(uptime));
-        _seen = (uptime, nowNanos);
+        if (uptime - _seen.Millis >= StoreEveryMillis) { Put(changes, uptime, nowNanos); }
     }
 
     /// <summary>Locks a snapshot for a duration from now, unless it is locked for longer.</summary>
@@ -63,6 +62,12 @@ internal sealed class LockClock(MonStore store)
     private bool HasEnded(long beganMillis, long endsMillis, long endsUptime, LeaderTime now) =>
         (now.WallMillis >= endsMillis || now.WallMillis < beganMillis)
         && (Uptime(now.Nanos) >= endsUptime || Sabotage.Is(SabotageKind.LockByWallClock));
+
+    private void Put(MonChanges changes, long uptime, long nowNanos)
+    {
+        changes.Put(MapKeys.Uptime, BitConverter.GetBytes(uptime));
+        _seen = (uptime, nowNanos);
+    }
 
     private long Uptime(long nowNanos)
     {

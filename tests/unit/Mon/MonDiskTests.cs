@@ -25,6 +25,7 @@ public sealed class MonDiskTests
         Assert.Equal((5UL, 7UL), (disk.DurableApplied, revision));
         for (int length = 0; length < State.Length; length++) { Assert.False(Loads("m!state", State[..length])); }
         Assert.False(Loads("m!state", [.. State, 0]));
+        Assert.True(Loads("m!state", [2, .. State[1..]])); // of a cluster with snapshots
         for (int bit = 0; bit < State.Length * 8; bit++)
         {
             Assert.Equal(bit >= 32, Loads("m!state", Flipped(State, bit))); // the first four bytes are the version
@@ -42,7 +43,8 @@ public sealed class MonDiskTests
     {
         PoolId pool = new(1);
         string[] keys = [MapKeys.Cluster, MapKeys.Pool(pool), MapKeys.Pg(new PgId(pool, 2)),
-            MapKeys.Image(new ImageId(3)), "", "\ufffd", "seq/x"];
+            MapKeys.Image(new ImageId(3)), "", "\ufffd", "seq/x", MapKeys.Snapshot(3, 4), MapKeys.Group(4),
+            MapKeys.Schedule(4), MapKeys.Uptime];
         Prng prng = new(8);
         for (int round = 0; round < 5_000; round++)
         {

@@ -93,7 +93,8 @@ public sealed class MonUpgradeTests
             IEnumerable<string> singles = type.Fields.InFieldNumberOrder()
                 .Where(field => field.FieldType is FieldType.Message && !field.IsRepeated).Select(field => field.Name);
             Assert.Equal(type == PgRecord.Descriptor ? ["reported", "recovery"]
-                : type == OsdRecord.Descriptor ? ["disk"] : [], singles);
+                : type == OsdRecord.Descriptor ? ["disk"]
+                : type == ImageRecord.Descriptor ? ["unfinished"] : [], singles);
         }
     }
 

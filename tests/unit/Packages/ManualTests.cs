@@ -110,6 +110,22 @@ public sealed class ManualTests
         Assert.Equal(words, string.Join(' ', completion.Words.Select(one => one.Word)));
     }
 
+    [Theory]
+    [InlineData("fastblock snap rm vol/demo@m", "vol/demo@monday", "vol/demo", false)]
+    [InlineData("fastblock nbd vol/demo@t", "vol/demo@tuesday", "vol/demo", false)]
+    [InlineData("fastblock nbd vol/demo@tuesday --changed-since m", "monday", "vol/demo", false)]
+    [InlineData("fastblock snap create vol/demo@", "", "vol/demo", false)]
+    [InlineData("fastblock group rm ", "vol/db", null, true)]
+    [InlineData("fastblock group snap create v", "vol/db@", null, true)]
+    [InlineData("fastblock group snap rm vol/db@m", "vol/db@monday", "vol/db", true)]
+    public void Snapshots_and_groups_come_from_the_cluster(string line, string words, string? of, bool isGroup)
+    {
+        Completion completion = new(Root, line);
+        completion.Find(_ => new(new ClusterMap(), []) { Groups = { "vol/db" }, Snapshots = { "monday", "tuesday" } });
+        Assert.Equal((words, of, isGroup), (string.Join(' ', completion.Words.Select(one => one.Word)),
+            completion.SnapshotsOf, completion.WantsGroups));
+    }
+
     [Fact]
     public void Every_setting_of_run_time_that_takes_words_has_them_offered()
     {

@@ -1,0 +1,106 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Text.Json;
+using Fastblock.Tests.E2e.Kit;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Snapshots;
+
+/// <summary>The commands about snapshots, groups and the trash, on processes. vol/demo has a running owner.</summary>
+[Collection(E2eCollection.Name)]
+public sealed class SnapCommandTests : IDisposable
+{
+    private readonly VstartCluster _cluster = VstartCluster.Start("--osds", "1", "--size", "512M", "--pgs", "4");
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Fact]
+    public void Snapshots_groups_schedules_and_the_trash_work_together()
+    {
+        _ = Json("image create vol/a --size 8M");
+        ulong id = Json("snap create vol/demo@s vol/a@s").GetProperty("id").GetUInt64();
+        Assert.Equal(id, Json("snap ls vol/a")[0].GetProperty("id").GetUInt64());
+        Run("snap create vol/a@s").Refused(4, "already");
+        Assert.Equal("vol/a@t", Json("snap rename vol/a@s t").GetProperty("snapshot").GetString());
+        Assert.Equal("vol/a@t\n", _cluster.Cli("complete",
+            $"fastblock --config {_cluster.Root}/fastblock.toml --timeout 60 snap rm vol/a@").Ok().Output);
+        _ = Json("subsystem create db");
+        _ = Json("subsystem add db vol/a@t");
+        Assert.Contains("vol/a@t", Run("subsystem ls").Ok().Output, StringComparison.Ordinal);
+        _ = Json("subsystem remove db vol/a@t");
+
+        _ = Json("group create vol/db vol/a vol/demo");
+        _ = Json("group snap create vol/db@g");
+        _ = Json("group remove vol/db vol/a");
+        Assert.Equal(1, Json("group ls")[0].GetProperty("images").GetArrayLength());
+        Assert.Equal(2, Json("group snap ls vol/db")[0].GetProperty("images").GetArrayLength());
+        Assert.Equal(4, Json("df").GetProperty("pools")[0].GetProperty("snapshots").GetInt32());
+        _ = Json("group snap rm vol/db@g");
+        _ = Json("snap schedule add vol/db --group --every 1d --keep daily=3");
+        Assert.Equal("daily=3", Json("snap schedule ls")[0].GetProperty("keep").GetString());
+        Shell.Until("the first run", () => Json("group snap ls vol/db").GetArrayLength() > 0);
+        _ = Json("snap schedule rm vol/db --group");
+
+        Run("pool set vol --grace 7").Refused(2, "such as 15m");
+        _ = Json("pool set vol --grace 7d --max-lock 2d");
+        _ = Json("snap lock vol/a@t --for 1d");
+        long first = Json("trash mv vol/a").GetProperty("id").GetInt64();
+        _ = Json("image create vol/a --size 1M");
+        _ = Json("image rm vol/a");
+        Assert.Equal((1, 2), (Json("image ls").GetArrayLength(), Json("trash ls").GetArrayLength()));
+        Run("trash restore vol/a").Refused(2, "has 2 images");
+        Assert.Equal(2, Json("trash purge vol").GetProperty("kept").GetArrayLength());
+        Assert.Equal(1, Json("trash purge vol --force").GetProperty("kept").GetArrayLength());
+        _ = Json($"trash restore vol/{first} --image b");
+        Run("snap rm vol/b@t --force").Refused(5, "is locked until");
+    }
+
+    [Fact]
+    public void After_runs_whenever_before_has_begun()
+    {
+        string trace = Path.Combine(_cluster.Root, "trace");
+        _ = Create("s", "echo noise").Json();
+        Assert.Equal("before\nafter\n", File.ReadAllText(trace));
+        Create("s", "true").Refused(4, "already");
+        Assert.False(File.Exists(trace));
+        Create("t", "exit 3").Refused(1, "--before ended with exit code 3");
+        Assert.Equal("before\nafter\n", File.ReadAllText(trace));
+        _ = Assert.ThrowsAny<Xunit.Sdk.XunitException>(() => Create("t", "kill -TERM $PPID; sleep 2").Ok());
+        Assert.Equal("before\nafter\n", File.ReadAllText(trace));
+
+        CommandResult Create(string name, string before)
+        {
+            File.Delete(trace);
+            return _cluster.Cli("snap", "create", $"vol/demo@{name}", "--json",
+                "--before", $"echo before >> {trace}; {before}", "--after", $"echo after >> {trace}");
+        }
+    }
+
+    [Fact]
+    public void Names_and_locks_come_back_from_the_osds()
+    {
+        string store = Path.Combine(_cluster.Root, "mon.0.img");
+        _ = Json("snap create vol/demo@gone");
+        _cluster.Stop();
+        _ = Shell.Run("cp", "--sparse=always", store, $"{store}.old").Ok();
+        _cluster.StartMissing();
+        _ = Json("snap rm vol/demo@gone --force");
+        _ = Json("snap create vol/demo@new");
+        _ = Json("pool set vol --max-lock 2d");
+        _ = Json("snap lock vol/demo@new --for 1d");
+        _ = Json("group create vol/db vol/demo");
+        _cluster.Stop();
+        File.Move($"{store}.old", store, overwrite: true);
+        _cluster.StartMissing();
+        _ = Run("mon recover").Ok();
+        JsonElement only = Assert.Single(Json("snap ls vol/demo").EnumerateArray());
+        Assert.Equal(("new", true, true), (only.GetProperty("name").GetString(),
+            only.GetProperty("locked").GetBoolean(), only.GetProperty("before_recovery").GetBoolean()));
+        _ = Json("group snap create vol/db@after");
+    }
+
+    private CommandResult Run(string line) => _cluster.Cli(line.Split(' '));
+
+    private JsonElement Json(string line) => Run($"{line} --json").Json();
+}

@@ -1,0 +1,43 @@
+using System.Linq;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Snapshots;
+using Fastblock.Roles.Shared.Errors;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.Cli;
+
+/// <summary>Rules, dates and sums of the commands about snapshots.</summary>
+public sealed class SnapTextTests
+{
+    [Theory]
+    [InlineData("8", "last=8")]
+    [InlineData("yearly=6,monthly=5, weekly=4,daily=3,hourly=2", "hourly=2,daily=3,weekly=4,monthly=5,yearly=6")]
+    public void A_rule_is_read(string text, string shown) =>
+        Assert.Equal(shown, ScheduleCommand.Format(ScheduleCommand.ParseKeep(text)));
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("days=7")]
+    [InlineData("daily=-1")]
+    [InlineData("daily=7,daily=1")]
+    public void A_wrong_rule_is_refused(string text) =>
+        Assert.Throws<OperatorException>(() => ScheduleCommand.ParseKeep(text));
+
+    [Fact]
+    public void A_date_is_in_utc_and_begins_with_its_year()
+    {
+        Assert.All(["1970-01-02", "1970-01-02 00:00:00Z", "1970-01-02T01:00+01:00"],
+            text => Assert.Equal(86_400_000, SnapCommand.ParseDate(text)));
+        _ = Assert.Throws<OperatorException>(() => SnapCommand.ParseDate("01/02/2030"));
+    }
+
+    [Fact]
+    public void Bytes_under_a_dead_stamp_belong_to_the_snapshot_before_it()
+    {
+        long[] bytes = new long[2];
+        ulong[] stamps = [5, 10, 15, 20, 25];
+        SnapListCommand.AddUsage([10, 20], bytes,
+            new() { Kept = { stamps.Select(stamp => new StampUsage { Stamp = stamp, Bytes = (long)stamp }) } });
+        Assert.Equal([25, 45], bytes);
+    }
+}

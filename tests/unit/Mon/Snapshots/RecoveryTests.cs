@@ -1,0 +1,85 @@
+using System;
+using System.Linq;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Google.Protobuf;
+using Xunit;
+using static Fastblock.Net.Proto.ControlStatus;
+
+namespace Fastblock.Tests.Unit.Mon.Snapshots;
+
+/// <summary>Goal: after a recovery each live snapshot has a record, and none is the base of a diff.</summary>
+public sealed class RecoveryTests : SnapFixture
+{
+    [Fact]
+    public void Snapshots_from_before_the_loss_of_a_pg_are_marked()
+    {
+        _ = Take("old");
+        Pass(5000);
+        _ = Mon.Tick();
+        _ = Mon.WithOsds(3);
+        for (uint osd = 0; osd < 3; osd++)
+        {
+            Assert.False(List().Snapshots[0].UnsafeBase);
+            Ok(Mon.Do(new() { OsdRemove = new() { Id = osd, Force = true, AllowDataLoss = true } }));
+        }
+        _ = Take("new");
+        Assert.Equal([true, false], List().Snapshots.Select(one => one.UnsafeBase));
+    }
+
+    [Theory]
+    [InlineData(true, "kept new")]
+    [InlineData(false, "kept recovered-")]
+    public void The_copy_of_an_osd_says_which_snapshots_live(bool hasRecords, string names)
+    {
+        RecoveryTests cluster = new();
+        foreach (RecoveryTests both in (RecoveryTests[])[this, cluster])
+        {
+            _ = both.Take("kept");
+            _ = both.Take("gone");
+        }
+        Ok(cluster.Remove("gone"));
+        _ = cluster.Take("new");
+        cluster.AllowLocks(Day);
+        Ok(cluster.Lock("new", Day));
+        Ok(cluster.Own(A));
+        _ = cluster.Begin(Create("half", A));
+
+        MonMapCopy copy = cluster.Copy(hasRecords);
+        Assert.Equal(!hasRecords, copy.MayLoseLocks);
+        MonChanges changes = new(Mon.Store) { RaiseTo = 1000 };
+        foreach ((string key, byte[]? value) in copy.RecordsFor(Mon.Store, changes.RaiseTo))
+        {
+            if (value is null) { changes.Delete(key); } else { changes.Put(key, value); }
+        }
+        Mon.Apply(changes);
+        Assert.StartsWith(names, NamesOf(), StringComparison.Ordinal);
+        Assert.Equal([(true, false), (true, hasRecords)], List().Snapshots.Select(one => (one.UnsafeBase, one.Locked)));
+        Assert.False(Of(A).IsInRound);
+        _ = Begin(Create("s", B));
+        Assert.True(Of(B).LeadersHold);
+    }
+
+    [Fact]
+    public void Ids_that_make_no_sense_are_not_read()
+    {
+        ImageRecord good = new(ImageRecord.Parser.ParseFrom(Image(A).ToBytes())) { Stamp = 9, LiveSteps = { 4 } };
+        ImageRecord[] records = [good, new(good) { Taken = 10 }, new(good) { LiveSteps = { 0 } },
+            new(good) { LiveSteps = { 6 } }, new(good) { LiveSteps = { ulong.MaxValue } }];
+        Assert.Same(good, records.Single(record => ImageInfo.TryRead(record.ToByteArray(), default, out _)));
+    }
+
+    private MonMapCopy Copy(bool hasRecords)
+    {
+        OsdMapResult page = new() { Epoch = Mon.Store.Revision };
+        page.Entries.AddRange(Mon.Store.Values
+            .Where(pair => pair.Key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal) || pair.Key == MapKeys.Uptime
+                || (hasRecords && MapKeys.IsSnap(pair.Key)))
+            .Select(pair => new MapEntry { Key = pair.Key, Value = ByteString.CopyFrom(pair.Value.Bytes) }));
+        MonMapCopy copy = new(osd: 0);
+        Assert.True(copy.TryAdd(page));
+        return copy;
+    }
+}

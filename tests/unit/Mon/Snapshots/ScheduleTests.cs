@@ -1,0 +1,131 @@
+using System;
+using System.Linq;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Xunit;
+using static Fastblock.Net.Proto.ControlStatus;
+
+namespace Fastblock.Tests.Unit.Mon.Snapshots;
+
+/// <summary>Goal: a schedule takes one snapshot a period, and removes only what its rule lets go.</summary>
+public sealed class ScheduleTests : SnapFixture
+{
+    public ScheduleTests() => Pass(30 * Minute); // far from the beginning of any period
+
+    [Fact]
+    public void The_newest_snapshot_of_each_period_stays()
+    {
+        Ok(Add(new() { Last = 2, Daily = 3, Weekly = 3, Monthly = 2 }));
+        for (int hour = 0; hour < (40 * 24) + 5; hour++) { Run(Hour); }
+        Assert.Equal(["20241031-233000", "20241103-233000", "20241110-233000", "20241111-233000", "20241112-233000",
+            "20241113-043000", "20241113-053000"], NamesOf().Split(' ').Select(name => name[^15..]));
+    }
+
+    [Theory]
+    [InlineData(30)]
+    [InlineData(-30)]
+    public void A_jump_of_the_clock_or_a_long_stop_is_one_run(int years)
+    {
+        Ok(Add(new() { Hourly = 5 }));
+        for (int i = 0; i < 5; i++) { Run(Hour); }
+        ulong[] before = Of(A).Live;
+        Mon.WallMillis += years * 365 * Day;
+        for (int i = 0; i < 5; i++) { Run(1000); }
+        Assert.Equal(before[1..], Of(A).Live[..^1]);
+    }
+
+    [Fact]
+    public void Snapshots_of_others_and_locked_open_or_renamed_ones_stay()
+    {
+        AllowLocks(Day);
+        _ = Take("mine");
+        Ok(Add(new() { Last = 1 }));
+        Run(0);
+        Ok(Rename(Newest(), "kept"));
+        Run(Hour);
+        Ok(Lock(Newest(), Day));
+        Run(Hour);
+        Pass(Hour);
+        Ok(Read(Of(A).Taken));
+        Run(0);
+        Assert.Equal(5, Of(A).Count);
+        Run(Day);
+        Assert.Equal($"mine kept {Newest()}", NamesOf());
+    }
+
+    [Fact]
+    public void A_schedule_that_fails_removes_nothing_and_warns_after_two_periods()
+    {
+        Ok(Add(new() { Last = 1 }));
+        Run(0);
+        string before = NamesOf();
+        Mon.Facts.HasRoomForSnapshots = () => false;
+        Run(2 * Hour);
+        Assert.False(Mon.HasHealth("SNAPSHOT_LATE"));
+        Run(Hour);
+        Assert.Contains("too small", Mon.Health().Items.Single(item => item.Code == "SNAPSHOT_LATE").Details[0],
+            StringComparison.Ordinal);
+        Assert.Equal(before, NamesOf());
+        Mon.Facts.HasRoomForSnapshots = () => true;
+        Run(Minute);
+        Run(1000);
+        Assert.False(Mon.HasHealth("SNAPSHOT_LATE"));
+    }
+
+    [Fact]
+    public void A_pool_of_many_images_is_done_in_parts_without_its_trash()
+    {
+        for (int i = 0; i < 600; i++) { Ok(Mon.CreateImage($"i{i}")); }
+        Ok(Trash(TrashChange.Move));
+        Ok(Add(new() { Last = 1 }, image: 0));
+        Run(0);
+        Assert.Equal(MonLimits.ImagesScheduled, Mon.Map.Snapshots.Count);
+        Run(1000);
+        Assert.All(Mon.Map.Images, image => Assert.Equal(image.IsNamed ? 1 : 0, image.Snapshots.Count));
+    }
+
+    [Fact]
+    public void The_snapshots_of_a_group_are_locked_and_go_as_a_whole_also_from_former_members()
+    {
+        ulong group = NewGroup(A, B);
+        AllowLocks(Day);
+        Ok(Add(new() { Last = 1 }, image: 0, group, locked: 90 * Minute));
+        Run(0);
+        Ok(ChangeGroup(GroupChange.Remove, A));
+        Run(Hour);
+        Assert.Equal((1, 2), (Of(A).Count, Of(B).Count));
+        Run(Hour);
+        Assert.Equal(("", 2), (NamesOf(A), Of(B).Count));
+    }
+
+    [Fact]
+    public void A_schedule_must_fit_its_limits_and_goes_with_its_target()
+    {
+        Refused(Add(new()), StatusInvalid, "at least one");
+        Refused(Add(new() { Last = uint.MaxValue, Daily = 2 }), StatusInvalid, "at most 1000");
+        Refused(Add(new() { Last = 1 }, locked: Day), StatusWrongState, "no locks");
+        Refused(Add(new() { Last = 1 }, image: 99), StatusNotFound, "does not exist");
+        Ok(Add(new() { Last = 1 }));
+        Ok(Add(new() { Last = 2 }));
+        Assert.Equal(2u, Mon.Map.Snapshots.Schedules.Values.Single().Keep.Last);
+        Ok(RemoveImage());
+        Assert.Empty(Mon.Map.Snapshots.Schedules);
+    }
+
+    private string Newest() => NamesOf().Split(' ')[^1];
+
+    private ControlReply Add(KeepRule keep, ulong image = A, ulong group = 0, long locked = 0) => Mon.Do(new()
+    {
+        ScheduleChange = new()
+        {
+            Schedule = new() { Pool = 1, Image = image, Group = group, EveryMs = Hour, Keep = keep, LockMs = locked },
+        },
+    });
+
+    private void Run(long millis)
+    {
+        Pass(millis);
+        Mon.Upkeep.Schedules.RunAsync(Now).Start();
+        Advance();
+    }
+}
