@@ -88,6 +88,15 @@ public sealed class CommandRightsTests
         ("?group snap create vol/g@g", "manage admin"),
         ("?group snap ls vol/g", "read manage admin"),
         ("?group snap lock vol/g@g --for 1d", "manage admin"),
+        ("?image diff vol/read@s", "read manage admin"),
+        ("?image export vol/read@s FOLDER/raw", "read manage admin"),
+        ("?image export-diff vol/read@s FOLDER/diff", "read manage admin"),
+        ("?image cp vol/read@s vol/copy", "manage admin"),
+        ("?image import SHARED/admin.raw vol/imported", "manage admin"),
+        ("?image import-diff SHARED/admin.diff vol/patched", "manage admin"),
+        ("?snap rollback vol/read@s", "manage admin"),
+        ("?group snap rollback vol/g@g", "manage admin"),
+        ("image merge-diff", Offline),
         ("?snap rm vol/read@g", "manage admin"),
         ("?snap purge vol/write", "manage admin"),
         ("group rm vol/g", "manage admin"),
@@ -186,7 +195,7 @@ public sealed class CommandRightsTests
                 void Check(string kind, string key)
                 {
                     if (who == Nobody && kind == "admin") { return; } // would change how the cluster treats the others
-                    string command = line.TrimStart('?')
+                    string command = line.TrimStart('?').Replace("SHARED", folder.FullName, StringComparison.Ordinal)
                         .Replace("FOLDER/", $"{folder.FullName}/{kind}.", StringComparison.Ordinal);
                     ExitCode code = Run($"{command} --config {config} --key {key} --timeout 10", out string said);
                     bool isRefused = code is ExitCode.Permission || (code is ExitCode.NotFound && line[0] == '?'

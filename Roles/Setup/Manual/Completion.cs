@@ -176,7 +176,7 @@ internal sealed class Completion
         bool isNew = _command.Name == "create" && _parent?.Name is ("pool" or "image");
         switch (kind, _open is null ? _parent?.Name : null)
         {
-            case ("PATH" or "FILE" or "PROGRAM" or "DIR" or "FOLDER", _):
+            case ("PATH" or "FILE" or "PROGRAM" or "DIR" or "FOLDER" or "FIRST" or "SECOND", _):
                 TakesFiles = true;
                 return null;
             case ("SNAP", _) when _arguments.Count > 0:

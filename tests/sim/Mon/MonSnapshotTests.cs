@@ -22,6 +22,8 @@ public sealed class MonSnapshotTests
     public void A_round_needs_no_tick_and_no_repeated_request()
     {
         using MonWorld world = Start(seed: 1, tickNanos: 3600 * Units.NanosPerSecond);
+        _ = world.Ask(SnapFixture.Create("first", 1)); // waits until all monitors are known
+        world.RequireConverged();
         MonServer leader = world.Leader!.Server!;
         (ulong revision, long requests) = (leader.Store.Revision, leader.Counters.Requests);
         ControlReply reply = world.Ask(SnapFixture.Create("s", 1, 2));

@@ -122,8 +122,8 @@ public sealed class ImageStateTests : SnapFixture
     private MapEntry[] Sent(ulong since, MapView view, HelloFeatures features)
     {
         WatchScope scope = new(new WatchRequest { Prefixes = { MapKeys.Prefix, MapKeys.SnapPrefix } }, view, features);
-        return [.. ControlMessage.Parser.ParseFrom(new MapEncoder(Mon.Store).ChangeSince(since, scope).PartAt(0, out _))
-            .Push.MapChange.Entries];
+        return [.. ControlPush.Parser.ParseFrom(new MapEncoder(Mon.Store).ChangeSince(since, scope).PartAt(0, out _))
+            .MapChange.Entries];
     }
 
     private ControlReply Progress(UnfinishedRecord? mark) => Mon.Do(new()

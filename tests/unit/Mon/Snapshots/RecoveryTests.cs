@@ -20,6 +20,8 @@ public sealed class RecoveryTests : SnapFixture
         Pass(5000);
         _ = Mon.Tick();
         _ = Mon.WithOsds(3);
+        Mon.ReportAll();
+        Ok(Mon.Do(new() { OsdMark = new() { Ids = { 0, 1, 2 } } }));
         for (uint osd = 0; osd < 3; osd++)
         {
             Assert.False(List().Snapshots[0].UnsafeBase);

@@ -194,6 +194,6 @@ public sealed class SnapshotCommandTests : SnapFixture
             "snapshot vol/a@s is now called t", "snapshot g of group vol/db was removed",
             "1 snapshots of vol/a were removed"],
             Ok(Mon.Do(new() { Events = new() })).EventsResult.Events.Where(one => one.By == "job")
-                .Select(one => one.Text));
+                .Select(one => one.Text).Reverse());
     }
 }
