@@ -55,7 +55,8 @@ internal static class ImageShowCommands
             {
                 if (known.Pool == pool.Id && known.IsNamed) { names.Add(known.Name); }
             }
-            string hint = NearestName.Hint(spec.Image, names);
+            string hint = map.Images.Any(one => one.Trash is not null && (one.Pool, one.Name) == (pool.Id, spec.Image))
+                ? $": 'fastblock trash restore {spec.Live}' brings it back" : NearestName.Hint(spec.Image, names);
             throw new OperatorException(ExitCode.NotFound,
                 $"there is no image '{spec}'{(hint.Length > 0 ? hint : $": 'fastblock image ls {spec.Pool}' lists them")}"
                     + unseen);

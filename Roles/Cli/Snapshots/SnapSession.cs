@@ -59,15 +59,8 @@ internal sealed class SnapSession(ClusterSession session)
     public PoolId PoolOf(string name) =>
         ImageShowCommands.FindPool(session, Map, ImageSpec.ParseName(name, "pool")).Id;
 
-    public async ReactorTask<IList<ImageGroupRecord>> GroupsAsync(string pool, string name)
-    {
-        ControlReply reply = await Calls.GroupsAsync(pool, name);
-        if (reply.Status is ControlStatus.StatusNotFound)
-        {
-            throw new OperatorException(ExitCode.NotFound, reply.Text + session.Mon.Unseen($"--read {pool}"));
-        }
-        return Require(reply, "groups").GroupListResult.Groups;
-    }
+    public async ReactorTask<IList<ImageGroupRecord>> GroupsAsync(string pool, string name) =>
+        Require(await Calls.GroupsAsync(pool, name), "groups").GroupListResult.Groups;
 
     /// <summary>Finds an image or a group. The other id is 0.</summary>
     public async ReactorTask<(ulong Image, ulong Group)> FindAsync(ImageSpec spec, bool isGroup, string right) =>

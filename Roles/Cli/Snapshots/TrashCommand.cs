@@ -41,7 +41,7 @@ internal static class TrashCommand
             [
                 session.Map.FullName(image.Id), $"{image.Id.Value}", SizeText.Format(image.SizeBytes),
                 $"{image.Snapshots.Count}", ImageShowCommands.Time(image.Trash!.SinceMillis),
-                image.Trash.EndsMillis == 0 ? "purged" : ImageShowCommands.Time(image.Trash.EndsMillis),
+                image.Trash.EndsMillis == 0 ? "no limit" : ImageShowCommands.Time(image.Trash.EndsMillis),
             ])));
     }
 

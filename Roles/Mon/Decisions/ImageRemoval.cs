@@ -37,7 +37,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         if (image!.Snapshots.Count > 0)
         {
             string name = Map.FullName(image.Id);
-            return WrongState($"{name} has {image.Snapshots.Count} snapshots: first 'fastblock snap purge {name}', or "
+            return WrongState($"{name} has snapshots: first 'fastblock snap purge {name}', or "
                 + $"keep them with 'fastblock trash mv {name}'");
         }
         bool isWorthless = image.Unfinished?.Kind is UnfinishedKind.Import or UnfinishedKind.Copy;

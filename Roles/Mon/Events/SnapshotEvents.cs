@@ -24,8 +24,8 @@ internal static class SnapshotEvents
             SnapshotRecord? now = value is null ? null : SnapshotRecord.Parser.ParseFrom(value);
             if (request?.SnapshotRemove is { All: true })
             {
-                events.Add(Of(map, image, "SNAPSHOT_REMOVED", $"{changes.Entries.Keys.Count(MapKeys.IsSnap)} snapshots "
-                    + $"of {map.FullName(image)} were removed"));
+                events.Add(Of(map, image, "SNAPSHOT_REMOVED", $"{map.FullName(image)} was purged of "
+                    + $"{changes.Entries.Keys.Count(MapKeys.IsSnap)} of its snapshots"));
                 return;
             }
             if (Describe(old, now, request) is not (string code, string text)) { continue; }

@@ -52,6 +52,7 @@ internal sealed class SnapshotCalls(MonClient mon, long timeoutNanos)
         while (true)
         {
             ControlReply reply = await AskAsync(new ControlRequest { GroupList = request });
+            if (reply.Status is ControlStatus.StatusNotFound) { reply.Text += mon.Unseen($"--read {pool}"); }
             if (reply.GroupListResult is not { } page) { return reply; }
             all.Groups.AddRange(page.Groups);
             reply.GroupListResult = all;

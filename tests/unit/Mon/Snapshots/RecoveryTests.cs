@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -19,9 +20,8 @@ public sealed class RecoveryTests : SnapFixture
         _ = Take("old");
         Pass(5000);
         _ = Mon.Tick();
-        _ = Mon.WithOsds(3);
-        Mon.ReportAll();
-        Ok(Mon.Do(new() { OsdMark = new() { Ids = { 0, 1, 2 } } }));
+        Ok(Mon.Do(new() { OsdNew = MonFixture.NewOsd(3, "h3") }));
+        Ok(Mon.Do(new() { OsdBoot = new(MonFixture.BootOf(3)) { Features = (ulong)AnnouncedFeatures.OfOsd } }));
         for (uint osd = 0; osd < 3; osd++)
         {
             Assert.False(List().Snapshots[0].UnsafeBase);

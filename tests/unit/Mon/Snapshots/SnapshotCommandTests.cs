@@ -192,7 +192,7 @@ public sealed class SnapshotCommandTests : SnapFixture
         Mon.Caller = admin;
         Assert.Equal(["snapshot g of group vol/db was taken", "snapshot vol/a@s was taken",
             "snapshot vol/a@s is now called t", "snapshot g of group vol/db was removed",
-            "1 snapshots of vol/a were removed"],
+            "vol/a was purged of 1 of its snapshots"],
             Ok(Mon.Do(new() { Events = new() })).EventsResult.Events.Where(one => one.By == "job")
                 .Select(one => one.Text).Reverse());
     }
