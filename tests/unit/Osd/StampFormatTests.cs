@@ -3,7 +3,6 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Pg;
-using Fastblock.Tests.Sim.Checks;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Osd;
