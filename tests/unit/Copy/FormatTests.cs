@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using Fastblock.Native.Base;
-using Fastblock.Native.Linux;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Cli.Copy.Formats;
 using Fastblock.Roles.Shared.Client.Copy;

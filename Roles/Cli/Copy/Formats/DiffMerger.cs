@@ -1,5 +1,4 @@
 using System;
-using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Shared.Client.Copy;
 using Fastblock.Roles.Shared.Errors;
