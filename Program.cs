@@ -79,12 +79,6 @@ internal static class Program
         return root;
     }
 
-    private static Command With(Command parent, Command[] more)
-    {
-        foreach (Command command in more) { parent.Subcommands.Add(command); }
-        return parent;
-    }
-
     /// <summary>All commands, in the groups and the order in which `--help` lists them.</summary>
     private static CommandGroup[] Groups() =>
     [
@@ -94,9 +88,9 @@ internal static class Program
         new("Servers", [MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
             VhostCommand.Create(), NvmfCommand.Create(), NbdCommand.Create(), RestartCommand.Create(),
             OkToStopCommand.Create()]),
-        new("Images", [PoolCommand.Create(), With(ImageCommand.Create(), CopyCommands.OfImage()),
-            With(SnapCommand.Create(), CopyCommands.OfSnap()),
-            GroupCommand.Create(With(SnapCommand.OfGroup(), CopyCommands.OfGroupSnap())), TrashCommand.Create(),
+        new("Images", [PoolCommand.Create(), ImageCommand.Create().With(CopyCommands.OfImage()),
+            SnapCommand.Create().With(CopyCommands.OfSnap()),
+            GroupCommand.Create(SnapCommand.OfGroup().With(CopyCommands.OfGroupSnap())), TrashCommand.Create(),
             SubsystemCommand.Create(), SessionCommand.Create()]),
         new("Watching", [StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),
             EventsCommand.Create(), VersionsCommand.Create(), LogCommand.Create()]),

@@ -15,7 +15,7 @@ namespace Fastblock.Roles.Cli.Images;
 /// only show them.</summary>
 internal static class ImageCommand
 {
-    public static Command Create()
+    public static ManualCommand Create()
     {
         ManualCommand image = new("image", "Make, list, copy, resize, rename, fence and remove images.");
         image.Subcommands.Add(CreateCreate());

@@ -12,13 +12,13 @@ namespace Fastblock.Roles.Cli.Snapshots;
 /// snapshots.</summary>
 internal static class SnapCommand
 {
-    public static Command Create() => new ManualCommand("snap", "Take, list, schedule, lock and remove snapshots.")
+    public static ManualCommand Create() => new("snap", "Take, list, schedule, lock and remove snapshots.")
     {
         SnapCreateCommand.Create(isGroup: false), SnapListCommand.OfImage(), CreateRemove(isGroup: false),
         CreatePurge(), CreateRename(), CreateLock(isGroup: false), ScheduleCommand.Create(),
     };
 
-    public static Command OfGroup() => new ManualCommand("snap", "Take, list, lock and remove snapshots of a group.")
+    public static ManualCommand OfGroup() => new("snap", "Take, list, lock and remove snapshots of a group.")
     {
         SnapCreateCommand.Create(isGroup: true), SnapListCommand.OfGroup(), CreateRemove(isGroup: true),
         CreateLock(isGroup: true),

@@ -5,7 +5,6 @@ using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Errors;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
 namespace Fastblock.Roles.Mon.Decisions;

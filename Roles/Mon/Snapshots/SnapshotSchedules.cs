@@ -98,9 +98,9 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
     /// <summary>Returns the images to look at. The first member stands for a group.</summary>
     private IEnumerable<ImageInfo> TargetsOf(ScheduleRecord schedule, ImageGroupRecord? group)
     {
-        if (schedule is { Image: 0, Group: 0 }) { return Map.Images; }
         ImageId id = new(group?.Images.FirstOrDefault() ?? schedule.Image);
-        return Map.TryGetImage(id, out ImageInfo? image) ? [image] : [];
+        IEnumerable<ImageInfo> one = Map.TryGetImage(id, out ImageInfo? image) ? [image] : [];
+        return schedule is { Image: 0, Group: 0 } ? Map.Images : one;
     }
 
     /// <returns>Null, or the reason why the target can have no snapshot now.</returns>

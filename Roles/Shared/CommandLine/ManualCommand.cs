@@ -13,6 +13,12 @@ internal sealed class ManualCommand : Command
     /// <summary>Examples of one shell line each.</summary>
     public string[] Examples { get; }
 
+    public ManualCommand With(Command[] subcommands)
+    {
+        foreach (Command command in subcommands) { Subcommands.Add(command); }
+        return this;
+    }
+
     /// <summary>Sets the action of the command. It runs on the main thread, and throws <see cref="OperatorException"/>
     /// for anything that the operator can correct.</summary>
     public ManualCommand Does(Func<ParseResult, ExitCode> action)

@@ -7,7 +7,6 @@ using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 using Xunit;
-using static Fastblock.Net.Proto.ControlStatus;
 
 namespace Fastblock.Tests.Unit.Mon.Snapshots;
 
@@ -29,6 +28,24 @@ public sealed class RecoveryTests : SnapFixture
         }
         _ = Take("new");
         Assert.Equal([true, false], List().Snapshots.Select(one => one.UnsafeBase));
+    }
+
+    [Fact]
+    public void So_are_those_from_before_a_pg_went_on_from_one_replica()
+    {
+        _ = Take("old");
+        for (int i = 0; i < 2; i++)
+        {
+            Pass(Minute);
+            Ok(Mon.Do(new() { OsdHeartbeat = Mon.HeartbeatOf(2, pg => new(Mon.StatOf(pg, 2)) { Whole = true }) }));
+            _ = Mon.Tick();
+        }
+        Pass(Minute);
+        Ok(Mon.Do(new() { OsdRemove = new() { Id = 0, Force = true, AllowDataLoss = true } }));
+        Ok(Mon.Do(new() { OsdRemove = new() { Id = 1, Force = true, AllowDataLoss = true } }));
+        Assert.False(List().Snapshots[0].UnsafeBase);
+        Ok(Mon.Do(new() { PgRecover = new() { Pg = Mon.Map.Pgs.First().Id.Value, From = 2 } }));
+        Assert.True(List().Snapshots[0].UnsafeBase);
     }
 
     [Theory]

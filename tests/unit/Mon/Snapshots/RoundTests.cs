@@ -1,5 +1,3 @@
-using System;
-using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
