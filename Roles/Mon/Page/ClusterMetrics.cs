@@ -27,7 +27,7 @@ internal static class ClusterMetrics
         gauges.Add("fastblock_mon_osds_in", "OSDs that are given data.", status.OsdsIn);
         gauges.Add("fastblock_mon_size_bytes", "Room of all OSDs.", status.SizeBytes);
         gauges.Add("fastblock_mon_used_bytes", "Room taken on all OSDs.", status.UsedBytes);
-        gauges.Add("fastblock_mon_images_in_trash", "Images in the trash.", status.ImagesInTrash);
+        gauges.Add("fastblock_mon_trash_images", "Images in the trash.", status.ImagesInTrash);
         foreach (OsdLoad osd in overview.Osds)
         {
             gauges.Add("fastblock_mon_osd_up", "1 while the OSD is up.", osd.Up ? 1 : 0,

@@ -37,7 +37,9 @@ public sealed class RecoveryTests : SnapFixture
         for (int i = 0; i < 2; i++)
         {
             Pass(Minute);
-            Ok(Mon.Do(new() { OsdHeartbeat = Mon.HeartbeatOf(2, pg => new(Mon.StatOf(pg, 2)) { Whole = true }) }));
+            OsdHeartbeatRequest alone =
+                Mon.HeartbeatOf(2, pg => new(Mon.StatOf(pg, 2)) { Whole = true, Role = PgRole.Follower });
+            Ok(Mon.Do(new() { OsdHeartbeat = alone }));
             _ = Mon.Tick();
         }
         Pass(Minute);
