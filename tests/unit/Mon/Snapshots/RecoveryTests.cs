@@ -38,7 +38,7 @@ public sealed class RecoveryTests : SnapFixture
         {
             Pass(Minute);
             OsdHeartbeatRequest alone =
-                Mon.HeartbeatOf(2, pg => new(Mon.StatOf(pg, 2)) { Whole = true, Role = PgRole.Follower });
+                Mon.HeartbeatOf(2, pg => new(Mon.StatOf(pg, 2)) { Whole = true, Role = PgRole.Candidate });
             Ok(Mon.Do(new() { OsdHeartbeat = alone }));
             _ = Mon.Tick();
         }
