@@ -437,6 +437,45 @@ internal enum SabotageKind
     /// <summary>A fold forgets the last patch of an object.</summary>
     PatchLostInFold,
 
+    /// <summary>A snapshot that the map does not show yet counts as removed.</summary>
+    UnknownSnapshotDead,
+
+    /// <summary>A trim keeps a row although an earlier one serves its snapshot.</summary>
+    EarlierRowIgnored,
+
+    /// <summary>A write gets no promise for the blocks that it keeps.</summary>
+    KeepsWithoutRoom,
+
+    /// <summary>A change keeps blocks although the history is ahead of it.</summary>
+    ReplayKeepsAgain,
+
+    /// <summary>The discard of a hole makes a row.</summary>
+    DiscardedHoleKept,
+
+    /// <summary>A discard frees blocks that pending rows keep.</summary>
+    KeptBlockDiscarded,
+
+    /// <summary>A start does not mark the pages of histories.</summary>
+    RebuildWithoutHistories,
+
+    /// <summary>A record names history pages that are not durable.</summary>
+    HistoryNotFlushed,
+
+    /// <summary>A fold overwrites or frees the page that a row takes.</summary>
+    KeptPageStaysWithObject,
+
+    /// <summary>A record's version covers a discard whose rows are only in memory.</summary>
+    VersionBeyondPendingRows,
+
+    /// <summary>A replica serves snapshots by a map from before its trims.</summary>
+    SnapshotServedByOlderMap,
+
+    /// <summary>A replica takes trimmed histories without the epoch of their map.</summary>
+    TrimEpochNotHandedOver,
+
+    /// <summary>A state transfer leaves histories out.</summary>
+    HistoryNotHandedOver,
+
     /// <summary>A start hands out pages before it has read the place pages.</summary>
     RebuildNotAwaited,
 

@@ -1,10 +1,11 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
+using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Objects;
-using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Cli;
 
@@ -34,6 +35,7 @@ internal static class ObjectCheck
             .With("left_over", bad.LeftOver)
             .With("used_bytes", store.HeldBytes).With("total_bytes", store.TotalBytes)
             .With("write_once", volume.WritesOnce ? "yes" : "no").With("patches", store.Onodes.PatchCount)
-            .With("scattered_pages", store.Scattered.Count));
+            .With("scattered_pages", store.Scattered.Count).With("histories", store.History.Count)
+            .With("snapshot_bytes", store.Budget.Kept * Units.BlockBytes));
     }
 }

@@ -8,9 +8,10 @@ using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication.Records;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
+using Fastblock.Storage.Label;
+using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
-using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Cli;
 
@@ -44,6 +45,11 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         {
             _ = row.With("record", "line").With("line", BinaryPrimitives.ReadUInt32LittleEndian(value))
                 .With("restored", BinaryPrimitives.ReadUInt32LittleEndian(value[4..]));
+            return true;
+        }
+        if (key is [SnapshotCatalog.EpochKey] && value.Length == sizeof(ulong))
+        {
+            _ = row.With("record", "trimmed").With("epoch", NumberAt(value, 0));
             return true;
         }
         if (OnodeRecord.TryReadKey(key, out ObjectKey obj))

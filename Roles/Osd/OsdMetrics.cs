@@ -128,6 +128,14 @@ internal static class OsdMetrics
             registry.AddGauge("fastblock_osd_scattered_bytes",
                 "Data that small writes have scattered, from when it leaves the log until it is gathered.",
                 () => (double)shard.Objects.ScatteredBytes, labels);
+            registry.AddGauge("fastblock_osd_snapshot_bytes", "Blocks that only snapshots need, with their tables.",
+                () => (double)shard.Objects.Budget.Kept * Units.BlockBytes, labels);
+            registry.AddGauge("fastblock_osd_snapshot_memory_bytes", "Memory that objects take for their snapshots.",
+                () => shard.Objects.History.MemoryBytes, labels);
+            registry.AddGauge("fastblock_osd_snapshot_trims",
+                "Parts of images, one for each PG, that still hold blocks of removed snapshots.",
+                () => shard.Objects.History.Catalog.DueCount + (shard.Objects.History.Trimmer.IsRunning ? 1 : 0),
+                labels);
             registry.AddCounter("fastblock_osd_bad_place_pages",
                 "Tables of scattered data that the device did not give back undamaged.",
                 () => shard.Objects.Statistics.BadPlacePages, labels);

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Storage.Inspect;
@@ -63,9 +64,15 @@ internal sealed class ObjectAudit(ObjectStore store)
         List<PgId> groups = [];
         List<ObjectChecksum> sums = [];
         store.GetGroups(groups);
+        HashSet<ObjectKey> unmarked = [];
+        await store.History.Rebuild.RunAsync(key => unmarked.Add(key));
         foreach (PgId group in groups)
         {
             _ = await ChecksumAsync(group, sums, damage);
+            foreach (ObjectChecksum sum in sums)
+            {
+                await CheckHistoryAsync(group, sum.Object, unmarked.Contains(new ObjectKey(group, sum.Object)), damage);
+            }
             objects += sums.Count;
             damages += _damages;
         }
@@ -76,6 +83,26 @@ internal sealed class ObjectAudit(ObjectStore store)
             damage?.OnDamage(default, default, ObjectDamage.Leak, -1);
         }
         return new ObjectAuditResult(objects, _blocks, damages, leaked);
+    }
+
+    private async ReactorTask CheckHistoryAsync(PgId group, ObjectId obj, bool isUnmarked, IObjectDamageSink? damage)
+    {
+        HistoryList list = new(store, group, obj);
+        if (isUnmarked || await list.ReadAsync() is not Errno.None || list.LostUpTo != 0)
+        {
+            _damages++;
+            damage?.OnDamage(group, obj, ObjectDamage.BadHistory, -1);
+            return;
+        }
+        if (list.Rows.Count == 0) { return; }
+        PooledBuffer buffer = await store.RentAsync(store.Options.BlocksPerAu);
+        HistoryList.Normalise(list.Rows, LiveSnapshots.Unknown, 0);
+        _damages += await list.VerifyAsync(list.Rows, buffer, static _ => true);
+        buffer.Release();
+        foreach (HistoryRow row in list.Rows)
+        {
+            if (row.IsDamaged) { damage?.OnDamage(group, obj, ObjectDamage.BadHistory, row.Block); }
+        }
     }
 
     private async ReactorTask<ulong> DigestAsync(PgId group, ObjectId obj, IObjectDamageSink? damage)

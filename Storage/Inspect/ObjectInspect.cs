@@ -24,6 +24,29 @@ internal static class ObjectInspect
             return Line($"not an object record: key {Convert.ToHexString(key)}");
         }
         string name = Line($"object group={new PgId(obj.Group)} image={obj.Image} index={obj.Index}");
+        List<HistoryRow> noted = [];
+        if (!HistoryRecord.TryRead(value, slots * blocksPerUnit, noted, out StoredHistory stored, out ulong lostUpTo))
+        {
+            return Line($"{name} damaged: {value.Length} bytes");
+        }
+        string line = DescribeObject(name, HistoryRecord.ObjectPart(value), slots, blocksPerUnit);
+        if (value is not [HistoryRecord.FormatVersion, ..]) { return line; }
+        string root = stored.Exists ? Line($"{stored.Root.Page}/{stored.Root.Sum:x8}") : "none";
+        string rows = noted.Count == 0 ? "none" : string.Join(',', noted.ConvertAll(DescribeRow));
+        return Line($"{line} history={root} history_pages={stored.Pages} stamp={stored.Stamp} ")
+            + Line($"lost_up_to={lostUpTo} rows={rows}");
+    }
+
+    private static string DescribeRow(HistoryRow row) => Line($"{row.Stamp}:{row.Block}@") + row.Page switch
+    {
+        HistoryRow.Hole => "hole",
+        HistoryRow.Beneath => "beneath",
+        HistoryRow.Lost => "lost",
+        _ => Line($"{row.Page}"),
+    };
+
+    private static string DescribeObject(string name, ReadOnlySpan<byte> value, int slots, int blocksPerUnit)
+    {
         uint[] units = new uint[slots];
         ulong[] present = new ulong[((slots * blocksPerUnit) + 63) / 64];
         if (!OnodeRecord.TryRead(value, units, present, blocksPerUnit, out OnodeRecord.Header header))

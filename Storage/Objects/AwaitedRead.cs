@@ -10,9 +10,9 @@ internal sealed class AwaitedRead(ObjectStore store) : ObjectRead
 
     /// <summary>Reads whole blocks; see <see cref="ObjectRead"/>. One call at a time.</summary>
     public async ReactorTask<Errno> RunAsync(PgId group, ObjectId obj, int firstBlock, int blocks, PooledBuffer buffer,
-        int bufferOffset = 0)
+        int bufferOffset = 0, ulong snapshot = 0)
     {
-        Prepare(group, obj, firstBlock, blocks, buffer, bufferOffset);
+        Prepare(group, obj, firstBlock, blocks, buffer, bufferOffset, snapshot);
         store.Read(this);
         Errno status = await _done;
         _done.Reset();

@@ -23,4 +23,7 @@ internal enum ObjectDamage : byte
 
     /// <summary>The place page does not match the sum in the record, or cannot be read.</summary>
     BadPlacePage,
+
+    /// <summary>A history page, or a block that only snapshots have, is damaged.</summary>
+    BadHistory,
 }

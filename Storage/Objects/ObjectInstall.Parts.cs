@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Device;
+using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Places;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
@@ -141,7 +142,7 @@ internal sealed unsafe partial class ObjectInstall
         _placeReads.Begin();
         Onode* onode = _store.Onodes[_onode];
         if (IsRemoved) { return Errno.Canceled; }
-        if (onode->OverlayCount > 0 || !onode->Is(OnodeFlags.Exists)) { return Errno.Stale; }
+        if (onode->OverlayCount > 0 || onode->HidesBlocks || !onode->Is(OnodeFlags.Exists)) { return Errno.Stale; }
         if (onode->Places.Exists) { _placeReads.Add(onode->Key, onode->Places); }
         if (!onode->Crcs.Exists) { return Errno.None; }
         uint* cached = _store.CrcPages.TryGet(onode->Crcs.Page);
@@ -212,8 +213,11 @@ internal sealed unsafe partial class ObjectInstall
             CrcPageSum = _fold.NewCrcs.Sum,
             Places = _fold.NewPlaces,
         };
-        int bytes = OnodeRecord.Write(in header, _fold.Slots, _fold.Live, _store.Options.BlocksPerAu, _record,
-            writesOnce: _store.WritesOnce);
+        // Recent rows refer to the old contents. The stored ones have come from the sender, and stay.
+        _store.History.DropRecent(_onode);
+        int bytes = Histories.WriteRecord(_store.Onodes[_onode], _record);
+        bytes += OnodeRecord.Write(in header, _fold.Slots, _fold.Live, _store.Options.BlocksPerAu,
+            _record.AsSpan(bytes), writesOnce: _store.WritesOnce);
         _store.Records.Begin();
         bool hasMarks = _lost.AsSpan().ContainsAnyExcept(0UL) || _store.Onodes[_onode]->Is(OnodeFlags.LostRecorded);
         bool added = !hasMarks || _store.TryAddLostRecord(new ObjectKey(Group, Object), _lost);

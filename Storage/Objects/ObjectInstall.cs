@@ -33,6 +33,9 @@ internal sealed partial class ObjectInstall : IDisposable
     public PgId Group { get; private set; }
     public ObjectId Object { get; private set; }
 
+    /// <summary>Number of the busy onode.</summary>
+    public uint Number => _onode;
+
     /// <summary>Raft index of the object's last change at the sender.</summary>
     public ulong Version { get; private set; }
 

@@ -33,6 +33,9 @@ internal abstract unsafe class ObjectRead : IRunnable
     public int FirstBlock { get; private set; }
     public int Blocks { get; private set; }
 
+    /// <summary>Id of the snapshot that is read; 0 = the object as it is now.</summary>
+    public ulong Snapshot { get; private set; }
+
     /// <summary>Target of the data. The caller's reference must live until <see cref="OnCompleted"/>.</summary>
     public PooledBuffer? Buffer { get; private set; }
 
@@ -54,6 +57,12 @@ internal abstract unsafe class ObjectRead : IRunnable
     /// <summary>After a failure: false if this replica does not know where a block lies.</summary>
     public bool KnowsPlaces { get; internal set; } = true;
 
+    /// <summary>After a failure: false if the rows of the snapshot could not be read.</summary>
+    public bool KnowsHistory { get; internal set; } = true;
+
+    /// <summary>True if a block came from a row, not from the object as it is now.</summary>
+    public bool HasKeptBlocks { get; internal set; }
+
     /// <summary>True if a client waits for the read. Objects that clients read in large requests are
     /// gathered.</summary>
     protected internal virtual bool IsForClient => false;
@@ -62,7 +71,8 @@ internal abstract unsafe class ObjectRead : IRunnable
     public ulong Version { get; internal set; }
 
     /// <summary>Sets up the next read. Not allowed during a read.</summary>
-    public void Prepare(PgId group, ObjectId obj, int firstBlock, int blocks, PooledBuffer buffer, int bufferOffset = 0)
+    public void Prepare(PgId group, ObjectId obj, int firstBlock, int blocks, PooledBuffer buffer, int bufferOffset = 0,
+        ulong snapshot = 0)
     {
         Invariant.Require(!Pin.IsActive);
         Invariant.Require(bufferOffset >= 0 && bufferOffset % Units.BlockBytes == 0);
@@ -75,8 +85,8 @@ internal abstract unsafe class ObjectRead : IRunnable
             _sources = new Source[blocks];
         }
         BadBlock = -1;
-        Version = 0;
-        (KnowsCrcs, KnowsPlaces) = (true, true);
+        (Version, Snapshot) = (0, snapshot);
+        (KnowsCrcs, KnowsPlaces, KnowsHistory, HasKeptBlocks) = (true, true, true, false);
     }
 
     /// <summary>Receives the outcome, inside the reactor's loop: None, BadMessage (a checksum does not match:

@@ -25,10 +25,12 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
     private readonly Stack<nint> _scratchPages = new();
 
     /// <summary>Starts a read; completes later through <see cref="ObjectRead.OnCompleted"/>.</summary>
-    public void Read(ObjectRead read)
+    /// <param name="rows">For a snapshot: the row of each block, if it has one.</param>
+    /// <param name="status">Error with which the read ends at once.</param>
+    public void Read(ObjectRead read, ReadOnlySpan<HistoryRow> rows = default, Errno status = Errno.None)
     {
         read.Reader = this;
-        read.Status = Errno.None;
+        read.Status = status;
         read.Outstanding = 0;
         read.Scratch = null;
         (read.MissingCrcs, read.MissingPlaces) = (TablePage.None, TablePage.None);
@@ -36,14 +38,14 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         store.Counters.Reads++;
         store.Counters.BlocksRead += read.Blocks;
         if (!store.IsInside(read.FirstBlock, read.Blocks)) { read.Status = Errno.Invalid; }
-        else
+        else if (status is Errno.None)
         {
             uint number = _onodes.Find(new ObjectKey(read.Group, read.Object));
             if (number == ChunkedSlab.None || !_onodes[number]->Is(OnodeFlags.Exists))
             {
                 FillHoles(read, 0, read.Blocks);
             }
-            else { StartRead(read, number); }
+            else { StartRead(read, number, rows); }
         }
         if (read.Outstanding == 0) { store.Reactor.Enqueue(read); }
     }
@@ -89,7 +91,7 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         if (--read.Outstanding == 0) { FinishRead(read); }
     }
 
-    private void StartRead(ObjectRead read, uint number)
+    private void StartRead(ObjectRead read, uint number, ReadOnlySpan<HistoryRow> rows)
     {
         Onode* onode = _onodes[number];
         read.Version = onode->Version;
@@ -100,7 +102,9 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         for (int i = 0; i < read.Blocks; i++)
         {
             int block = read.FirstBlock + i;
-            uint entry = onode->OverlayCount > 0 ? _overlay.Find(number, block) : ChunkedSlab.None;
+            bool isKept = !rows.IsEmpty && rows[i].Stamp != 0;
+            if (isKept && TryAddKept(read, i, rows[i], ref part)) { continue; }
+            uint entry = onode->OverlayCount > 0 && !isKept ? _overlay.Find(number, block) : ChunkedSlab.None;
             if (entry != ChunkedSlab.None)
             {
                 OverlayEntry* found = _overlay[entry];
@@ -108,7 +112,7 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
                     (ObjectRead.Source.Log, _overlay.CrcsOf(found)[block - found->Block]);
                 AddBlock(read, i, (long)OverlayTable.PlaceOf(found, block) * Units.BlockBytes, ref part);
             }
-            else if (onode->HomeBlocks == 0 || !_onodes.IsPresent(onode, block))
+            else if (!isKept && (onode->HomeBlocks == 0 || !_onodes.IsAtHome(onode, block)))
             {
                 FillHoles(read, i, 1);
                 if (store.IsLost(onode, block))
@@ -116,7 +120,8 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
                     (read.Sources[i], read.ExpectedCrcs[i]) = (ObjectRead.Source.Log, ObjectStore.LostCrc);
                 }
             }
-            else if (onode->FindPatch(block) is var patch && patch is not null)
+            else if (onode->FindPatch(block) is var patch && patch is not null
+                && !(isKept && rows[i].Page == HistoryRow.Beneath))
             {
                 (read.Sources[i], read.ExpectedCrcs[i]) = (ObjectRead.Source.Patch, patch->Crc);
                 AddPage(read, i, patch->Page, ref part);
@@ -143,13 +148,35 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         Submit(part);
         // Each slot that a large read touches should take one request.
         bool isInPieces = store.Counters.ReadRequests - requests > (read.Blocks / store.Options.BlocksPerAu) + 1;
-        if (isInPieces && read.Blocks >= store.Options.BlocksPerAu / 2 && read.IsForClient
+        if (isInPieces && read.Blocks >= store.Options.BlocksPerAu / 2 && read.IsForClient && rows.IsEmpty
             && onode->Gather is not GatherHint.Wanted)
         {
             onode->Gather = GatherHint.Wanted;
             store.GatherChanges++;
         }
         if (read.MissingCrcs.Exists || read.MissingPlaces.Exists) { StartTables(read); }
+    }
+
+    /// <returns>False if the object's home has the row's contents.</returns>
+    private bool TryAddKept(ObjectRead read, int index, HistoryRow row, ref ReadPart? part)
+    {
+        read.HasKeptBlocks = true;
+        switch (row.Page)
+        {
+            case HistoryRow.Home or HistoryRow.Beneath:
+                return false;
+            case HistoryRow.Hole:
+                FillHoles(read, index, 1);
+                return true;
+            case HistoryRow.Covered:
+                (read.Sources[index], read.ExpectedCrcs[index]) = (ObjectRead.Source.Log, _overlay[row.Crc]->Crc);
+                AddBlock(read, index, (long)_overlay[row.Crc]->LogBlock * Units.BlockBytes, ref part);
+                return true;
+            default:
+                (read.Sources[index], read.ExpectedCrcs[index]) = (ObjectRead.Source.Patch, row.Crc);
+                AddPage(read, index, row.Page, ref part);
+                return true;
+        }
     }
 
     private void AddPage(ObjectRead read, int index, uint page, ref ReadPart? part)

@@ -18,7 +18,8 @@ internal sealed unsafe partial class ObjectStore
     /// <summary>Reserves the room that a write may need when it moves home. Called when the write is appended.
     /// NoSpace = refuse the entry; Again = not yet; Invalid = outside the object. Each success is used up by one
     /// <see cref="ApplyWrite"/> of the object, or given back by one <see cref="Release"/>.</summary>
-    public Errno TryReserve(PgId group, ObjectId obj, int firstBlock, int blocks)
+    /// <param name="stamp">Id of the newest snapshot that the write follows; 0 = none.</param>
+    public Errno TryReserve(PgId group, ObjectId obj, int firstBlock, int blocks, ulong stamp = 0)
     {
         if (!IsInside(firstBlock, blocks)) { return Errno.Invalid; }
         ObjectKey key = new(group, obj);
@@ -31,31 +32,38 @@ internal sealed unsafe partial class ObjectStore
         {
             Onode* onode = _onodes[number];
             uint* units = OnodeTable.Units(onode);
-            for (int slot = firstSlot; slot <= lastSlot; slot++) { aus -= units[slot] == Onode.Unmapped ? 0 : 1; }
+            ulong emptied = onode->History is null ? 0 : onode->History->EmptiedSlots;
+            for (int slot = firstSlot; slot <= lastSlot; slot++)
+            {
+                aus -= units[slot] == Onode.Unmapped || (emptied >> slot & 1) != 0 ? 0 : 1;
+            }
             needsTables = WritesOnce ? onode->Mapped + onode->PromisedSlots == 0 : SpaceReservations.NeedsPage(onode);
         }
-        Errno status = aus > 0 || needsTables ? Admit(aus, needsTables) : Errno.None;
+        int promised = stamp == 0 ? 0 : History.Keeper.PromiseFor(key, stamp, blocks);
+        int kept = promised > 0 && History.Keeper.MayKeep(key, stamp, firstBlock, blocks) ? promised : 0;
+        Errno status = aus > 0 || needsTables || kept > 0 ? Admit(aus, needsTables, kept) : Errno.None;
         if (status is not Errno.None && !Sabotage.Is(SabotageKind.NoStoreReserve))
         {
             _statistics.Refused++;
             return status;
         }
         if (number == ChunkedSlab.None) { number = _onodes.FindOrAdd(key); }
-        _reservations.Promise(number, firstSlot, lastSlot);
+        PromiseSlots(number, firstBlock, blocks);
         _onodes[number]->Pending++;
+        if (promised > 0) { History.Keeper.Promise(_onodes[number], promised); }
         _overlay.Prefetch(number, firstBlock);
         return Errno.None;
     }
 
-    /// <summary>Tells whether there is room for more slots, and for the tables of their object.</summary>
+    /// <summary>Tells whether there is room for more slots, the tables of their object, and kept pages.</summary>
     /// <returns>None; Again = when borrowed pages are back; NoSpace.</returns>
-    internal Errno Admit(int slots, bool withTables)
+    internal Errno Admit(int slots, bool withTables, int kept = 0)
     {
         if (!WritesOnce)
         {
             return _reservations.AvailableAus(withTables ? 1u : 0) < slots ? Errno.NoSpace : Errno.None;
         }
-        Errno status = Budget.Admit((slots * _options.BlocksPerAu) + (withTables ? PageBudget.TablePages : 0));
+        Errno status = Budget.Admit((slots * _options.BlocksPerAu) + (withTables ? PageBudget.TablePages : 0) + kept);
         if (status is Errno.Again)
         {
             Reached.Mark("objects: a new slot waits for borrowed pages");
@@ -66,13 +74,20 @@ internal sealed unsafe partial class ObjectStore
 
     /// <summary>After a restart: reserves room for an entry that is already in the log. Never refused, because the
     /// entry may be committed. Free space may fall below zero for a while.</summary>
-    public void ReserveLogged(PgId group, ObjectId obj, int firstBlock, int blocks)
+    public void ReserveLogged(PgId group, ObjectId obj, int firstBlock, int blocks, ulong stamp = 0)
     {
         Invariant.Require(IsInside(firstBlock, blocks));
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
-        _reservations.Promise(number, firstBlock / _options.BlocksPerAu,
-            (firstBlock + blocks - 1) / _options.BlocksPerAu);
+        PromiseSlots(number, firstBlock, blocks);
         _onodes[number]->Pending++;
+        History.Keeper.Promise(_onodes[number], History.Keeper.PromiseFor(_onodes[number]->Key, stamp, blocks));
+    }
+
+    private void PromiseSlots(uint number, int firstBlock, int blocks)
+    {
+        (int first, int last) = (firstBlock / _options.BlocksPerAu, (firstBlock + blocks - 1) / _options.BlocksPerAu);
+        _reservations.Promise(number, first, last);
+        if (_onodes[number]->History is not null) { History.Keeper.Refill(_onodes[number], first, last); }
     }
 
     /// <summary>True if the log has writes to the object that are not applied yet.</summary>
@@ -96,13 +111,17 @@ internal sealed unsafe partial class ObjectStore
     /// the device; 0 = it is durable.</param>
     public void ApplyWrite(
         PgId group, ObjectId obj, ulong version, int firstBlock, int blocks, LogLocation at, ReadOnlySpan<uint> crcs,
-        ulong durableWith = 0)
+        ulong durableWith = 0, ulong stamp = 0)
     {
         Invariant.Require(IsInside(firstBlock, blocks) && crcs.Length == blocks);
         Invariant.Require(at.DeviceOffset % Units.BlockBytes == 0);
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
         Onode* onode = _onodes[number];
         if (onode->Pending > 0) { onode->Pending--; }
+        if (onode->PromisedKeeps > 0)
+        {
+            History.Keeper.Promise(onode, -History.Keeper.PromiseFor(onode->Key, stamp, blocks));
+        }
         if (IsApplied(onode, version) || version <= _onodes.Collections[onode->Collection]->PurgedAt)
         {
             _statistics.Skipped++;
@@ -110,8 +129,8 @@ internal sealed unsafe partial class ObjectStore
             Settle(number);
             return;
         }
-        _reservations.Promise(number, firstBlock / _options.BlocksPerAu,
-            (firstBlock + blocks - 1) / _options.BlocksPerAu);
+        PromiseSlots(number, firstBlock, blocks);
+        if (stamp != 0) { _ = History.Keeper.Keep(number, stamp, firstBlock, blocks, withHoles: true); }
         _overlay.Set(number, firstBlock, (uint)(at.DeviceOffset / Units.BlockBytes), crcs);
         if (onode->Gather is GatherHint.Done) { onode->Gather = GatherHint.Unknown; }
         GatherChanges++;
@@ -123,7 +142,7 @@ internal sealed unsafe partial class ObjectStore
     }
 
     /// <summary>Turns whole blocks into holes. Their space is freed in the background.</summary>
-    public void ApplyDiscard(PgId group, ObjectId obj, ulong version, int firstBlock, int blocks)
+    public void ApplyDiscard(PgId group, ObjectId obj, ulong version, int firstBlock, int blocks, ulong stamp = 0)
     {
         Invariant.Require(IsInside(firstBlock, blocks));
         uint number = _onodes.Find(new ObjectKey(group, obj));
@@ -134,9 +153,12 @@ internal sealed unsafe partial class ObjectStore
             _statistics.Skipped++;
             return;
         }
+        if (!History.Keeper.TryHide(number, stamp, firstBlock, blocks))
+        {
+            if (onode->Is(OnodeFlags.Busy)) { onode->Flags |= OnodeFlags.Discarded; }
+            for (int b = firstBlock; b < firstBlock + blocks; b++) { _onodes.ClearPresent(onode, b); }
+        }
         _overlay.Remove(number, firstBlock, blocks);
-        if (onode->Is(OnodeFlags.Busy)) { onode->Flags |= OnodeFlags.Discarded; }
-        for (int b = firstBlock; b < firstBlock + blocks; b++) { _onodes.ClearPresent(onode, b); }
         ClearLost(onode, firstBlock, blocks);
         _statistics.BlocksDiscarded += blocks;
         Touch(number, version);
@@ -145,10 +167,6 @@ internal sealed unsafe partial class ObjectStore
         DropEmptySlots(number, firstBlock / _options.BlocksPerAu, (firstBlock + blocks - 1) / _options.BlocksPerAu);
         Settle(number);
     }
-
-    /// <summary>Makes whole blocks read as zeros. Same as a discard.</summary>
-    public void ApplyWriteZeroes(PgId group, ObjectId obj, ulong version, int firstBlock, int blocks) =>
-        ApplyDiscard(group, obj, version, firstBlock, blocks);
 
     /// <summary>Removes the image's objects in this group (committed at <paramref name="version"/>). Older entries of
     /// the image that a replay applies later are skipped.</summary>
@@ -212,7 +230,9 @@ internal sealed unsafe partial class ObjectStore
     internal void Settle(uint number)
     {
         Onode* onode = _onodes[number];
+        if (onode->PromisedKeeps > 0) { History.Keeper.Promise(onode, 0); }
         if (onode->Pending > 0 || onode->Is(OnodeFlags.Busy)) { return; }
+        if (onode->History is not null) { History.CloseIfEmpty(onode); }
         if (onode->Is(OnodeFlags.LoosePromises))
         {
             onode->Flags &= ~OnodeFlags.LoosePromises;
@@ -229,6 +249,19 @@ internal sealed unsafe partial class ObjectStore
         if (onode->Is(OnodeFlags.Exists)) { _onodes.Collections[onode->Collection]->MayHaveEmpty = true; }
         else if (onode->Flags == OnodeFlags.None) { _onodes.Remove(number); }
     }
+
+    /// <summary>Marks an object as busy, whether it exists or not.</summary>
+    /// <returns>False if it is busy already, or if the pages in use are not known yet.</returns>
+    internal bool TryBeginBusy(ObjectKey key, out uint number)
+    {
+        number = _blobs.IsIncomplete ? ChunkedSlab.None : _onodes.FindOrAdd(key);
+        if (number == ChunkedSlab.None || _onodes[number]->Is(OnodeFlags.Busy)) { return false; }
+        _onodes[number]->Flags |= OnodeFlags.Busy;
+        return true;
+    }
+
+    /// <summary>True if a busy object was removed meanwhile.</summary>
+    internal bool IsRemoved(uint number) => _onodes[number]->Is(OnodeFlags.Removed);
 
     /// <summary>Ends the work of a move, an installation or a repair on an object.</summary>
     internal void EndBusy(uint number)
@@ -303,6 +336,8 @@ internal sealed unsafe partial class ObjectStore
     {
         Onode* onode = _onodes[number];
         _overlay.Clear(onode);
+        History.Drop(number);
+        History.Keeper.ForgetHidden(onode);
         new Span<ulong>(_onodes.Present(onode), _onodes.MapWords).Clear();
         ClearLost(onode, 0, _onodes.Blocks);
         onode->HomeBlocks = 0;
@@ -324,7 +359,7 @@ internal sealed unsafe partial class ObjectStore
         {
             Onode* onode = _onodes[number];
             uint next = onode->NextInCollection;
-            if (onode->Is(OnodeFlags.Exists) && IsEmpty(onode))
+            if (onode->Is(OnodeFlags.Exists) && IsEmpty(onode) && onode->History is null)
             {
                 if (onode->Version < firstIndex && !onode->Is(OnodeFlags.Busy | OnodeFlags.Lost))
                 {

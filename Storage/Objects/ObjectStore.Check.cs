@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Storage.Objects.Places;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Storage.Tables;
 
@@ -13,16 +14,45 @@ internal sealed unsafe partial class ObjectStore
         get
         {
             long named = (_reservations.UnitSlots * _options.BlocksPerAu) + _onodes.PatchCount + Scattered.Count;
-            bool isAtWork = Scattered.IsFreeing;
+            named += History.ArrivingPages + History.Remover.LeakedPages - History.Rebuild.UnmarkedPages;
+            bool isAtWork = Scattered.IsFreeing || History.Remover.IsRunning;
             for (uint number = 0; number < _onodes.End; number++)
             {
                 if (!_onodes.IsLive(number)) { continue; }
                 named += (_onodes[number]->Crcs.Exists ? 1 : 0) + (_onodes[number]->Places.Exists ? 1 : 0);
+                named += PagesOfHistory(_onodes[number]->History);
                 isAtWork |= _onodes[number]->Is(OnodeFlags.Busy);
             }
             long leaked = _blobs.UsedPages - named - _blobs.LeavingPages - Held.Ownerless;
             return isAtWork ? long.Min(leaked, 0) : leaked;
         }
+    }
+
+    private static long PagesOfHistory(ObjectHistory* history)
+    {
+        if (history is null) { return 0; }
+        long pages = history->Stored.Pages;
+        foreach (HistoryRow row in history->Recent) { pages += row.HasPage ? 1 : 0; }
+        return pages;
+    }
+
+    /// <returns>The object's part of <see cref="PageBudget.Kept"/>.</returns>
+    private long CheckHistory(Onode* onode)
+    {
+        ObjectHistory* history = onode->History;
+        if (history is null) { return onode->PromisedKeeps; }
+        ulong stamp = history->Stored.Stamp;
+        foreach (HistoryRow row in history->Recent)
+        {
+            Invariant.Require(row.Stamp >= stamp && (!row.HasPage || _blobs.IsPageUsed(row.Page)));
+            Invariant.Require(row.Page != HistoryRow.Home || _onodes.IsPresent(onode, row.Block));
+            Invariant.Require(row.Page != HistoryRow.Beneath || onode->FindPatch(row.Block) is not null);
+            stamp = row.Stamp;
+        }
+        Invariant.Require(stamp <= history->Stamp
+            && history->Noted <= int.Min(history->Count, ObjectHistory.MostNoted));
+        Invariant.Require(history->Noted == history->Count || onode->OverlayCount > 0 || onode->HidesBlocks);
+        return onode->PromisedKeeps + history->Charged;
     }
 
     /// <summary>Bytes of the data region that log entries refer to, as this store counts them. Always the same as
@@ -37,7 +67,7 @@ internal sealed unsafe partial class ObjectStore
     /// <summary>Recounts all running sums and compares them. Expensive; for tests and the simulator.</summary>
     internal void CheckInvariants()
     {
-        long promised = 0, pages = 0, overlay = 0, lost = 0, slots = 0, objects = 0;
+        long promised = 0, pages = 0, overlay = 0, lost = 0, slots = 0, objects = 0, kept = 0;
         _onodes.InOrder.CheckInvariants();
         Invariant.Require(_onodes.InOrder.Count == _onodes.Count);
         for (uint number = 0; number < _onodes.End; number++)
@@ -64,11 +94,12 @@ internal sealed unsafe partial class ObjectStore
                 Invariant.Require(_blobs.IsPageUsed(patch.Page));
                 Invariant.Require(_onodes.IsPresent(onode, patch.Block) || onode->Is(OnodeFlags.Busy));
             }
+            kept += CheckHistory(onode);
             slots += mapped + promises;
             objects += mapped + promises > 0 ? 1 : 0;
             Invariant.Require(onode->HomeVersion <= onode->Version);
             bool mayBeForgotten = onode->Is(OnodeFlags.Exists) && IsEmpty(onode) && onode->Pending == 0
-                && !onode->Is(OnodeFlags.Busy);
+                && !onode->Is(OnodeFlags.Busy) && onode->History is null;
             Invariant.Require(!mayBeForgotten || _onodes.Collections[onode->Collection]->MayHaveEmpty);
             Invariant.Require(!onode->Is(OnodeFlags.Lost) || _lost.ContainsKey((nint)onode));
             lost += onode->Is(OnodeFlags.Lost) ? 1 : 0;
@@ -86,6 +117,7 @@ internal sealed unsafe partial class ObjectStore
         Invariant.Require(pages == _reservations.Pages);
         Invariant.Require(overlay == _overlay.Count);
         Invariant.Require(slots == _reservations.Slots && objects == _reservations.Objects);
+        Invariant.Require(kept == Budget.Kept || History.Remover.IsRunning);
         Invariant.Require(LeakedPages == 0);
     }
 }

@@ -33,7 +33,17 @@ internal sealed partial class ObjectStore
 
     /// <summary>True if space that was given up has yet to become free.</summary>
     internal bool HasSpaceComing =>
-        _blobs.HasDropped || _blobs.HasLeaving || _blobs.LeavingAus > 0 || Scattered.IsFreeing || _gone.Pages > 0;
+        _blobs.HasDropped || _blobs.HasLeaving || _blobs.LeavingAus > 0 || Scattered.IsFreeing || _gone.Pages > 0
+        || History.Remover.IsRunning;
+
+    /// <summary>Waits for pages that were promised, but are still being freed.</summary>
+    internal async ReactorTask<Errno> WaitForSpaceAsync()
+    {
+        if (!HasSpaceComing) { return Errno.NoSpace; }
+        Errno status = await FlushAsync();
+        if (status is Errno.None) { await _reactor.Delay(RetryNanos); }
+        return IsDisposed ? Errno.ShutDown : status;
+    }
 
     private void StartFlush()
     {

@@ -48,6 +48,7 @@ internal sealed unsafe partial class ObjectStore
     {
         Onode* onode = _onodes[number];
         _overlay.Clear(onode);
+        History.Keeper.ForgetHidden(onode);
         fold.Switch(onode);
         fold.Live.CopyTo(new Span<ulong>(_onodes.Present(onode), _onodes.MapWords));
         onode->HomeBlocks = OnodeRecord.CountBits(fold.Live, 0, _onodes.Blocks);

@@ -10,8 +10,11 @@ internal sealed unsafe partial class ObjectStore
 {
     /// <summary>Numbers of an image's objects that hold data, in order from <paramref name="first"/> on.</summary>
     /// <param name="next">First object of the next call; 0 = there are no more.</param>
+    /// <param name="snapshot">Adds the objects that were changed after this snapshot; 0 = none.</param>
+    /// <param name="onlyChanged">True = lists no others.</param>
     /// <returns>Number of objects put into <paramref name="page"/>.</returns>
-    public int ListStored(PgId group, ObjectId first, Span<uint> page, out uint next)
+    public int ListStored(
+        PgId group, ObjectId first, Span<uint> page, out uint next, ulong snapshot = 0, bool onlyChanged = false)
     {
         int filled = 0;
         next = 0;
@@ -26,7 +29,8 @@ internal sealed unsafe partial class ObjectStore
                 next = onode->Index;
                 return filled;
             }
-            if (HasData(onode)) { page[filled++] = onode->Index; }
+            bool isChanged = snapshot != 0 && onode->History is not null && onode->History->Newest >= snapshot;
+            if (isChanged || (!onlyChanged && HasData(onode))) { page[filled++] = onode->Index; }
         }
     }
 }

@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Blobs;
+using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Places;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
@@ -24,6 +26,7 @@ internal sealed partial class ObjectStore
         _records.Scan(OnodeRecord.PurgePrefix, loader);
         _records.Scan(OnodeRecord.ObjectPrefix, loader);
         _records.Scan(LostRecord.Prefix, new LostLoader(this));
+        _records.Scan(SnapshotCatalog.EpochKey, History.Catalog);
         return new ObjectLoadResult(loader.Objects, loader.Damaged);
     }
 
@@ -51,6 +54,7 @@ internal sealed partial class ObjectStore
             for (int i = first; i < end; i++) { loader.OnRecord(all[i].Key, all[i].Value); }
         }
         _records.Scan(LostRecord.Prefix, new LostLoader(this));
+        _records.Scan(SnapshotCatalog.EpochKey, History.Catalog);
         return new ObjectLoadResult(loader.Objects, loader.Damaged);
     }
 
@@ -69,6 +73,9 @@ internal sealed partial class ObjectStore
         private readonly uint[] _units = new uint[store._options.SlotsPerObject];
         private readonly ulong[] _present = new ulong[store._onodes.MapWords];
         private readonly List<PageRun> _marked = [];
+        private readonly List<HistoryRow> _noted = [];
+        private StoredHistory _stored;
+        private ulong _lostUpTo;
         private PlacePageReads? _reads;
         private int _nextRead;
 
@@ -102,13 +109,14 @@ internal sealed partial class ObjectStore
                 Refuse(key, obj, ObjectDamage.BadPlacePage);
                 return;
             }
-            if (!TryMark(in header, PagedRecord.PatchesOf(value), read))
+            ReadOnlySpan<Patch> patches = PagedRecord.PatchesOf(HistoryRecord.ObjectPart(value));
+            if (!TryMark(in header, patches, read))
             {
                 foreach (PageRun run in _marked) { store._blobs.Return(run); }
                 Refuse(key, obj, ObjectDamage.DoubleReference);
                 return;
             }
-            Take(obj, in header, PagedRecord.PatchesOf(value));
+            Take(obj, in header, patches);
             if (header.Places.Exists && read < 0)
             {
                 store.Rebuild.Add(new ScatteredSlots(obj, header.Places, OnodeTable.ScatteredSlots(_units)));
@@ -131,8 +139,10 @@ internal sealed partial class ObjectStore
         public void UsePlacesOf(PlacePageReads reads) => (_reads, _nextRead) = (reads, 0);
 
         private bool TryDecode(ReadOnlySpan<byte> value, out OnodeRecord.Header header) =>
-            OnodeRecord.TryRead(value, _units, _present, store._options.BlocksPerAu, out header) && header.Version != 0
-            && (store.WritesOnce || value[0] != PagedRecord.FormatVersion);
+            OnodeRecord.TryRead(
+                HistoryRecord.ObjectPart(value), _units, _present, store._options.BlocksPerAu, out header)
+            && header.Version != 0 && (store.WritesOnce || value[0] < PagedRecord.FormatVersion)
+            && HistoryRecord.TryRead(value, store._onodes.Blocks, _noted, out _stored, out _lostUpTo);
 
         private void Take(ObjectKey key, in OnodeRecord.Header header, ReadOnlySpan<Patch> patches)
         {
@@ -149,6 +159,10 @@ internal sealed partial class ObjectStore
             onode->HomeBlocks = OnodeRecord.CountBits(_present, 0, store._options.BlocksPerObject);
             onode->Flags |= OnodeFlags.Recorded;
             store.Touch(number, header.Version);
+            if (_stored.Exists || _noted.Count > 0 || _lostUpTo != 0)
+            {
+                store.History.Load(onode, _stored, _lostUpTo, CollectionsMarshal.AsSpan(_noted));
+            }
             if (IsEmpty(onode)) { store._onodes.Collections[onode->Collection]->MayHaveEmpty = true; }
         }
 
@@ -163,6 +177,10 @@ internal sealed partial class ObjectStore
             foreach (Patch patch in patches)
             {
                 if (patch.Page == BlobGeometry.None || !TryMarkPage(patch.Page)) { return false; }
+            }
+            foreach (HistoryRow row in _noted)
+            {
+                if (row.HasPage && !TryMarkPage(row.Page)) { return false; }
             }
             foreach (uint unit in _units)
             {

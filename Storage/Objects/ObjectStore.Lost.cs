@@ -43,7 +43,7 @@ internal sealed unsafe partial class ObjectStore
         int count = 0;
         for (int block = 0; block < blocks; block++)
         {
-            bool hasData = _onodes.IsPresent(onode, block)
+            bool hasData = _onodes.IsAtHome(onode, block)
                 || (onode->OverlayCount > 0 && _overlay.Find(number, block) != ChunkedSlab.None);
             if (hasData || IsLost(onode, block)) { continue; }
             holes[block >> 6] |= 1UL << (block & 63);
@@ -62,7 +62,7 @@ internal sealed unsafe partial class ObjectStore
     }
 
     /// <summary>Applies a write whose place now belongs to another object or entry: its blocks are lost.</summary>
-    public void ApplyLostWrite(PgId group, ObjectId obj, ulong version, int firstBlock, int blocks)
+    public void ApplyLostWrite(PgId group, ObjectId obj, ulong version, int firstBlock, int blocks, ulong stamp = 0)
     {
         Invariant.Require(CanMarkLost);
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
@@ -73,7 +73,7 @@ internal sealed unsafe partial class ObjectStore
             return;
         }
         Touch(number, onode->Version); // a discard needs an object
-        ApplyDiscard(group, obj, version, firstBlock, blocks);
+        ApplyDiscard(group, obj, version, firstBlock, blocks, stamp);
         ulong[] lost = new ulong[_onodes.MapWords];
         for (int block = firstBlock; block < firstBlock + blocks; block++) { lost[block >> 6] |= 1UL << (block & 63); }
         AddLost(onode, lost);

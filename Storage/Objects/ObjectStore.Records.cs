@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Storage.Tables;
@@ -63,7 +64,8 @@ internal sealed unsafe partial class ObjectStore
         OnodeRecord.WriteKey(new ObjectKey(onode->Group, onode->Image, onode->Index), key);
         if (!TryAddLostRecord(onode)) { return false; }
         if (!onode->Is(OnodeFlags.Exists) || onode->HomeVersion == 0) { return _records.TryDelete(key); }
-        int bytes = OnodeRecord.Write(
+        int bytes = Histories.WriteRecord(onode, _record);
+        bytes += OnodeRecord.Write(
             new OnodeRecord.Header
             {
                 Version = onode->HomeVersion,
@@ -74,7 +76,7 @@ internal sealed unsafe partial class ObjectStore
             new ReadOnlySpan<uint>(OnodeTable.Units(onode), _onodes.Slots),
             new ReadOnlySpan<ulong>(_onodes.Present(onode), _onodes.MapWords),
             _options.BlocksPerAu,
-            _record,
+            _record.AsSpan(bytes),
             onode->Patches,
             WritesOnce);
         return _records.TryPut(key, _record.AsSpan(0, bytes));
@@ -138,7 +140,8 @@ internal sealed unsafe partial class ObjectStore
         if (what >= CollectionTag) { return TryAddPurge(_onodes.Collections[(uint)(what - CollectionTag)]); }
         Onode* onode = _onodes[(uint)what];
         // The object is complete at home, and the record may say so.
-        if (onode->OverlayCount == 0 && !onode->Is(OnodeFlags.Busy) && onode->Is(OnodeFlags.Exists))
+        if (onode->OverlayCount == 0 && !onode->Is(OnodeFlags.Busy) && onode->Is(OnodeFlags.Exists)
+            && (!onode->HidesBlocks || Sabotage.Is(SabotageKind.VersionBeyondPendingRows)))
         {
             onode->HomeVersion = onode->Version;
         }

@@ -39,7 +39,7 @@ internal sealed unsafe partial class ObjectStore
             long address = (long)OverlayTable.PlaceOf(found, block) * Units.BlockBytes;
             return new BlockSource(ObjectRead.Source.Log, address, 0, _overlay.CrcsOf(found)[block - found->Block]);
         }
-        if (onode->HomeBlocks == 0 || !_onodes.IsPresent(onode, block)) { return default; }
+        if (onode->HomeBlocks == 0 || !_onodes.IsAtHome(onode, block)) { return default; }
         Patch* patch = onode->FindPatch(block);
         uint page = patch is null ? PageInUnit(onode, block) : patch->Page;
         return new BlockSource(ObjectRead.Source.Home, page == BlobGeometry.None ? 0
@@ -52,7 +52,7 @@ internal sealed unsafe partial class ObjectStore
     {
         for (int block = 0; block < _onodes.Blocks && slots != 0; block++)
         {
-            if ((slots >> (block / _options.BlocksPerAu) & 1) == 0 || !_onodes.IsPresent(onode, block)) { continue; }
+            if ((slots >> (block / _options.BlocksPerAu) & 1) == 0 || !_onodes.IsAtHome(onode, block)) { continue; }
             bool hasPlace = onode->FindPatch(block) is not null || FindPage(onode, block) != BlobGeometry.None;
             if (hasPlace || _overlay.Find(_onodes.Find(onode->Key), block) != ChunkedSlab.None) { continue; }
             ObjectId obj = new(new ImageId(onode->Image), onode->Index);
@@ -93,11 +93,11 @@ internal sealed unsafe partial class ObjectStore
             {
                 crcs[block] = _overlay.CrcsOf(_overlay[entry])[block - _overlay[entry]->Block];
             }
-            else if (_onodes.IsPresent(onode, block) && onode->FindPatch(block) is var patch && patch is not null)
+            else if (_onodes.IsAtHome(onode, block) && onode->FindPatch(block) is var patch && patch is not null)
             {
                 crcs[block] = patch->Crc;
             }
-            else if (onode->HomeBlocks > 0 && _onodes.IsPresent(onode, block))
+            else if (onode->HomeBlocks > 0 && _onodes.IsAtHome(onode, block))
             {
                 if (page is null) { page = _crcPages.TryGet(onode->Crcs.Page); }
                 if (page is null)

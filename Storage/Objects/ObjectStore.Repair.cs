@@ -19,6 +19,17 @@ namespace Fastblock.Storage.Objects;
 // Writes and discards continue: they only touch the overlay and the map of blocks.
 internal sealed partial class ObjectStore
 {
+    /// <summary>Waits for a buffer for background reads.</summary>
+    public async ReactorTask<PooledBuffer> RentAsync(int blocks)
+    {
+        PooledBuffer? buffer;
+        while ((buffer = _reactor.Buffers.TryRent(blocks * Units.BlockBytes, BufferUse.ReadBack)) is null)
+        {
+            await _reactor.Delay(RetryNanos);
+        }
+        return buffer;
+    }
+
     /// <summary>Rewrites a block at home with the contents that it should have. One repair at a time.</summary>
     /// <param name="place">Location of the block when the damage was found.</param>
     /// <param name="crc">CRC-32C of the contents. The object's checksum page must say the same.</param>

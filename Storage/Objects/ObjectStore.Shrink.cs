@@ -11,14 +11,14 @@ internal sealed unsafe partial class ObjectStore
     /// effect as a discard of all their blocks by entry <paramref name="version"/>. Empty objects are remembered as
     /// long as the log holds entries that could bring data back. Objects that are already empty cost next to nothing,
     /// because each step of a large cut meets those of all steps before.</summary>
-    public void ShrinkImage(PgId group, ImageId image, uint firstObject, ulong version)
+    public void ShrinkImage(PgId group, ImageId image, uint firstObject, ulong version, ulong stamp = 0)
     {
         for (ObjectKey key = new(group.Value, image.Value, firstObject); TryFindFrom(ref key);
             key = key with { Index = key.Index + 1 })
         {
             if (HasData(_onodes[_onodes.Find(key)]))
             {
-                ApplyDiscard(group, new ObjectId(image, key.Index), version, 0, _options.BlocksPerObject);
+                ApplyDiscard(group, new ObjectId(image, key.Index), version, 0, _options.BlocksPerObject, stamp);
             }
             if (key.Index == uint.MaxValue) { return; }
         }
@@ -63,6 +63,12 @@ internal sealed unsafe partial class ObjectStore
         }
     }
 
-    private static bool HasData(Onode* onode) =>
-        onode->HomeBlocks > 0 || onode->OverlayCount > 0 || onode->Is(OnodeFlags.Lost);
+    private bool HasData(Onode* onode)
+    {
+        for (int word = 0; word < _onodes.MapWords && onode->HomeBlocks > 0; word++)
+        {
+            if (_onodes.WordAtHome(onode, word) != 0) { return true; }
+        }
+        return onode->OverlayCount > 0 || onode->Is(OnodeFlags.Lost);
+    }
 }

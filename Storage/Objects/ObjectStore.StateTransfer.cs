@@ -47,7 +47,7 @@ internal sealed unsafe partial class ObjectStore
         if (number == ChunkedSlab.None || !_onodes[number]->Is(OnodeFlags.Exists)) { return 0; }
         Onode* onode = _onodes[number];
         // The store keeps room for the largest objects; the caller's map may be of a pool with smaller ones.
-        new ReadOnlySpan<ulong>(_onodes.Present(onode), Math.Min(_onodes.MapWords, map.Length)).CopyTo(map);
+        for (int i = 0; i < Math.Min(_onodes.MapWords, map.Length); i++) { map[i] = _onodes.WordAtHome(onode, i); }
         for (uint at = onode->OverlayHead; at != ChunkedSlab.None; at = _overlay[at]->NextOfObject)
         {
             map[_overlay[at]->Block >> 6] |= ((1UL << _overlay[at]->Blocks) - 1) << (_overlay[at]->Block & 63);

@@ -6,6 +6,7 @@ using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
+using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Places;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
@@ -81,6 +82,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         _crcPages = new CrcPageCache(options.CrcCacheBytes);
         _reads = new ReadGate(_blobs.Pins);
         _reader = new ObjectReader(this);
+        History = new Histories(this);
         Flushes = new SharedFlush(device, this);
         _durable.OnProgress = this;
         _record = new byte[OnodeRecord.MaxBytes(options.SlotsPerObject, options.BlocksPerObject)];
@@ -149,13 +151,17 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     /// <summary>The room of a shard that writes once.</summary>
     public PageBudget Budget { get; }
 
+    /// <summary>What snapshots need of the objects' former contents.</summary>
+    public Histories History { get; }
+
     /// <summary>Marks scattered pages after a start; see <see cref="Load"/>.</summary>
     public PageRebuild Rebuild { get; }
 
     /// <summary>True if every move home folds the patches, since the data region or the log is short of room, or
     /// since they take too much memory.</summary>
     internal bool FoldsEarly => Budget.AreTooManyPatches || _records.AreCrowded
-        || _records.ObjectBytes + _onodes.PatchBytes > _onodes.Count * ObjectStoreOptions.MeanRecordBytesMax;
+        || _records.ObjectBytes + _onodes.PatchBytes > (_onodes.Count * ObjectStoreOptions.MeanRecordBytesMax)
+            + (History.Count * ObjectStoreOptions.MeanHistoryBytesMax);
 
     /// <summary>Number of changes of an object's <see cref="GatherHint"/> that call for another look.</summary>
     internal long GatherChanges { get; set; }
@@ -178,7 +184,11 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
     internal ref ObjectStoreStatistics Counters => ref _statistics;
 
     /// <inheritdoc cref="ObjectReader.Read"/>
-    public void Read(ObjectRead read) => _reader.Read(read);
+    public void Read(ObjectRead read)
+    {
+        if (read.Snapshot == 0) { _reader.Read(read); }
+        else { History.Reader.ReadAsync(read, _reader).Start(); }
+    }
 
     /// <summary>Usage of every image with objects in the group, ordered by image.</summary>
     public void GetUsage(PgId group, List<ImageUsage> into)
@@ -189,25 +199,30 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
             Collection* collection = _onodes.Collections[at];
             if (collection->Objects > 0)
             {
-                into.Add(new ImageUsage(
-                    group, new ImageId(collection->Image), collection->Objects, collection->Aus * _options.AuBytes));
+                into.Add(new ImageUsage(group, new ImageId(collection->Image), collection->Objects,
+                    collection->Aus * _options.AuBytes, collection->KeptPages * Units.BlockBytes));
             }
             at = collection->NextInGroup;
         }
         into.Sort(static (a, b) => a.Image.Value.CompareTo(b.Image.Value));
     }
 
-    /// <summary>Bytes that the group's objects hold or have been promised.</summary>
-    public long UsedBytesOf(PgId group)
+    /// <summary>Bytes that the group's objects hold or have been promised, with their histories.</summary>
+    public long UsedBytesOf(PgId group) => UsedBytesOf(group, out _);
+
+    /// <inheritdoc cref="UsedBytesOf(PgId)"/>
+    /// <param name="keptBytes">The part of the histories.</param>
+    public long UsedBytesOf(PgId group, out long keptBytes)
     {
-        long aus = 0;
+        long aus = keptBytes = 0;
         for (uint at = _onodes.Collections.FirstOfGroup(group.Value); at != ChunkedSlab.None;)
         {
             Collection* collection = _onodes.Collections[at];
             aus += collection->Aus;
+            keptBytes += collection->KeptPages * Units.BlockBytes;
             at = collection->NextInGroup;
         }
-        return aus * _options.AuBytes;
+        return (aus * _options.AuBytes) + keptBytes;
     }
 
     /// <summary>Lets small writes go to single pages from now on. The shard's superblock must keep out versions that
@@ -224,6 +239,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         while (_installs.TryPop(out ObjectInstall? install)) { install.Dispose(); }
         Flushes.Dispose();
         DisposeRepair();
+        History.Dispose();
         _onodes.Dispose();
         _overlay.Dispose();
         Held.Dispose();

@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Storage.Label;
+using Fastblock.Storage.Objects.History;
 
 namespace Fastblock.Storage.Objects;
 
@@ -22,6 +23,12 @@ internal sealed record ObjectStoreOptions
     /// <summary>Bytes that an object's record and its patches may take in memory, on average. With the rest of an
     /// object that makes 350 MiB for each TiB. A record without patches is always shorter.</summary>
     public const long MeanRecordBytesMax = 480;
+
+    /// <summary>Bytes that a history may add to that.</summary>
+    public const long MeanHistoryBytesMax = 160;
+
+    /// <summary>Number of rows of a full sheet. Sheets with any number can be read.</summary>
+    public int SheetRows { get; init; } = HistoryPage.MostRows;
 
     /// <summary>Allocation unit: a power of two, 4 KiB to 64 KiB. Part of the on-disk format:
     /// never change it on a device.</summary>

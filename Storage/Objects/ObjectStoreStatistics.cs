@@ -31,6 +31,7 @@ internal struct ObjectStoreStatistics
     public long BlocksMoved;
     public long CrcPagesWritten;
     public long PlacePagesWritten;
+    public long HistoryPagesWritten;
 
     /// <summary>Slots whose scattered blocks were copied into a whole unit.</summary>
     public long SlotsGathered;

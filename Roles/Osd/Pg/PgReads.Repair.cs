@@ -50,7 +50,8 @@ internal sealed partial class PgReads
     {
         uint[] crcs = new uint[op.Count];
         BlockSource[] before = new BlockSource[op.Count];
-        Errno status = Errno.Stale;
+        Errno status = op.NamesSnapshot ? await _snapshots.ReadAroundDamageAsync(op, crcs) : Errno.Stale;
+        if (op.NamesSnapshot && TryRefuseSnapshot(op)) { return; }
         for (int round = 0; status == Errno.Stale && round < MaxReadRounds; round++)
         {
             for (int i = 0; i < before.Length; i++) { before[i] = Locate(op, i); }

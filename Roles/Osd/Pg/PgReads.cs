@@ -3,8 +3,10 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Replication;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg;
 
@@ -13,6 +15,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
 {
     private readonly PgReplica _pg = replica;
     private readonly PgShard _shard = shard;
+    private readonly SnapshotReads _snapshots = new(replica, shard);
 
     /// <summary>Number of reads that were given up in a stall, and that the group has not decided yet.</summary>
     private int _givenUp;
@@ -131,7 +134,9 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         }
         DataStatus refusal =
             _pg.Images.FindImage(op.Target.Image, op.Epoch, out ulong sizeBytes, out ulong sizeGeneration);
-        if (refusal == DataStatus.Ok && op.Op != DataOp.ListObjects)
+        if (refusal == DataStatus.Ok && op.NamesSnapshot) { refusal = _snapshots.Admit(op); }
+        // A snapshot may be larger than its image is now.
+        if (refusal == DataStatus.Ok && op.Op != DataOp.ListObjects && op.Stamp == 0)
         {
             refusal = _pg.Images.CheckEnd(op.Target.Image, _pg.Images.EndOf(op.Target.Index, op.EndBytes),
                 sizeBytes, sizeGeneration, op.Epoch);
@@ -143,7 +148,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         }
         if (op.Op == DataOp.BlockMap)
         {
-            AnswerBlockMap(op);
+            if (op.NamesSnapshot) { AnswerSnapshotMapAsync(op).Start(); } else { AnswerBlockMap(op); }
             return;
         }
         if (op.Op == DataOp.ListObjects)
@@ -163,7 +168,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
             return;
         }
         op.Data = buffer;
-        op.Prepare(_pg.Id, op.Target, op.From, op.Count, buffer);
+        op.Prepare(_pg.Id, op.Target, op.From, op.Count, buffer, snapshot: op.Stamp);
         _shard.Objects.Read(op);
     }
 
@@ -189,6 +194,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
             FinishRead(op, DataStatus.NotLeader);
             return;
         }
+        if (op.NamesSnapshot && TryRefuseSnapshot(op)) { return; }
         if (status == Errno.None)
         {
             AnswerRead(op, DataReplyFlags.None, op.Crcs);
@@ -228,11 +234,31 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         op.End();
     }
 
+    /// <summary>Ends a read whose snapshot this replica can no longer vouch for.</summary>
+    private bool TryRefuseSnapshot(ReadOp op)
+    {
+        bool isHere = _shard.TryGetPg(_pg.Id, out PgReplica? now) && now == _pg;
+        DataStatus status = isHere ? _snapshots.Admit(op) : DataStatus.NotLeader;
+        if (status != DataStatus.Ok) { FinishRead(op, status); }
+        return status != DataStatus.Ok;
+    }
+
+    private async ReactorTask AnswerSnapshotMapAsync(ReadOp op)
+    {
+        BlockSet blocks = await _snapshots.MapAsync(op);
+        if (!TryRefuseSnapshot(op)) { AnswerBlockMap(op, blocks); }
+    }
+
     private void AnswerBlockMap(ReadOp op)
     {
         Span<ulong> words = stackalloc ulong[(DataLimits.MaxMapBytes / 8) + 1];
         words.Clear();
         _ = _shard.Objects.GetBlockMap(_pg.Id, op.Target, words[..((_pg.BlocksPerObject + 63) / 64)]);
+        AnswerBlockMap(op, words);
+    }
+
+    private void AnswerBlockMap(ReadOp op, ReadOnlySpan<ulong> words)
+    {
         Span<byte> map = stackalloc byte[(op.Count + 7) / 8];
         map.Clear();
         for (int i = 0; i < op.Count; i++)

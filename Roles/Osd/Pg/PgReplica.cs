@@ -90,6 +90,12 @@ internal sealed partial class PgReplica : IStateMachine
             return Errno.Invalid;
         }
         if (op.Stamp != 0 && Group is not null && !_shard.TryKeepSnapshots()) { return Errno.Again; }
+        if (op.Stamp != 0 && op.Kind != PgOpKind.Write && op.HasRange && Group is not null
+            && _shard.Objects.History.Keeper.AreDiscardsAhead)
+        {
+            _shard.Objects.OnRoomWanted?.Invoke();
+            return Errno.Again;
+        }
         if (op.PayloadBlocks == 0) { return Errno.None; }
         if (Group is null)
         {
@@ -97,7 +103,7 @@ internal sealed partial class PgReplica : IStateMachine
             return Errno.None;
         }
         Errno status = op.Kind == PgOpKind.Write
-            ? _shard.Objects.TryReserve(Id, op.ObjectId, op.FirstBlock, op.Blocks)
+            ? _shard.Objects.TryReserve(Id, op.ObjectId, op.FirstBlock, op.Blocks, op.Stamp)
             : ReserveEdges(in op);
         if (status != Errno.NoSpace || Group.IsLeader || !_shard.TakesBeyondRoom(entry.PayloadBytes)) { return status; }
         _lastBeyondRoom = entry.Index;
@@ -126,13 +132,14 @@ internal sealed partial class PgReplica : IStateMachine
     {
         if (op.Kind == PgOpKind.Write)
         {
-            _shard.Objects.ReserveLogged(Id, op.ObjectId, op.FirstBlock, op.Blocks);
+            _shard.Objects.ReserveLogged(Id, op.ObjectId, op.FirstBlock, op.Blocks, op.Stamp);
             return;
         }
         for (int i = 0; i < op.PayloadBlocks; i++)
         {
             bool isFirst = i == 0 && (op.Flags & PgOpHeader.FirstBlockInPayload) != 0;
-            _shard.Objects.ReserveLogged(Id, op.ObjectId, isFirst ? op.FirstBlock : op.FirstBlock + op.Blocks - 1, 1);
+            _shard.Objects.ReserveLogged(Id, op.ObjectId, isFirst
+                ? op.FirstBlock : op.FirstBlock + op.Blocks - 1, 1, op.Stamp);
         }
     }
 
@@ -142,12 +149,12 @@ internal sealed partial class PgReplica : IStateMachine
         bool hasFirst = (op.Flags & PgOpHeader.FirstBlockInPayload) != 0;
         if (hasFirst)
         {
-            Errno status = _shard.Objects.TryReserve(Id, op.ObjectId, op.FirstBlock, 1);
+            Errno status = _shard.Objects.TryReserve(Id, op.ObjectId, op.FirstBlock, 1, op.Stamp);
             if (status != Errno.None) { return status; }
         }
         if ((op.Flags & PgOpHeader.LastBlockInPayload) != 0)
         {
-            Errno status = _shard.Objects.TryReserve(Id, op.ObjectId, op.FirstBlock + op.Blocks - 1, 1);
+            Errno status = _shard.Objects.TryReserve(Id, op.ObjectId, op.FirstBlock + op.Blocks - 1, 1, op.Stamp);
             if (status != Errno.None)
             {
                 if (hasFirst) { _shard.Objects.Release(Id, op.ObjectId); }
@@ -245,7 +252,8 @@ internal sealed partial class PgReplica : IStateMachine
     /// <summary>Frees the objects that lie entirely beyond the new size, up to the limit of this step. The object that
     /// contains the new end is in the entry's range, if it belongs to this PG and loses any block.</summary>
     private void CutObjects(in PgOpHeader op, ulong version) =>
-        _shard.Objects.ShrinkImage(Id, op.ImageId, Math.Max(Images.FirstBeyond(op.ImageBytes), op.FirstFreed), version);
+        _shard.Objects.ShrinkImage(Id, op.ImageId, Math.Max(Images.FirstBeyond(op.ImageBytes), op.FirstFreed), version,
+            op.Stamp);
 
     private void ApplyToObject(in PgOpHeader op, in AppliedEntry entry)
     {
@@ -256,14 +264,14 @@ internal sealed partial class PgReplica : IStateMachine
         {
             case PgOpKind.Write when _isPayloadLost:
                 Reached.Mark("osd: large write lost to another object");
-                objects.ApplyLostWrite(Id, op.ObjectId, version, op.FirstBlock, op.Blocks);
+                objects.ApplyLostWrite(Id, op.ObjectId, version, op.FirstBlock, op.Blocks, op.Stamp);
                 break;
             case PgOpKind.Write:
                 objects.ApplyWrite(Id, op.ObjectId, version, op.FirstBlock, op.Blocks, entry.PayloadAt,
-                    entry.Crcs, entry.DurableWith);
+                    entry.Crcs, entry.DurableWith, op.Stamp);
                 break;
             case PgOpKind.Discard:
-                objects.ApplyDiscard(Id, op.ObjectId, version, op.FirstBlock, op.Blocks);
+                objects.ApplyDiscard(Id, op.ObjectId, version, op.FirstBlock, op.Blocks, op.Stamp);
                 break;
             case PgOpKind.WriteZeroes or PgOpKind.CutImage or PgOpKind.Rewrite:
                 ApplyZeroes(in op, in entry);
@@ -279,15 +287,16 @@ internal sealed partial class PgReplica : IStateMachine
         if ((op.Flags & PgOpHeader.FirstBlockInPayload) != 0)
         {
             objects.ApplyWrite(Id, op.ObjectId, version, first++, 1, entry.PayloadAt, entry.Crcs[..1],
-                entry.DurableWith);
+                entry.DurableWith, op.Stamp);
             taken = 1;
         }
         if ((op.Flags & PgOpHeader.LastBlockInPayload) != 0)
         {
             LogLocation last = new(entry.PayloadAt.DeviceOffset + (taken * Units.BlockBytes));
-            objects.ApplyWrite(Id, op.ObjectId, version, --end, 1, last, entry.Crcs.Slice(taken, 1), entry.DurableWith);
+            objects.ApplyWrite(Id, op.ObjectId, version, --end, 1, last, entry.Crcs.Slice(taken, 1), entry.DurableWith,
+                op.Stamp);
         }
-        if (end > first) { objects.ApplyWriteZeroes(Id, op.ObjectId, version, first, end - first); }
+        if (end > first) { objects.ApplyDiscard(Id, op.ObjectId, version, first, end - first, op.Stamp); }
     }
 
     /// <summary>Counts entries that are not passed to Apply (no-ops, configurations).</summary>

@@ -8,6 +8,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Scrub;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Settings;
@@ -40,6 +41,7 @@ internal abstract class PgShard
         WriteOps = new OpPool<WriteOp>(options.MaxOps, () => new WriteOp(this));
         ReadOps = new OpPool<ReadOp>(options.MaxOps, () => new ReadOp(this));
         Stalls = new StallWatch(this);
+        Snapshots = new SnapshotLists(this);
         Gates = new LeaderGates(this, owner);
         Repairs = new BlockRepair(this, log);
         Scrubs = new ScrubDriver(this, options, log);
@@ -70,6 +72,8 @@ internal abstract class PgShard
     public OpPool<WriteOp> WriteOps { get; }
     public OpPool<ReadOp> ReadOps { get; }
     public StallWatch Stalls { get; }
+
+    public SnapshotLists Snapshots { get; }
 
     public LeaderGates Gates { get; }
 

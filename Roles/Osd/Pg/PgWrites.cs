@@ -8,6 +8,7 @@ using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg;
 
@@ -113,6 +114,12 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Answer(link, request.Tag, DataStatus.Again, header.ImageId);
             return;
         }
+        if (request.IsMutation && _shard.Objects.History.Catalog.Epoch != 0 && IsFull && KeepsBlocks(header))
+        {
+            Reached.Mark("osd: no room to keep a block");
+            _pg.Answer(link, request.Tag, DataStatus.NoSpace, header.ImageId);
+            return;
+        }
         WriteOp? op = _shard.WriteOps.TryRent();
         if (op is null)
         {
@@ -184,6 +191,22 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             if (place.Source is ObjectRead.Source.Hole) { return false; }
         }
         return true;
+    }
+
+    /// <summary>True if a snapshot needs data that the change replaces. Even a discard then takes room.</summary>
+    private bool KeepsBlocks(PgOpHeader header)
+    {
+        _pg.Stamps.Choose(ref header);
+        ObjectKey key = new(_pg.Id, header.ObjectId);
+        for (int block = header.FirstBlock; block < header.FirstBlock + header.Blocks; block++)
+        {
+            if (_shard.Objects.History.Keeper.MayKeep(key, header.Stamp, block, 1)
+                && _shard.Objects.Locate(_pg.Id, header.ObjectId, block).Source is not ObjectRead.Source.Hole)
+            {
+                return true;
+            }
+        }
+        return false;
     }
 
     /// <summary>True if the map lists a living voter as full. Only voters count: no write waits for a replica that is

@@ -53,6 +53,14 @@ internal sealed class ReadOp : ObjectRead
     public int From { get; private set; }
     public int Count { get; private set; }
 
+    /// <summary>Snapshot that is read; 0 = the live image.</summary>
+    public ulong Stamp { get; private set; }
+
+    /// <summary>Snapshot since which a map or a list shows changes; 0 = it shows data.</summary>
+    public ulong Since { get; private set; }
+
+    public bool NamesSnapshot => (Stamp | Since) != 0;
+
     /// <summary>End of the range, within the object.</summary>
     public ulong EndBytes { get; private set; }
 
@@ -83,6 +91,7 @@ internal sealed class ReadOp : ObjectRead
         Count = request.Blocks;
         EndBytes = (ulong)request.OffsetBytes + request.LengthBytes;
         Epoch = request.Epoch;
+        (Stamp, Since) = (request.Stamp, Op == DataOp.Read ? 0 : request.Since);
     }
 
     /// <summary>Reserves room for the answer until the read ends. Called when the read's turn has come.</summary>

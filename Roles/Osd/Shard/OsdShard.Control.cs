@@ -9,6 +9,7 @@ using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.History;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -76,6 +77,7 @@ internal sealed partial class OsdShard
     private ControlReply UsageOf(ImageId image)
     {
         ImageUsageResult result = new();
+        SortedDictionary<ulong, long> kept = [];
         foreach (PgReplica pg in Replicas.Values)
         {
             if (pg.Group is not { IsLeader: true }) { continue; }
@@ -89,6 +91,15 @@ internal sealed partial class OsdShard
                 result.AllocatedBytes += one.UsedBytes;
                 result.Objects += (ulong)one.Objects;
             }
+            if (Objects.History.Catalog.CountsOf(pg.Id.Value, image.Value) is not { } counts) { continue; }
+            foreach (KeptCounts.Line line in counts.Lines)
+            {
+                kept[line.Stamp] = kept.GetValueOrDefault(line.Stamp) + ((long)line.Blocks * Units.BlockBytes);
+            }
+        }
+        foreach ((ulong stamp, long bytes) in kept)
+        {
+            result.Kept.Add(new StampUsage { Stamp = stamp, Bytes = bytes });
         }
         return new ControlReply { ImageUsageResult = result };
     }

@@ -54,6 +54,7 @@ internal sealed partial class OsdShard
         if (Keys is not null && (delta.Full || delta.Cluster || delta.Clients.Count > 0)) { RecheckClients(); }
         if (Map.Cluster?.Has(ClusterFlag.Snapshots) is true) { _ = TryKeepSnapshots(); }
         Gates.OnMapChanged(delta);
+        Snapshots.OnMapChanged(delta);
         bool mayFree = TakeUnfreed(delta);
         SuspendWhenRemoved();
         foreach (PgId id in delta.Pgs) { NoteChanged(id); }

@@ -60,6 +60,7 @@ internal sealed partial class OsdShard
         if (!Objects.WritesOnce) { return; }
         SharedLog.WakeCleaner();
         _tidier!.Look();
+        Objects.History.Trimmer.Look();
     }
 
     /// <summary>Reserves the log's space: elections, trims and removals must still work when the file system is

@@ -120,7 +120,7 @@ internal sealed partial class OsdShard
     /// be asked to lead as soon as it has caught up.</summary>
     public void Serve()
     {
-        if (Objects.Rebuild.PagesLeft > 0) { RebuildAsync().Start(); }
+        if (Objects.Rebuild.PagesLeft + Objects.History.Rebuild.Left > 0) { RebuildAsync().Start(); }
         SharedLog.StartCleaner(Host, _mover!);
         Reactor.AddIterationHook(this);
         Reactor.Buffers.AddReclaimer(Stalls.OnShortage);
@@ -135,10 +135,11 @@ internal sealed partial class OsdShard
     private async ReactorTask RebuildAsync()
     {
         (int pages, long began) = (Objects.Rebuild.PagesLeft, Reactor.NowNanos);
+        string histories = Objects.History.Rebuild.Left is > 0 and var count ? $", with {count} histories" : "";
         Objects.Rebuild.Start();
         if (await Objects.Rebuild.WaitAsync() != Errno.None) { return; }
         long millis = (Reactor.NowNanos - began) / Units.NanosPerMilli;
-        _log.Info($"shard {Index}: has read the places of {pages} scattered objects in {millis} ms");
+        _log.Info($"shard {Index}: has read the places of {pages} scattered objects in {millis} ms{histories}");
     }
 
     /// <summary>Logs the damage that the replay found. The replay keeps what was lost; the groups concerned open as

@@ -19,6 +19,7 @@ internal sealed unsafe partial class ObjectMover
         public int FirstMove;
         public int Moves;
         public ObjectFold? Fold; // null = the blocks become patches
+        public int History; // index in the KeepMover
         public bool PrefersOwnPages; // room is short: copies overwrite the pages that the object has
         public bool AreCrcsRead; // from the device, and not verified yet
         public bool IsSwitched; // the onode names the new pages
@@ -146,7 +147,8 @@ internal sealed unsafe partial class ObjectMover
             if (onode->Is(OnodeFlags.Removed)) { continue; }
             (moving.IsSwitched, onode->HomeVersion) = (true, moving.Version);
             if (moving.Fold is not null) { moving.Fold.Switch(onode); }
-            else if (moving.Moves > 0) { AddPatches(onode, MovesOf(in moving)); }
+            else if (moving.Moves > 0) { AddPatches(onode, MovesOf(in moving), moving.History); }
+            if (moving.History != KeepMover.None) { _keeps.Switch(moving.History); }
             Span<BlockMove> moves = MovesOf(in moving);
             for (int i = 0; i < moves.Length; i++)
             {
@@ -169,13 +171,14 @@ internal sealed unsafe partial class ObjectMover
         for (int block = move.Block; block < move.Block + move.EntryBlocks; block++)
         {
             bool isDiscarded = onode->Is(OnodeFlags.Discarded)
-                && _store.Overlay.Find(number, block) == ChunkedSlab.None;
+                && _store.Overlay.Find(number, block) == ChunkedSlab.None
+                && !(onode->HidesBlocks && onode->History->Hidden->Has(block));
             if (!isDiscarded) { _store.Onodes.SetPresent(onode, block); }
         }
     }
 
     /// <summary>Merges the moves, which are in order, with the object's patches.</summary>
-    private void AddPatches(Onode* onode, ReadOnlySpan<BlockMove> moves)
+    private void AddPatches(Onode* onode, ReadOnlySpan<BlockMove> moves, int history)
     {
         Reached.Mark("objects: blocks become patches");
         Span<Patch> merged = stackalloc Patch[Patch.Most];
@@ -185,8 +188,8 @@ internal sealed unsafe partial class ObjectMover
         {
             for (; !old.IsEmpty && old[0].Block <= move.Block; old = old[1..])
             {
-                if (old[0].Block == move.Block) { _replacedPatches.Add(old[0].Page); }
-                else { merged[count++] = old[0]; }
+                if (old[0].Block != move.Block) { merged[count++] = old[0]; }
+                else if (!_keeps.TryTakePatch(history, old[0])) { _replacedPatches.Add(old[0].Page); }
             }
             merged[count++] = new Patch(move.Block, move.Page, move.Crc);
             int slot = move.Block / _options.BlocksPerAu;
@@ -232,6 +235,7 @@ internal sealed unsafe partial class ObjectMover
             _store.Free(new PageRun(_replacedPatches[i], 1));
         }
         _replacedPatches.Clear();
+        _keeps.End(isRecorded);
     }
 
     /// <summary>Ends the batch. After a success the overlay forgets the blocks that are home. After a failure
@@ -257,6 +261,7 @@ internal sealed unsafe partial class ObjectMover
                 _store.UnlinkStale(moving.Onode);
                 if (again) { _store.MarkStale(moving.Onode); }
             }
+            if (moving.IsSwitched && onode->History is not null) { _store.History.Keeper.SetEmptied(onode, 0); }
             _store.EndBusy(moving.Onode);
         }
         (_objectCount, _moveCount) = (0, 0);

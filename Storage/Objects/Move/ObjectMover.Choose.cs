@@ -96,7 +96,8 @@ internal sealed unsafe partial class ObjectMover
         (_objectCount, _moveCount, _copyCount, _foldCount, _writesOnce) = (0, 0, 0, 0, _store.WritesOnce);
 
     private bool HasPlace() => _objectCount < _objects.Length && _foldCount < _options.MoveObjects
-        && _copyCount < _options.MoveBlocks && _moveCount <= _moves.Length - _options.BlocksPerObject;
+        && _copyCount + _keeps.CopyCount < _options.MoveBlocks
+        && _moveCount <= _moves.Length - _options.BlocksPerObject;
 
     private void Take(uint number)
     {
@@ -110,7 +111,7 @@ internal sealed unsafe partial class ObjectMover
         int moves = _moveCount - first;
         bool prefersOwnPages = _kind is MoveKind.Home or MoveKind.Fold && _copyCount > copies
             && (_store.Budget.Lendable < _copyCount || _store.FoldsEarly);
-        bool folds = _kind is not MoveKind.Home || (moves > 0
+        bool folds = _kind is not MoveKind.Home || KeepMover.MustFold(onode) || (moves > 0
             && (!_writesOnce || prefersOwnPages || onode->PatchCount + moves > Patch.Most || _store.FoldsEarly));
         _objects[_objectCount++] = new MovingObject
         {
@@ -119,6 +120,7 @@ internal sealed unsafe partial class ObjectMover
             FirstMove = first,
             Moves = moves,
             Fold = folds ? NextFold() : null,
+            History = _keeps.Take(number, folds),
             PrefersOwnPages = prefersOwnPages,
         };
     }

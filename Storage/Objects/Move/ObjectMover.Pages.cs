@@ -110,7 +110,8 @@ internal sealed unsafe partial class ObjectMover
             Onode* onode = _store.Onodes[_objects[i].Onode];
             bool isLost = onode->Places.Exists && _placeReads.IsLost(read);
             if (onode->Places.Exists) { _placeReads[read++].CopyTo(fold.Places); }
-            fold.Open(onode, arePlacesLost: isLost);
+            int history = _objects[i].History;
+            fold.Open(onode, arePlacesLost: isLost, rows: _keeps.RowsOf(history), hidden: _keeps.HiddenOf(history));
             areAllRead &= !isLost;
         }
         return areAllRead;

@@ -64,6 +64,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     private readonly ObjectStoreOptions _options;
     private readonly IoGroup _io;
     private readonly BlockCopier _copier;
+    private readonly KeepMover _keeps;
     private readonly uint _dataFrom; // the data region's first block on the device
     private MoveKind _kind;
     private int _waiting; // moves home that wait for the end of another kind of move
@@ -84,6 +85,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         _moves = new BlockMove[(_options.MoveBlocks * CheapShare / 2) + _options.BlocksPerObject];
         _entries = new ulong[_options.BlocksPerObject];
         _copier = new BlockCopier(store, _moves, OnDamaged);
+        _keeps = new KeepMover(store);
         _placeReads = new PlacePageReads(store, _options.MoveObjects);
     }
 
@@ -134,6 +136,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     {
         _io.Dispose();
         _copier.Dispose();
+        _keeps.Dispose();
         _placeReads.Dispose();
         foreach (ObjectFold fold in _folds) { fold.Dispose(); }
     }
@@ -186,14 +189,14 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         Errno status = _foldCount == 0 ? Errno.None : await ReadTablesAsync();
         if (status is not Errno.None) { return status; }
         if (_kind is not (MoveKind.Home or MoveKind.Fold) && !TryAddBlocksAtHome()) { return Errno.NotFound; }
-        while (status is Errno.None && !TryPlace()) { status = await WaitForSpaceAsync(); }
+        while (status is Errno.None && !TryPlace()) { status = await _store.WaitForSpaceAsync(); }
         if (status is Errno.None) { status = await _store.WaitForEarlyAsync(); }
         if (status is Errno.None) { status = await _store.Reads.WaitAsync(stamp); }
         if (status is not Errno.None) { return status; }
 
         _copier.Begin(_moveCount);
         _hasDamage = false;
-        bool mustFlush = _copier.Left > 0 || _foldCount > 0;
+        bool mustFlush = _copier.Left > 0 || _foldCount > 0 || _keeps.CopyCount > 0;
         _moved += _moveCount - _copier.Left;
         while (_copier.Left > 0)
         {
@@ -205,7 +208,12 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
             await StepBackAsync(started);
         }
 
-        if (_foldCount > 0) { status = await WriteTablesAsync(); }
+        if (!_keeps.IsEmpty)
+        {
+            status = await _keeps.CopyAsync(AtOnce);
+            if (status is Errno.None) { status = await _keeps.WriteRootsAsync(mayGiveUp: !IsOptional); }
+        }
+        if (status is Errno.None && _foldCount > 0) { status = await WriteTablesAsync(); }
         if (status is Errno.None && mustFlush)
         {
             _io.Begin();
@@ -218,15 +226,6 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     /// <summary>True if nothing waits for the move. It then leaves a damaged object as it is, since the damage may
     /// pass.</summary>
     private bool IsOptional => _kind is MoveKind.Gather or MoveKind.Compact;
-
-    /// <summary>Waits for pages that were promised, but are still being freed.</summary>
-    private async ReactorTask<Errno> WaitForSpaceAsync()
-    {
-        if (!_store.HasSpaceComing) { return Errno.NoSpace; }
-        Errno status = await _store.FlushAsync();
-        if (status is Errno.None) { await _reactor.Delay(ObjectStore.RetryNanos); }
-        return status;
-    }
 
     private async ReactorTask<Errno> ReadTablesAsync()
     {
@@ -243,7 +242,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     {
         CloseFolds();
         Errno status = Errno.None;
-        while (status is Errno.None && !TryPlaceTables()) { status = await WaitForSpaceAsync(); }
+        while (status is Errno.None && !TryPlaceTables()) { status = await _store.WaitForSpaceAsync(); }
         if (status is not Errno.None) { return status; }
         long started = _reactor.Clock.NowNanos;
         PrepareTableWrites();

@@ -10,7 +10,7 @@ namespace Fastblock.Storage.Objects.Move;
 /// <summary>Undoes in the background what writing once leaves behind (docs/decisions/written-once.md). Each pass goes
 /// through all objects:
 /// <list type="bullet">
-/// <item>Fold: patches take too much room. This pass runs under any load.</item>
+/// <item>Fold: patches take too much room, or discarded blocks are only hidden. This pass runs under any load.</item>
 /// <item>Gather: slots that are in pieces get whole units, while the shard is idle.</item>
 /// <item>Compact: sparse units are emptied if whole ones are scarce or vacancies are many, while the shard is
 /// idle.</item>
@@ -52,7 +52,12 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
         RunAsync().Start();
     }
 
-    public void Stop() => _isStopped = true;
+    /// <summary>Ends all background work, that on histories included.</summary>
+    public void Stop()
+    {
+        _isStopped = true;
+        store.History.Trimmer.Stop();
+    }
 
     /// <summary>True if an object may be copied now.</summary>
     private bool MayCopy() => store.LoadWatch.IsIdle() && store.Budget.Lendable >= store.Options.BlocksPerObject;
@@ -61,10 +66,12 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     private bool AreUnitsScarce => store.Budget.InFreeUnits * 7 < store.Blobs.Vacancies
         || store.Budget.InFreeUnits < store.Options.BlocksPerObject;
 
+    private bool HasHiddenBlocks => store.History.Keeper.HidingObjects > 0;
+
     private bool MayGoOn(MoveKind kind) => !_isStopped && !store.IsDisposed && store.WritesOnce
         && !store.Blobs.IsIncomplete && store.Records.HasRoomToSpare && kind switch
         {
-            MoveKind.Fold => store.Onodes.PatchCount > 0 && store.FoldsEarly,
+            MoveKind.Fold => (store.Onodes.PatchCount > 0 && store.FoldsEarly) || HasHiddenBlocks,
             MoveKind.Gather => MayCopy() && !AreUnitsScarce,
             _ => MayCopy(),
         };
@@ -156,7 +163,7 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
 
     private unsafe bool Needs(MoveKind kind, Onode* onode)
     {
-        if (kind is MoveKind.Fold) { return onode->PatchCount > 0; }
+        if (kind is MoveKind.Fold) { return onode->HidesBlocks || (onode->PatchCount > 0 && store.FoldsEarly); }
         if (kind is MoveKind.Compact) { return onode->Crcs.Exists || onode->PatchCount > 0; }
         int single = onode->PatchCount + onode->OverlayCount - (onode->OverlaySlots * store.Options.BlocksPerAu);
         return onode->Gather is GatherHint.Wanted

@@ -73,7 +73,10 @@ internal sealed unsafe class ObjectFold : IDisposable
 
     /// <param name="kept">Slots whose contents stay, one bit each.</param>
     /// <param name="arePlacesLost">True if the object's place page cannot be read.</param>
-    public void Open(Onode* onode, ulong kept = ulong.MaxValue, bool arePlacesLost = false)
+    /// <param name="rows">Rows of the object's history. Those that keep a block at home take its page.</param>
+    /// <param name="hidden">Blocks that become holes, one bit each.</param>
+    public void Open(Onode* onode, ulong kept = ulong.MaxValue, bool arePlacesLost = false,
+        Span<HistoryRow> rows = default, ReadOnlySpan<ulong> hidden = default)
     {
         (_key, _kept, _moreEntries) = (onode->Key, kept, 0);
         LostSlots = arePlacesLost ? _store.Onodes.ScatteredSlots(onode) : 0;
@@ -87,6 +90,7 @@ internal sealed unsafe class ObjectFold : IDisposable
             int first = slot * places.Length;
             if (!IsKept(slot)) { _live[first >> 6] &= ~(((1UL << places.Length) - 1) << (first & 63)); }
         }
+        HandOver(rows, HistoryRow.Beneath);
         ReadOnlySpan<Patch> patches = onode->Patches;
         if (patches.Length > 0 && Sabotage.Is(SabotageKind.PatchLostInFold)) { patches = patches[..^1]; }
         foreach (Patch patch in patches)
@@ -94,6 +98,8 @@ internal sealed unsafe class ObjectFold : IDisposable
             if (IsLive(patch.Block)) { Set(patch.Block, patch.Page, patch.Crc); }
             if (!IsLive(patch.Block) || Sabotage.Is(SabotageKind.PageFreedTwice)) { Replace(patch.Page, 1); }
         }
+        HandOver(rows, HistoryRow.Home);
+        for (int word = 0; word < Math.Min(_live.Length, hidden.Length); word++) { _live[word] &= ~hidden[word]; }
     }
 
     public bool IsLive(int block) => (_live[block >> 6] >> (block & 63) & 1) != 0;
@@ -126,13 +132,7 @@ internal sealed unsafe class ObjectFold : IDisposable
         Crcs[block] = crc;
         _live[block >> 6] |= 1UL << (block & 63);
         if (PageOf(block) == page) { return; }
-        int slot = (int)_geometry.AuOfPage((uint)block);
-        if (Onode.IsUnit(_slots[slot]))
-        {
-            uint next = _geometry.FirstPageOf(_slots[slot]);
-            foreach (ref uint place in PlacesOf(slot)) { place = next++; }
-        }
-        _slots[slot] = Onode.Scattered;
+        ScatterSlotOf(block);
         Replace(Places[block], 1);
         Places[block] = page;
     }
@@ -250,6 +250,32 @@ internal sealed unsafe class ObjectFold : IDisposable
     {
         NativeMemory.AlignedFree(_memory);
         _memory = null;
+    }
+
+    private void ScatterSlotOf(int block)
+    {
+        int slot = (int)_geometry.AuOfPage((uint)block);
+        if (Onode.IsUnit(_slots[slot]))
+        {
+            uint next = _geometry.FirstPageOf(_slots[slot]);
+            foreach (ref uint place in PlacesOf(slot)) { place = next++; }
+        }
+        _slots[slot] = Onode.Scattered;
+    }
+
+    /// <summary>Gives the rows of one kind the pages of their blocks, which are thus neither overwritten nor freed.
+    /// </summary>
+    private void HandOver(Span<HistoryRow> rows, uint kind)
+    {
+        foreach (ref HistoryRow row in rows)
+        {
+            if (row.Page != kind) { continue; }
+            row = row with { Page = PageOf(row.Block), Crc = Crcs[row.Block] };
+            if (!row.HasPage) { row = row.AsDamaged(); }
+            if (!row.HasPage || Sabotage.Is(SabotageKind.KeptPageStaysWithObject)) { continue; }
+            ScatterSlotOf(row.Block);
+            Places[row.Block] = BlobGeometry.None;
+        }
     }
 
     private bool IsKept(int slot) => (_kept >> slot & 1) != 0;

@@ -46,13 +46,20 @@ internal sealed class PageBudget(
     /// <summary>Upper bound of the pages that unreadable place pages have named. The next start frees them.</summary>
     public long Leaked { get; set; }
 
-    public long Taken => (slots.Slots * _unitPages) + (slots.Objects * TablePages) + Installing + Leaked;
+    /// <summary>Pages that histories have, or have been promised.</summary>
+    public long Kept { get; set; }
+
+    /// <summary>Pages of slots whose blocks are all hidden. They are only borrowed, until their objects fold.</summary>
+    public long Emptied { get; set; }
+
+    public long Taken =>
+        (slots.Slots * _unitPages) + (slots.Objects * TablePages) + Installing + Leaked + Kept - Emptied;
 
     /// <summary>Pages that new slots can get, now or when the borrowed ones are back; may be negative.</summary>
     public long Free => _usable - Taken;
 
     /// <summary>Pages that are neither taken nor borrowed; may be negative.</summary>
-    public long Spare => Free - held.Count - onodes.PatchCount - InTransit;
+    public long Spare => Free - held.Count - onodes.PatchCount - InTransit - Emptied;
 
     /// <summary>Pages that may still be borrowed.</summary>
     public long Lendable => Spare - KeptFree;
@@ -63,8 +70,8 @@ internal sealed class PageBudget(
     /// <summary>True if patches have borrowed more than a quarter of what is free.</summary>
     public bool AreTooManyPatches => onodes.PatchCount * 4 > Free - KeptFree;
 
-    /// <summary>Pages in use outside of whole slots.</summary>
-    public long LoosePages => space.UsedPages - (slots.UnitSlots * _unitPages);
+    /// <summary>Pages in use outside of whole slots and histories.</summary>
+    public long LoosePages => long.Max(0, space.UsedPages - (slots.UnitSlots * _unitPages) - Kept);
 
     /// <summary>Pages of free units, as far as the device can hold them.</summary>
     public long InFreeUnits => long.Max(0, ((long)space.FreeAus * _unitPages) - (IsThin ? KeptFree : 0));

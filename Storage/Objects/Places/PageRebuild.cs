@@ -25,7 +25,7 @@ internal sealed class PageRebuild(ObjectStore store) : Gate
 
     protected override Errno Failure => _failure;
 
-    private bool IsStopped => store.IsDisposed || _failure is not Errno.None;
+    public bool IsStopped => store.IsDisposed || _failure is not Errno.None;
 
     /// <summary>Notes the scattered slots of a record that was loaded.</summary>
     public void Add(ScatteredSlots slots)
@@ -40,7 +40,7 @@ internal sealed class PageRebuild(ObjectStore store) : Gate
     /// <summary>Begins the work. The log must have reported the pages of its entries.</summary>
     public void Start()
     {
-        if (_left.Count > 0) { RunAsync().Start(); }
+        if (_left.Count + store.History.Rebuild.Left > 0) { RunAsync().Start(); }
     }
 
     /// <summary>Gives up a rebuild that has not ended. The next start does it again.</summary>
@@ -61,6 +61,7 @@ internal sealed class PageRebuild(ObjectStore store) : Gate
             await first;
             await second;
         }
+        await store.History.Rebuild.RunAsync();
         if (IsStopped) { return; }
         Errno status = await store.FlushAsync();
         if (IsStopped) { return; }

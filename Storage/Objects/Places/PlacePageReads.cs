@@ -11,7 +11,8 @@ namespace Fastblock.Storage.Objects.Places;
 /// <summary>Reads several place pages at once, for work that gives up an unreadable one. That loses its blocks on this
 /// replica. So a page counts as lost only after several attempts, at times when the device reads other blocks. The
 /// caller keeps the pages from being reused.</summary>
-internal sealed class PlacePageReads(ObjectStore store, int capacity) : IDisposable
+/// <param name="areCached">False for history pages, which have the same sum, but are never in the cache.</param>
+internal sealed class PlacePageReads(ObjectStore store, int capacity, bool areCached = true) : IDisposable
 {
     /// <summary>Pause before the first repetition of a failed read. Each further one is four times as long, up to the
     /// last: 850 ms in all.</summary>
@@ -41,7 +42,7 @@ internal sealed class PlacePageReads(ObjectStore store, int capacity) : IDisposa
     public unsafe void Add(ObjectKey obj, TablePage page)
     {
         _memory ??= new AlignedMemory((capacity + 1) * PlacePageFormat.Bytes);
-        uint* cached = store.CrcPages.TryGet(page.Page);
+        uint* cached = areCached ? store.CrcPages.TryGet(page.Page) : null;
         _pages.Add((obj, page, cached is not null));
         if (cached is null) { AddRead(Count - 1); }
         else { new ReadOnlySpan<byte>(cached, PlacePageFormat.Bytes).CopyTo(BytesOf(Count - 1)); }

@@ -57,6 +57,19 @@ internal sealed class ScatteredPages(ObjectStore store) : IDisposable
         return true;
     }
 
+    /// <summary>Like <see cref="TryMark(ReadOnlySpan{uint}, ulong)"/>, for single pages that no place page names.
+    /// </summary>
+    public bool TryMarkOthers(ReadOnlySpan<uint> pages)
+    {
+        long count = Count;
+        store.Blobs.PrefetchPages(pages);
+        int marked = store.Blobs.MarkPages(pages);
+        while (marked < pages.Length && TryMark(pages[marked])) { marked++; }
+        if (marked < pages.Length) { Unmark(pages[..marked], ulong.MaxValue); }
+        Count = count;
+        return marked == pages.Length;
+    }
+
     /// <summary>Notes that none of a place page's entries is marked.</summary>
     public void NoteUnmarked(TablePage places) => _ = _unmarked.Add(places.Page);
 

@@ -22,7 +22,7 @@ namespace Fastblock.Storage.Objects.Records;
 //              block maps (flag clear)   for each slot named, in order, (blocks per unit + 7) / 8 bytes,
 //                                        bit b = block b has data
 //
-// An object with patches or scattered slots has format 2 instead: see PagedRecord.
+// An object with patches or scattered slots has format 2 instead: see PagedRecord. HistoryRecord wraps both.
 //
 // Purge record: key 'x' | group u64 big-endian | image u64 big-endian, value: format u8 = 1, 7 zeros, Raft index u64.
 
@@ -55,8 +55,8 @@ internal static class OnodeRecord
     }
 
     /// <summary>Maximum size of a value in bytes, for objects with this many slots and blocks.</summary>
-    public static int MaxBytes(int slots, int blocks) =>
-        Math.Max(PagedRecord.MaxBytes, HeaderBytes + (slots * (RunBytes + (((blocks / slots) + 7) / 8))));
+    public static int MaxBytes(int slots, int blocks) => HistoryRecord.MaxBytes
+        + Math.Max(PagedRecord.MaxBytes, HeaderBytes + (slots * (RunBytes + (((blocks / slots) + 7) / 8))));
 
     public static void WriteKey(ObjectKey key, Span<byte> into)
     {

@@ -19,6 +19,9 @@ internal struct Collection
     /// <summary>Units held or promised.</summary>
     public long Aus;
 
+    /// <summary>Pages that the objects' histories take.</summary>
+    public long KeptPages;
+
     public uint FirstOnode;
     public uint Onodes;
     public uint NextInGroup;

@@ -69,11 +69,17 @@ internal unsafe struct Onode : ISortedNode<ObjectKey, Onode>
     /// <summary>Link of the stale list.</summary>
     public uint PrevStale;
 
+    /// <summary>Pages that are promised for the blocks that pending writes may keep.</summary>
+    public int PromisedKeeps;
+
     /// <summary>Position in the stale list. It grows from object to object.</summary>
     public ulong StaleSince;
 
     /// <summary>Memory of <see cref="Patches"/>, owned by the <see cref="OnodeTable"/>.</summary>
     public Patch* PatchMemory;
+
+    /// <summary>Null unless snapshots need former contents of the object.</summary>
+    public ObjectHistory* History;
 
     public OnodeFlags Flags;
 
@@ -98,6 +104,9 @@ internal unsafe struct Onode : ISortedNode<ObjectKey, Onode>
     }
 
     public readonly ObjectKey Key => new(Group, Image, Index);
+
+    /// <summary>True if discarded blocks are still present at home; see <see cref="ObjectHistory.Hidden"/>.</summary>
+    public readonly bool HidesBlocks => History is not null && History->Hidden is not null;
 
     /// <summary>The patches, in order of their blocks.</summary>
     public readonly ReadOnlySpan<Patch> Patches => new(PatchMemory, PatchCount);

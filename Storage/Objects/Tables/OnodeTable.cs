@@ -94,7 +94,7 @@ internal sealed unsafe class OnodeTable : IDisposable
         Onode* onode = this[number];
         Invariant.Require(onode->Flags == OnodeFlags.None && onode->OverlayCount == 0 && onode->Pending == 0);
         Invariant.Require(onode->Mapped == 0 && onode->PromisedSlots == 0 && onode->PatchCount == 0);
-        Invariant.Require(!onode->Crcs.Exists && !onode->Places.Exists);
+        Invariant.Require(!onode->Crcs.Exists && !onode->Places.Exists && onode->History is null);
         Collection* owner = Collections[onode->Collection];
         if (onode->NextInCollection != ChunkedSlab.None)
         {
@@ -146,6 +146,14 @@ internal sealed unsafe class OnodeTable : IDisposable
     }
 
     public bool IsPresent(Onode* onode, int block) => (Present(onode)[block >> 6] >> (block & 63) & 1) != 0;
+
+    /// <summary>True if the block is present, and no discard hides it.</summary>
+    public bool IsAtHome(Onode* onode, int block) =>
+        IsPresent(onode, block) && !(onode->HidesBlocks && onode->History->Hidden->Has(block));
+
+    /// <summary>Returns one word of the map of the blocks that <see cref="IsAtHome"/> holds for.</summary>
+    public ulong WordAtHome(Onode* onode, int word) =>
+        Present(onode)[word] & ~(onode->HidesBlocks ? (*onode->History->Hidden)[word] : 0);
 
     public void SetPresent(Onode* onode, int block)
     {

@@ -125,6 +125,25 @@ internal sealed unsafe class OverlayTable : IDisposable
         }
     }
 
+    /// <summary>Takes a block out of its object, since a snapshot needs these contents. The entry stays in its bucket,
+    /// and so keeps its place in use until <see cref="RemoveCovered"/>.</summary>
+    /// <returns>The entry, or <see cref="ChunkedSlab.None"/> if the block has none.</returns>
+    public uint Cover(uint onode, int block)
+    {
+        Split(FindSlot(_onodes[onode], onode, block));
+        uint entry = Find(onode, block);
+        if (entry != ChunkedSlab.None) { UnlinkFromObject(this[entry]); }
+        return entry;
+    }
+
+    /// <summary>Forgets an entry that its object no longer has.</summary>
+    public void RemoveCovered(uint number)
+    {
+        (uint logBlock, int blocks) = (this[number]->LogBlock, this[number]->Blocks);
+        Free(number);
+        if (logBlock >= _dataFrom) { _held.Hide(logBlock - _dataFrom, blocks); }
+    }
+
     /// <summary>Forgets all blocks of an object.</summary>
     public void Clear(Onode* onode)
     {
@@ -219,9 +238,8 @@ internal sealed unsafe class OverlayTable : IDisposable
 
     private void Remove(uint number)
     {
-        (uint logBlock, int blocks) = (this[number]->LogBlock, this[number]->Blocks);
-        Unlink(number);
-        if (logBlock >= _dataFrom) { _held.Hide(logBlock - _dataFrom, blocks); }
+        UnlinkFromObject(this[number]);
+        RemoveCovered(number);
     }
 
     /// <summary>Replaces the entry of a whole slot with one for each block. Its pages are shown all the time.</summary>
@@ -231,20 +249,25 @@ internal sealed unsafe class OverlayTable : IDisposable
         OverlayEntry whole = *this[number];
         Span<uint> crcs = stackalloc uint[BlobGeometry.MaxPagesPerAu];
         CrcsOf(this[number]).CopyTo(crcs);
-        Unlink(number);
+        UnlinkFromObject(this[number]);
+        Free(number);
         for (int i = 0; i < whole.Blocks; i++)
         {
             Add(whole.Onode, whole.Block + i, whole.LogBlock + (uint)i, crcs.Slice(i, 1));
         }
     }
 
-    private void Unlink(uint number)
+    private void Free(uint number)
     {
         OverlayEntry* entry = this[number];
         if (entry->NextInBucket != ChunkedSlab.None) { this[entry->NextInBucket]->PrevInBucket = entry->PrevInBucket; }
         if (entry->PrevInBucket != ChunkedSlab.None) { this[entry->PrevInBucket]->NextInBucket = entry->NextInBucket; }
         else { *HeadOf(entry->LogBlock) = entry->NextInBucket; }
+        _slab.Free(number);
+    }
 
+    private void UnlinkFromObject(OverlayEntry* entry)
+    {
         Onode* owner = _onodes[entry->Onode];
         if (entry->NextOfObject != ChunkedSlab.None) { this[entry->NextOfObject]->PrevOfObject = entry->PrevOfObject; }
         if (entry->PrevOfObject != ChunkedSlab.None) { this[entry->PrevOfObject]->NextOfObject = entry->NextOfObject; }
@@ -258,7 +281,6 @@ internal sealed unsafe class OverlayTable : IDisposable
             owner->OverlaySlots--;
         }
         _ = _byKey.Remove(KeyOf(entry));
-        _slab.Free(number);
     }
 
     /// <summary>Head of the list of the bucket that a block of the device lies in.</summary>

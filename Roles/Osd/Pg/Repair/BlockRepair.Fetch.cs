@@ -184,22 +184,24 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// <param name="applied">Index that the replica must have applied: by default what is
     /// applied here, or a scrub's mark.</param>
     public ReactorTask<(Errno Status, RepairCall Call)> AskAsync(
-        PgReplica pg, OsdId peer, RepairOp op, ObjectId obj, int block, ulong applied = 0)
+        PgReplica pg, OsdId peer, RepairOp op, ObjectId obj, int block, ulong applied = 0) => AskAsync(pg, peer,
+        new RepairMessage
+        {
+            Op = op,
+            Object = obj,
+            Block = block,
+            Applied = applied > 0 ? applied : pg.Group!.Applied.Value,
+        });
+
+    /// <summary>Like the other overload, for a question that lacks only the PG.</summary>
+    public ReactorTask<(Errno Status, RepairCall Call)> AskAsync(PgReplica pg, OsdId peer, RepairMessage question)
     {
         if (!_links.TryGetValue(peer.Value, out RepairLink? link))
         {
             link = new RepairLink(_shard, peer);
             _links.Add(peer.Value, link);
         }
-        return link.AskAsync(new RepairMessage
-        {
-            Op = op,
-            Pg = pg.Id,
-            Incarnation = pg.Group!.Config.Incarnation,
-            Object = obj,
-            Block = block,
-            Applied = applied > 0 ? applied : pg.Group.Applied.Value,
-        });
+        return link.AskAsync(question with { Pg = pg.Id, Incarnation = pg.Group!.Config.Incarnation });
     }
 
     private async ReactorTask<Errno> CatchUpAsync(PgReplica pg, ulong version)

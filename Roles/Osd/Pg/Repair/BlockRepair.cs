@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
@@ -18,6 +19,7 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 //   checksum page lost   -> the checksums from another replica, a new page
 //   place page lost      -> fresh pages for its blocks, which are then damaged blocks at home
 //   table still cached   -> a fold writes it to another page (TableRepair)
+//   in the history       -> rows and blocks from another replica, in fresh pages (HistoryPull)
 //   in the log           -> the object moves home as it is; the log is never written over
 //   at home              -> the contents from another replica (BlockRepair.Fetch.cs), rewritten in place, read again
 //
@@ -58,6 +60,12 @@ internal sealed partial class BlockRepair : IObjectDamageSink
 
         /// <summary>True if the device did not keep what was written to the block.</summary>
         public bool IsNotKept { get; set; }
+
+        /// <summary>For a history: the blocks of which some kept contents were bad.</summary>
+        public BlockSet KeptBlocks;
+
+        /// <summary>For a history: the replica that a scrub has found to be right; null = none.</summary>
+        public OsdId? Model { get; set; }
     }
 
     private readonly PgShard _shard;
@@ -103,8 +111,30 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     public void OnReadFailed(PgId pg, ObjectId obj, int block) =>
         Add(new DamagedBlock(pg, obj, block), MayBeHalfMoved(pg, obj));
 
-    void IObjectDamageSink.OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
-        Add(group, obj, Math.Max(0, block));
+    /// <summary>Notes what the read of one block of a snapshot has found bad.</summary>
+    public void OnReadFailed(ObjectRead read)
+    {
+        if (read.KnowsHistory && !read.HasKeptBlocks) { OnReadFailed(read.Group, read.Object, read.FirstBlock); }
+        else if (!read.KnowsCrcs || read.Crcs[0] != LostCrc) { AddHistory(read.Group, read.Object, read.FirstBlock); }
+    }
+
+    /// <summary>Notes a damaged history.</summary>
+    /// <param name="block">A block of which kept contents are bad; -1 = none is known.</param>
+    /// <param name="model">The replica to copy, if this one differs from the majority.</param>
+    public void AddHistory(PgId pg, ObjectId obj, int block = -1, OsdId? model = null)
+    {
+        DamagedBlock history = new(pg, obj, DamagedBlock.History);
+        Add(history, isSuspect: false, isReported: model is not null);
+        if (!_known.TryGetValue(history, out State? state)) { return; }
+        if (block >= 0) { state.KeptBlocks.Add(block); }
+        state.Model = model ?? state.Model;
+    }
+
+    void IObjectDamageSink.OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block)
+    {
+        if (damage is ObjectDamage.BadHistory) { AddHistory(group, obj, block); }
+        else { Add(group, obj, Math.Max(0, block)); }
+    }
 
     /// <summary>Tries a PG's blocks without a good copy again at once. They may have been written since.</summary>
     public void RetryHopeless(PgId pg)
@@ -119,13 +149,13 @@ internal sealed partial class BlockRepair : IObjectDamageSink
 
     public void Stop() => _shard.Reactor.Disarm(_timer);
 
-    private void Add(DamagedBlock damaged, bool isSuspect)
+    private void Add(DamagedBlock damaged, bool isSuspect, bool isReported = false)
     {
         // known, and no replica has it
-        bool isBlock = damaged.Block != DamagedBlock.Tables;
+        bool isBlock = damaged.Block >= 0;
         if (isBlock && _shard.Objects.IsLost(damaged.Pg, damaged.Object, damaged.Block)) { return; }
         if (_known.Count >= MaxKnown || _known.ContainsKey(damaged)) { return; }
-        if (isSuspect) { _suspects++; } else { Report(damaged); }
+        if (isSuspect) { _suspects++; } else if (!isReported) { Report(damaged); }
         // Repaired later: the caller has more to do, and often meets the same damage repeatedly.
         _known.Add(damaged, new State { DueNanos = _shard.Reactor.NowNanos, IsSuspect = isSuspect });
         if (_known.Count == MaxKnown)
@@ -253,6 +283,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private async ReactorTask<Errno> RepairAsync(DamagedBlock damaged)
     {
         if (damaged.Block == DamagedBlock.Tables) { return await Tables.MoveAsync(damaged); }
+        if (damaged.Block == DamagedBlock.History) { return await RepairHistoryAsync(damaged, _known[damaged]); }
         PooledBuffer? buffer = _shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
         if (buffer is null) { return Errno.NoBuffers; }
         AwaitedRead read = new(_shard.Objects);
@@ -292,6 +323,30 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             _log.Info($"{damaged}: repaired");
         }
         return status;
+    }
+
+    private async ReactorTask<Errno> RepairHistoryAsync(DamagedBlock history, State state)
+    {
+        if (!_shard.TryGetPg(history.Pg, out PgReplica? pg) || pg.Group is null) { return Errno.Canceled; }
+        if (pg.Group.IsRecovering) { return Errno.NotConnected; }
+        if (pg.Sessions.Find(history.Object.Image) is null && pg.Group.Applied >= pg.LastIndexAtStart)
+        {
+            return Errno.Canceled;
+        }
+        if (state.Model is { } named && !PeersOf(pg).Contains(named)) { state.Model = null; }
+        (BlockSet blocks, OsdId? model) = (state.KeptBlocks, state.Model);
+        // Only stored rows can be taken back.
+        if (model is not null) { _ = await _shard.TidyAsync(pg.Id, history.Object, MoveKind.Fold); }
+        Errno status = await new HistoryPull(_shard, pg, history.Object).RepairAsync(blocks, model);
+        if (status is Errno.None)
+        {
+            Reached.Mark("osd: history repaired");
+            if (model is null) { _shard.Counters.RepairedBlocks++; } else { _shard.Counters.RepairedDifferences++; }
+            state.Model = null;
+            _log.Info($"{history}: repaired");
+        }
+        if (status is not (Errno.None or Errno.NotFound)) { return status; }
+        return state.Model is null && ((Span<ulong>)blocks).SequenceEqual(state.KeptBlocks) ? Errno.None : Errno.Again;
     }
 
     private async ReactorTask<Errno> MoveHomeAsync(BlockSource place)

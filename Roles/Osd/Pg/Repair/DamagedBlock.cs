@@ -9,6 +9,9 @@ internal readonly record struct DamagedBlock(PgId Pg, ObjectId Object, int Block
     /// <summary>Stands for the object's checksum page and place page, of which the cache has good copies.</summary>
     public const int Tables = -1;
 
+    /// <summary>Stands for the object's history: its pages, and the blocks that only snapshots have.</summary>
+    public const int History = -2;
+
     public int CompareTo(DamagedBlock other)
     {
         int order = Pg.Value.CompareTo(other.Pg.Value);
@@ -18,5 +21,5 @@ internal readonly record struct DamagedBlock(PgId Pg, ObjectId Object, int Block
     }
 
     public override string ToString() => $"pg {Pg} image {Object.Image.Value} object {Object.Index} "
-        + (Block == Tables ? "checksums or places" : $"block {Block}");
+        + Block switch { Tables => "checksums or places", History => "snapshots", _ => $"block {Block}" };
 }

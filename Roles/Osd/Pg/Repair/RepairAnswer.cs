@@ -2,6 +2,8 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Pg.Scrub;
+using Fastblock.Roles.Osd.Pg.Snapshots;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
 
@@ -59,8 +61,19 @@ internal ref struct RepairAnswer
         _ = reader.TryBytes(HeaderBytes - (body.Length - reader.Remaining), out _);
         answer.Op = (RepairOp)op;
         answer.Status = (Errno)(int)(status & 0xFFFF);
-        bool hasPayload = answer.Status == Errno.None && answer.Op is (RepairOp.Block or RepairOp.Checksums);
-        return payloadBytes == (hasPayload ? Units.BlockBytes : 0) && items == (uint)reader.Remaining
-            && items % ScrubLine.SizeBytes == 0 && reader.TryBytes((int)items, out answer.Items);
+        return items == (uint)reader.Remaining && reader.TryBytes((int)items, out answer.Items)
+            && answer.IsSound(payloadBytes);
+    }
+
+    private readonly bool IsSound(int payloadBytes)
+    {
+        int rest = Items.Length - HistoryHead.Bytes;
+        return (Status == Errno.None ? Op : RepairOp.None) switch
+        {
+            RepairOp.Rows => payloadBytes == 0 && rest >= 0 && rest % HistoryRow.Bytes == 0,
+            RepairOp.KeptBlocks => rest > 0 && payloadBytes == rest / sizeof(uint) * Units.BlockBytes,
+            var op => Items.Length % ScrubLine.SizeBytes == 0
+                && payloadBytes == (op is RepairOp.Block or RepairOp.Checksums ? Units.BlockBytes : 0),
+        };
     }
 }

@@ -10,6 +10,9 @@ internal readonly record struct RepairMessage
 {
     public const int SizeBytes = 64;
 
+    /// <summary>Maximum number of blocks of one question.</summary>
+    public const int MaxBlocks = 16;
+
     public RepairOp Op { get; init; }
 
     /// <summary>Chosen by the asker, repeated in the answer.</summary>
@@ -21,6 +24,12 @@ internal readonly record struct RepairMessage
 
     /// <summary>Lowest index that the answering replica must have applied. ScrubResult: the mark's index.</summary>
     public ulong Applied { get; init; }
+
+    /// <summary>Rows: the lowest stamp. KeptBlocks: the snapshot.</summary>
+    public ulong Stamp { get; init; }
+
+    /// <summary>KeptBlocks: the number of blocks. CopyHistory: the OSD to copy from.</summary>
+    public uint Number { get; init; }
 
     public void Write(Span<byte> body)
     {
@@ -34,6 +43,8 @@ internal readonly record struct RepairMessage
         writer.U32(Object.Index);
         writer.U32((uint)Block);
         writer.U64(Applied);
+        writer.U64(Stamp);
+        writer.U32(Number);
         writer.Zeros(SizeBytes - writer.Position);
     }
 
@@ -52,7 +63,10 @@ internal readonly record struct RepairMessage
         _ = reader.TryU32(out uint index);
         _ = reader.TryU32(out uint block);
         _ = reader.TryU64(out ulong applied);
-        if ((RepairOp)op is not (RepairOp.Block or RepairOp.Checksums or RepairOp.ScrubResult)) { return false; }
+        _ = reader.TryU64(out ulong stamp);
+        _ = reader.TryU32(out uint number);
+        if ((RepairOp)op is RepairOp.None or > RepairOp.CopyHistory) { return false; }
+        if ((RepairOp)op is RepairOp.KeptBlocks && (stamp == 0 || number is 0 or > MaxBlocks)) { return false; }
         if (block >= CrcPageFormat.MaxBlocks) { return false; }
         message = new RepairMessage
         {
@@ -63,6 +77,8 @@ internal readonly record struct RepairMessage
             Object = new ObjectId(new ImageId(image), index),
             Block = (int)block,
             Applied = applied,
+            Stamp = stamp,
+            Number = number,
         };
         return true;
     }

@@ -13,4 +13,13 @@ internal enum RepairOp : byte
 
     /// <summary>The results of a scrub at its mark.</summary>
     ScrubResult = 3,
+
+    /// <summary>The rows of an object's history, from a stamp on.</summary>
+    Rows = 4,
+
+    /// <summary>Consecutive blocks as a snapshot has them.</summary>
+    KeptBlocks = 5,
+
+    /// <summary>The leader's order to copy an object's history from another replica.</summary>
+    CopyHistory = 6,
 }

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Storage.Objects;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
@@ -58,12 +59,14 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
             await shard.Reactor.Delay(Units.NanosPerMilli);
             if (FindReplica(in message, out PgReplica? now) != Errno.None || now != pg) { status = Errno.NotFound; }
         }
-        PooledBuffer? buffer = status == Errno.None
-            ? shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack) : null;
+        int bytes = (message.Op == RepairOp.KeptBlocks ? (int)message.Number : 1) * Units.BlockBytes;
+        PooledBuffer? buffer = status == Errno.None ? shard.Reactor.Buffers.TryRent(bytes, BufferUse.ReadBack) : null;
         if (status == Errno.None && buffer is null) { status = Errno.Again; }
         if (status != Errno.None) { Answer(in message, status); }
         else if (message.Op == RepairOp.Block) { await AnswerBlockAsync(message, pg!, buffer!); }
-        else { await AnswerChecksumsAsync(message, pg!, buffer!); }
+        else if (message.Op == RepairOp.Checksums) { await AnswerChecksumsAsync(message, pg!, buffer!); }
+        else if (message.Op == RepairOp.CopyHistory) { CopyHistory(in message, pg!); }
+        else { await AnswerHistoryAsync(message, pg!, new PayloadPart(buffer!, 0, bytes)); }
         buffer?.Release();
         _underWay--;
     }
@@ -111,13 +114,34 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         else { Answer(in message, status); }
     }
 
+    private async ReactorTask AnswerHistoryAsync(RepairMessage message, PgReplica pg, PayloadPart blocks)
+    {
+        HistoryAnswers answers = new(shard, pg, message);
+        pg.Followers.OnHistoryAsked(new NodeId(connection.PeerHello.NodeId));
+        (Errno status, byte[] items) =
+            await (message.Op == RepairOp.Rows ? answers.ListAsync() : answers.ReadAsync(blocks.Buffer));
+        AnswerItems(in message, status, items, message.Op == RepairOp.Rows || status != Errno.None ? [] : [blocks]);
+    }
+
+    private void CopyHistory(in RepairMessage message, PgReplica pg)
+    {
+        bool isLeader = pg.Group!.LeaderHint == new NodeId(connection.PeerHello.NodeId);
+        if (isLeader) { shard.Repairs.AddHistory(pg.Id, message.Object, model: new OsdId(message.Number)); }
+        Answer(in message, isLeader ? Errno.None : Errno.Again);
+    }
+
     private void AnswerScrub(in RepairMessage message, PgReplica pg)
     {
         Errno status = pg.Scrub.TryGetResult(message.Applied, out byte[] lines);
+        AnswerItems(in message, status, lines, default);
+    }
+
+    private void AnswerItems(in RepairMessage message, Errno status, byte[] items, ReadOnlySpan<PayloadPart> payload)
+    {
         if (_isClosed) { return; }
-        byte[] body = new byte[RepairAnswer.HeaderBytes + lines.Length];
-        RepairAnswer answer = new() { Op = message.Op, Tag = message.Tag, Status = status, Items = lines };
-        Send(body.AsSpan(0, answer.Write(body)), default);
+        byte[] body = new byte[RepairAnswer.HeaderBytes + items.Length];
+        RepairAnswer answer = new() { Op = message.Op, Tag = message.Tag, Status = status, Items = items };
+        Send(body.AsSpan(0, answer.Write(body)), payload);
     }
 
     private void Answer(in RepairMessage message, Errno status, ulong version = 0,

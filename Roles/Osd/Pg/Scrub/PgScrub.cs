@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Objects;
@@ -25,7 +26,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     private const int StoredBytes = 32;
 
     /// <summary>Maximum number of objects of one mark; the leader asks for fewer.</summary>
-    private const int MaxObjects = 1024;
+    private const int MaxObjects = 1000;
 
     /// <summary>Number of blocks per read.</summary>
     private const int PieceBlocks = 32;
@@ -135,11 +136,13 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     {
         List<ObjectVersion> noted = [.. _noted];
         List<ScrubLine> lines = [];
+        HistoryScrub histories = new(shard, pg);
         await shard.Scrubs.EnterAsync();
         foreach (ObjectVersion obj in noted)
         {
             if (!IsWanted(mark)) { break; }
             lines.Add(await LookAsync(mark, obj, reads));
+            if (await histories.LookAsync(obj, reads ? () => IsWanted(mark) : null) is { } line) { lines.Add(line); }
         }
         shard.Scrubs.Leave();
         if (!IsWanted(mark)) { return; }

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
@@ -45,6 +46,8 @@ internal sealed partial class ScrubDriver
         ObjectId? upTo = count == page.Length ? page[count - 1].Object : null;
         ulong before = goesOn ? pg.Scrub.Objects : 0;
         SortedDictionary<DamagedBlock, ulong> suspects = [];
+        HistoryScrub histories = new(_shard, pg);
+        List<DamagedBlock> undecided = [];
         for (int round = 0; round < MaxRounds; round++)
         {
             ScrubMark mark = new()
@@ -60,7 +63,9 @@ internal sealed partial class ScrubDriver
             SortedDictionary<uint, List<ScrubLine>>? results = await CollectAsync(pg, index);
             if (results is null) { return false; }
             List<Difference> confirmed = [];
-            bool again = Compare(pg, plan, mark, results, suspects, confirmed);
+            bool again = await histories.CompareAsync(results, undecided, _log);
+            again |= Compare(pg, plan, mark, results, suspects, confirmed);
+            plan.Different.UnionWith(undecided);
             foreach (Difference difference in confirmed) { again |= await ResolveAsync(pg, plan, difference); }
             if (!again) { break; }
             await _shard.Reactor.Delay(100 * Units.NanosPerMilli);

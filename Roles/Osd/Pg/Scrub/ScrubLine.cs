@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 
 namespace Fastblock.Roles.Osd.Pg.Scrub;
 
@@ -14,6 +15,11 @@ namespace Fastblock.Roles.Osd.Pg.Scrub;
 internal readonly record struct ScrubLine(ObjectId Object, ulong Version, ulong Digest, uint BadBlocks)
 {
     public const int SizeBytes = 32;
+
+    /// <summary>Stands in place of the bad blocks in the line of a history; see <see cref="HistoryScrub"/>.</summary>
+    public const uint OfHistory = uint.MaxValue;
+
+    public bool IsOfHistory => BadBlocks == OfHistory;
 
     /// <summary>One number for the checksums of all blocks of an object, holes included; never 0.</summary>
     public static ulong DigestOf(ReadOnlySpan<uint> crcs)

@@ -80,6 +80,12 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         if (_pg.Group is { IsLeader: true } && IsMember(peer)) { OnNeedsStateTransfer(peer, default); }
     }
 
+    /// <summary>Called when a replica fetches a history. Its state transfer makes progress then.</summary>
+    public void OnHistoryAsked(NodeId peer)
+    {
+        if (_stateTransfer?.Peer == peer) { _stateTransfer.NoteProgress(); }
+    }
+
     private StateTransferChanges ChangesFor(NodeId peer)
     {
         ForgetFormerMembers();

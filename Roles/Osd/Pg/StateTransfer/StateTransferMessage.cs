@@ -26,6 +26,9 @@ internal ref struct StateTransferMessage
     /// Data: see <see cref="ChangedUnits"/>.</summary>
     public const byte Changes = 8;
 
+    /// <summary>Last data of an object: it has a history, which the follower fetches.</summary>
+    public const byte History = 16;
+
     /// <summary>Data: bytes of the items for one block.</summary>
     public const int BlockItemBytes = 2 * sizeof(uint);
 
@@ -57,6 +60,9 @@ internal ref struct StateTransferMessage
     /// as they are. Sent in the place of <see cref="PurgeEpoch"/>.</summary>
     public readonly ulong ChangedUnits => Op == StateTransferOp.Data && (Flags & Changes) != 0
         ? PurgeEpoch : ulong.MaxValue;
+
+    /// <summary>Epoch of the newest map by which the leader has left out what snapshots had kept.</summary>
+    public ulong TrimEpoch;
 
     /// <summary>Data: number that the answer repeats.</summary>
     public uint Tag;
@@ -99,7 +105,7 @@ internal ref struct StateTransferMessage
         writer.U32(Object.Index);
         writer.U32(Tag);
         writer.U64(PurgeEpoch);
-        writer.Zeros(HeaderBytes - writer.Position);
+        writer.U64(TrimEpoch);
         writer.Bytes(Items);
         return writer.Position;
     }
@@ -124,7 +130,7 @@ internal ref struct StateTransferMessage
         _ = reader.TryU32(out uint index);
         _ = reader.TryU32(out message.Tag);
         _ = reader.TryU64(out message.PurgeEpoch);
-        _ = reader.TryBytes(HeaderBytes - (body.Length - reader.Remaining), out _);
+        _ = reader.TryU64(out message.TrimEpoch);
         message.Op = (StateTransferOp)op;
         message.Pg = new PgId(pg);
         message.Object = new ObjectId(new ImageId(image), index);

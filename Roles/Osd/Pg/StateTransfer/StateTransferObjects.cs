@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Storage.Objects;
 
 namespace Fastblock.Roles.Osd.Pg.StateTransfer;
@@ -19,6 +21,9 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// <summary>Maximum number of pending parts: no leader sends more at once.</summary>
     private const int MaxParts = 64;
 
+    /// <summary>Maximum number of histories that are fetched at a time.</summary>
+    private const int MaxPulls = 4;
+
     /// <summary>Checksums of all blocks whose pieces of 4,096, 2,048, 1,024 or 512 bytes each end in their own CRC-32C,
     /// with and without its final inversion. They do not tell an old version of such a block from a new one.</summary>
     private static ReadOnlySpan<uint> SelfCheckedCrcs =>
@@ -33,6 +38,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
         public PooledBuffer? Payload;
         public bool IsLast;
         public bool HasLost;
+        public bool HasHistory;
     }
 
     /// <summary>Maximum number of pauses while the store tidies an object.</summary>
@@ -67,7 +73,9 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
 
     private readonly List<Incoming> _incoming = []; // short enough for a linear search
     private readonly ReactorSignal<bool> _left = new();
+    private readonly Term _term = pg.Group!.Term;
     private int _parts;
+    private int _pulls;
     private bool _isStopped;
 
     /// <summary>True if no part is pending.</summary>
@@ -91,6 +99,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
             Payload = payload,
             IsLast = !message.HasMore,
             HasLost = message.HasLost,
+            HasHistory = (message.Flags & StateTransferMessage.History) != 0,
         });
         _parts++;
         if (!incoming.IsRunning) { RunAsync(incoming).Start(); }
@@ -154,6 +163,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
             Errno status = await WriteAsync(incoming, part);
             part.Payload?.Release();
             isOver |= part.IsLast;
+            if (part.IsLast && status == Errno.None) { status = await TakeHistoryAsync(incoming, part); }
             if (isOver && !_isStopped && status == Errno.None && incoming.Install is { } install)
             {
                 incoming.Install = null; // the commit ends the installation, even if it fails
@@ -169,6 +179,23 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
         if (!_isStopped) { return; }
         Leave(incoming);
         if (_incoming.Count == 0) { _left.Set(true); }
+    }
+
+    /// <summary>Gives the object the leader's history, before it gets the new blocks. A copy that has begun goes on
+    /// without the connection. A large history would never be complete otherwise.</summary>
+    private async ReactorTask<Errno> TakeHistoryAsync(Incoming incoming, Part last)
+    {
+        while (last.HasHistory && _pulls == MaxPulls && !_isStopped) { await shard.Reactor.Delay(Units.NanosPerMilli); }
+        if (_isStopped || incoming.Install is not { } install) { return Errno.None; }
+        if (!last.HasHistory)
+        {
+            shard.Objects.History.Drop(install.Number);
+            return Errno.None;
+        }
+        _pulls++;
+        Errno status = await new HistoryPull(shard, pg, incoming.Target).TransferAsync(install, _term, isUrgent);
+        _pulls--;
+        return status;
     }
 
     /// <summary>Charges a written part to the budget, then answers it. The delayed answer slows the leader

@@ -47,6 +47,12 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             connection.Close(Errno.Protocol);
             return;
         }
+        if (_pg is not null && message.TrimEpoch != 0 && (!shard.TryKeepSnapshots()
+            || shard.Objects.History.Catalog.TryRaiseEpoch(message.TrimEpoch) != Errno.None))
+        {
+            connection.Close(Errno.Again);
+            return;
+        }
         switch (message.Op)
         {
             case StateTransferOp.Begin:

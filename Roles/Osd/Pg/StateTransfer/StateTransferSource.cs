@@ -227,6 +227,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         Incarnation = _pg.Group!.Config.Incarnation,
         Index = _index,
         Term = _term,
+        TrimEpoch = Sabotage.Is(SabotageKind.TrimEpochNotHandedOver) ? 0 : _shard.Objects.History.Catalog.Epoch,
     };
 
     private async ReactorTask<Errno> AskAsync(int length)
@@ -266,6 +267,12 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         if (!IsAlive) { return Errno.Stale; }
         int flags = (part.HasMore ? StateTransferMessage.More : 0) | (part.HasLost ? StateTransferMessage.Lost : 0)
             | (part.ChangedUnits is null ? 0 : StateTransferMessage.Changes);
+        // Asked only now, when all blocks have been read: a change meanwhile may have made the first row.
+        if (!part.HasMore && _shard.Objects.History.Of(new ObjectKey(_pg.Id, part.Object)).Newest != 0
+            && !Sabotage.Is(SabotageKind.HistoryNotHandedOver))
+        {
+            flags |= StateTransferMessage.History;
+        }
         StateTransferMessage message = MessageOf(StateTransferOp.Data, (byte)flags, (ushort)part.Count);
         message.Object = part.Object;
         message.Version = part.Version;
@@ -282,7 +289,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
 
     void IStateTransferPath.OnTaken(StateTransferPart last) => _changes.OnTaken(last.Object, last.Version);
 
-    private void NoteProgress() => _progressNanos = _shard.Reactor.NowNanos;
+    public void NoteProgress() => _progressNanos = _shard.Reactor.NowNanos;
 
     public void OnUp(IConnection connection)
     {

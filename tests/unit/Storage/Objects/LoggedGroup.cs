@@ -21,6 +21,9 @@ internal sealed class LoggedGroup
         ulong Sequence, ulong Index, ulong Term, PgOpKind Kind, ObjectId Object, int First, int Blocks,
         ulong Stamp, uint[] Crcs, LogLocation Place)
     {
+        /// <summary>The newest snapshot that the entry follows.</summary>
+        public ulong Follows { get; init; }
+
         public bool IsPlaced => Place != default;
 
         public EntryKind LogKind => Blocks == 0 ? EntryKind.NoOp : EntryKind.Data;
@@ -117,12 +120,12 @@ internal sealed class LoggedGroup
     }
 
     /// <summary>The stamps of an object's blocks, as applied; 0 = a hole.</summary>
-    public ulong[] Expected(ObjectId obj, int blocks)
+    public ulong[] Expected(ObjectId obj, int blocks, ulong snapshot = ulong.MaxValue)
     {
         ulong[] stamps = new ulong[blocks];
         foreach (Entry entry in _entries[..(int)Applied])
         {
-            if (entry.Object != obj) { continue; }
+            if (entry.Object != obj || entry.Follows >= snapshot) { continue; }
             for (int b = 0; b < entry.Blocks; b++)
             {
                 stamps[entry.First + b] = entry.Kind == PgOpKind.Discard ? 0 : entry.Stamp + (ulong)b;

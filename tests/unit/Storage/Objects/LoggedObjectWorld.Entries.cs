@@ -91,7 +91,7 @@ internal sealed partial class LoggedObjectWorld
         PgId group = new((ulong)g);
         PooledBuffer? payload = _buffers.TryRent(blocks * Units.BlockBytes);
         if (payload is null) { return false; }
-        if (Store!.TryReserve(group, obj, first, blocks) is not Errno.None)
+        if (Store!.TryReserve(group, obj, first, blocks, NewestSnapshot) is not Errno.None)
         {
             Refused++;
             payload.Release();
@@ -130,6 +130,10 @@ internal sealed partial class LoggedObjectWorld
         }
         return true;
     }
+
+    /// <summary>Appends a discard as soon as it is accepted.</summary>
+    public void Discard(int g, uint obj, int first, int blocks) =>
+        RunUntil(() => Append(g, _groups[g].Term, PgOpKind.Discard, new ObjectId(new ImageId(1), obj), first, blocks));
 
     private void Discard(int g)
     {
@@ -196,7 +200,7 @@ internal sealed partial class LoggedObjectWorld
             Assert.True(status is Errno.Again or Errno.NoSpace, status.ToString());
             return false;
         }
-        group.Append(entry with { Sequence = sequence });
+        group.Append(entry with { Sequence = sequence, Follows = NewestSnapshot });
         return true;
     }
 
@@ -217,12 +221,13 @@ internal sealed partial class LoggedObjectWorld
     {
         if (entry.Kind == PgOpKind.Discard)
         {
-            Store!.ApplyDiscard(group, entry.Object, entry.Index, entry.First, entry.Blocks);
+            Store!.ApplyDiscard(group, entry.Object, entry.Index, entry.First, entry.Blocks, entry.Follows);
         }
         if (entry.Kind != PgOpKind.Write) { return; }
         // The cleaner may have moved it since it was appended.
         Assert.True(Log!.TryGetPayloadAt(group, entry.Index, out LogLocation at));
-        Store!.ApplyWrite(group, entry.Object, entry.Index, entry.First, entry.Blocks, at, entry.Crcs);
+        Store!.ApplyWrite(group, entry.Object, entry.Index, entry.First, entry.Blocks, at, entry.Crcs,
+            stamp: entry.Follows);
     }
 
     /// <summary>The log has what the model has. What is committed is applied again; the rest waits
@@ -247,7 +252,7 @@ internal sealed partial class LoggedObjectWorld
             _entry.Clear();
             if (index > group.Committed && entry.Kind == PgOpKind.Write)
             {
-                Store!.ReserveLogged(id, entry.Object, entry.First, entry.Blocks);
+                Store!.ReserveLogged(id, entry.Object, entry.First, entry.Blocks, entry.Follows);
             }
         }
         Commit(g, group.Committed);

@@ -8,11 +8,11 @@ using Fastblock.Roles.Cli;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
+using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
-using Fastblock.Storage.Label;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
@@ -65,6 +65,13 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     public ObjectStore? Store { get; private set; }
     public ObjectMover? Mover { get; private set; }
     public int Objects { get; set; } = 4;
+    public int Groups => _groups.Length;
+
+    /// <summary>The snapshot that new entries follow; 0 = none.</summary>
+    public ulong NewestSnapshot { get; set; }
+
+    /// <summary>Rows of a full sheet. So few give small histories many sheets.</summary>
+    public int SheetRows { get; init; } = 20;
 
     /// <summary>True if the next opening switches the shard to writing once.</summary>
     public bool WritesOnce { get; set; }
@@ -156,6 +163,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
         IdleRequestsPerSecond = int.MaxValue,
         CrcCacheBytes = 4 * Units.BlockBytes,
         ReserveAus = 12,
+        SheetRows = SheetRows,
         MoveObjects = 3,
         MoveBlocks = 8,
         MoveChunkBlocks = 5,
@@ -245,6 +253,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     {
         Log!.WakeCleaner();
         _tidier!.Look();
+        Store!.History.Trimmer.Look();
     }
 
     /// <summary>Reads all and compares with what was applied.</summary>

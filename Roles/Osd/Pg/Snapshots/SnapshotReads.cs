@@ -1,0 +1,73 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Roles.Osd.Pg.Repair;
+using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Tables;
+
+namespace Fastblock.Roles.Osd.Pg.Snapshots;
+
+/// <summary>What <see cref="PgReads"/> does differently for a snapshot.</summary>
+internal sealed class SnapshotReads(PgReplica pg, PgShard shard)
+{
+    /// <summary>Checks the snapshots of a request. Asked before a read and after it, since a removal may begin to free
+    /// their blocks at any time.</summary>
+    /// <returns>Ok, or the status to answer.</returns>
+    public DataStatus Admit(ReadOp op)
+    {
+        if (!shard.Snapshots.IsMapCurrent)
+        {
+            Reached.Mark("osd: a snapshot waits for the map that trimmed");
+            return DataStatus.Again;
+        }
+        DataStatus status = op.Stamp == 0 ? DataStatus.Ok : pg.Stamps.Admit(op.Target.Image, op.Stamp, op.Epoch);
+        return status != DataStatus.Ok || op.Since == 0 ? status : pg.Stamps.Admit(op.Target.Image, op.Since, op.Epoch);
+    }
+
+    /// <summary>Maps the data of a snapshot, or the changes since one. A damaged history names all blocks, which is
+    /// never too few.</summary>
+    public async ReactorTask<BlockSet> MapAsync(ReadOp op)
+    {
+        SnapshotReader reader = shard.Objects.History.Reader;
+        (Errno status, BlockSet blocks) = await (op.Since == 0 ? reader.MapDataAsync(pg.Id, op.Target, op.Stamp)
+            : reader.MapChangesAsync(new ObjectKey(pg.Id, op.Target), op.Since, op.Stamp));
+        if (status == Errno.BadMessage) { shard.Repairs.AddHistory(pg.Id, op.Target); }
+        if (status != Errno.None) { ((Span<ulong>)blocks).Fill(ulong.MaxValue); }
+        return blocks;
+    }
+
+    /// <summary>Repeats a failed read block by block, with the help of the other replicas.</summary>
+    /// <returns>None; BadMessage = no replica has a good copy; anything else = not now.</returns>
+    public async ReactorTask<Errno> ReadAroundDamageAsync(ReadOp op, uint[] crcs)
+    {
+        AwaitedRead read = new(shard.Objects);
+        for (int i = 0; i < op.Count; i++)
+        {
+            (int block, int offset) = (op.From + i, i * Units.BlockBytes);
+            if (read.KnowsHistory)
+            {
+                Errno own = await read.RunAsync(pg.Id, op.Target, block, 1, op.Data!, offset, op.Stamp);
+                crcs[i] = read.Crcs[0];
+                if (own == Errno.None) { continue; }
+                if (read.KnowsCrcs && crcs[i] == ObjectStore.LostCrc) { return Errno.BadMessage; }
+                shard.Repairs.OnReadFailed(read);
+            }
+            Errno status = await FetchAsync(op, i, crcs);
+            if (status != Errno.None) { return status; }
+        }
+        return Errno.None;
+    }
+
+    private async ReactorTask<Errno> FetchAsync(ReadOp op, int index, uint[] crcs)
+    {
+        HistoryPeers peers = new(shard, pg, op.Target);
+        (Errno status, RepairCall? call) = await peers.ReadAsync(op.Stamp, op.From + index, 1);
+        if (call is null) { return status; }
+        call.Payload!.Span(0, Units.BlockBytes).CopyTo(op.Data!.Span(index * Units.BlockBytes, Units.BlockBytes));
+        crcs[index] = HistoryHead.ItemsOf<uint>(call.Items)[0];
+        call.Release();
+        return Errno.None;
+    }
+}

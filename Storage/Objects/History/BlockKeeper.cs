@@ -1,0 +1,168 @@
+using System;
+using System.Numerics;
+using System.Runtime.InteropServices;
+using Fastblock.Native.Base;
+using Fastblock.Storage.Objects.Records;
+using Fastblock.Storage.Objects.Tables;
+using Fastblock.Storage.Tables;
+
+namespace Fastblock.Storage.Objects.History;
+
+/// <summary>Keeps the contents of blocks when a stamped change is applied. That happens in memory, and copies nothing.
+/// <para>The home of an object with a history changes only in a move. So a discard <em>hides</em> its blocks, where it
+/// would otherwise free them. Until the move, a replay finds the same home, and keeps the same contents.</para>
+/// </summary>
+internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
+{
+    /// <summary>Number of pending rows of discards from which further discards wait. They take 18 MiB.</summary>
+    private const int MostDiscardedRows = 1 << 20;
+
+    private readonly HistoryRow[] _rows = new HistoryRow[store.Options.BlocksPerObject];
+    private long _discardedRows;
+
+    /// <summary>Number of objects with hidden blocks.</summary>
+    public int HidingObjects { get; private set; }
+
+    /// <summary>True if stamped discards should wait until objects have moved home.</summary>
+    public bool AreDiscardsAhead => _discardedRows >= MostDiscardedRows;
+
+    /// <summary>True if a change may have to keep a block, and so needs room.</summary>
+    public bool MayKeep(ObjectKey key, ulong stamp, int firstBlock, int blocks)
+    {
+        ulong owner = OwnerOf(key, stamp);
+        if (owner == 0) { return false; }
+        Onode* onode = histories.Find(key);
+        return onode is null || owner > onode->History->Stamp
+            || OnodeRecord.CountBits(onode->History->Kept, firstBlock, blocks) < blocks;
+    }
+
+    /// <summary>Returns the pages that a write is promised until it is applied: one for each block, hole or not, and
+    /// those of a first table.</summary>
+    public int PromiseFor(ObjectKey key, ulong stamp, int blocks) =>
+        OwnerOf(key, stamp) == 0 || Sabotage.Is(SabotageKind.KeepsWithoutRoom) ? 0 : blocks + Histories.TablePages;
+
+    /// <summary>Changes an object's promise. It ends with the last pending write.</summary>
+    public void Promise(Onode* onode, int pages)
+    {
+        int promised = onode->Pending == 0 ? 0 : Math.Max(0, onode->PromisedKeeps + pages);
+        store.Budget.Kept += promised - onode->PromisedKeeps;
+        onode->PromisedKeeps = promised;
+    }
+
+    /// <summary>Makes rows for the blocks that are about to change for the first time under a stamp.</summary>
+    /// <param name="withHoles">False for a discard, which does not change holes.</param>
+    /// <returns>Number of new rows.</returns>
+    public int Keep(uint number, ulong stamp, int firstBlock, int blocks, bool withHoles)
+    {
+        Onode* onode = store.Onodes[number];
+        (ulong owner, ulong last) = (OwnerOf(onode->Key, stamp), onode->History is null ? 0 : onode->History->Stamp);
+        // Rows with a higher stamp have come from another replica, together with all that this change keeps.
+        if (owner == 0 || (stamp < last && !Sabotage.Is(SabotageKind.ReplayKeepsAgain))) { return 0; }
+        int count = 0;
+        for (int block = firstBlock; block < firstBlock + blocks; block++)
+        {
+            if (owner <= last && onode->History->Kept.Has(block)) { continue; }
+            uint entry = store.Overlay.Cover(number, block);
+            uint page = entry != ChunkedSlab.None ? HistoryRow.Covered
+                : store.Onodes.IsAtHome(onode, block) ? HistoryRow.Home
+                : store.IsLost(onode, block) ? HistoryRow.Lost : HistoryRow.Hole;
+            if (page == HistoryRow.Hole && !withHoles && !Sabotage.Is(SabotageKind.DiscardedHoleKept)) { continue; }
+            _rows[count++] =
+                new HistoryRow(Math.Max(owner, last), page, page == HistoryRow.Covered ? entry : 0, (ushort)block);
+        }
+        if (count > 0) { histories.Append(onode, _rows.AsSpan(0, count)); }
+        return count;
+    }
+
+    /// <summary>Keeps and hides the blocks of a discard, before the overlay forgets them.</summary>
+    /// <returns>False if the object has no history, so that the caller frees the blocks.</returns>
+    public bool TryHide(uint number, ulong stamp, int firstBlock, int blocks)
+    {
+        Onode* onode = store.Onodes[number];
+        int rows = Keep(number, stamp, firstBlock, blocks, withHoles: false);
+        ObjectHistory* history = onode->History;
+        if (history is null || Sabotage.Is(SabotageKind.KeptBlockDiscarded)) { return false; }
+        if (rows == 0 && !HasData(number, firstBlock, blocks)) { return true; }
+        if (history->Hidden is null)
+        {
+            history->Hidden = (BlockSet*)NativeMemory.AllocZeroed(2, (nuint)sizeof(BlockSet));
+            HidingObjects++;
+        }
+        for (int block = firstBlock; block < firstBlock + blocks; block++)
+        {
+            history->Hidden[0].Add(block);
+            history->Hidden[1].Add(block);
+        }
+        history->DiscardedRows += rows;
+        _discardedRows += rows;
+        CreditEmptied(onode, firstBlock, blocks);
+        return true;
+    }
+
+    /// <summary>Counts slots as taken again, since a write is about to go there.</summary>
+    public void Refill(Onode* onode, int firstSlot, int lastSlot)
+    {
+        ulong slots = ulong.MaxValue >> (63 - lastSlot + firstSlot) << firstSlot;
+        SetEmptied(onode, onode->History->EmptiedSlots & ~slots);
+    }
+
+    /// <summary>Called when the hidden blocks have left the object's home. Those stay hidden that were discarded
+    /// during the move.</summary>
+    public void Unhide(Onode* onode)
+    {
+        ObjectHistory* history = onode->History;
+        if (!onode->HidesBlocks) { return; }
+        _discardedRows -= history->DiscardedRows;
+        history->DiscardedRows = 0;
+        history->Hidden[0] = history->Hidden[1];
+        if (!history->Hidden->IsEmpty) { return; }
+        NativeMemory.Free(history->Hidden);
+        history->Hidden = null;
+        HidingObjects--;
+    }
+
+    /// <summary>Called when the object's home is removed or replaced.</summary>
+    public void ForgetHidden(Onode* onode)
+    {
+        if (onode->History is null) { return; }
+        if (onode->HidesBlocks) { onode->History->Hidden[1] = default; }
+        Unhide(onode);
+        SetEmptied(onode, 0);
+    }
+
+    /// <summary>Sets the slots that count as free already, since the next move frees them. The blocks of a trimmed
+    /// image would otherwise count twice, and could fill the shard.</summary>
+    public void SetEmptied(Onode* onode, ulong slots)
+    {
+        int change = BitOperations.PopCount(slots) - BitOperations.PopCount(onode->History->EmptiedSlots);
+        store.Budget.Emptied += change * store.Options.BlocksPerAu;
+        onode->History->EmptiedSlots = slots;
+    }
+
+    private ulong OwnerOf(ObjectKey key, ulong stamp) =>
+        stamp == 0 ? 0 : histories.Catalog.LiveOf(key.Image).OwnerOf(stamp);
+
+    private bool HasData(uint number, int firstBlock, int blocks)
+    {
+        Onode* onode = store.Onodes[number];
+        for (int block = firstBlock; block < firstBlock + blocks; block++)
+        {
+            if (store.Onodes.IsAtHome(onode, block) || store.Overlay.Find(number, block) != ChunkedSlab.None)
+            {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private void CreditEmptied(Onode* onode, int firstBlock, int blocks)
+    {
+        if (onode->Pending > 0) { return; } // a pending write may rely on the slots
+        (int size, ulong slots) = (store.Options.BlocksPerAu, onode->History->EmptiedSlots);
+        for (int slot = (firstBlock + size - 1) / size; slot < (firstBlock + blocks) / size; slot++)
+        {
+            if (store.Onodes.CountPresent(onode, slot * size, size) > 0) { slots |= 1UL << slot; }
+        }
+        SetEmptied(onode, slots);
+    }
+}
