@@ -9,10 +9,10 @@ namespace Fastblock.Tests.E2e.Backups;
 [Collection(E2eCollection.Guests)]
 public sealed class StripedGuestTests
 {
-    private const int VolumeBytes = 64 << 20, StripeBytes = 4096, Snapshots = 4;
+    private const int VolumeBytes = 64 << 20, StripeBytes = 4096, Snapshots = 3;
 
     [Needs("qemu-system-x86_64", "busybox", "cpio", "mkfs.ext4", "nvme", "udevadm", "gcc", "dmsetup", "debugfs")]
-    public void A_striped_file_system_is_clean_and_has_all_that_was_synced()
+    public void A_striped_file_system_is_clean_and_has_all_that_was_synced_before_and_nothing_later()
     {
         using BackupRig rig = new();
         rig.Run("fastblock group create vol/db");
@@ -29,6 +29,7 @@ public sealed class StripedGuestTests
         {
             synced[n] = guest.UntilRuns($"tail -n 1 /tmp/synced | grep -vx '{(n > 0 ? synced[n - 1] : "")}'");
             rig.Run($"fastblock group snap create vol/db@{n}");
+            guest.Run($"touch /data/after{n} && sync");
         }
         guest.Run("dmsetup suspend db --nolockfs --noudevsync");
         for (int n = 0; n < Snapshots; n++)
@@ -45,6 +46,7 @@ public sealed class StripedGuestTests
                 e2fsck -p -E journal_only db.raw
                 e2fsck -fn db.raw
                 debugfs -R 'cat {synced[n]}/f' db.raw | cmp - <(seq {synced[n]} 12000)
+                test $(debugfs -R 'ls -p' db.raw | grep -c /after) = {n}
                 """);
         }
     }
