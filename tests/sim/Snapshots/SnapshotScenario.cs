@@ -4,10 +4,12 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Objects.Move;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
@@ -126,6 +128,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         Nemesis ofOwners = new(World, _owners, plan with { IntervalNanos = Units.NanosPerSecond + Pause(3000) });
         ofOwners.Begin();
         if (prng.Below(3) > 0) { Every(1000, DelayMaps); }
+        if (prng.Below(4) > 0) { Every(400, Tidy); }
         if (!KeepsItsWord) { (_damage = new MediumDamage(this, Osds[prng.Below(Osds.Count)])).Schedule(); }
         if (trouble is SnapshotTrouble.OldMonitor)
         {
@@ -244,6 +247,22 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         SimHost from = Mons[World.Prng.Below(Mons.Count)].Host, to = nodes[World.Prng.Below(nodes.Count)].Host;
         World.Network.SlowDown(from, to, Units.NanosPerMilli << World.Prng.Below(10));
         World.Schedule(Pause(2000), () => World.Network.SlowDown(from, to, 0));
+    }
+
+    /// <summary>Makes a shard move its blocks home and fold an object, as a heavier load would. Followers that were
+    /// away then need state transfers.</summary>
+    private void Tidy()
+    {
+        OsdNode osd = Osds[World.Prng.Below(Osds.Count)];
+        if (!osd.IsStarted) { return; }
+        OsdShard shard = osd.Server!.Shards[World.Prng.Below(Draw.Shards)];
+        ObjectId obj = new(Volumes[World.Prng.Below(Volumes.Count)].Id, (uint)World.Prng.Below(2));
+        PgId pg = Placement.PgOf(_seat.Mon.Map.Pools.Single(), obj);
+        osd.Host.Process!.Seats[shard.Index].Do(() =>
+        {
+            if (World.Prng.Below(2) == 0) { shard.SharedLog.CleanOnce(); }
+            else if (shard.Objects.WritesOnce) { shard.TidyAsync(pg, obj, MoveKind.Fold).Forget(); }
+        });
     }
 
     private void Every(int maxPauseMillis, Action action) => World.Schedule(Pause(maxPauseMillis), () =>
