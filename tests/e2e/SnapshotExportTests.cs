@@ -60,14 +60,15 @@ public sealed class SnapshotExportTests : IDisposable
             "start", extent => !extent.GetProperty("data").GetBoolean())); // QEMU shows the dirty flag as a hole
         foreach ((long offset, long length) in dirty)
         {
-            string slice = $"driver=raw,offset={offset},size={length},file.filename=";
+            string slice = $"driver=raw,offset={offset},size={length},";
             Shell.Run("qemu-img", "convert", "-n", "--image-opts", "--target-image-opts",
-                $"{slice}{tuesday.Uri},file.driver=nbd", slice + backup).Ok();
+                $"{slice}file.driver=nbd,file.server.type=unix,file.server.path={tuesday.Socket}",
+                $"{slice}file.filename={backup}").Ok();
         }
         Shell.Run("qemu-img", "compare", "-f", "raw", "-F", "raw", tuesday.Uri, backup).Ok();
         Io(backup, "read -P 1 0 8704", "read -P 2 8704 512", "read -P 0 3G 64k", "read -P 2 5G 128k").Ok();
 
-        Run("snap rm vol/a@mon --force --yes");
+        Run("snap rm vol/a@mon --force");
         Shell.Until("the export to end", () => monday.Process.HasExited);
         Assert.Contains("the snapshot was removed", monday.Said, StringComparison.Ordinal);
         Shell.Until("the bitmap to fail",
@@ -103,7 +104,7 @@ public sealed class SnapshotExportTests : IDisposable
         Shell.Until("the disk to open again", () => vhost.Log.Split("1 MiB, read-only").Length == 3, () => vhost.Log);
         _ = Use(vhost, "old", then, seed: 3);
 
-        Run("snap rm vol/a@s --force --yes", "snap create vol/a@s");
+        Run("snap rm vol/a@s --force", "snap create vol/a@s");
         vhost.KillAndStartAgain();
         Shell.Until("the refusal", () => vhost.Log.Contains("is another one", StringComparison.Ordinal));
     }

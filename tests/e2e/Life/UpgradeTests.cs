@@ -9,11 +9,14 @@ using Xunit.Abstractions;
 namespace Fastblock.Tests.E2e.Life;
 
 /// <summary>Goal: a cluster of each release is upgraded one process at a time, its devices are switched to writing
-/// once, and no client gets an error. Method: the release's own vstart makes the cluster. Its NBD server carries one
-/// verified load, and one of this version another. In the end the devices must pass fsck.</summary>
+/// once, it takes its first snapshot, and no client gets an error.
+/// Method: the release's own vstart makes the cluster. Its NBD server carries one verified load, and one of this
+/// version another. In the end the devices must pass fsck.</summary>
 [Collection(E2eCollection.Name)]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {
+    private static readonly string[] Snapshots = ["vol/demo@first", "vol/load@first"];
+
     [NeedsRelease("0.1.0", "fio", "git")]
     public void A_released_cluster_is_upgraded_under_load_from_the_first_release() => Upgrade("0.1.0");
 
@@ -54,6 +57,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         using LoadRig rig = new(cluster, "vol/load", perSecond: 200);
         foreach (string server in cluster.Servers().Where(name => name != "nbd").Order(StringComparer.Ordinal))
         {
+            Snapshot(cluster).Refused(5, server.StartsWith("mon.", StringComparison.Ordinal) ? "upgrade" : server);
             rig.Phase($"{server} upgraded");
             Faults.Dead dead = cluster.StopCleanly(server);
             cluster.Run(server, [Binary.Path, .. dead.Command[1..]]);
@@ -64,20 +68,39 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         Assert.DoesNotContain(osds, osd => HasSwitched(cluster, osd));
         string older = $"Small writes are written twice on {string.Join(", ", osds.Order(StringComparer.Ordinal))}:";
         Assert.Contains(older, cluster.Cli("versions").Ok().Output, StringComparison.Ordinal);
+        Snapshot(cluster).Refused(5, "fastblock config set osd write_once all");
         rig.Phase("devices switched");
         _ = cluster.Cli("config", "set", "osd", "write_once", "all").Ok();
         Shell.Until("all OSDs to write once", () => osds.All(osd => HasSwitched(cluster, osd)));
         Shell.Until("the monitors to know of it", () =>
             cluster.Cli("versions", "--json").Output.Split("\"writes_once\": true").Length == osds.Length + 1);
+        rig.Phase("first snapshot");
+        _ = Snapshot(cluster).Ok();
+        string[] taken = DigestsOfSnapshots(cluster);
         rig.LetRun(2);
+        Assert.Equal(taken, DigestsOfSnapshots(cluster));
         _ = old.Finish(cluster);
         rig.End(output, stallMaxMillis: double.MaxValue);
         foreach (Faults.Dead dead in cluster.KillHard(osds))
         {
             string device = dead.Command[Array.IndexOf(dead.Command, "--device") + 1];
             Assert.Contains("write_once=yes", Shell.Fastblock("fsck", device).Ok().Output, StringComparison.Ordinal);
+            CommandResult back = Shell.Run(released, dead.Command[1..]);
+            back.Refused(5, "use a newer fastblock");
+            _ = Assert.Single(back.Error.Trim().Split('\n'));
         }
     }
+
+    /// <summary>Asks for one moment of both images. One has an owner of the release.</summary>
+    private static CommandResult Snapshot(VstartCluster cluster) =>
+        cluster.Cli(["snap", "create", .. Snapshots, "--timeout", "120"]);
+
+    private static string[] DigestsOfSnapshots(VstartCluster cluster) => Array.ConvertAll(Snapshots, snapshot =>
+    {
+        string file = Path.Combine(cluster.Root, Path.GetRandomFileName());
+        _ = cluster.Cli("image", "export", snapshot, file).Ok();
+        return Shell.Run("sha256sum", file).Ok().Output.Split(' ')[0];
+    });
 
     private static bool HasSwitched(VstartCluster cluster, string osd) =>
         File.ReadAllText(Path.Combine(cluster.Root, "logs", $"{osd}.log"))

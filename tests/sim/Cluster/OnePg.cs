@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Replication;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.World;
 
@@ -12,7 +13,8 @@ namespace Fastblock.Tests.Sim.Cluster;
 /// <summary>One PG on three OSDs, without leases. A <see cref="OneClient"/> has its image open at the leader.</summary>
 internal sealed class OnePg : ClusterScenario, IDisposable
 {
-    public OnePg(ulong seed) : base(new SimWorld(seed), draw => draw with
+    /// <param name="writeOnce">Null = the seed decides.</param>
+    public OnePg(ulong seed, WriteOnceMode? writeOnce = null) : base(new SimWorld(seed), draw => draw with
     {
         Mons = 1,
         Osds = 3,
@@ -26,6 +28,7 @@ internal sealed class OnePg : ClusterScenario, IDisposable
         DriftPpm = 0,
     })
     {
+        foreach (OsdNode osd in Osds) { osd.WriteOnce = writeOnce; }
         Build();
         World.RunFor(3 * Units.NanosPerSecond); // the PG goes to its preferred leader
         Leader = Osds.Single(osd => GroupOn(osd).IsLeader);
@@ -61,6 +64,8 @@ internal sealed class OnePg : ClusterScenario, IDisposable
         Until($"request {tag} is answered", () => Client.Answers.ContainsKey(tag));
         return Client.Answers[tag];
     }
+
+    public void Scrub() => ScrubAll();
 
     public void Until(string what, Func<bool> holds) => Await(what, holds, 20 * Units.NanosPerSecond);
 

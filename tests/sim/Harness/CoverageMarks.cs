@@ -7,10 +7,22 @@ namespace Fastblock.Tests.Sim.Harness;
 /// <see cref="Native.Base.Reached"/>.</summary>
 internal static class CoverageMarks
 {
+    /// <summary>Marks of the scenarios with snapshots.</summary>
+    private static readonly string[] OfSnapshots =
+    [
+        "history: a block was kept twice",
+        "history: a covered block leaves the log",
+        "history: freed as a whole",
+        "history: stored rows trimmed",
+        "history: taken from another replica",
+        "osd: no room to keep a block",
+    ];
+
     /// <summary>What must be reached at least once. Not what some single seed happens to reach, which the next change
     /// loses: that has a test that goes there straight, see <see cref="ReachesAttribute"/>.</summary>
     public static readonly IReadOnlyList<string> InFixedSeeds =
     [
+        .. OfSnapshots,
         "raft: answer of a predecessor ignored",
         "raft: campaign on transfer",
         "raft: configuration taken back",
@@ -165,6 +177,7 @@ internal static class CoverageMarks
     /// <summary>Scenarios of their own get there, and `mixed` seldom or never.</summary>
     private static readonly HashSet<string> NotInMixed =
     [
+        .. OfSnapshots,
         "objects: a block gets a new place",
         "objects: a block overwrites its own page",
         "objects: a new slot waits for borrowed pages",

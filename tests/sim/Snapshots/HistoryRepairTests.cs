@@ -1,0 +1,160 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.Network;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Snapshots;
+
+/// <summary>Goal: a replica that lacks a history, or has a bad one, gets it from the others, and serves nothing wrong
+/// meanwhile.</summary>
+public sealed class HistoryRepairTests : IDisposable
+{
+    private readonly HistoryRig _rig = new();
+    private readonly ulong _first;
+
+    public HistoryRepairTests() => _first = _rig.Take("first");
+
+    private OnePg Pg => _rig.Pg;
+    private OsdNode Follower => Pg.Followers[0];
+
+    public void Dispose() => _rig.Dispose();
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    [Reaches("osd: history repaired")]
+    public void A_read_goes_around_damage_and_has_it_repaired(bool root, bool atLeader)
+    {
+        OsdNode victim = atLeader ? Pg.Leader : Follower;
+        ulong second = _rig.Take("second");
+        _rig.Store(Pg.Osds);
+        _rig.Rot(victim, root);
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(victim, _first));
+        Assert.Equal(1, _rig.Ask(victim, _first));
+        _rig.AwaitRepairs();
+        Assert.Equal((1, 2), (_rig.Stored(victim, _first), _rig.Stored(victim, second)));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_scrub_finds_damage_even_if_the_history_was_read_before(bool root, bool wasRead)
+    {
+        _rig.Store(Pg.Osds);
+        if (wasRead) { Assert.Equal(1, _rig.Ask(Follower, _first)); }
+        _rig.Rot(Follower, root);
+        Pg.Scrub();
+        _rig.AwaitRepairs();
+        Assert.Equal((1, 1L), (_rig.Stored(Follower, _first), OnePg.ShardOf(Follower).Counters.RepairedBlocks));
+    }
+
+    [Fact]
+    [Reaches("history: stored rows given up")]
+    public void A_start_finds_a_lost_root()
+    {
+        _rig.Store(Pg.Osds);
+        _rig.Rot(Follower, root: true);
+        Follower.Host.CutPower();
+        Follower.Start();
+        Pg.Until("the repair", () => Follower.IsStarted && OnePg.ShardOf(Follower).Counters.RepairedBlocks > 0);
+        Assert.Equal(1, _rig.Stored(Follower, _first));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Damage_on_all_replicas_is_an_error_that_ends_with_the_snapshot(bool root)
+    {
+        _rig.Store(Pg.Osds);
+        foreach (OsdNode osd in Pg.Osds) { _rig.Rot(osd, root); }
+        Assert.Equal(HistoryRig.Unreadable, _rig.Ask(Pg.Leader, _first));
+        Pg.Until("the loss is reported", () => OnePg.ShardOf(Pg.Leader).Repairs.Hopeless > 0);
+        ulong later = _rig.Take("later");
+        int written = _rig.Ask(Pg.Leader, 0);
+        _rig.Store(Pg.Osds);
+        Assert.Equal(written, _rig.Ask(Pg.Leader, later));
+        _rig.Remove("first");
+        Pg.Scrub();
+        Pg.World.RunFor(300 * Units.NanosPerSecond); // hopeless repairs are tried seldom
+        _rig.AwaitRepairs();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Reaches("osd: scrub found histories that differ")]
+    public void A_history_that_differs_gives_way_to_the_majority(bool atLeader)
+    {
+        OsdNode victim = atLeader ? Pg.Leader : Follower;
+        _rig.Store(Pg.Osds);
+        _rig.Forget(victim);
+        Assert.NotEqual(1, _rig.Stored(victim, _first));
+        Pg.Scrub();
+        _rig.AwaitRepairs();
+        Assert.All(Pg.Osds, osd => Assert.Equal(1, _rig.Stored(osd, _first)));
+    }
+
+    /// <param name="root">Null = the leader's history is sound.</param>
+    [Theory]
+    [InlineData(null)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_state_transfer_brings_the_history_whatever_the_leader_has_lost(bool? root)
+    {
+        ulong second = LeaveBehind();
+        if (root is { } isRoot) { _rig.Rot(Pg.Leader, isRoot); }
+        _rig.BringBack(Follower);
+        _rig.AwaitRepairs();
+        Assert.True((_rig.Stored(Follower, _first), _rig.Stored(Follower, second)) == (1, 2), "wrong contents");
+    }
+
+    [Fact]
+    [Reaches("osd: kept block without a good copy")]
+    public void A_kept_block_without_a_good_copy_holds_up_no_state_transfer()
+    {
+        ulong second = LeaveBehind();
+        _rig.Rot(Pg.Leader, root: false);
+        _rig.Rot(Pg.Followers[1], root: false);
+        _rig.BringBack(Follower);
+        Assert.Equal((HistoryRig.Unreadable, 2), (_rig.Stored(Follower, _first), _rig.Stored(Follower, second)));
+    }
+
+    /// <summary>The follower's map still lists the snapshot, but the state that it gets is trimmed.</summary>
+    [Fact]
+    [Reaches("osd: a snapshot waits for the map that trimmed")]
+    public void A_follower_with_an_old_map_serves_no_removed_snapshot()
+    {
+        _ = LeaveBehind();
+        _rig.Remove("first");
+        _rig.BringBack(Follower);
+        Assert.True(_rig.Ask(Follower, _first) == HistoryRig.Unreadable, "wrong contents");
+    }
+
+    [Theory]
+    [InlineData(SabotageKind.SnapshotServedByOlderMap)]
+    [InlineData(SabotageKind.TrimEpochNotHandedOver)]
+    public void A_trimmed_snapshot_that_is_served_is_noticed(object kind) => Defect.MustBeNoticed((SabotageKind)kind,
+        "wrong contents", A_follower_with_an_old_map_serves_no_removed_snapshot);
+
+    [Fact]
+    public void A_state_transfer_without_histories_is_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.HistoryNotHandedOver, "wrong contents",
+            () => A_state_transfer_brings_the_history_whatever_the_leader_has_lost(null));
+
+    /// <returns>A second snapshot, which the follower has missed.</returns>
+    private ulong LeaveBehind()
+    {
+        Pg.World.Network.Isolate(Follower.Host);
+        // Entries that wait in a connection would arrive after all.
+        foreach (SimConnection one in Follower.Host.Process!.Seats[0].Transport.Connections) { one.Break(); }
+        ulong second = _rig.Take("second");
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        return second;
+    }
+}

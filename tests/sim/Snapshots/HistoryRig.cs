@@ -1,0 +1,139 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Move;
+using Fastblock.Storage.Objects.Tables;
+using Fastblock.Tests.Sim.Cluster;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Snapshots;
+
+/// <summary>One object with snapshots on three OSDs. Write n fills its first blocks with the byte n. Reads return that
+/// byte, or <see cref="Unreadable"/>.</summary>
+internal sealed class HistoryRig : IDisposable
+{
+    public const int Unreadable = -1;
+
+    private const int Blocks = 8;
+
+    private static readonly ObjectId Target = new(OneClient.Image.Id, 1);
+    private static readonly ObjectKey Key = new(OneShard.Pg, Target);
+
+    private readonly AdminNode _admin;
+    private ulong _writes;
+
+    public HistoryRig()
+    {
+        _admin = new AdminNode(Pg, "backup");
+        _admin.Start();
+    }
+
+    public OnePg Pg { get; } = new(31, WriteOnceMode.All);
+
+    public void Dispose() => Pg.Dispose();
+
+    public void Write() => Assert.Equal(DataStatus.Ok,
+        Pg.Ask(++_writes + 1, shard => Pg.Client.WriteBlocks(shard, _writes, Blocks)));
+
+    /// <summary>Writes, and takes a snapshot of that.</summary>
+    public ulong Take(string name)
+    {
+        Write();
+        SnapshotName snapshot = new() { Image = Target.Image.Value, Name = name };
+        return Command(new() { SnapshotCreate = new() { Snapshots = { snapshot } } }).SnapshotListResult.Id;
+    }
+
+    public void Remove(string name) =>
+        Command(new() { SnapshotRemove = new() { Image = Target.Image.Value, Name = name } });
+
+    /// <summary>Writes until the present entries have left the logs of these OSDs, and has the rows stored.</summary>
+    public void Store(params IEnumerable<OsdNode> osds)
+    {
+        Write();
+        LogIndex last = OnePg.GroupOn(Pg.Leader).LastIndex;
+        foreach (OsdNode osd in osds)
+        {
+            while (OnePg.GroupOn(osd).BaseIndex < last) { Write(); }
+        }
+        Pg.World.RunFor(Units.NanosPerSecond);
+        foreach (OsdNode osd in osds)
+        {
+            Assert.Equal(Errno.None, Run(osd, shard => shard.TidyAsync(OneShard.Pg, Target, MoveKind.Fold)));
+        }
+    }
+
+    /// <summary>Lets an isolated follower hear the other OSDs, and waits until it has their state.</summary>
+    public void BringBack(OsdNode follower)
+    {
+        foreach (OsdNode osd in Pg.Osds) { Pg.World.Network.Heal(osd.Host, follower.Host); }
+        LogIndex last = OnePg.GroupOn(Pg.Leader).LastIndex;
+        Pg.Until("the follower catches up", () => OnePg.GroupOn(follower).Applied >= last);
+        Pg.World.RunFor(Units.NanosPerSecond);
+    }
+
+    /// <summary>Damages the root of the history, or the oldest kept block.</summary>
+    public void Rot(OsdNode osd, bool root)
+    {
+        ObjectStore store = OnePg.ShardOf(osd).Objects;
+        HistoryList list = new(store, OneShard.Pg, Target);
+        Assert.Equal(Errno.None, Run(osd, _ => list.ReadAsync()));
+        uint page = root ? store.History.Of(Key).Stored.Root.Page : list.Rows[0].Page;
+        Assert.True(osd.Disk.TryRot(OsdNode.OffsetOf(OnePg.ShardOf(osd), store.Blobs.Geometry.AddressOfPage(page)), 9));
+    }
+
+    /// <summary>Makes a replica forget the history without a trace, as a bug might.</summary>
+    public void Forget(OsdNode osd) => Pg.Do(osd, shard =>
+    {
+        Assert.True(shard.Objects.TryBeginBusy(Key, out uint number));
+        shard.Objects.History.Drop(number);
+        shard.Objects.EndBusy(number);
+    });
+
+    /// <summary>Reads as a client does.</summary>
+    public int Ask(OsdNode osd, ulong snapshot)
+    {
+        OneClient client = new(OnePg.ShardOf(osd)) { Stamp = snapshot };
+        Pg.Do(osd, shard => client.Read(shard, 1, Blocks, DataFlags.AnyReplica));
+        Pg.Until("the read is answered", () => client.Answers.Count > 0);
+        return client.Answers[1] == DataStatus.Ok ? client.LastData.Distinct().Single() : Unreadable;
+    }
+
+    /// <summary>Reads from one store, without the help of others.</summary>
+    public int Stored(OsdNode osd, ulong snapshot) => Run<int>(osd, async shard =>
+    {
+        PooledBuffer buffer = await shard.Objects.RentAsync(Blocks);
+        AwaitedRead read = new(shard.Objects);
+        Errno status = await read.RunAsync(OneShard.Pg, Target, 0, Blocks, buffer, snapshot: snapshot);
+        byte[] data = buffer.Span(0, Blocks * Units.BlockBytes).ToArray();
+        buffer.Release();
+        return status == Errno.None ? data.Distinct().Single() : Unreadable;
+    });
+
+    public void AwaitRepairs() =>
+        Pg.Until("the repairs end", () => Pg.Osds.All(osd => OnePg.ShardOf(osd).Repairs.Known == 0));
+
+    /// <summary>The client has no map, so the leader must have the new one before the next write.</summary>
+    private ControlReply Command(ControlRequest request)
+    {
+        ControlReply reply = _admin.Command($"{request.CommandCase}", request);
+        Pg.World.RunFor(Units.NanosPerSecond);
+        return reply;
+    }
+
+    private T Run<T>(OsdNode osd, Func<OsdShard, ReactorTask<T>> work)
+    {
+        ReactorTask<T>[] task = [];
+        Pg.Do(osd, shard => task = [work(shard)]);
+        Pg.Until("the store answers", () => task[0].IsCompleted);
+        return task[0].TakeResult();
+    }
+}
