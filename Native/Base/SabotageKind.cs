@@ -464,6 +464,12 @@ internal enum SabotageKind
     /// <summary>A fold overwrites or frees the page that a row takes.</summary>
     KeptPageStaysWithObject,
 
+    /// <summary>A block that was covered during its move is overwritten at home.</summary>
+    CoveredPageOverwritten,
+
+    /// <summary>The log drops a discarded write whose row is only in memory.</summary>
+    EntryOfPendingRowDropped,
+
     /// <summary>A record's version covers a discard whose rows are only in memory.</summary>
     VersionBeyondPendingRows,
 

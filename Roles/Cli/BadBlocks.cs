@@ -54,6 +54,9 @@ internal sealed class BadBlocks(Reactor reactor, ObjectStore store, Action<Inspe
         _objects[^1].Blocks[block] = true;
     }
 
+    public void OnBadKeptBlock(PgId group, ObjectId obj, int block, ulong stamp) =>
+        print(RowOf(group, obj, ObjectDamage.BadHistory, block).With("stamp", stamp));
+
     /// <summary>Removes the blocks that the log will write again, and prints the
     /// others. Call it after the audit.</summary>
     public async ReactorTask JudgeAsync(DiskLog log, KvStore kv)

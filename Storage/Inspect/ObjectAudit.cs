@@ -101,7 +101,7 @@ internal sealed class ObjectAudit(ObjectStore store)
         buffer.Release();
         foreach (HistoryRow row in list.Rows)
         {
-            if (row.IsDamaged) { damage?.OnDamage(group, obj, ObjectDamage.BadHistory, row.Block); }
+            if (row.IsDamaged) { damage?.OnBadKeptBlock(group, obj, row.Block, row.Stamp); }
         }
     }
 

@@ -9,4 +9,8 @@ internal interface IObjectDamageSink
     /// <param name="group">Group and object; 0 where unknown.</param>
     /// <param name="block">First block concerned, -1 = the whole object.</param>
     void OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block);
+
+    /// <summary>Receives a bad block that only snapshots up to <paramref name="stamp"/> have.</summary>
+    void OnBadKeptBlock(PgId group, ObjectId obj, int block, ulong stamp) =>
+        OnDamage(group, obj, ObjectDamage.BadHistory, block);
 }

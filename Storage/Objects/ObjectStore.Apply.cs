@@ -131,6 +131,8 @@ internal sealed unsafe partial class ObjectStore
         }
         PromiseSlots(number, firstBlock, blocks);
         if (stamp != 0) { _ = History.Keeper.Keep(number, stamp, firstBlock, blocks, withHoles: true); }
+        // A replay of this entry would not make the rows of the one that it replaces.
+        else if (onode->History is not null) { MarkStale(number); }
         _overlay.Set(number, firstBlock, (uint)(at.DeviceOffset / Units.BlockBytes), crcs);
         if (onode->Gather is GatherHint.Done) { onode->Gather = GatherHint.Unknown; }
         GatherChanges++;

@@ -170,6 +170,26 @@ internal sealed class KeepMover(ObjectStore store) : IDisposable
         _copiedRows.Clear();
     }
 
+    /// <summary>Called when an object's new record is durable. A block that was covered during its own move is kept at
+    /// home from now on. A replay would look for it there, so the next move must not overwrite that page.</summary>
+    public unsafe void Settle(Onode* onode, ReadOnlySpan<BlockMove> moves)
+    {
+        ObjectHistory* history = onode->History;
+        store.History.Keeper.SetEmptied(onode, 0);
+        if (history->Count == history->Noted || onode->Is(OnodeFlags.Removed)) { return; }
+        Span<uint> sources = stackalloc uint[store.Onodes.Blocks];
+        sources.Fill(BlockMove.Zeros);
+        foreach (BlockMove move in moves) { sources[move.Block] = move.Source; }
+        foreach (ref HistoryRow row in history->Recent)
+        {
+            if (row.Page != HistoryRow.Covered || store.Overlay[row.Crc]->LogBlock != sources[row.Block]) { continue; }
+            Reached.Mark("history: a block is covered during its move");
+            if (Sabotage.Is(SabotageKind.CoveredPageOverwritten)) { continue; }
+            store.Overlay.RemoveCovered(row.Crc);
+            row = row with { Page = HistoryRow.Home, Crc = 0 };
+        }
+    }
+
     public void Dispose() => _copier?.Dispose();
 
     private ref Item At(int index) => ref CollectionsMarshal.AsSpan(_items)[index];
@@ -178,7 +198,7 @@ internal sealed class KeepMover(ObjectStore store) : IDisposable
     private unsafe HistoryRow Uncover(HistoryRow row)
     {
         OverlayEntry* entry = store.Overlay[row.Crc];
-        // The object owns the page if the block was covered during its own move.
+        // After damage to the log, an object may own the page.
         if (entry->LogBlock >= _dataFrom && !store.Held.IsAnyOwned(new PageRun(entry->LogBlock - _dataFrom, 1)))
         {
             return row with { Page = entry->LogBlock - _dataFrom, Crc = entry->Crc };

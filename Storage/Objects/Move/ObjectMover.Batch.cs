@@ -261,7 +261,7 @@ internal sealed unsafe partial class ObjectMover
                 _store.UnlinkStale(moving.Onode);
                 if (again) { _store.MarkStale(moving.Onode); }
             }
-            if (moving.IsSwitched && onode->History is not null) { _store.History.Keeper.SetEmptied(onode, 0); }
+            if (moving.IsSwitched && onode->History is not null) { _keeps.Settle(onode, MovesOf(in moving)); }
             _store.EndBusy(moving.Onode);
         }
         (_objectCount, _moveCount) = (0, 0);

@@ -154,6 +154,11 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         _waitedForPages = 0;
         Errno status = await _store.Rebuild.WaitAsync();
         if (status is Errno.None) { status = await MoveAllAsync(ranges, group); }
+        // A discard meanwhile may have taken a block out of the ranges. Its entry there still stands for a pending row.
+        if (status is Errno.None && _store.History.Count > 0 && !Sabotage.Is(SabotageKind.EntryOfPendingRowDropped))
+        {
+            status = await MoveAllAsync(ranges, group);
+        }
         if (status is Errno.None) { status = await _store.FlushAsync(); }
         // Waits for reads that began while the overlay still pointed into the ranges.
         if (status is Errno.None) { status = await _store.Reads.WaitAsync(_store.Blobs.Pins.Now); }

@@ -51,20 +51,23 @@ public sealed class ObjectSteadyStateTests
         }
     }
 
-    [Fact]
-    public void Writes_reads_and_moves_home_allocate_nothing()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Writes_reads_and_moves_home_allocate_nothing(bool withSnapshots)
     {
         const int LogBlocks = 64;
         using BufferPool buffers = new([(64 * 1024, 8)]);
         Reactor reactor = new(0, new ManualClock(), new Prng(1), new NullEventSource(), buffers);
         long logBytes = LogBlocks * Units.BlockBytes;
-        using MemoryDevice device = new(reactor, logBytes + (64 * 65536));
+        using MemoryDevice device = new(reactor, logBytes + (512 * 65536));
         ObjectStoreOptions options = new()
         {
             DataOffset = logBytes,
-            DataBytes = 64 * 65536,
+            DataBytes = 512 * 65536,
             LogBytes = logBytes,
             SegmentBytes = logBytes,
+            WritesOnce = withSnapshots,
             CrcCacheBytes = 2 * Units.BlockBytes,
         };
         NullRecords records = new();
@@ -80,15 +83,17 @@ public sealed class ObjectSteadyStateTests
         long before = 0;
         for (int round = 0; round < 60; round++)
         {
-            if (round == 20) { before = GC.GetAllocatedBytesForCurrentThread(); }
+            ulong stamp = withSnapshots ? (ulong)round + 1 : 0;
+            if (round == (withSnapshots ? 50 : 20)) { before = GC.GetAllocatedBytesForCurrentThread(); }
             for (int i = 0; i < LogBlocks; i++)
             {
                 ObjectId obj = new(new ImageId(1), (uint)(i % 4));
                 int block = (i * 3) % 30;
-                if (store.TryReserve(group, obj, block, 1) is not Errno.None) { Assert.Fail("no room"); }
-                store.ApplyWrite(group, obj, ++version, block, 1, new LogLocation((long)i * Units.BlockBytes), crcs);
-                if (i % 16 == 7) { store.ApplyDiscard(group, obj, ++version, 0, 16); }
-                read.Prepare(group, obj, 0, 16, buffer);
+                if (store.TryReserve(group, obj, block, 1, stamp) is not Errno.None) { Assert.Fail("no room"); }
+                store.ApplyWrite(group, obj, ++version, block, 1, new LogLocation((long)i * Units.BlockBytes), crcs,
+                    stamp: stamp);
+                if (i % 16 == 7) { store.ApplyDiscard(group, obj, ++version, 0, 16, stamp); }
+                read.Prepare(group, obj, 0, 16, buffer, snapshot: withSnapshots ? (ulong)(i % 3) : 0);
                 read.Busy = true;
                 store.Read(read);
                 while (read.Busy) { _ = reactor.RunOnce(); }

@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Storage.Inspect;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 using Xunit.Abstractions;
@@ -16,15 +17,21 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
     /// <summary>Too small for the snapshots: room is short most of the time.</summary>
     private const int Tight = 1280 * 1024;
 
+    /// <summary>FASTBLOCK_SEED and FASTBLOCK_SEEDS choose other seeds.</summary>
+    public static TheoryData<ulong> Seeds()
+    {
+        TheoryData<ulong> seeds = [];
+        for (ulong i = 0; i < Number("FASTBLOCK_SEEDS", 8); i++) { seeds.Add(Number("FASTBLOCK_SEED", 1) + i); }
+        return seeds;
+
+        static ulong Number(string name, ulong usual) =>
+            ulong.TryParse(Environment.GetEnvironmentVariable(name), out ulong number) ? number : usual;
+    }
+
     [Theory]
-    [InlineData(1, Roomy)]
-    [InlineData(2, Roomy)]
-    [InlineData(3, Roomy)]
-    [InlineData(4, 2 * Tight)]
-    [InlineData(5, Tight)]
-    [InlineData(6, Tight)]
+    [MemberData(nameof(Seeds))]
     [Reaches("history: stored rows trimmed")]
-    public void Many_lives_change_no_snapshot(ulong seed, int dataBytes) => LiveOften(seed, dataBytes, lives: 20);
+    public void Many_lives_change_no_snapshot(ulong seed) => LiveOften(seed, seed % 7 < 3 ? Roomy : Tight, lives: 20);
 
     [Theory]
     [InlineData(11, Roomy)]
@@ -48,6 +55,7 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.RebuildWithoutHistories))]
     [InlineData(nameof(SabotageKind.HistoryNotFlushed))]
     [InlineData(nameof(SabotageKind.KeptPageStaysWithObject))]
+    [InlineData(nameof(SabotageKind.CoveredPageOverwritten))]
     [InlineData(nameof(SabotageKind.VersionBeyondPendingRows))]
     public void A_defect_is_noticed(string kind)
     {
@@ -56,7 +64,11 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
         Sabotage.Use(Enum.Parse<SabotageKind>(kind));
         for (ulong seed = 100; seed < 130 && !isNoticed; seed++)
         {
-            try { LiveOften(seed, seed % 4 < 2 ? Tight : Roomy, lives: 10); }
+            try
+            {
+                LiveOften(seed, seed % 4 < 2 ? Tight : Roomy, lives: 10);
+                for (int n = 1; seed == 103 && CutAt(seed, Tight, n); n++) { }
+            }
             catch (Exception wrong) when (wrong is XunitException or InvariantViolation)
             {
                 isNoticed = true;
@@ -92,7 +104,7 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
             }
             shard.Crash(onlyProcess: shard.Prng.Chance(200_000));
             shard.Device.CutAtWrite = int.MaxValue;
-            Assert.DoesNotContain(shard.Fsck(), row => row.Kind == "problem");
+            Assert.Null(shard.Fsck().Find(row => row.Kind == "problem" && !IsOfRemovedSnapshot(world, row)));
             Assert.True(shard.TryOpen());
             if (life % 2 == 1) { world.Check(); } // otherwise the next life begins during the rebuild
             if (life % 5 == 0) { world.CheckTrimmed(); }
@@ -100,6 +112,11 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
         world.Live.Clear();
         world.CheckTrimmed();
     }
+
+    /// <summary>A replay without a map also keeps blocks for removed snapshots, which a move may have overwritten.
+    /// </summary>
+    private static bool IsOfRemovedSnapshot(HistoryWorld world, InspectRow problem) =>
+        problem.Fields[^1] is ("stamp", var stamp) && !world.Live.Exists(id => $"{id}" == stamp);
 
     /// <returns>False if the life has fewer than <paramref name="n"/> writes.</returns>
     private static bool CutAt(ulong seed, int dataBytes, int n)
@@ -125,8 +142,8 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
         return isCut;
     }
 
-    /// <summary>Rows over units, holes, patches and entries; a fold; discards, also during a move; and the removal of
-    /// a middle, the oldest, the newest and the last snapshot.</summary>
+    /// <summary>Rows over units, holes, patches and entries; a fold; a discard and a write during a move; and the
+    /// removal of a middle, the oldest, the newest and the last snapshot.</summary>
     private static Action[] Life(HistoryWorld world, LoggedObjectWorld shard) =>
     [
         () => world.Take(),
@@ -146,7 +163,14 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
         () => shard.Mover!.MoveHomeAsync(new PgId(0)).Forget(),
         world.MoveHome,
         () => shard.Write(0, 0, 0, 6),
+        shard.Settle,
+        () => world.Take(),
+        () => shard.Write(0, 0, 0, 4),
+        () => shard.Run(shard.Log!.WaitDurableAsync(shard.Log.LastSequence)),
+        () => shard.Mover!.MoveHomeAsync(new PgId(0)).Forget(),
+        shard.CommitAll,
         world.MoveHome,
+        () => world.Remove(world.Live[4]),
         () => world.Remove(world.Live[2]),
         world.Trim,
         () => world.Remove(world.Live[0]),

@@ -1,0 +1,245 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Storage.Log.Records;
+using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Move;
+using Fastblock.Storage.Objects.Tables;
+using Fastblock.Tests.Sim.Harness;
+using Xunit;
+using Xunit.Sdk;
+using static Fastblock.Tests.Unit.Storage.Objects.History.HistoryWorld;
+
+namespace Fastblock.Tests.Unit.Storage.Objects.History;
+
+/// <summary>Histories at their limits: very long, on a full device, damaged, and copied from another replica.</summary>
+public sealed class HistoryTests
+{
+    private const int Blocks = 64;
+
+    [Fact]
+    public void A_removal_among_4000_sheets_writes_only_its_own_and_the_root()
+    {
+        using HistoryWorld world = New(1, dataBytes: 48 * 1024 * 1024, sheetRows: 1);
+        for (int i = 0; i < 1000; i++)
+        {
+            _ = world.Take();
+            _ = world.Shard.Write(0, 0, i * 3 % 60, 4);
+            if (i % 50 == 49) { world.MoveHome(); }
+        }
+        world.Restart();
+        world.Trim();
+        Assert.InRange(world.Store.History.Of(KeyOf(0)).Stored.Pages, 7900u, 8030u);
+        long before = world.Store.Statistics.HistoryPagesWritten;
+        world.Remove(world.Live[500]);
+        world.Trim();
+        Assert.Equal(8 + 26, world.Store.Statistics.HistoryPagesWritten - before); // sheets and root
+        foreach (int at in new[] { 0, 499, 500, 998 }) { Assert.Equal(Errno.None, world.Read(0, 0, world.Live[at])); }
+        world.Live.Clear();
+        world.CheckTrimmed();
+    }
+
+    [Fact]
+    public void A_removal_works_with_only_the_reserve_free()
+    {
+        using HistoryWorld world = New(2, dataBytes: 1280 * 1024);
+        for (int i = 0; world.Store.Budget.Free > 2; i++)
+        {
+            Assert.True(i < 1000);
+            if (i % 40 == 0) { _ = world.Take(); }
+            _ = world.Shard.TryWrite(0, 0, i % 32, 1);
+            world.MoveHome();
+        }
+        ulong stamp = world.Take();
+        Assert.Equal(Errno.NoSpace, world.Store.TryReserve(new PgId(0), Obj(0), 0, 4, stamp));
+        world.Remove(world.Live[2]);
+        world.CheckTrimmed();
+        Assert.InRange(world.Store.Budget.Free, 32, 40);
+        world.Check();
+    }
+
+    [Fact]
+    public void Keeping_copies_nothing_and_a_discard_counts_nothing_twice()
+    {
+        using HistoryWorld world = New(3);
+        (long taken, long moved) = (world.Store.Budget.Taken, world.Store.Statistics.BlocksMoved);
+        _ = world.Take();
+        _ = world.Shard.Write(0, 0, 5, 1);
+        world.MoveHome();
+        Assert.Equal(0, world.Store.Statistics.HistoryPagesWritten);
+        world.Shard.Discard(0, 0, 0, Blocks);
+        world.Shard.Settle();
+        Assert.Equal(taken + 4, world.Store.Budget.Taken); // a root and three sheets
+        world.MoveHome();
+        Assert.Equal((Blocks + 4, moved), (world.Store.Budget.Taken, world.Store.Statistics.BlocksMoved));
+        world.Check();
+    }
+
+    /// <summary>The cleaner frees the entries of more objects than one batch takes. The last write is replaced
+    /// meanwhile, by a change that would not keep its block.</summary>
+    [Theory]
+    [InlineData(true, nameof(SabotageKind.None))]
+    [InlineData(false, nameof(SabotageKind.None))]
+    [InlineData(true, nameof(SabotageKind.EntryOfPendingRowDropped))]
+    public void A_row_is_stored_before_its_entry_may_go(bool isDiscarded, string defect)
+    {
+        using HistoryWorld world = New(6);
+        (LoggedObjectWorld shard, PgId group, ulong snapshot) = (world.Shard, new PgId(0), world.Take());
+        world.Store.Budget.KeptFree = world.Store.Budget.Free; // every move folds
+        List<LogRange> ranges = [];
+        for (uint index = 1; index <= 4; index++)
+        {
+            _ = shard.Write(0, index, 0, 1);
+            shard.Settle();
+            ranges.Add(new LogRange(new LogLocation(world.Store.Locate(group, Obj(index), 0).Address), 1));
+        }
+        ulong written = shard[0].Applied;
+        shard.NewestSnapshot = isDiscarded ? snapshot : 0;
+        if (isDiscarded) { shard.Discard(0, 4, 0, 1); } else { _ = shard.Write(0, 4, 0, 1); }
+        _ = shard.Run(shard.Log!.WaitDurableAsync(shard.Log.LastSequence));
+        ReactorTask<Errno> move = shard.Mover!.MoveHomeAsync(ranges);
+        shard.CommitAll();
+        Sabotage.Use(Enum.Parse<SabotageKind>(defect));
+        try { Assert.Equal(Errno.None, shard.Run(move)); }
+        finally { Sabotage.Use(SabotageKind.None); }
+        Assert.Equal(defect == nameof(SabotageKind.None), world.Store.HomeVersionOf(group, Obj(4)) >= written);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Reaches("history: stored rows given up")]
+    public void A_lost_root_costs_only_the_older_snapshots_of_its_object(bool isFoundAtStart)
+    {
+        using HistoryWorld world = New(4);
+        ulong older = Overwrite(world);
+        Damage(world, world.Store.History.Of(KeyOf(0)).Stored.Root.Page);
+        Assert.Equal(Errno.BadMessage, world.Read(0, 0, older));
+        if (isFoundAtStart) { world.Restart(); }
+        ulong newer = Overwrite(world);
+        world.Shard.Crash(onlyProcess: false);
+        _ = Assert.Single(world.Shard.Fsck(), row => row.Kind == "problem");
+        Assert.True(world.Shard.TryOpen());
+        Assert.Equal((Errno.BadMessage, Errno.None), (world.Read(0, 0, older), world.Read(0, 0, newer)));
+        world.Remove(older);
+        world.CheckTrimmed();
+        world.Check();
+        Assert.Equal(0UL, world.Store.History.Of(KeyOf(0)).LostUpTo);
+    }
+
+    [Fact]
+    public void Fsck_finds_a_bad_block_that_only_a_snapshot_has()
+    {
+        using HistoryWorld world = New(5);
+        ulong snapshot = Overwrite(world);
+        Assert.Equal(Errno.None, world.Shard.Run(world.Shard.Mover!.TidyAsync(new PgId(0), Obj(0), MoveKind.Fold)));
+        Damage(world, List(world).Rows.Find(row => row.Block == 7).Page);
+        Assert.Equal(Errno.BadMessage, world.Read(0, 0, snapshot));
+        world.Shard.Check();
+        world.Shard.Crash(onlyProcess: true);
+        Assert.Contains(world.Shard.Fsck(), row => row.ToString().Contains("BadHistory", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Reaches("history: taken from another replica")]
+    public void A_history_that_is_ahead_survives_every_power_cut_and_the_entries_that_follow()
+    {
+        int n = 1;
+        while (InstallAhead(n)) { n++; }
+        Assert.True(n > 10);
+    }
+
+    [Fact]
+    public void Keeping_again_under_a_history_that_is_ahead_is_noticed()
+    {
+        Sabotage.Use(SabotageKind.ReplayKeepsAgain);
+        try { _ = Assert.ThrowsAny<XunitException>(() => InstallAhead(1_000_000)); }
+        finally { Sabotage.Use(SabotageKind.None); }
+    }
+
+    /// <summary>Two replicas have the same log. One takes the other's history before it has applied the last entries.
+    /// </summary>
+    /// <returns>False if that takes fewer than <paramref name="cutAt"/> writes.</returns>
+    private static bool InstallAhead(int cutAt)
+    {
+        using HistoryWorld leader = New(7), follower = New(9);
+        foreach (HistoryWorld world in new[] { leader, follower })
+        {
+            for (int i = 0; i < 4; i++)
+            {
+                _ = world.Take();
+                _ = world.Shard.Write(0, 0, i * 4, 6);
+                _ = world.Shard.Run(world.Shard.Log!.WaitDurableAsync(world.Shard.Log.LastSequence));
+                if (i == 0 || world == leader) { world.MoveHome(); }
+            }
+        }
+        LoggedObjectWorld shard = follower.Shard;
+        shard.Device.CutAtWrite = shard.Device.Writes + cutAt;
+        Copy(leader, follower);
+        bool isCut = shard.Device.IsCut;
+        follower.Restart();
+        Assert.True(isCut || follower.Store.History.Of(KeyOf(0)).Stamp == follower.Live[^1]);
+        follower.CheckTrimmed();
+        follower.Check();
+        return isCut;
+    }
+
+    private static void Copy(HistoryWorld from, HistoryWorld to)
+    {
+        List<HistoryRow> rows = List(from).Rows.ConvertAll(row => row with { Page = HistoryRow.Home });
+        HistoryInstall install = new(to.Store, List(to));
+        PooledBuffer buffer = TestRead.Rent(to.Shard.Reactor.Buffers, 1);
+        for (int i = 0; i < rows.Count && !to.Shard.Device.IsCut; i++)
+        {
+            Assert.Equal(Errno.None, from.Shard.Run(new AwaitedRead(from.Store).RunAsync(
+                new PgId(0), Obj(0), rows[i].Block, 1, buffer, snapshot: rows[i].Stamp)));
+            Assert.Equal(Errno.None, to.Shard.Run(install.WriteAsync(rows, i, 1, buffer)));
+        }
+        buffer.Release();
+        uint number = 0;
+        to.Shard.RunUntil(() => to.Store.TryBeginBusy(KeyOf(0), out number));
+        if (!to.Shard.Device.IsCut) { Assert.Equal(Errno.None, to.Shard.Run(install.CommitAsync(number, rows, 0))); }
+        if (!to.Shard.Device.IsCut) { install.Dispose(); }
+    }
+
+    private static HistoryList List(HistoryWorld world)
+    {
+        HistoryList list = new(world.Store, new PgId(0), Obj(0));
+        Assert.Equal(Errno.None, world.Shard.Run(list.ReadAsync()));
+        return list;
+    }
+
+    private static HistoryWorld New(ulong seed, int dataBytes = 4 * 1024 * 1024, int sheetRows = 20)
+    {
+        HistoryWorld world = new(new LoggedObjectWorld(seed, segments: 24, dataBytes: dataBytes, groups: 1)
+        {
+            WritesOnce = true,
+            BlocksPerObject = Blocks,
+            Objects = 1,
+            SheetRows = sheetRows,
+        }.Begin());
+        Fill(world);
+        return world;
+    }
+
+    private static void Fill(HistoryWorld world)
+    {
+        for (int first = 0; first < Blocks; first += 4) { _ = world.Shard.Write(0, 0, first, 4); }
+        world.MoveHome();
+    }
+
+    private static ulong Overwrite(HistoryWorld world)
+    {
+        ulong snapshot = world.Take();
+        Fill(world);
+        return snapshot;
+    }
+
+    private static void Damage(HistoryWorld world, uint page)
+    {
+        LogLocation at = new(world.Store.Blobs.Geometry.AddressOfPage(page));
+        world.Shard.Device.Media[world.Shard.OffsetOf(at) + 100] ^= 1;
+    }
+}
