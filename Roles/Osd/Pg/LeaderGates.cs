@@ -100,8 +100,8 @@ internal sealed class LeaderGates(PgShard shard, IShardOwner owner) : TimerEntry
     private Gate GateOf(Round round, PgReplica pg)
     {
         if (round.Gates.TryGetValue(pg.Id, out Gate? gate) && gate.Term == pg.Group!.Term) { return gate; }
-        bool isLate = round.IsRaising && !Sabotage.Is(SabotageKind.GateOfAnotherTerm);
-        return round.Gates[pg.Id] = new Gate(this, pg.Group!.Term) { Step = isLate ? GateStep.Broken : GateStep.Held };
+        GateStep step = round.IsRaising ? GateStep.Broken : GateStep.Held;
+        return round.Gates[pg.Id] = new Gate(this, pg.Group!.Term) { Step = step };
     }
 
     private sealed class Round(ImageInfo image, PoolInfo pool)

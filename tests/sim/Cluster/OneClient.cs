@@ -87,7 +87,7 @@ internal sealed class OneClient
     public void WriteBlocks(OsdShard shard, ulong sequence, int blocks)
     {
         PooledBuffer data = shard.Reactor.Buffers.TryRent(blocks * Units.BlockBytes)!;
-        data.Span(0, blocks * Units.BlockBytes).Fill((byte)sequence);
+        data.Span(0, blocks * Units.BlockBytes).Fill(unchecked((byte)sequence));
         uint[] crcs = new uint[blocks];
         System.Array.Fill(crcs, Crc32C.Compute(data.Span(0, Units.BlockBytes)));
         Send(shard, new DataRequest

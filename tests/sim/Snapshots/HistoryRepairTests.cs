@@ -1,4 +1,6 @@
 using System;
+using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -112,6 +114,21 @@ public sealed class HistoryRepairTests : IDisposable
         _rig.BringBack(Follower);
         _rig.AwaitRepairs();
         Assert.True((_rig.Stored(Follower, _first), _rig.Stored(Follower, second)) == (1, 2), "wrong contents");
+    }
+
+    /// <summary>The rows fill ten sheets, and more than one answer.</summary>
+    [Fact]
+    public void A_long_history_is_transferred_and_trimmed()
+    {
+        List<ulong> ids = [_first, LeaveBehind()];
+        while (ids.Count < 150) { ids.Add(_rig.Take($"s{ids.Count}")); }
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        List<int> contents = ids.ConvertAll(id => _rig.Ask(Pg.Leader, id));
+        Assert.Equal(148, contents[2..].Distinct().Count());
+        _rig.BringBack(Follower);
+        Assert.Equal(contents, ids.ConvertAll(id => _rig.Stored(Follower, id)));
+        for (int i = 3; i < ids.Count; i += 2) { _rig.Remove($"s{i}"); }
+        for (int i = 0; i < ids.Count; i += 2) { Assert.Equal(contents[i], _rig.Stored(Follower, ids[i])); }
     }
 
     [Fact]

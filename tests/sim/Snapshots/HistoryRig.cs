@@ -23,7 +23,7 @@ internal sealed class HistoryRig : IDisposable
 {
     public const int Unreadable = -1;
 
-    private const int Blocks = 8;
+    private const int Blocks = 16;
 
     private static readonly ObjectId Target = new(OneClient.Image.Id, 1);
     private static readonly ObjectKey Key = new(OneShard.Pg, Target);

@@ -29,10 +29,10 @@ public sealed class SnapshotSeedTests
     public void A_recovered_monitor_knows_the_snapshots(ulong seed) => FixedSeeds.Check("oldsnapshots", seed);
 
     [Theory]
-    [InlineData(SabotageKind.GroupWithoutHolds, 1)]
-    [InlineData(SabotageKind.StampPerCore, 1)]
-    [InlineData(SabotageKind.HoldAndStampReadApart, 1)]
-    [InlineData(SabotageKind.BrokenHoldCounted, 1)]
-    public void A_snapshot_without_one_moment_is_noticed(object kind, ulong first) => Assert.Contains("fits no moment",
-        FixedSeeds.FindBug("snapshots", (SabotageKind)kind, first, first + 200)?.Failure, StringComparison.Ordinal);
+    [InlineData(SabotageKind.GroupWithoutHolds)]
+    [InlineData(SabotageKind.StampPerCore)]
+    [InlineData(SabotageKind.HoldAndStampReadApart)]
+    [InlineData(SabotageKind.BrokenHoldCounted)]
+    public void A_snapshot_without_one_moment_is_noticed(object kind) => Assert.Contains("fits no moment",
+        FixedSeeds.FindBug("snapshots", (SabotageKind)kind, 1, 200)?.Failure, StringComparison.Ordinal);
 }
