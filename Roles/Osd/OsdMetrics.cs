@@ -166,6 +166,9 @@ internal static class OsdMetrics
                 () => shard.SharedLog.TotalBytes, labels);
             registry.AddGauge("fastblock_osd_log_used_bytes", "Log that cannot be re-used yet.",
                 () => shard.SharedLog.UsedBytes, labels);
+            registry.AddGauge("fastblock_osd_log_record_bytes",
+                "Log that live records take. Above a third of the log the shard is full.",
+                () => shard.Kv.LogBytes, labels);
             registry.AddGauge("fastblock_osd_pgs", "Placement groups with a replica here.",
                 () => shard.Pgs.Count, labels);
         }

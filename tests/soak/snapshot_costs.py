@@ -62,7 +62,7 @@ def executable(path: str) -> Iterator[None]:
 
 
 def fill(cluster: Cluster, image: str) -> None:
-    cluster.cli("bench", "rw", image, "--fill", "--time", "0.1")
+    cluster.cli("bench", "rw", image, "--fill", "--bs", "512k", "--time", "0.1")
 
 
 def make(cluster: Cluster, image: str, mib: int) -> None:
@@ -249,11 +249,8 @@ class Rows:
                 cluster.stop("nbd")
             print(f"kept: {kept(one) / len(objects) / BLOCK:.0f} blocks for each object, of {24 * 27} changed")
             for metric in METRICS:
-                if one.metric("osd.0", *metric) == 0:
-                    print(f"{metric[0]}: not reported")
-                    continue
                 more = one.metric("osd.0", *metric) - other.metric("osd.0", *metric)
-                print(f"{' '.join(metric)}: {more / len(objects):,.0f} more for each object")
+                print(f"{metric[0]}: {more / len(objects):,.0f} more for each object")
             self.compare("ms of the rebuild, against no snapshots", lambda: rebuild(one), lambda: rebuild(other))
 
     def diff(self) -> None:
