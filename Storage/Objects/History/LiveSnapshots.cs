@@ -1,6 +1,5 @@
 using System;
 using Fastblock.Native.Base;
-using Fastblock.Native.OpenSsl;
 
 namespace Fastblock.Storage.Objects.History;
 

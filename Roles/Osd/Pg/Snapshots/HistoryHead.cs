@@ -1,6 +1,5 @@
 using System;
 using System.Runtime.InteropServices;
-using Fastblock.Native.Base;
 using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Tables;
 
