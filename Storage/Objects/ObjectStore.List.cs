@@ -30,7 +30,9 @@ internal sealed unsafe partial class ObjectStore
                 return filled;
             }
             bool isChanged = snapshot != 0 && onode->History is not null && onode->History->Newest >= snapshot;
-            if (isChanged || (!onlyChanged && HasData(onode))) { page[filled++] = onode->Index; }
+            // A reader of 0.2.0 takes an empty list for the end of the image. A list may name too many objects.
+            bool isFiller = filled == 0 && looked == page.Length - 1;
+            if (isChanged || isFiller || (!onlyChanged && HasData(onode))) { page[filled++] = onode->Index; }
         }
     }
 }

@@ -147,8 +147,24 @@ internal sealed unsafe partial class ObjectStore
     private bool TryAddLostRecord(Onode* onode)
     {
         if (!onode->Is(OnodeFlags.Lost | OnodeFlags.LostRecorded)) { return true; }
-        ObjectKey key = new(onode->Group, onode->Image, onode->Index);
-        return TryAddLostRecord(key, onode->Is(OnodeFlags.Lost) ? _lost[(nint)onode] : default);
+        BlockSet lost = MarksOfPendingRows(onode);
+        for (int word = 0; word < _onodes.MapWords && onode->Is(OnodeFlags.Lost); word++)
+        {
+            lost[word] |= _lost[(nint)onode][word];
+        }
+        return TryAddLostRecord(onode->Key, lost[.._onodes.MapWords]);
+    }
+
+    /// <summary>Marks that changes have removed, and that a replay needs to make their rows again.</summary>
+    private static BlockSet MarksOfPendingRows(Onode* onode)
+    {
+        BlockSet blocks = default;
+        if (onode->History is null) { return blocks; }
+        foreach (HistoryRow row in onode->History->Recent[onode->History->Noted..])
+        {
+            if (row.Page == HistoryRow.Lost) { blocks.Add(row.Block); }
+        }
+        return blocks;
     }
 
     /// <summary>The same for an object that is about to get these marks.</summary>
@@ -164,6 +180,7 @@ internal sealed unsafe partial class ObjectStore
     /// <summary>Notes that the record of the object's marks, or its deletion, has been committed.</summary>
     private static void NoteLostRecorded(Onode* onode)
     {
+        if (onode->Is(OnodeFlags.LostRecorded) && !MarksOfPendingRows(onode).IsEmpty) { return; }
         onode->Flags &= ~OnodeFlags.LostRecorded;
         if (onode->Is(OnodeFlags.Lost)) { onode->Flags |= OnodeFlags.LostRecorded; }
     }

@@ -193,6 +193,7 @@ internal sealed unsafe partial class ObjectStore
         NoteRecorded(onode);
         _crcPages.Put(page, _repairPage);
         FreeTable(old);
+        History.OnChecksumsReplaced(onode);
         _statistics.RecordsWritten++;
         return Errno.None;
     }

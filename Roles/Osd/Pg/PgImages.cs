@@ -67,7 +67,8 @@ internal sealed partial class PgImages(PgReplica replica, PgShard shard)
 
     /// <summary>True if the object should hold no data: the PG knows no such image, or the image ends before the
     /// object. Any replica with data there is wrong, even if most have some: a replica copies the mistakes of the one
-    /// that supplied it.</summary>
+    /// that supplied it. Snapshots may still need what a cut has not reached.</summary>
     public bool IsUnreferenced(ObjectId obj) =>
-        _pg.Sessions.Find(obj.Image) is not { } session || EndOf(obj.Index, 0) >= session.SizeBytes;
+        _pg.Sessions.Find(obj.Image) is not { } session
+        || (EndOf(obj.Index, 0) >= session.SizeBytes && session.Stamp == 0);
 }

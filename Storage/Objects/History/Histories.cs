@@ -61,6 +61,9 @@ internal sealed unsafe class Histories : IDisposable
     /// <summary>Pages that copies from other replicas have got, and that no record names yet.</summary>
     public long ArrivingPages { get; set; }
 
+    /// <summary>Objects whose histories are being copied from other replicas. A trim would void that work.</summary>
+    public List<ObjectKey> Arriving { get; } = [];
+
     /// <summary>Returns a copy of an object's history. Its rows are valid until the next change.</summary>
     public ObjectHistory Of(ObjectKey key) =>
         Find(key) is var onode && onode is null ? new ObjectHistory { Stored = StoredHistory.None } : *onode->History;
@@ -132,12 +135,18 @@ internal sealed unsafe class Histories : IDisposable
         Charge(onode);
     }
 
-    /// <summary>Drops the recent rows that a filter does not pass, and has the object's record written.</summary>
+    /// <summary>Begins a new edition, and has the object's record written.</summary>
+    public void NoteChange(uint number)
+    {
+        _store.Onodes[number]->History->Edition = ++_lastEdition;
+        _store.MarkDirty(number);
+    }
+
+    /// <summary>Drops the recent rows that a filter does not pass.</summary>
     public void Reduce(uint number, ref RowFilter filter)
     {
         Onode* onode = _store.Onodes[number];
         ObjectHistory* history = onode->History;
-        _store.MarkDirty(number);
         Catalog.Count(CountsOf(onode), history->Recent, -1);
         (int count, int noted) = (0, 0);
         for (int i = 0; i < history->Count; i++)
@@ -152,7 +161,8 @@ internal sealed unsafe class Histories : IDisposable
             else if (row.Page == HistoryRow.Covered) { _store.Overlay.RemoveCovered(row.Crc); }
         }
         if (filter.Covers(history->Stamp)) { (history->Stamp, history->Kept) = (filter.Stamp, filter.Seen); }
-        (history->Noted, history->Edition) = (noted, ++_lastEdition);
+        if (filter.HasChanged) { NoteChange(number); }
+        history->Noted = noted;
         Recount(onode, count);
         Catalog.Count(CountsOf(onode), history->Recent, 1);
     }
@@ -201,6 +211,17 @@ internal sealed unsafe class Histories : IDisposable
     public void ReportDamage(ObjectKey key, int block = -1) => _store.DamageSink?.OnDamage(
         new PgId(key.Group), new ObjectId(new ImageId(key.Image), key.Index), ObjectDamage.BadHistory, block);
 
+    /// <summary>Reports the rows that take their checksums from the object's page, since another replica's page is
+    /// replacing it. That one has the checksums of the newer contents.</summary>
+    public void OnChecksumsReplaced(Onode* onode)
+    {
+        if (onode->History is null) { return; }
+        foreach (HistoryRow row in onode->History->Recent)
+        {
+            if (row.Page is HistoryRow.Beneath or HistoryRow.Home) { ReportDamage(onode->Key, row.Block); }
+        }
+    }
+
     /// <summary>Sets <see cref="ObjectHistory.LostUpTo"/>. It counts like a row, so that a trim finds it.</summary>
     public void SetLost(Onode* onode, ulong upTo)
     {
@@ -246,9 +267,9 @@ internal sealed unsafe class Histories : IDisposable
     {
         Onode* onode = _store.Onodes[number];
         ObjectHistory* history = onode->History;
-        _store.MarkDirty(number);
+        NoteChange(number);
         if (history->Stored.Exists) { Remover.Add(onode->Key, history->Stored, CountsOf(onode)); }
-        (history->Stored, history->Edition) = (StoredHistory.None, ++_lastEdition);
+        history->Stored = StoredHistory.None;
         Charge(onode);
     }
 

@@ -63,9 +63,10 @@ internal sealed class HistoryChange
         Histories histories = _store.History;
         Onode* onode = _store.Onodes[_number];
         ObjectHistory* history = histories.Open(onode);
-        // No entry that changes an object has this index.
-        if (!onode->Is(OnodeFlags.Exists)) { _store.Touch(_number, onode->HomeVersion = 1); }
+        // Without a version the object would get no record. No entry that changes an object has this index.
+        if (_isWritten && onode->HomeVersion == 0) { _store.Touch(_number, onode->HomeVersion = 1); }
         if (_isWritten) { history->Stored = _tables.Successor(Before, Arrived - Freed.Count); }
+        if (_isWritten || lostUpTo != LostUpTo) { histories.NoteChange(_number); }
         histories.SetLost(onode, lostUpTo);
         histories.Reduce(_number, ref filter);
         if (!_isWritten) { return Errno.None; }

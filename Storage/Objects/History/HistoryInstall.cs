@@ -104,6 +104,8 @@ internal sealed class HistoryInstall(ObjectStore store, HistoryList own) : IDisp
 
     private void CountFresh(int pages)
     {
+        if (pages > 0 && _fresh.Count == pages) { store.History.Arriving.Add(own.Key); }
+        if (pages < 0) { _ = store.History.Arriving.Remove(own.Key); }
         store.History.ArrivingPages += pages;
         store.Budget.Installing += pages;
     }

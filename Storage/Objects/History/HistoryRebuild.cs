@@ -15,10 +15,14 @@ internal sealed class HistoryRebuild(ObjectStore store)
     /// <summary>Number of histories that are read at a time.</summary>
     private const int AtOnce = 32;
 
+    /// <summary>Number of their pages from which no further history is begun. Each takes about 40 bytes.</summary>
+    private const long MostPages = 1 << 19;
+
     private const long RetryNanos = 100 * Units.NanosPerMilli;
 
     private readonly Stack<(ObjectKey Key, StoredHistory Stored, KeptCounts Counts)> _left = new();
     private readonly HashSet<(ObjectKey, StoredHistory)> _unmarked = [];
+    private long _pagesUnderWay;
 
     /// <summary>Number of histories that the rebuild has yet to take up.</summary>
     public int Left => _left.Count;
@@ -57,7 +61,13 @@ internal sealed class HistoryRebuild(ObjectStore store)
     {
         while (!store.Rebuild.IsStopped && _left.Count > 0)
         {
+            if (_pagesUnderWay >= MostPages)
+            {
+                await store.Reactor.Delay(ObjectStore.RetryNanos);
+                continue;
+            }
             (ObjectKey key, StoredHistory stored, KeptCounts counts) = _left.Pop();
+            _pagesUnderWay += stored.Pages;
             HistoryTables tables = store.History.RentTables(key);
             Errno status = await tables.ReadAllAsync(stored);
             bool isRepeated = store.Rebuild.IsStopped || (status is Errno.Io && onLost is null);
@@ -66,6 +76,7 @@ internal sealed class HistoryRebuild(ObjectStore store)
             else if (onLost is null) { GiveUp(key, stored); }
             else { onLost(key); }
             store.History.Return(tables);
+            _pagesUnderWay -= stored.Pages;
             if (isRepeated) { await store.Reactor.Delay(RetryNanos); }
         }
     }

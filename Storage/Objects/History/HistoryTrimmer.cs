@@ -103,6 +103,7 @@ internal sealed class HistoryTrimmer(ObjectStore store)
 
     private async ReactorTask<bool> TrimAsync(ObjectKey key, LiveSnapshots live, ulong from, ulong to)
     {
+        if (store.History.Arriving.Contains(key)) { return false; }
         uint number;
         for (int waits = 0; !store.TryBeginBusy(key, out number); waits++)
         {

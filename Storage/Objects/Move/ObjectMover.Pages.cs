@@ -96,6 +96,7 @@ internal sealed unsafe partial class ObjectMover
         Onode* onode = _store.Onodes[_objects[i].Onode];
         if (version < onode->HomeVersion || version > onode->Version || version == 0) { return false; }
         Reached.Mark("objects: checksum page taken from another replica");
+        _store.History.OnChecksumsReplaced(onode);
         _fetchedCrcs.CopyTo(_objects[i].Fold!.Crcs);
         return true;
     }

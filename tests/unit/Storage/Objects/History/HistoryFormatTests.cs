@@ -5,7 +5,6 @@ using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
-using Fastblock.Tests.Sim.Checks;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Storage.Objects.History;

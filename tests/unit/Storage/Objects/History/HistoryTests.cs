@@ -152,6 +152,60 @@ public sealed class HistoryTests
     }
 
     [Fact]
+    public void A_copied_history_is_durable_although_its_object_has_never_moved_home()
+    {
+        using HistoryWorld leader = New(7, isFilled: false), follower = New(9, isFilled: false);
+        foreach (HistoryWorld world in new[] { leader, follower })
+        {
+            world.Shard.Discard(0, 0, 0, 1); // in a PG, the first entry is never a write
+            _ = world.Shard.Write(0, 0, 0, 1);
+            _ = world.Take();
+            _ = world.Shard.Write(0, 0, 0, 1);
+            world.Shard.Settle();
+        }
+        Copy(leader, follower);
+        follower.Restart();
+        Assert.True(follower.Store.History.Of(KeyOf(0)).Stored.Exists);
+        follower.Check();
+    }
+
+    [Fact]
+    public void A_snapshot_keeps_a_lost_block_lost_through_an_early_record_and_a_crash()
+    {
+        using HistoryWorld world = New(10);
+        world.Shard.Discard(0, 0, 3, 1);
+        world.MoveHome();
+        world.Store.CanMarkLost = true;
+        Assert.Equal(1, world.Store.MarkHoles(new PgId(0), Obj(0), world.Shard[0].Applied, Blocks));
+        ulong snapshot = world.Take();
+        _ = world.Shard.Write(0, 0, 3, 1);
+        world.Shard.Settle();
+        world.Store.MarkDirty(world.Store.Onodes.Find(KeyOf(0)));
+        Assert.Equal(Errno.None, world.Shard.Run(world.Store.FlushAsync()));
+        for (int life = 0; life < 2; life++)
+        {
+            world.Restart();
+            Assert.Equal(Errno.BadMessage, world.Read(0, 0, snapshot));
+            Assert.False(world.Store.IsLost(new PgId(0), Obj(0), 3));
+            world.MoveHome();
+        }
+    }
+
+    [Fact]
+    public void A_list_of_changes_that_goes_on_is_never_empty()
+    {
+        using HistoryWorld world = New(11);
+        for (uint index = 1; index < 4; index++) { _ = world.Shard.Write(0, index, 0, 1); }
+        ulong snapshot = world.Take();
+        _ = world.Shard.Write(0, 3, 0, 1);
+        world.Shard.Settle();
+        uint[] page = new uint[2];
+        Assert.Equal(1, world.Store.ListStored(new PgId(0), Obj(0), page, out uint next, snapshot, onlyChanged: true));
+        Assert.Equal(1, world.Store.ListStored(new PgId(0), Obj(next), page, out next, snapshot, onlyChanged: true));
+        Assert.Equal((3u, 0u), (page[0], next));
+    }
+
+    [Fact]
     public void Keeping_again_under_a_history_that_is_ahead_is_noticed()
     {
         Sabotage.Use(SabotageKind.ReplayKeepsAgain);
@@ -211,7 +265,8 @@ public sealed class HistoryTests
         return list;
     }
 
-    private static HistoryWorld New(ulong seed, int dataBytes = 4 * 1024 * 1024, int sheetRows = 20)
+    private static HistoryWorld New(ulong seed, int dataBytes = 4 * 1024 * 1024, int sheetRows = 20, bool isFilled =
+        true)
     {
         HistoryWorld world = new(new LoggedObjectWorld(seed, segments: 24, dataBytes: dataBytes, groups: 1)
         {
@@ -220,7 +275,7 @@ public sealed class HistoryTests
             Objects = 1,
             SheetRows = sheetRows,
         }.Begin());
-        Fill(world);
+        if (isFilled) { Fill(world); }
         return world;
     }
 
