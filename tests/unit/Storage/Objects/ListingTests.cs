@@ -68,6 +68,11 @@ public sealed class ListingTests
             if (index is < 50 or >= 90) { Assert.True(expected.Add(3 * index)); }
             else { world.Store.ApplyDiscard(Group, new ObjectId(new ImageId(2), 3 * index), 100_000 + index, 0, 2); }
         }
+        // A page of nothing but empty objects names its last one.
+        for (int first = 0; first + pageSize <= 90; first += pageSize)
+        {
+            if (first >= 50) { Assert.True(expected.Add(3 * (uint)(first + pageSize - 1))); }
+        }
         List<uint> seen = [];
         uint[] page = new uint[pageSize];
         int calls = 0;
