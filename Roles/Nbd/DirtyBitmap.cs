@@ -10,7 +10,9 @@ namespace Fastblock.Roles.Nbd;
 /// <summary>The blocks of an export that have changed since a snapshot, as a metadata context of QEMU.</summary>
 /// <param name="Name">Name of that snapshot.</param>
 /// <param name="Snapshot">Its id.</param>
-internal sealed record DirtyBitmap(string Name, ulong Snapshot)
+/// <param name="SizeBytes">Its size. All beyond counts as changed: a backup that has grown may hold anything
+/// there.</param>
+internal sealed record DirtyBitmap(string Name, ulong Snapshot, long SizeBytes)
 {
     /// <summary>Flag of an extent that has changed.</summary>
     public const uint Dirty = 1;
@@ -32,6 +34,6 @@ internal sealed record DirtyBitmap(string Name, ulong Snapshot)
         {
             throw new OperatorException(ExitCode.Usage, $"{doing}: that snapshot is newer than '{export}'");
         }
-        return new DirtyBitmap(name, since.Record.Id);
+        return new DirtyBitmap(name, since.Record.Id, since.Record.SizeBytes);
     }
 }

@@ -169,10 +169,12 @@ internal sealed partial class NbdConnection
         int maxExtents = (request.Flags & NbdWire.CMD_FLAG_REQ_ONE) != 0 ? 1 : NbdLimits.MaxExtents;
         long at = request.OffsetBytes;
         long end = io.OffsetBytes + io.LengthBytes;
+        long mapped = io.ChangedSince != 0 ? _export.Bitmap!.SizeBytes : end;
         int bytes = 0;
         for (int count = 0; count < maxExtents && at < end; count++)
         {
-            long runEnd = io.FindRunEnd(at, out bool isSet);
+            bool isSet = true;
+            long runEnd = at < mapped ? Math.Min(mapped, io.FindRunEnd(at, out isSet)) : end;
             if (bytes + 8 > _extents.Length) { Array.Resize(ref _extents, _extents.Length * 2); }
             BinaryPrimitives.WriteUInt32BigEndian(_extents.AsSpan(bytes), (uint)(runEnd - at));
             BinaryPrimitives.WriteUInt32BigEndian(_extents.AsSpan(bytes + 4), isSet ? ifSet : ifClear);

@@ -87,6 +87,10 @@ internal sealed class CommandAccess(MonFacts facts)
                 && WhyNotImages(request, client, right) is not null => Refusal(client, "restart hosts", "--may host"),
             CommandRight.Read when request.ImageOffer is { } offer =>
                 WhyNotImages(request, client, right) ?? WhyNotNqn(offer, client),
+            // A new mark keeps all others out, and stops the image's schedules.
+            CommandRight.Write when request.ImageProgress is { Unfinished: not null } progress
+                && Map.TryGetImage(new ImageId(progress.Image), out ImageInfo? image) && image.Unfinished is null =>
+                WhyNotImages(request, client, CommandRight.Manage),
             CommandRight.Backup => WhyNotBackup(request, client),
             CommandRight.Read or CommandRight.Write or CommandRight.Manage => WhyNotImages(request, client, right),
             _ => Refuse(ControlStatus.StatusPermission, $"{client.Name} is a client: only nodes may ask this"),

@@ -34,7 +34,7 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.HostView => Image("serve", request.HostView.Image),
         CommandOneofCase.Reservation => Image("write to", request.Reservation.Image),
         CommandOneofCase.ImageCreateUnfinished => [Pool("make images in", request.ImageCreateUnfinished.Pool)],
-        CommandOneofCase.ImageProgress => Image("write to", request.ImageProgress.Image),
+        CommandOneofCase.ImageProgress => Image("replace the contents of", request.ImageProgress.Image),
         CommandOneofCase.Trash => Image("remove or restore", request.Trash.Image),
         CommandOneofCase.SnapshotCreate when request.SnapshotCreate is var create => create.Group != 0
             ? Members("take snapshots of", 0, create.Group)
@@ -49,7 +49,8 @@ internal sealed class CommandTargets(MonFacts facts)
             [Pool("change groups in", request.GroupChange.Pool), .. Images("group", request.GroupChange.Images)],
         CommandOneofCase.ScheduleChange when (request.ScheduleChange.Schedule ?? new()) is var plan =>
             plan.Image != 0 ? Image("schedule snapshots of", plan.Image)
-                : [Pool("schedule snapshots in", plan.Pool), .. Members("schedule snapshots of", 0, plan.Group)],
+                : [Pool("schedule snapshots in", plan.Pool), .. Members("schedule snapshots of", 0, plan.Group),
+                    .. FormerMembers(plan.Group)],
         CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway", null, null, "POOL")],
         CommandOneofCase.Turn => [new CommandTarget("restart hosts without managing", NoPool, null, "*")],
         CommandOneofCase.SubsystemCreate => [new CommandTarget("make subsystems", null, null, "POOL")],
@@ -81,6 +82,10 @@ internal sealed class CommandTargets(MonFacts facts)
     private List<CommandTarget> Members(string doing, ulong image, ulong group) => group == 0 ? Image(doing, image)
         : !Map.Snapshots.Groups.TryGetValue(group, out ImageGroupRecord? found) ? []
         : found.Images.Count == 0 ? [Pool(doing, found.Pool)] : Images(doing, found.Images);
+
+    /// <summary>Finds all images with snapshots of a group. A schedule's retention may remove those.</summary>
+    private IEnumerable<CommandTarget> FormerMembers(ulong group) => Map.Snapshots.Of(0, group)
+        .Select(one => one.Image).Distinct().SelectMany(id => Image("remove snapshots of", id));
 
     /// <summary>An image that does not exist counts as its whole pool. So a client without rights does not learn
     /// whether it exists.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -109,7 +110,7 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
         {
             if (member.Osd == osd) { from = member; } else if (!facts.IsGivenUp(pg, member)) { left.Add(member); }
         }
-        changes.DoubtSnapshots(pg.Id.Pool);
+        changes.DoubtSnapshots(pg.Id.Pool, facts.AllMonsHave(HelloFeatures.Snapshots));
         bool isAgain = pg.Recovery is { IsPending: true };
         changes.Put(new PgInfo
         {

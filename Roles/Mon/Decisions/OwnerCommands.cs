@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
@@ -108,7 +109,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
     }
 
     /// <summary>Sets, advances or clears the mark of an unfinished image.</summary>
-    public MonVerdict Progress(ImageProgressRequest request)
+    public MonVerdict Progress(ImageProgressRequest request, long nowNanos)
     {
         if (!TryFindImage(request.Image, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
         if (!IsOwner(image!, request.Instance, request.Generation))
@@ -117,9 +118,39 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         }
         if (ImageCommands.ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
         if (image!.Unfinished is null && WhyNotAllMons(facts, HelloFeatures.Snapshots) is { } old) { return old; }
+        if (IsOfNewImage(mark) && !IsOfNewImage(image.Unfinished))
+        {
+            return Invalid("only a new image gets the mark of an import or a copy");
+        }
+        if (image.Unfinished is null && mark is not null && WhyInUse(image, nowNanos) is { } use)
+        {
+            return WrongState($"image {FullName(image)} {use}");
+        }
         MonChanges changes = new(facts.Store);
         changes.Put(image with { Unfinished = mark });
         return Do(changes);
+    }
+
+    /// <summary>Another import or copy may replace an image with such a mark.</summary>
+    private static bool IsOfNewImage(UnfinishedRecord? mark) =>
+        mark?.Kind is UnfinishedKind.Import or UnfinishedKind.Copy;
+
+    /// <summary>Finds a user that would see the contents change. An idle gateway does not own its volumes, although
+    /// hosts have them mounted.</summary>
+    private string? WhyInUse(ImageInfo image, long nowNanos)
+    {
+        foreach (SubsystemInfo subsystem in Map.Fabrics.Subsystems)
+        {
+            if (!subsystem.Namespaces.Any(volume => volume.Image == image.Id && volume.Snapshot == 0)) { continue; }
+            return "is a volume of a subsystem: take it out first; 'fastblock subsystem ls' names it";
+        }
+        Guid owner = image.OwnerInstance;
+        foreach (ImageReader reader in facts.ImageUsers.Readers(nowNanos))
+        {
+            if ((reader.Image, reader.Snapshot) != (image.Id, 0) || reader.Instance == owner) { continue; }
+            return $"is being read by {reader.Description}: stop that first";
+        }
+        return null;
     }
 
     public MonVerdict Renew(ImageRenewRequest request, string keyName, long nowNanos)

@@ -265,7 +265,7 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.ScheduleList => _schedules.List(View(rights)),
             ControlRequest.CommandOneofCase.ImageCreateUnfinished when request.ImageCreateUnfinished is var create =>
                 create.Cipher == 0 ? _images.Create(create, now.WallMillis) : _imageKeys.Create(create, now.WallMillis),
-            ControlRequest.CommandOneofCase.ImageProgress => _owners.Progress(request.ImageProgress),
+            ControlRequest.CommandOneofCase.ImageProgress => _owners.Progress(request.ImageProgress, now.Nanos),
             ControlRequest.CommandOneofCase.Trash => Removal.Change(request.Trash, now),
             ControlRequest.CommandOneofCase.PoolKeep => _poolChange.Keep(request.PoolKeep),
             _ => Answer(UnknownRequest.Reply()),

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -128,6 +129,7 @@ internal sealed class PgMaker(MonFacts facts)
             PreferredLeader = members[0].Osd,
             Recovery = pg.State is PgState.Creating ? null : new PgRecovery(wallMillis, FromIncarnation: 0),
         });
-        if (pg.State is not PgState.Creating) { changes.DoubtSnapshots(pg.Id.Pool); }
+        if (pg.State is PgState.Creating) { return; }
+        changes.DoubtSnapshots(pg.Id.Pool, facts.AllMonsHave(HelloFeatures.Snapshots));
     }
 }

@@ -79,7 +79,8 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
         foreach (ImageInfo image in TargetsOf(schedule, group))
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            if (group is null && (image.Pool.Value != schedule.Pool || !image.IsNamed || image.Unfinished is not null))
+            bool isBeingMade = image.Unfinished?.Kind is UnfinishedKind.Import or UnfinishedKind.Copy;
+            if (group is null && (image.Pool.Value != schedule.Pool || !image.IsNamed || isBeingMade))
             {
                 continue;
             }

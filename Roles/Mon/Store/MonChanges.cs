@@ -70,10 +70,13 @@ internal sealed class MonChanges(MonStore store)
     }
 
     /// <summary>Notes that a PG may have lost writes. Diffs from the pool's present snapshots would not show
-    /// that.</summary>
-    public void DoubtSnapshots(PoolId id)
+    /// that, and an unfinished copy must begin again.</summary>
+    /// <param name="allMonsKnow">True if all monitors have announced snapshots.</param>
+    public void DoubtSnapshots(PoolId id, bool allMonsKnow)
     {
-        if (store.Map.Cluster!.Has(ClusterFlag.Snapshots) && store.Map.TryGetPool(id, out PoolInfo? pool))
+        bool isKnown = allMonsKnow || store.Map.Cluster!.Has(ClusterFlag.Snapshots)
+            || store.Map.Images.Any(image => image.Unfinished is not null); // a monitor may be down
+        if (isKnown && store.Map.TryGetPool(id, out PoolInfo? pool))
         {
             Put(pool with { RecoveredAt = store.Revision + 1 });
         }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
@@ -71,8 +72,10 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
     }
 
     /// <summary>True if the map has every snapshot from before this ownership. The entry that opens the session then
-    /// stamps the changes of a client that sends no stamps.</summary>
+    /// stamps the changes of a client that sends no stamps. The first snapshot waits until all shards write
+    /// once.</summary>
     private bool KnowsOwner(in DataRequest request) => request.Epoch <= shard.Map.Epoch
+        || (!shard.Objects.WritesOnce && shard.Map.Cluster?.Has(ClusterFlag.Snapshots) is not true)
         || (shard.Map.TryGetImage(request.Image, out ImageInfo? image)
             && image.OwnerGeneration >= request.OwnerGeneration);
 

@@ -130,6 +130,10 @@ public sealed class PgStampsTests : IDisposable
     public void An_older_client_opens_once_the_map_has_all_snapshots_before_it()
     {
         (_client.Generation, _client.Epoch) = (2, new Epoch(99));
+        Assert.Equal(DataStatus.Ok, Ask(_client.Open)); // the older format proves that there are none
+        _world.Do(shard => shard.TryKeepSnapshots());
+        _world.Require(() => _world.Shard!.Objects.WritesOnce, "the format changes");
+        _client.Generation = 3;
         Assert.Equal(DataStatus.Again, Ask(_client.Open));
         Show(Taken(20));
         Assert.Equal((DataStatus.Ok, 20UL), (Ask(_client.Open), Applied));

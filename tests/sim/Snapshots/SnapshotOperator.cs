@@ -87,7 +87,10 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
             foreach (TakenSnapshot? since in bases)
             {
                 if (await port.MapAsync(since?.Id ?? 0) is { } map) { snapshot.OnMapped(map, since); }
-                else if (since is not { IsRemoved: true }) { RequireRemoved(snapshot); }
+                else if (since is null || !(since.IsRemoved || since.Id < scenario.RecoveredAt))
+                {
+                    RequireRemoved(snapshot);
+                }
             }
         }
         else { RequireRemoved(snapshot); }

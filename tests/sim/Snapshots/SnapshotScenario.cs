@@ -41,6 +41,9 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
     public bool IsTight => trouble is SnapshotTrouble.FullDevices;
     public bool IsOver { get; private set; }
 
+    /// <summary>Snapshots below this id are older than a recovery, and must be refused as bases.</summary>
+    public ulong RecoveredAt { get; private set; }
+
     /// <summary>True if the log takes writes of a whole allocation unit.</summary>
     public bool WritesUnits => Draw.LogBytes >= 8 * Units.MiB;
 
@@ -172,6 +175,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         admin.Start();
         _ = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
         admin.Stop();
+        RecoveredAt = Mons[0].Server!.Store.Map.Pools.Single().RecoveredAt;
         int listed = Mons[0].Server!.Store.Map.Images.Sum(image => image.Snapshots.Count);
         Require(listed == _operator.Live.Count, $"{listed} snapshots are recovered, not {_operator.Live.Count}");
     }
@@ -192,7 +196,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
     {
         foreach (TakenSnapshot snapshot in _operator.Live)
         {
-            TakenSnapshot? since = _operator.Before(snapshot).LastOrDefault();
+            TakenSnapshot? since = _operator.Before(snapshot).FindLast(one => one.Id >= RecoveredAt);
             int compared = Osds.Where(osd => !IsRetired(osd))
                 .Sum(osd => osd.Server!.Shards.Sum(shard => new ReplicaAudit(this, osd, shard, snapshot).Run(since)));
             Require(compared >= Draw.Replicas * snapshot.Contents!.Length, $"{snapshot} lacks replicas");

@@ -101,6 +101,7 @@ internal sealed class VolumePort(SnapshotScenario scenario, Volume volume, SimSe
         IsFenced |= status == Errno.Stale;
         bool isExpected = status switch
         {
+            _ when io.ChangedSince != 0 && io.ChangedSince < scenario.RecoveredAt => status == Errno.Io,
             Errno.None => true,
             Errno.NotFound => client.Snapshot != 0,
             Errno.Stale or Errno.ShutDown => client.Snapshot == 0,

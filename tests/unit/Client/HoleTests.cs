@@ -174,6 +174,16 @@ public sealed class HoleTests
     }
 
     [Fact]
+    public void Hide_nothing_from_a_reader_whose_lists_end_empty_and_unfinished()
+    {
+        (ClientBench reader, FakeCluster cluster) = Reader(64L << 30);
+        Assert.Empty(FindData(reader, 2 * ImageIo.MaxMapRangeBytes));
+        _ = reader.Run(ImageOp.BlockMap, 0, ImageIo.MaxMapRangeBytes); // the next long map asks for lists
+        (cluster.ListPage, cluster.Written[^2]) = (0, true);
+        Assert.Equal([ImageBytes - 4096], FindData(reader, 64L << 30));
+    }
+
+    [Fact]
     public void Cost_a_reader_one_request_for_each_object_where_an_osd_is_too_old()
     {
         (ClientBench reader, _) = Reader(1L << 30, features: 0);

@@ -3,6 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Pg.Repair;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Tables;
@@ -21,6 +22,11 @@ internal sealed class SnapshotReads(PgReplica pg, PgShard shard)
         {
             Reached.Mark("osd: a snapshot waits for the map that trimmed");
             return DataStatus.Again;
+        }
+        // A recovery may have undone writes, which no row shows.
+        if (op.Since != 0 && shard.Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && op.Since < pool.RecoveredAt)
+        {
+            return DataStatus.Io;
         }
         DataStatus status = op.Stamp == 0 ? DataStatus.Ok : pg.Stamps.Admit(op.Target.Image, op.Stamp, op.Epoch);
         return status != DataStatus.Ok || op.Since == 0 ? status : pg.Stamps.Admit(op.Target.Image, op.Since, op.Epoch);

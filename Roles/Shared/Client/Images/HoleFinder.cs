@@ -179,6 +179,8 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
         _listsUnderWay--;
         if (_seeking is not null)
         {
+            // A list may end before it has found anything. Nothing is known from there on.
+            if (next != 0) { _image.Listed!.Add(next); }
             next = 0; // the first object of each PG is enough
             if (status is not (Errno.None or Errno.NotSupported)) { _seeking.Fail(status); } // like any part of an I/O
         }

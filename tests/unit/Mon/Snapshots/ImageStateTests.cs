@@ -87,6 +87,24 @@ public sealed class ImageStateTests : SnapFixture
     }
 
     [Fact]
+    public void A_new_mark_needs_a_manager_and_an_image_that_is_not_in_use()
+    {
+        Ok(Own(A));
+        Refused(Progress(new(Mark) { Kind = UnfinishedKind.Import }), StatusInvalid, "only a new image");
+        Ok(Read(0));
+        Refused(Progress(Mark), StatusWrongState, "being read by nbd");
+        Ok(Read(0, closed: true));
+        Ok(Mon.Do(new() { SubsystemCreate = new() { Subsystem = "db" } }));
+        Ok(Mon.Do(new() { NamespaceAdd = new() { Subsystem = "db", Pool = "vol", Image = "a" } }));
+        Refused(Progress(Mark), StatusWrongState, "subsystem");
+        Ok(Mon.Do(new() { NamespaceRemove = new() { Subsystem = "db", Pool = "vol", Image = "a" } }));
+        As("vm", AuthLevel.Write, A);
+        Refused(Progress(Mark), StatusPermission, "--manage vol/a");
+        As("boss", AuthLevel.Manage, A);
+        Ok(Progress(Mark));
+    }
+
+    [Fact]
     public void A_round_does_not_take_an_image_that_has_become_unfinished()
     {
         Ok(Own(A));

@@ -30,6 +30,16 @@ public sealed class RecoveryTests : SnapFixture
         Assert.Equal([true, false], List().Snapshots.Select(one => one.UnsafeBase));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_loss_is_noted_before_the_first_snapshot_unless_a_monitor_is_older(bool allMonsKnow)
+    {
+        MonChanges changes = new(Mon.Store);
+        changes.DoubtSnapshots(Image(A).Pool, allMonsKnow);
+        Assert.Equal(allMonsKnow, changes.Has(MapKeys.Pool(Image(A).Pool)));
+    }
+
     [Fact]
     public void So_are_those_from_before_a_pg_went_on_from_one_replica()
     {

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Store;
 using Xunit;
 using static Fastblock.Net.Proto.ControlStatus;
 
@@ -70,6 +71,34 @@ public sealed class ScheduleTests : SnapFixture
         Run(Minute);
         Run(1000);
         Assert.False(Mon.HasHealth("SNAPSHOT_LATE"));
+    }
+
+    [Theory]
+    [InlineData(UnfinishedKind.Rollback, true)]
+    [InlineData(UnfinishedKind.Import, false)]
+    public void An_unfinished_image_makes_its_schedule_late_unless_it_is_being_made(object kind, bool isLate)
+    {
+        Ok(Add(new() { Last = 1 }));
+        Run(0);
+        MonChanges changes = new(Mon.Store);
+        changes.Put(Image(A) with { Unfinished = new() { Kind = (UnfinishedKind)kind, Source = "x" } });
+        Mon.Apply(changes);
+        Run(3 * Hour);
+        Assert.Equal(isLate, Mon.HasHealth("SNAPSHOT_LATE"));
+    }
+
+    [Fact]
+    public void The_schedule_of_a_group_concerns_its_former_members()
+    {
+        ulong group = NewGroup(A, B);
+        _ = Take(OfGroup(group, "s"));
+        MonChanges changes = new(Mon.Store);
+        changes.Put(Mon.Map.Pools.Single() with { Id = new(2), Name = "other" });
+        changes.Put(Image(B) with { Pool = new(2) });
+        Mon.Apply(changes);
+        Ok(ChangeGroup(GroupChange.Remove, B));
+        As("boss", AuthLevel.Manage);
+        Refused(Add(new() { Last = 1 }, image: 0, group), ControlStatus.StatusPermission, "remove snapshots of");
     }
 
     [Fact]
