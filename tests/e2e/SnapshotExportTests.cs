@@ -101,7 +101,7 @@ public sealed class SnapshotExportTests : IDisposable
         Assert.Contains("vol/a@s", vhost.Disk("ls").Ok().Output, StringComparison.Ordinal);
         vhost.Disk("resize", "old", "--size", "2M").Refused(2, "keeps its size");
         vhost.KillAndStartAgain();
-        Shell.Until("the disk to open again", () => vhost.Log.Split("1 MiB, read-only").Length == 3, () => vhost.Log);
+        Shell.Until("the disk to open again", () => vhost.Log.Split("disk 'old' of").Length == 3, () => vhost.Log);
         _ = Use(vhost, "old", then, seed: 3);
 
         Run("snap rm vol/a@s --force", "snap create vol/a@s");
