@@ -73,6 +73,7 @@ internal static class ExportCommands
             if (file.IsDraft) { run.Aftermath = $"{path}.partial stays, for a repetition of the command"; }
         });
         await source.RequireStillAsync();
+        await run.RequireNoRecoveryAsync();
         await run.BlockAsync(writer.End);
         await run.BlockAsync(file.Complete);
         return new CopyResult($"{spec}", path, source.SizeBytes, bytes, from).Print(run.Json, "exported to");

@@ -1,6 +1,8 @@
 using System;
 using System.CommandLine;
 using System.Linq;
+using System.Text;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Files;
@@ -36,7 +38,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
             CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, CopyOptions.DataKeyFile);
             using InputFile input = SourceFile.Open(parsed, parsed.GetRequiredValue(file));
             DiffReader diff = new(input);
-            string? from = LocalName(input, diff.Header.From), to = LocalName(input, diff.Header.To);
+            string? from = LocalName(diff.Header.From), to = LocalName(diff.Header.To);
             return CopyRun.Run(parsed, async run =>
             {
                 using SourceFile source = await run.BlockAsync(() => new SourceFile(run, input, diff));
@@ -46,12 +48,14 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
     }
 
     /// <summary>Returns the name that a diff's snapshot has here, or null. Ceph allows more characters.</summary>
-    private static string? LocalName(InputFile file, string name)
+    internal static string? LocalName(string name)
     {
-        string local = string.Concat(name.Select(c => Names.IsValidSnapshot($"a{c}") ? c : '_')
-            .SkipWhile(c => !char.IsAsciiLetterOrDigit(c)));
-        return name.Length == 0 ? null : Names.IsValidSnapshot(local) ? local
-            : throw file.Refusal($"names the snapshot '{name}': rename it at the source, and {Names.SnapshotRule}");
+        if (name.Length == 0) { return null; }
+        if (Names.IsValidSnapshot(name)) { return name; }
+        string sum = $"-{Crc32C.Compute(Encoding.UTF8.GetBytes(name)):x8}"; // keeps similar names apart
+        string readable = string.Concat(name.Select(c => Names.IsValidSnapshot($"a{c}") ? c : '_')
+            .SkipWhile(c => !char.IsAsciiLetterOrDigit(c)).Take(ClusterLimits.MaxNameChars - sum.Length));
+        return (readable + sum).TrimStart('-');
     }
 
     private async ReactorTask<ExitCode> RunAsync()
@@ -66,6 +70,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
         long done = source.SizeBytes, bytes = 0;
         if (!await HasEndAsync(target))
         {
+            if (to is not null) { await target.TakeSnapshotAsync(to, checkOnly: true); }
             await BeginAsync(target, mark);
             done = target.Mark!.DoneBytes;
             await source.ResumeAsync(done);
@@ -110,7 +115,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
         if (to is null || await run.TryFindAsync(target.Id, to) is not { } end) { return false; }
         OperatorException exists = new(ExitCode.Exists,
             $"{source.Name} ends at snapshot '{to}', which image '{spec}' has already");
-        if (target.Mark is null) { throw exists; }
+        if (target.Mark is null || end.UnsafeBase) { throw exists; }
         await target.RequireSameAsync(end, exists);
         return true;
     }

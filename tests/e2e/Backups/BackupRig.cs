@@ -10,13 +10,16 @@ namespace Fastblock.Tests.E2e.Backups;
 /// <summary>A small cluster for all tests of a class, and a shell in which <c>fastblock</c> talks to it.</summary>
 public sealed class BackupRig : IDisposable
 {
-    public BackupRig()
+    public BackupRig() : this(osds: 1) { }
+
+    internal BackupRig(int osds)
     {
+        Cluster = VstartCluster.Start("--osds", $"{osds}", "--size", "2G", "--pgs", "4");
         Directory.CreateDirectory(PathOf("bin"));
         File.CreateSymbolicLink(PathOf("bin/fastblock"), Path.GetFullPath(Binary.Path));
     }
 
-    internal VstartCluster Cluster { get; } = VstartCluster.Start("--osds", "1", "--size", "2G", "--pgs", "4");
+    internal VstartCluster Cluster { get; }
 
     public void Dispose() => Cluster.Dispose();
 

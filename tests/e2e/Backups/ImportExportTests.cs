@@ -56,6 +56,22 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
         }
     }
 
+    [Needs("qemu-img", "losetup")]
+    public void A_block_device_with_old_contents_takes_and_gives_each_format()
+    {
+        rig.MakeDisk("device", 8 * Mib, (0, 8 * Mib));
+        rig.MakeDisk("d.raw", 8 * Mib, (Mib + 512, Mib));
+        Shell.RunOrSkip("losetup", "--find", rig.PathOf("device"));
+        rig.Run("""
+            loop=$(losetup -nO NAME -j device); trap "losetup -d $loop" EXIT
+            fastblock image import d.raw vol/d1
+            fastblock image export-diff vol/d1 $loop --force; fastblock image import-diff $loop vol/d2
+            fastblock image export vol/d2 $loop --force --format qcow2; fastblock image import $loop vol/d3 --format qcow2
+            fastblock image export vol/d3 $loop --force; fastblock image import $loop vol/d4
+            """);
+        rig.Same("vol/d4", "d.raw");
+    }
+
     [Needs("qemu-img")]
     public void Bad_input_leaves_nothing_that_looks_complete()
     {

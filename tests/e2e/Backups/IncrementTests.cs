@@ -76,6 +76,8 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
             rig.Try(Apply).Refused(5, "has changed since");
             rig.Same($"vol/x@{RollBack("snap rollback vol/x@1")}", "x.raw");
         }
+        rig.Run("fastblock auth add writer --write vol/x");
+        rig.Try($"{Apply} --key writer.key").Refused(8, "cannot be taken");
         rig.Try("fastblock image import-diff cut.diff vol/x").Refused(1, "cut off");
         rig.Same("vol/x", "w1.raw");
 

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -6,6 +7,7 @@ using Fastblock.Roles.Cli.Copy;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Shared.Client.Copy;
+using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Copy;
@@ -81,6 +83,16 @@ public sealed class DiffTests : IDisposable
         FormatBench.Refused("part of a sector", () => _bench.Read("diff", Of("a>b", 100), []));
 
         byte[] Of(string names, int length) => _bench.Write(names, new Random(1), new byte[4096], [new(0, length, 0)]);
+    }
+
+    [Fact]
+    public void Names_that_only_Ceph_allows_become_valid_and_stay_apart()
+    {
+        string[] names = ["a_b", "a b", "a,b", "_a_b", "?", "!", new('x', 70), new('x', 71)];
+        HashSet<string> local = [.. Array.ConvertAll(names, name => ImportDiffCommand.LocalName(name)!)];
+        Assert.Equal(names.Length, local.Count);
+        Assert.Contains("a_b", local);
+        Assert.All(local, name => Assert.True(Names.IsValidSnapshot(name), name));
     }
 
     public void Dispose() => _bench.Dispose();

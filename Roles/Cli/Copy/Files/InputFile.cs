@@ -25,10 +25,12 @@ internal sealed class InputFile : IDisposable
         FileStatus status = file.Status;
         IsPipe = !(status.IsRegularFile || status.IsBlockDevice) || file.Seek(0, Libc.SEEK_CUR) != 0;
         Length = IsPipe ? long.MaxValue : file.Seek(0, Libc.SEEK_END);
-        Version = IsPipe || status.IsBlockDevice ? null : VersionOf(status);
+        IsDevice = status.IsBlockDevice;
+        Version = IsPipe || IsDevice ? null : VersionOf(status);
     }
 
     public string Name { get; }
+    public bool IsDevice { get; }
 
     /// <summary>True if the bytes can be read only once, and in order.</summary>
     public bool IsPipe { get; private set; }

@@ -92,7 +92,10 @@ internal sealed class DiffRecords
             (Offset, End, IsZero) = ((long)offset, (long)(offset + length), tag == DiffHeader.ZerosTag);
             return;
         }
-        if (_file.Read(stackalloc byte[1]) > 0) { throw Damage("it goes on behind its last record"); }
+        if (!_file.IsDevice && _file.Read(stackalloc byte[1]) > 0)
+        {
+            throw Damage("it has bytes behind its last record");
+        }
         Offset = End = long.MaxValue;
     }
 

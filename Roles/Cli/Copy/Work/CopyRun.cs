@@ -33,6 +33,7 @@ internal sealed class CopyRun
     private readonly ClusterSession _session;
     private readonly OsdLinks _links;
     private readonly List<CopyImage> _images = [];
+    private readonly Dictionary<string, ulong> _recoveredAt = [];
     private readonly CallbackTimer _tick;
     private readonly long _timeoutNanos, _bytesPerSecond;
     private Action? _showProgress;
@@ -70,6 +71,20 @@ internal sealed class CopyRun
     {
         _session.RenewTimeout();
         return _session;
+    }
+
+    /// <summary>Returns the last recovery that may have lost data of a pool, as of the command's start.</summary>
+    public ulong RecoveredAt(string pool) => _recoveredAt.GetValueOrDefault(pool);
+
+    /// <summary>Throws if a recovery since the start may have changed data that was read or written.</summary>
+    public async ReactorTask RequireNoRecoveryAsync()
+    {
+        ClusterMap map = await Step().MapAsync();
+        foreach (string name in _images.ConvertAll(image => image.Spec.Pool))
+        {
+            if (!map.TryGetPool(name, out PoolInfo? pool) || pool.RecoveredAt == RecoveredAt(name)) { continue; }
+            throw new OperatorException(ExitCode.WrongState, $"a recovery may have changed pool '{name}' meanwhile");
+        }
     }
 
     /// <param name="right">The option of 'auth rights' that a missing image may need.</param>
@@ -146,7 +161,12 @@ internal sealed class CopyRun
     private async ReactorTask<ExitCode> RunAsync(Func<CopyRun, ReactorTask<ExitCode>> body)
     {
         OnTick();
-        try { return await body(this); }
+        try
+        {
+            ClusterMap map = await _session.MapAsync();
+            foreach (PoolInfo pool in map.Pools) { _recoveredAt[pool.Name] = pool.RecoveredAt; }
+            return await body(this);
+        }
         catch (OperatorException error) when (Aftermath.Length > 0)
         {
             throw new OperatorException(error.Code, $"{error.Message}; {Aftermath}");

@@ -54,7 +54,7 @@ internal static class NewImage
             Pool = spec.Pool,
             Name = spec.Image,
             SizeBytes = sizeBytes,
-            Unfinished = mark,
+            Unfinished = TargetImage.WithLosses(mark, cuts: 0, run.RecoveredAt(spec.Pool)),
         };
         (IImageKeys? keys, NewImageKey? first) = (plainKeys, null);
         if (run.Parsed.GetValue(CopyOptions.Encrypt))

@@ -18,7 +18,7 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
 
     /// <summary>Differs whenever the extents may differ.</summary>
     public string Version => $"{run.Step().Mon.Map.Cluster?.Uuid:N} {before.Id.Value} {since?.Record.Id} "
-        + (snapshot is null ? VersionOf(before) : $"@{snapshot.Record.Id} {snapshot.UnsafeBase}");
+        + (snapshot is null ? VersionOf(before) : $"@{snapshot.Record.Id}") + $" {run.RecoveredAt(image.Spec.Pool)}";
 
     /// <param name="keys">Null = as it is stored.</param>
     public static async ReactorTask<SourceImage> OpenAsync(CopyRun run, ImageSpec spec, ImageInfo info,

@@ -40,13 +40,19 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     public static UnfinishedRecord MarkOf(UnfinishedKind kind, string? version, string prefix = "") =>
         new() { Kind = kind, Source = prefix + (version ?? $"{Guid.NewGuid():N}") };
 
+    /// <summary>Adds the image's cuts and its pool's last recovery to the source. Either may remove data that was
+    /// done, so a run after it must start over.</summary>
+    public static UnfinishedRecord WithLosses(UnfinishedRecord mark, ulong cuts, ulong recoveredAt) =>
+        new(mark) { Source = $"{mark.Source.Split('#')[0]}#{cuts} {recoveredAt}" };
+
     /// <summary>True if the image has this mark, at any offset.</summary>
-    public bool Has(UnfinishedRecord mark) => Mark?.Kind == mark.Kind && Mark.Source == WithCuts(mark).Source;
+    public bool Has(UnfinishedRecord mark) => Mark?.Kind == mark.Kind && Mark.Source == WithLosses(mark).Source;
 
     /// <param name="mark">Null = the image is complete.</param>
     public async ReactorTask MarkAsync(UnfinishedRecord? mark)
     {
-        mark = mark is null ? null : WithCuts(mark);
+        if (mark is null) { await run.RequireNoRecoveryAsync(); }
+        else { mark = WithLosses(mark); }
         ClusterSession.Require(await run.Snapshots.AskAsync(new ControlRequest
         {
             ImageProgress = new ImageProgressRequest
@@ -81,7 +87,7 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     /// <param name="snapshot">The state before that run; null = no data.</param>
     public async ReactorTask StartOverAsync(UnfinishedRecord mark, SnapshotStatus? snapshot, string prefix = "")
     {
-        Console.Error.WriteLine($"fastblock: image '{Spec}' is unfinished, but its source or its size may have "
+        Console.Error.WriteLine($"fastblock: image '{Spec}' is unfinished, but it or its source may have "
             + "changed: starting over");
         await MarkAsync(MarkOf(mark.Kind, version: null, prefix)); // neither source may go on from a half-undone image
         if (snapshot is null) { await DiscardAllAsync(); }
@@ -123,13 +129,18 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
         await old.CloseAsync();
     }
 
-    public async ReactorTask TakeSnapshotAsync(string name) => ClusterSession.Require(
-        await run.Snapshots.CreateAsync(Id, name), $"snapshot '{Spec}@{name}' was not taken");
+    public async ReactorTask TakeSnapshotAsync(string name, bool checkOnly = false)
+    {
+        await run.RequireNoRecoveryAsync();
+        ClusterSession.Require(await run.Snapshots.CreateAsync(new SnapshotCreateRequest
+        {
+            Snapshots = { new SnapshotName { Image = Id.Value, Name = name } },
+            CheckOnly = checkOnly,
+        }), $"snapshot '{Spec}@{name}' {(checkOnly ? "cannot be" : "was not")} taken");
+    }
 
-    /// <summary>Adds the number of the image's cuts to the source. A cut between two runs removes data that was
-    /// done, so the second must start over.</summary>
-    private UnfinishedRecord WithCuts(UnfinishedRecord mark) => image.Client.Info.SizeGeneration == 0 ? mark
-        : new UnfinishedRecord(mark) { Source = $"{mark.Source.Split('#')[0]}#{image.Client.Info.SizeGeneration}" };
+    private UnfinishedRecord WithLosses(UnfinishedRecord mark) =>
+        WithLosses(mark, image.Client.Info.SizeGeneration, run.RecoveredAt(Spec.Pool));
 
     private ReactorTask<CopyImage> OpenAsync(SnapshotStatus snapshot) => run.OpenAsync(
         Spec with { Snapshot = snapshot.Record.Name }, Id, ImageOpenMode.ReadOnly, keys, snapshot.Record.Id);
