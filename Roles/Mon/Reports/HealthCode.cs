@@ -195,10 +195,11 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdFull = new("OSD_FULL", HealthLevel.HealthErr,
         "{0} OSDs are full: writes of new blocks to their PGs fail; overwrites, reads and trims go on",
-        "remove images, trim file systems, or add OSDs; a sparse file also needs room on its file system");
+        "remove snapshots or images, trim file systems, or add OSDs; blocks that a snapshot needs can be neither "
+            + "overwritten nor trimmed meanwhile; a sparse file also needs room on its file system");
 
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
-        "{0} OSDs are nearly full", "remove images, trim file systems, or add OSDs");
+        "{0} OSDs are nearly full", "remove snapshots or images, trim file systems, or add OSDs");
 
     public static readonly HealthCode NoRoomForLoss = new("NO_ROOM_FOR_LOSS", HealthLevel.HealthWarn,
         "{0} hosts hold data that would not fit on the others",
