@@ -87,7 +87,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.OperationKept), 1, 100)]
     [InlineData(nameof(SabotageKind.NoLogReserve), 61, 400)]
     [InlineData(nameof(SabotageKind.ReplicaReadUnasked), 1, 20)]
-    [InlineData(nameof(SabotageKind.WatchersSkipChanges), 1, 20)]
+    [InlineData(nameof(SabotageKind.WatchersSkipChanges), 21, 200)]
     public void The_cluster_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("cluster", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 

@@ -87,7 +87,8 @@ internal static class RollbackCommands
         foreach (TargetImage target in targets)
         {
             if (!target.Has(mark)) { await target.MarkAsync(mark); }
-            run.Aftermath = $"'{spec.Live}' is unfinished: repeat the command, with this or another snapshot";
+            run.Aftermath = $"'{spec.Live}' is unfinished: repeat the command, with this or another snapshot"
+                + (undo is null ? "" : $"; '{undo}' has its former contents");
         }
         long size = 0, bytes = 0, done = 0;
         for (int i = 0; i < targets.Count; i++)

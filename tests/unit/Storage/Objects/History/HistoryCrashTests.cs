@@ -39,6 +39,7 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
     [InlineData(13, Tight)]
     [InlineData(14, Tight)]
     [Reaches("history: freed as a whole")]
+    [Reaches("history: a block is covered during its move")]
     public void The_power_is_cut_at_every_write_of_a_snapshots_life(ulong seed, int dataBytes)
     {
         int n = 1;
