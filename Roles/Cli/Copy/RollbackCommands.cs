@@ -83,13 +83,9 @@ internal static class RollbackCommands
             targets.Add(await TargetImage.OwnAsync(run, SpecOf(map, id), new ImageId(id), keys: null));
         }
         string? undo = run.Parsed.GetValue(NoUndo) ? null : await KeepPresentAsync(run, targets, group);
-        UnfinishedRecord mark = TargetImage.MarkOf(UnfinishedKind.Rollback, $"{parts[0].Record.Id}");
-        foreach (TargetImage target in targets)
-        {
-            if (!target.Has(mark)) { await target.MarkAsync(mark); }
-            run.Aftermath = $"'{spec.Live}' is unfinished: repeat the command, with this or another snapshot"
-                + (undo is null ? "" : $"; '{undo}' has its former contents");
-        }
+        await MarkAllAsync(targets, TargetImage.MarkOf(UnfinishedKind.Rollback, $"{parts[0].Record.Id}"));
+        run.Aftermath = $"'{spec.Live}' is unfinished: repeat the command, with this or another snapshot"
+            + (undo is null ? "" : $"; '{undo}' has its former contents");
         long size = 0, bytes = 0, done = 0;
         for (int i = 0; i < targets.Count; i++)
         {
@@ -107,6 +103,21 @@ internal static class RollbackCommands
         }, $"'{spec.Live}' rolled back to '{spec.Snapshot}': {result.Amounts}"
             + (undo is null ? "" : $"; snapshot '{undo}' has its former state"));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Marks the images. If one is refused, those that were complete become so again.</summary>
+    private static async ReactorTask MarkAllAsync(List<TargetImage> targets, UnfinishedRecord mark)
+    {
+        List<TargetImage> whole = targets.FindAll(target => target.Mark is null);
+        try
+        {
+            foreach (TargetImage target in targets.FindAll(one => !one.Has(mark))) { await target.MarkAsync(mark); }
+        }
+        catch (OperatorException)
+        {
+            foreach (TargetImage target in whole.FindAll(one => one.Mark is not null)) { await target.MarkAsync(null); }
+            throw;
+        }
     }
 
     /// <summary>Takes the snapshot for undoing. An unfinished image has no state that is worth it.</summary>

@@ -23,11 +23,15 @@ public sealed class ResumeTests(BackupRig rig) : IClassFixture<BackupRig>
         KillAndRepeat("image import-diff b.diff vol/c", "vol/c");
         rig.Run("fastblock image resize vol/c --size 1M --allow-shrink");
         KillAndRepeat("snap rollback vol/c@s", "vol/c");
-        KillAndRepeat("image cp vol/c vol/d", "vol/d");
+        rig.Run("fastblock snap create vol/c@back");
+        KillAndRepeat("image cp vol/c@back vol/d", "vol/d");
         rig.Run("""
             fastblock group create vol/g; fastblock group add vol/g vol/c vol/d; fastblock group snap create vol/g@t
             fastblock image resize vol/d --size 1M --allow-shrink
             """);
+        rig.Run("fastblock subsystem create busy --allow any; fastblock subsystem add busy vol/d");
+        rig.Try("fastblock group snap rollback vol/g@t").Refused(5, "subsystem");
+        rig.Run("fastblock image diff vol/c; fastblock subsystem remove busy vol/d"); // no member stays marked
         rig.Kill("group snap rollback vol/g@t", "vol/d");
         rig.Try("fastblock image diff vol/c").Refused(5, "unfinished"); // although its own part is done
         Assert.InRange(rig.Repeat("group snap rollback vol/g@t"), (2 * Size) + 1, 3 * Size);

@@ -62,7 +62,7 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
                 Generation = image.Client.Generation,
                 Unfinished = mark,
             },
-        }), $"the progress of image '{Spec}' was not stored");
+        }), Mark is null ? $"image '{Spec}' was not changed" : $"the progress of image '{Spec}' was not stored");
         Mark = mark;
     }
 
