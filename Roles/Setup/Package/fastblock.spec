@@ -11,7 +11,7 @@ Name: fastblock
 Version: @VERSION@
 Release: 1
 Summary: Replicated block storage for virtual machines
-License: Apache-2.0 AND MIT AND BSD-2-Clause AND BSD-3-Clause
+License: Apache-2.0 AND MIT AND BSD-2-Clause AND BSD-3-Clause AND Zlib
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_@GLIBC@)(64bit), libssl.so.3()(64bit)
 Requires(post): /usr/bin/systemd-sysusers

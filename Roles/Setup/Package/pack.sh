@@ -97,6 +97,7 @@ make_deb() {
     mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
     rm "$root/usr/share/doc/fastblock/LICENSE"
     fill "$here/debian/changelog" | gzip -9n > "$root/usr/share/doc/fastblock/changelog.gz"
+    put "$here/debian/lintian-overrides" share/lintian/overrides/fastblock
     rule=/etc/apparmor.d/abstractions/libvirt-qemu.d/fastblock
     install -D -m 644 "$files/libvirt.apparmor" "$root$rule"
     kib=$(du -sk --apparent-size "$root" | cut -f 1)
