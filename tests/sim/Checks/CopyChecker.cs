@@ -18,7 +18,8 @@ internal static class CopyChecker
         {
             foreach (OsdShard shard in osd.Server!.Shards)
             {
-                if (!osd.WasEmptied && (shard.Copies.Own.Runs.Line > 0 || shard.Copies.Own.IsLeaving))
+                if (!osd.WasEmptied && !osd.MayHaveLostTail
+                    && (shard.Copies.Own.Runs.Line > 0 || shard.Copies.Own.IsLeaving))
                 {
                     throw new SimFailure($"{osd.Host.Name} is taken for an old copy, and is none");
                 }

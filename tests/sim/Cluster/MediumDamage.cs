@@ -58,6 +58,7 @@ internal sealed class MediumDamage(ClusterScenario scenario, OsdNode victim)
                 ? ((offset, Units.BlockBytes), "scattered page")
                 : ((block.PlacesOffset, Units.BlockBytes), "place page");
         }
+        bool mayHitTail = !inLog && IsNewestPayloadUnproven(log, data, before);
         // A misdirected write lands in the data: were it to land in the log, that would be a second damage there.
         int kind = scenario.World.Prng.Below(4);
         bool done = kind switch
@@ -71,8 +72,18 @@ internal sealed class MediumDamage(ClusterScenario scenario, OsdNode victim)
         if (inLog) { _ = _logs.Add(shard); }
         Count++;
         victim.IsDamaged = true;
+        victim.MayHaveLostTail |= mayHitTail;
         Reached.Mark($"sim: damage {kind} of the {what}");
         scenario.Note(victim.Host, $"damage {kind} of the {what} at or after byte {where.Offset}");
+    }
+
+    /// <summary>True if the newest write to the data is old enough for damage, and no batch has followed its own.
+    /// </summary>
+    private bool IsNewestPayloadUnproven((long Offset, long Bytes) log, (long Offset, long Bytes) data, long before)
+    {
+        // The times are in descending order.
+        long payload = victim.Disk.WriteTimes(data.Offset, data.Bytes).Min;
+        return payload <= before && victim.Disk.WriteTimes(log.Offset, log.Bytes).Min - payload < Units.NanosPerMilli;
     }
 
     /// <summary>Only what batches that are durable by now know to be durable: the newest one of all may be lost without

@@ -80,6 +80,10 @@ internal sealed class OsdNode : ISimNode
     /// of PGs, or refuse to start.</summary>
     public bool IsDamaged { get; set; }
 
+    /// <summary>True if damage may have hit a payload of the log's newest batch. That looks like a torn tail, and only
+    /// the peers can tell that the device has forgotten something.</summary>
+    public bool MayHaveLostTail { get; set; }
+
     /// <summary>What it understands, from its next start on.</summary>
     public HelloFeatures Features { get; set; } = AnnouncedFeatures.OfOsd;
 
