@@ -5,5 +5,4 @@ namespace Fastblock.Storage.Objects;
 /// <summary>Space that one image uses in one group on this replica.</summary>
 /// <param name="Objects">Objects that exist (an object whose blocks are all holes counts).</param>
 /// <param name="UsedBytes">Allocation units held by or promised to the image, in bytes.</param>
-/// <param name="KeptBytes">Bytes that its snapshots take besides.</param>
-internal readonly record struct ImageUsage(PgId Group, ImageId Image, long Objects, long UsedBytes, long KeptBytes = 0);
+internal readonly record struct ImageUsage(PgId Group, ImageId Image, long Objects, long UsedBytes);

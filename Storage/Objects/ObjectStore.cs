@@ -199,8 +199,8 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
             Collection* collection = _onodes.Collections[at];
             if (collection->Objects > 0)
             {
-                into.Add(new ImageUsage(group, new ImageId(collection->Image), collection->Objects,
-                    collection->Aus * _options.AuBytes, collection->KeptPages * Units.BlockBytes));
+                into.Add(new ImageUsage(
+                    group, new ImageId(collection->Image), collection->Objects, collection->Aus * _options.AuBytes));
             }
             at = collection->NextInGroup;
         }
