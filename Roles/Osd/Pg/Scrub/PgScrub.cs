@@ -155,11 +155,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
 
     private async ReactorTask<ScrubLine> LookAsync(ulong mark, ObjectVersion noted, bool reads)
     {
-        PooledBuffer? buffer;
-        while ((buffer = shard.Reactor.Buffers.TryRent(PieceBlocks * Units.BlockBytes, BufferUse.ReadBack)) is null)
-        {
-            await shard.Reactor.Delay(Units.NanosPerMilli);
-        }
+        PooledBuffer buffer = await shard.Objects.RentAsync(PieceBlocks);
         if (reads && !Sabotage.Is(SabotageKind.ScrubTrustsCache))
         {
             await shard.Repairs.Tables.CheckAsync(pg.Id, noted.Object, buffer);
@@ -178,11 +174,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     /// blocks are noted for repair.</summary>
     public async ReactorTask ReadAsync(ObjectId obj)
     {
-        PooledBuffer? buffer;
-        while ((buffer = shard.Reactor.Buffers.TryRent(PieceBlocks * Units.BlockBytes, BufferUse.ReadBack)) is null)
-        {
-            await shard.Reactor.Delay(Units.NanosPerMilli);
-        }
+        PooledBuffer buffer = await shard.Objects.RentAsync(PieceBlocks);
         _ = await ReadAsync(obj, buffer, () => shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg);
         buffer.Release();
     }
