@@ -101,7 +101,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _oldStore = new OldStoreGuard(reactor, _facts, _leadership, _queue, _commands.Access, log);
         _recovery = new MapRecovery(reactor, _facts, _leadership, _queue, _oldStore, _dialer, log);
         _watches = new WatchService(reactor, _store, _leadership, _commands.Access, _sessions,
-            mayPush: () => _installing is null && !_oldStore.IsStoreOld);
+            mayPush: () => _installing is null && !_oldStore.IsStoreOld && !ReplaysPast);
         _snapshots = new SnapshotService(reactor, _facts, _upkeep, _commands.Removal, _queue,
             mayWork: () => _leadership.IsRunning && IsLeader && !IsStoreOld);
         _upkeep.Rounds.OnNews = _snapshots.Wake;
@@ -125,6 +125,10 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
 
     /// <inheritdoc cref="OldStoreGuard.IsStoreOld"/>
     public bool IsStoreOld => _oldStore.IsStoreOld;
+
+    /// <summary>True while a new monitor's store is older than the monitor. Its map may then name only monitors that
+    /// are long gone, so nothing may learn from it.</summary>
+    public bool ReplaysPast => _store.Revision < _identity.MembersRevision;
 
     /// <summary>Number of times that long work has paused: for tests.</summary>
     public long Rests => _queue.Steps.Rests;

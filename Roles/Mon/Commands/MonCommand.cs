@@ -94,7 +94,8 @@ internal static class MonCommand
         };
         reload.Follow(log, ConfigReload.Each(RunTimeSettings.OfMonitors, changed => server.Tune(changed.Mon)));
         using MonsFileKeeper? keeper = config.Cluster.MonsFile.Length == 0 ? null
-            : new MonsFileKeeper(config.Cluster.MonsFile, () => server.Store.Map.Cluster, log);
+            : new MonsFileKeeper(
+                config.Cluster.MonsFile, () => server.ReplaysPast ? null : server.Store.Map.Cluster, log);
         SightFeed feed = new(seat.Reactor, server.LookAsync);
         using MetricsRegistry registry = new()
         {

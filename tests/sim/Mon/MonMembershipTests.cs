@@ -62,6 +62,19 @@ public sealed class MonMembershipTests
         End(world);
     }
 
+    [Fact]
+    public void A_new_monitor_knows_while_its_map_is_from_before_its_time()
+    {
+        using MonWorld world = new(2, 1);
+        world.StartAll();
+        Work(world, commands: 600);
+        MonNode mon = AddAndStart(world);
+        world.Require(() => mon.Server?.Store.Map.Cluster is not null, "the first map");
+        Assert.True(mon.Server!.ReplaysPast);
+        world.Require(() => !mon.Server.ReplaysPast, "the present");
+        Assert.Equal(2, mon.Server.Store.Map.Cluster!.Mons.Count);
+    }
+
     /// <summary>The first answer to `mon add` was lost. The second one is newer than
     /// the map's list of monitors.</summary>
     [Fact]
