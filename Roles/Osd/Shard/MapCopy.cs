@@ -37,6 +37,10 @@ internal sealed class MapCopy
     private const long StepNanos = Units.NanosPerMilli;
     private const long RetryNanos = 100 * Units.NanosPerMilli;
 
+    /// <summary>Delay while a snapshot is being taken. Its steps then share one write, for which no client waits.
+    /// </summary>
+    private const long RoundNanos = 50 * Units.NanosPerMilli;
+
     private readonly OsdShard _shard;
     private readonly KvBatch _batch = new();
     private readonly Queue<string> _waiting = new();
@@ -54,6 +58,7 @@ internal sealed class MapCopy
     private int _limit;
 
     private readonly int _mostWaiting;
+    private bool _isStopped;
 
     public MapCopy(OsdShard shard, int mostWaiting = MostWaiting)
     {
@@ -109,7 +114,11 @@ internal sealed class MapCopy
         return map;
     }
 
-    public void Stop() => _shard.Reactor.Disarm(_timer);
+    public void Stop()
+    {
+        _isStopped = true;
+        _shard.Reactor.Disarm(_timer);
+    }
 
     /// <summary>Called when the shard's mirror has moved on.</summary>
     public void OnMapChanged(MapDelta delta)
@@ -123,7 +132,10 @@ internal sealed class MapCopy
         }
         if (delta.Full || _isBehind || _rights.Count + _waiting.Count > _limit) { NoteAll(map); }
         else { Note(delta); }
-        if (!_timer.IsArmed) { Write(); }
+        if (_timer.IsArmed || _isStopped) { return; }
+        bool isInRound = delta.Images.Count > 0 && map.TryGetImage(delta.Images[0], out ImageInfo? image)
+            && image.Snapshots.IsInRound;
+        if (isInRound) { _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + RoundNanos); } else { Write(); }
     }
 
     /// <summary>Returns a part of the copy, for monitors.</summary>

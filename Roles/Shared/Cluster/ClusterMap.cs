@@ -222,13 +222,19 @@ internal sealed class ClusterMap
         foreach (OsdId id in delta.Osds) { Set(id, source._osds.GetValueOrDefault(id.Value)); }
         foreach (PoolId id in delta.Pools) { Set(id, source.TryGetPool(id, out PoolInfo? pool) ? pool : null); }
         foreach (PgId id in delta.Pgs) { Set(id, source.TryGetPg(id, out PgInfo? pg) ? pg : null); }
-        foreach (ImageId id in delta.Images) { Set(id, source._images.GetValueOrDefault(id.Value)); }
+        FollowImages(source, delta);
         Fabrics.Follow(source.Fabrics, delta);
         if (delta.Full || delta.Clients.Count > 0) { Clients = source.Clients; }
         if (delta.Full || delta.Cluster) { Cluster = source.Cluster; }
         Snapshots = source.Snapshots;
         Era = source.Era;
         Advance(source.Epoch);
+    }
+
+    /// <summary>Like <see cref="Follow"/>, but only for images.</summary>
+    public void FollowImages(ClusterMap source, MapDelta delta)
+    {
+        foreach (ImageId id in delta.Images) { Set(id, source._images.GetValueOrDefault(id.Value)); }
     }
 
     /// <summary>Takes the contents of <paramref name="other"/>, which must no longer be used.</summary>
@@ -271,8 +277,9 @@ internal sealed class ClusterMap
 
     private void Set(ImageId id, ImageInfo? image)
     {
-        if (_images.Remove(id.Value, out ImageInfo? old))
+        if (_images.TryGetValue(id.Value, out ImageInfo? old))
         {
+            if (image is null) { _ = _images.Remove(id.Value); }
             if (old.IsFreeing) { _ = _freeing.Remove(id.Value); }
             (uint, string) name = (old.Pool.Value, old.Name);
             if (_imagesByName.TryGetValue(name, out ImageInfo? named) && named.Id == id) { _imagesByName.Remove(name); }

@@ -11,6 +11,8 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>One image as the map knows it.</summary>
 internal sealed record ImageInfo
 {
+    private static readonly ImageInfo Invalid = new();
+
     public ImageId Id { get; init; }
     public string Name { get; init; } = "";
     public PoolId Pool { get; init; }
@@ -94,7 +96,7 @@ internal sealed record ImageInfo
     /// <returns>False if the bytes are no valid record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, Epoch changed, out ImageInfo info)
     {
-        info = new ImageInfo();
+        info = Invalid;
         if (!ProtoReader.TryParse(ImageRecord.Parser, bytes, out ImageRecord record)) { return false; }
         if (record.Id == 0 || record.Pool is 0 or >= ClusterLimits.IdsEnd || !Names.IsValid(record.Name))
         {

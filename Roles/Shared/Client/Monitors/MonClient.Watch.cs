@@ -123,8 +123,8 @@ internal sealed partial class MonClient
                 return $"sent an invalid map record {entry.Key}";
             }
             _delta.Add(entry.Key);
+            if (!_delta.Full && !entry.Key.StartsWith(MapKeys.Images, StringComparison.Ordinal)) { _parts.Add(entry); }
         }
-        if (!_delta.Full) { _parts.AddRange(change.Entries); }
         return null;
     }
 
@@ -143,6 +143,7 @@ internal sealed partial class MonClient
             return null;
         }
         foreach (MapEntry entry in _parts) { _ = TryPut(Map, entry, revision); }
+        Map.FollowImages(received, _delta); // not parsed again: writes may wait for hundreds of them
         Map.Advance(revision);
         return null;
     }
