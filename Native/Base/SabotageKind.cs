@@ -482,6 +482,24 @@ internal enum SabotageKind
     /// <summary>A state transfer leaves histories out.</summary>
     HistoryNotHandedOver,
 
+    /// <summary>A state transfer looks for an object's rows before it reads the blocks.</summary>
+    RowsListedBeforeBlocks,
+
+    /// <summary>A row keeps the checksum that another replica has for the newer contents.</summary>
+    RowWithNewerChecksum,
+
+    /// <summary>A trim judges the rows of a removed snapshot without those of the snapshot before it.</summary>
+    TrimWithoutOlderSnapshot,
+
+    /// <summary>A trim does not rest for clients.</summary>
+    TrimWithoutRest,
+
+    /// <summary>A salvage keeps a block whose record may be lost as a hole.</summary>
+    LostBlockKeptAsHole,
+
+    /// <summary>A search for leaked pages frees all that it has not seen named, however many they are.</summary>
+    LeaksNotCounted,
+
     /// <summary>A start hands out pages before it has read the place pages.</summary>
     RebuildNotAwaited,
 

@@ -14,7 +14,7 @@ internal sealed unsafe partial class ObjectStore
         get
         {
             long named = (_reservations.UnitSlots * _options.BlocksPerAu) + _onodes.PatchCount + Scattered.Count;
-            named += History.ArrivingPages + History.Remover.LeakedPages - History.Rebuild.UnmarkedPages;
+            named += History.ArrivingPages + History.Leaks.Pages - History.Rebuild.UnmarkedPages;
             bool isAtWork = Scattered.IsFreeing || History.Remover.IsRunning;
             for (uint number = 0; number < _onodes.End; number++)
             {

@@ -147,6 +147,8 @@ internal sealed unsafe partial class ObjectStore
     private bool TryAddLostRecord(Onode* onode)
     {
         if (!onode->Is(OnodeFlags.Lost | OnodeFlags.LostRecorded)) { return true; }
+        // A mark may pass from this record to a row in the object's. A crash between the two would make it a hole.
+        if (onode->History is not null && !_records.TryKeepWhole(2 * _record.Length)) { return false; }
         BlockSet lost = MarksOfPendingRows(onode);
         for (int word = 0; word < _onodes.MapWords && onode->Is(OnodeFlags.Lost); word++)
         {

@@ -91,6 +91,7 @@ internal sealed partial class PgReplica
         _isPayloadLost = reader.IsPlaced && (!reader.IsPayloadGood
             || !_shard.Objects.IsOwnPlace(entry.PayloadAt, op.Blocks));
         if (index > _sessions.Applied) { _sessions.SkipTo(index - 1); }
+        _shard.Objects.History.Keeper.AreHolesLost = !Sabotage.Is(SabotageKind.LostBlockKeptAsHole);
         Apply(new AppliedEntry
         {
             Index = new LogIndex(index),
@@ -100,7 +101,7 @@ internal sealed partial class PgReplica
             PayloadAt = entry.PayloadAt,
             Crcs = entry.Crcs,
         });
-        _isPayloadLost = false;
+        _isPayloadLost = _shard.Objects.History.Keeper.AreHolesLost = false;
     }
 
     /// <summary>Returns the number of an object's blocks that the image reaches. Blocks that are

@@ -61,6 +61,7 @@ internal sealed partial class OsdShard
         SharedLog.WakeCleaner();
         _tidier!.Look();
         Objects.History.Trimmer.Look();
+        Objects.History.Leaks.Look();
     }
 
     /// <summary>Reserves the log's space: elections, trims and removals must still work when the file system is

@@ -23,6 +23,9 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
     /// <summary>Number of objects with hidden blocks.</summary>
     public int HidingObjects { get; private set; }
 
+    /// <summary>Set while an entry is applied to a replica that has lost records. A hole may have had data.</summary>
+    public bool AreHolesLost { get; set; }
+
     /// <summary>True if stamped discards should wait until objects have moved home.</summary>
     public bool AreDiscardsAhead => _discardedRows >= MostDiscardedRows;
 
@@ -67,6 +70,7 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
                 : store.Onodes.IsAtHome(onode, block) ? HistoryRow.Home
                 : store.IsLost(onode, block) ? HistoryRow.Lost : HistoryRow.Hole;
             if (page == HistoryRow.Hole && !withHoles && !Sabotage.Is(SabotageKind.DiscardedHoleKept)) { continue; }
+            if (page == HistoryRow.Hole && AreHolesLost) { page = HistoryRow.Lost; }
             _rows[count++] =
                 new HistoryRow(Math.Max(owner, last), page, page == HistoryRow.Covered ? entry : 0, (ushort)block);
         }

@@ -40,6 +40,7 @@ internal sealed unsafe class Histories : IDisposable
         Reader = new SnapshotReader(store);
         Trimmer = new HistoryTrimmer(store);
         Remover = new HistoryRemover(store);
+        Leaks = new LeakSearch(store);
         Rebuild = new HistoryRebuild(store);
         // Other replicas compare editions, so those of an earlier run must not come back.
         _lastEdition = unchecked((ulong)store.Reactor.Clock.WallMillis << 20);
@@ -50,6 +51,7 @@ internal sealed unsafe class Histories : IDisposable
     public SnapshotReader Reader { get; }
     public HistoryTrimmer Trimmer { get; }
     public HistoryRemover Remover { get; }
+    public LeakSearch Leaks { get; }
     public HistoryRebuild Rebuild { get; }
 
     /// <summary>Number of objects with a history.</summary>
@@ -215,7 +217,7 @@ internal sealed unsafe class Histories : IDisposable
     /// replacing it. That one has the checksums of the newer contents.</summary>
     public void OnChecksumsReplaced(Onode* onode)
     {
-        if (onode->History is null) { return; }
+        if (onode->History is null || Sabotage.Is(SabotageKind.RowWithNewerChecksum)) { return; }
         foreach (HistoryRow row in onode->History->Recent)
         {
             if (row.Page is HistoryRow.Beneath or HistoryRow.Home) { ReportDamage(onode->Key, row.Block); }

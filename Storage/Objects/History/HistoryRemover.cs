@@ -21,9 +21,6 @@ internal sealed class HistoryRemover(ObjectStore store)
 
     public bool IsRunning => _waiting.Count > 0;
 
-    /// <summary>Number of pages that unreadable history pages have named. The next start frees them.</summary>
-    public long LeakedPages { get; private set; }
-
     /// <summary>Takes a history. The object's record without it is in the log, or the object is dirty.</summary>
     public void Add(ObjectKey key, StoredHistory stored, KeptCounts counts)
     {
@@ -64,8 +61,7 @@ internal sealed class HistoryRemover(ObjectStore store)
             Reached.Mark("history: freed as a whole");
             tables.FreeReplaced();
             store.History.Catalog.Count(counts, CollectionsMarshal.AsSpan(tables.Rows), -1);
-            LeakedPages += left;
-            store.Budget.Leaked += left;
+            store.History.Leaks.Add(left);
         }
         store.History.Return(tables);
         return isRead;

@@ -28,7 +28,7 @@ internal sealed class HistoryTrimmer(ObjectStore store)
 
     public bool IsRunning { get; private set; }
 
-    private bool IsStopped => _isStopped || store.IsDisposed;
+    public bool IsStopped => _isStopped || store.IsDisposed;
 
     /// <summary>Starts a pass if one is due. Called about once a second, and after a removal.</summary>
     public void Look()
@@ -41,8 +41,8 @@ internal sealed class HistoryTrimmer(ObjectStore store)
     public void Stop() => _isStopped = true;
 
     /// <summary>Leaves the core and the device to clients, unless they may be waiting for room.</summary>
-    public ReactorDelay RestAsync() =>
-        store.Reactor.Delay(store.Budget.Lendable <= 0 || store.LoadWatch.IsIdle() ? 1 : RestNanos);
+    public ReactorDelay RestAsync() => store.Reactor.Delay(store.Budget.Lendable <= 0 || store.LoadWatch.IsIdle()
+        || Sabotage.Is(SabotageKind.TrimWithoutRest) ? 1 : RestNanos);
 
     private async ReactorTask RunAsync()
     {
@@ -73,6 +73,7 @@ internal sealed class HistoryTrimmer(ObjectStore store)
     private async ReactorTask<bool> TrimImageAsync(ImageKey image, LiveSnapshots live, ulong from, ulong to)
     {
         bool areAllDone = true;
+        ulong heir = Sabotage.Is(SabotageKind.TrimWithoutOlderSnapshot) ? from : live.OwnerOf(from);
         ObjectId after = new(new ImageId(image.Image - 1), uint.MaxValue);
         for (int count = _page.Length; count == _page.Length && after.Image.Value <= image.Image && !IsStopped;)
         {
@@ -81,10 +82,7 @@ internal sealed class HistoryTrimmer(ObjectStore store)
             {
                 ObjectKey key = new(new PgId(image.Group), after = _page[i].Object);
                 if (key.Image != image.Image) { break; }
-                if (store.History.Of(key).Newest >= from)
-                {
-                    _running.Add(TrimAsync(key, live, live.OwnerOf(from), to));
-                }
+                if (store.History.Of(key).Newest >= from) { _running.Add(TrimAsync(key, live, heir, to)); }
                 if (_running.Count == AtOnce) { areAllDone &= await EndStepAsync(); }
             }
             areAllDone &= await EndStepAsync();

@@ -26,6 +26,10 @@ internal interface IObjectRecords
     /// <inheritdoc cref="TryPut"/>
     bool TryDelete(ReadOnlySpan<byte> key);
 
+    /// <summary>Makes the batch atomic. One damaged block of the log may then cost all of it.</summary>
+    /// <returns>False: the batch has no room for that many more bytes.</returns>
+    bool TryKeepWhole(int moreBytes) => true;
+
     /// <summary>Appends the batch after everything committed before. After a crash, any number of its first records may
     /// be left.</summary>
     /// <param name="cleaning">True if the log's cleaner waits for the batch, which may then

@@ -10,6 +10,7 @@ namespace Fastblock.Storage.Objects.Records;
 internal sealed class KvObjectRecords(KvStore store) : IObjectRecords
 {
     private readonly KvBatch _batch = new();
+    private bool _isWhole;
 
     public bool AreCrowded => store.IsCrowded;
 
@@ -17,14 +18,25 @@ internal sealed class KvObjectRecords(KvStore store) : IObjectRecords
 
     public bool HasRoomToSpare => store.HasRoomToSpare;
 
-    public void Begin() => _batch.Clear();
+    public void Begin()
+    {
+        _batch.Clear();
+        _isWhole = false;
+    }
+
+    public bool TryKeepWhole(int moreBytes)
+    {
+        _isWhole = true;
+        return _batch.Bytes + moreBytes <= KvLimits.MaxBatchBytes;
+    }
 
     public bool TryPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => _batch.TryPut(key, value);
 
     public bool TryDelete(ReadOnlySpan<byte> key) => _batch.TryDelete(key);
 
-    public Errno Commit(ILogListener listener, bool cleaning, out ulong sequence) =>
-        store.CommitInParts(_batch, listener, out sequence, cleaning);
+    public Errno Commit(ILogListener listener, bool cleaning, out ulong sequence) => _isWhole
+        ? store.Commit(_batch, listener, out sequence, cleaning)
+        : store.CommitInParts(_batch, listener, out sequence, cleaning);
 
     public void Scan(byte prefix, IObjectRecordSink sink, bool newestFirst = false)
     {

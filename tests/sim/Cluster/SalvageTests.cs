@@ -3,6 +3,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 
@@ -141,6 +142,35 @@ public sealed class SalvageTests
     public void Objects_that_count_for_nothing_are_noticed() => Defect.MustBeNoticed(
         SabotageKind.ObjectsWithoutLogIgnored, "nothing is left",
         Objects_are_saved_although_the_log_has_lost_their_whole_group);
+
+    [Fact]
+    public void A_snapshot_has_errors_or_older_data_but_no_newer_data_and_no_false_zeros()
+    {
+        int[] snapshots = [1, 2, 3, 4];
+        for (ulong seed = 71; seed < 71 + Seeds; seed++)
+        {
+            using SalvageWorld world = new(seed, WriteOnceMode.All);
+            world.Work(100);
+            foreach (int _ in snapshots)
+            {
+                world.TakeSnapshot();
+                world.Work(50);
+            }
+            world.Damage();
+            if (!world.IsDamaged) { continue; }
+            world.Recover(crashes: (int)(seed % 4));
+            List<Dictionary<(uint, int), uint?>> read = [.. snapshots.Select(world.ReadAll)];
+            foreach (int id in snapshots) { _ = world.Check(read[id - 1], id); }
+            world.Work(60);
+            world.Restart(kill: true);
+            Assert.All(snapshots, id => Assert.Empty(world.ReadAll(id).Except(read[id - 1])));
+            world.CheckStore();
+        }
+    }
+
+    [Fact]
+    public void False_zeros_in_a_snapshot_are_noticed() => Defect.MustBeNoticed(SabotageKind.LostBlockKeptAsHole,
+        "never written there", A_snapshot_has_errors_or_older_data_but_no_newer_data_and_no_false_zeros);
 
     private static void Run(ulong seed)
     {

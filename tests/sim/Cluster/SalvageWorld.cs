@@ -8,9 +8,11 @@ using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Log.Records;
+using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Tests.Sim.Harness;
 
@@ -35,16 +37,19 @@ internal sealed class SalvageWorld : IDisposable
     /// <summary>Checksums of all values of each block, the newest one last; that of zeros stands for a hole.</summary>
     private readonly Dictionary<(uint Object, int Block), List<uint>> _history = [];
 
+    /// <summary>What <see cref="_history"/> was at each snapshot. Their ids count from 1.</summary>
+    private readonly List<Dictionary<(uint Object, int Block), List<uint>>> _snapshots = [];
+
     private readonly uint _zeros = Crc32C.Compute(new byte[Units.BlockBytes]);
     private ulong _generation = 1;
     private ulong _sequence;
     private ulong _epoch = 20;
     private bool _isRecovered;
 
-    public SalvageWorld(ulong seed)
+    public SalvageWorld(ulong seed, WriteOnceMode writeOnce = default)
     {
         _prng = new Prng(seed);
-        _world = new OneShard(seed);
+        _world = new OneShard(seed) { WriteOnce = writeOnce };
         _world.Start();
         _world.PutPool();
         Tell(null);
@@ -76,6 +81,8 @@ internal sealed class SalvageWorld : IDisposable
         }
         _world.Sim.RunFor(500 * Units.NanosPerMilli); // the empty batch at the end of an idle log
     }
+
+    public void TakeSnapshot() => _snapshots.Add(_history.ToDictionary(one => one.Key, one => one.Value.ToList()));
 
     /// <summary>Writes the first block of the image again and again.</summary>
     public void Overwrite(int times)
@@ -166,7 +173,7 @@ internal sealed class SalvageWorld : IDisposable
     }
 
     /// <summary>Reads every block. null = an I/O error.</summary>
-    public Dictionary<(uint Object, int Block), uint?> ReadAll()
+    public Dictionary<(uint Object, int Block), uint?> ReadAll(int snapshot = 0)
     {
         Dictionary<(uint, int), uint?> read = [];
         bool done = false;
@@ -178,18 +185,20 @@ internal sealed class SalvageWorld : IDisposable
         {
             PooledBuffer buffer = _world.Shard!.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack)!;
             uint[] crcs = new uint[1];
+            AwaitedRead kept = new(_world.Shard.Objects);
             for (uint obj = 0; obj < Objects; obj++)
             {
                 for (int block = 0; block < BlocksUsed; block++)
                 {
-                    Errno status = await Pg.Reads.ReadAroundDamageAsync(new ObjectId(Image, obj), block, 1, buffer, 0,
-                        crcs);
+                    ObjectId id = new(Image, obj);
+                    Errno status = await (snapshot == 0 ? Pg.Reads.ReadAroundDamageAsync(id, block, 1, buffer, 0, crcs)
+                        : kept.RunAsync(OneShard.Pg, id, block, 1, buffer, snapshot: (ulong)snapshot));
                     if (status is not (Errno.None or Errno.BadMessage))
                     {
                         throw new SimFailure($"a read ends with {status}");
                     }
                     uint found = Crc32C.Compute(buffer.Span(0, Units.BlockBytes));
-                    if (status == Errno.None && found != crcs[0])
+                    if (status == Errno.None && found != (snapshot == 0 ? crcs[0] : kept.Crcs[0]))
                     {
                         throw new SimFailure("a block does not match the checksum that comes with it");
                     }
@@ -204,7 +213,7 @@ internal sealed class SalvageWorld : IDisposable
     /// <summary>Each block is an error or has a value that it had once. Zeros count only where nothing was ever
     /// written, or zeros were.</summary>
     /// <returns>Blocks that cannot be read, and those that are older than what was acknowledged.</returns>
-    public (int Lost, int Old) Check(Dictionary<(uint Object, int Block), uint?> read)
+    public (int Lost, int Old) Check(Dictionary<(uint Object, int Block), uint?> read, int snapshot = 0)
     {
         (int lost, int old) = (0, 0);
         foreach (((uint Object, int Block) at, uint? value) in read)
@@ -214,7 +223,7 @@ internal sealed class SalvageWorld : IDisposable
                 lost++;
                 continue;
             }
-            List<uint> known = _history.GetValueOrDefault(at) ?? [_zeros];
+            List<uint> known = (snapshot == 0 ? _history : _snapshots[snapshot - 1]).GetValueOrDefault(at) ?? [_zeros];
             if (!known.Contains(found))
             {
                 throw new SimFailure($"object {at.Object}, block {at.Block} has a value that was never written there");
@@ -331,8 +340,8 @@ internal sealed class SalvageWorld : IDisposable
 
     private void Propose(PgOpHeader op, byte[] payload)
     {
-        byte[] header = new byte[PgOpHeader.SizeBytes];
-        op.Write(header);
+        op.Stamp = (ulong)_snapshots.Count;
+        byte[] header = op.Bytes.ToArray();
         uint[] crcs = new uint[payload.Length / Units.BlockBytes];
         for (int i = 0; i < crcs.Length; i++)
         {

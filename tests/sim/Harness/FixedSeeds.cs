@@ -73,6 +73,7 @@ internal static class FixedSeeds
         ["fullsnapshots"] = WithSnapshots(6, SnapshotTrouble.FullDevices),
         ["rottensnapshots"] = WithSnapshots(8, SnapshotTrouble.Damage),
         ["oldsnapshots"] = WithSnapshots(4, SnapshotTrouble.OldMonitor),
+        ["killedsnapshots"] = WithSnapshots(2, SnapshotTrouble.Kills),
     };
 
     /// <summary>Seeds beyond the ranges that reach rare cases.</summary>

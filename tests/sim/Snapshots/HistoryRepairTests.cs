@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Network;
@@ -39,6 +40,7 @@ public sealed class HistoryRepairTests : IDisposable
         Assert.Equal(1, _rig.Ask(victim, _first));
         _rig.AwaitRepairs();
         Assert.Equal((1, 2), (_rig.Stored(victim, _first), _rig.Stored(victim, second)));
+        Assert.Equal(0, OnePg.ShardOf(victim).Objects.Budget.Leaked);
     }
 
     [Theory]
@@ -163,6 +165,50 @@ public sealed class HistoryRepairTests : IDisposable
     public void A_state_transfer_without_histories_is_noticed() =>
         Defect.MustBeNoticed(SabotageKind.HistoryNotHandedOver, "wrong contents",
             () => A_state_transfer_brings_the_history_whatever_the_leader_has_lost(null));
+
+    /// <summary>The leader has chosen the object's version, and waits for a buffer to read it.</summary>
+    [Fact]
+    public void A_state_transfer_brings_the_rows_of_a_write_that_overtakes_it()
+    {
+        _ = LeaveBehind();
+        _rig.Remove("first");
+        _rig.Remove("second");
+        ulong last = _rig.Take("last");
+        List<PooledBuffer> taken = [];
+        Pg.Do(Pg.Leader, shard =>
+        {
+            while (shard.Reactor.Buffers.TryRent(64 * 1024, BufferUse.ReadBack) is { } one) { taken.Add(one); }
+        });
+        _rig.BringBack(Follower, meanwhile: () =>
+        {
+            Pg.Until("the state transfer begins", () => OnePg.GroupOn(Follower).IsRecovering);
+            Pg.World.RunFor(Units.NanosPerSecond);
+            _rig.Write(blocks: 1);
+            Pg.Do(Pg.Leader, _ => taken.ForEach(one => one.Release()));
+        });
+        Assert.True(_rig.Stored(Follower, last) == _rig.Stored(Pg.Leader, last), "wrong contents");
+    }
+
+    [Fact]
+    public void Rows_that_are_listed_before_the_blocks_are_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.RowsListedBeforeBlocks, "wrong contents",
+            A_state_transfer_brings_the_rows_of_a_write_that_overtakes_it);
+
+    [Fact]
+    public void A_kept_block_is_repaired_when_its_checksum_comes_from_another_replica()
+    {
+        _rig.Fold(Follower);
+        _rig.Write(blocks: 4);
+        Pg.World.RunFor(Units.NanosPerSecond);
+        _rig.RotChecksums(Follower);
+        _rig.Fold(Follower);
+        _rig.AwaitRepairs();
+        Assert.True(_rig.Stored(Follower, _first) == 1, "wrong contents");
+    }
+
+    [Fact]
+    public void A_row_with_a_newer_checksum_is_noticed() => Defect.MustBeNoticed(SabotageKind.RowWithNewerChecksum,
+        "wrong contents", A_kept_block_is_repaired_when_its_checksum_comes_from_another_replica);
 
     /// <returns>A second snapshot, which the follower has missed.</returns>
     private ulong LeaveBehind()

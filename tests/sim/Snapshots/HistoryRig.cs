@@ -41,8 +41,8 @@ internal sealed class HistoryRig : IDisposable
 
     public void Dispose() => Pg.Dispose();
 
-    public void Write() => Assert.Equal(DataStatus.Ok,
-        Pg.Ask(++_writes + 1, shard => Pg.Client.WriteBlocks(shard, _writes, Blocks)));
+    public void Write(int blocks = Blocks) => Assert.Equal(DataStatus.Ok,
+        Pg.Ask(++_writes + 1, shard => Pg.Client.WriteBlocks(shard, _writes, blocks)));
 
     /// <summary>Writes, and takes a snapshot of that.</summary>
     public ulong Take(string name)
@@ -65,16 +65,17 @@ internal sealed class HistoryRig : IDisposable
             while (OnePg.GroupOn(osd).BaseIndex < last) { Write(); }
         }
         Pg.World.RunFor(Units.NanosPerSecond);
-        foreach (OsdNode osd in osds)
-        {
-            Assert.Equal(Errno.None, Run(osd, shard => shard.TidyAsync(OneShard.Pg, Target, MoveKind.Fold)));
-        }
+        foreach (OsdNode osd in osds) { Fold(osd); }
     }
 
+    public void Fold(OsdNode osd) =>
+        Assert.Equal(Errno.None, Run(osd, shard => shard.TidyAsync(OneShard.Pg, Target, MoveKind.Fold)));
+
     /// <summary>Lets an isolated follower hear the other OSDs, and waits until it has their state.</summary>
-    public void BringBack(OsdNode follower)
+    public void BringBack(OsdNode follower, Action? meanwhile = null)
     {
         foreach (OsdNode osd in Pg.Osds) { Pg.World.Network.Heal(osd.Host, follower.Host); }
+        meanwhile?.Invoke();
         LogIndex last = OnePg.GroupOn(Pg.Leader).LastIndex;
         Pg.Until("the follower catches up", () => OnePg.GroupOn(follower).Applied >= last);
         Pg.World.RunFor(Units.NanosPerSecond);
@@ -86,8 +87,16 @@ internal sealed class HistoryRig : IDisposable
         ObjectStore store = OnePg.ShardOf(osd).Objects;
         HistoryList list = new(store, OneShard.Pg, Target);
         Assert.Equal(Errno.None, Run(osd, _ => list.ReadAsync()));
-        uint page = root ? store.History.Of(Key).Stored.Root.Page : list.Rows[0].Page;
-        Assert.True(osd.Disk.TryRot(OsdNode.OffsetOf(OnePg.ShardOf(osd), store.Blobs.Geometry.AddressOfPage(page)), 9));
+        RotPage(osd, root ? store.History.Of(Key).Stored.Root.Page : list.Rows[0].Page);
+    }
+
+    /// <summary>Damages the object's page of checksums, and empties the cache by a restart.</summary>
+    public unsafe void RotChecksums(OsdNode osd)
+    {
+        RotPage(osd, OnePg.ShardOf(osd).Objects.History.Find(Key)->Crcs.Page);
+        osd.Host.Kill();
+        osd.Start();
+        Pg.World.RunFor(5 * Units.NanosPerSecond);
     }
 
     /// <summary>Makes a replica forget the history without a trace, as a bug might.</summary>
@@ -115,11 +124,18 @@ internal sealed class HistoryRig : IDisposable
         Errno status = await read.RunAsync(OneShard.Pg, Target, 0, Blocks, buffer, snapshot: snapshot);
         byte[] data = buffer.Span(0, Blocks * Units.BlockBytes).ToArray();
         buffer.Release();
-        return status == Errno.None ? data.Distinct().Single() : Unreadable;
+        Assert.True(status != Errno.None || data.Distinct().Count() == 1, "wrong contents");
+        return status == Errno.None ? data[0] : Unreadable;
     });
 
     public void AwaitRepairs() =>
         Pg.Until("the repairs end", () => Pg.Osds.All(osd => OnePg.ShardOf(osd).Repairs.Known == 0));
+
+    private static void RotPage(OsdNode osd, uint page)
+    {
+        OsdShard shard = OnePg.ShardOf(osd);
+        Assert.True(osd.Disk.TryRot(OsdNode.OffsetOf(shard, shard.Objects.Blobs.Geometry.AddressOfPage(page)), 9));
+    }
 
     /// <summary>The client has no map, so the leader must have the new one before the next write.</summary>
     private ControlReply Command(ControlRequest request)

@@ -61,7 +61,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
     public void CountIo() => _ios++;
 
     public long Pause(int maxMillis) =>
-        World.Prng.Between(1, maxMillis * Units.NanosPerMilli) * (World.TroubleSeconds > 0 ? 8 : 1);
+        World.Prng.Between(1, maxMillis * Units.NanosPerMilli) * (World.TroubleSeconds > 0 ? 16 : 1);
 
     /// <summary>Begins a fast chain and a slow one.</summary>
     public void Burst()
@@ -126,6 +126,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
     protected override void MakeTrouble()
     {
         Prng prng = World.Prng;
+        if (trouble is SnapshotTrouble.Kills) { KillInEachStep(); }
         _operator.Begin(keep: IsTight ? 40 : 1 << prng.Below(6), resizes: prng.Below(2) == 0);
         NemesisPlan plan = NemesisPlan.Draw(prng, maxDown: 2);
         Nemesis ofOwners = new(World, _owners, plan with { IntervalNanos = Units.NanosPerSecond + Pause(3000) });
@@ -164,9 +165,61 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         RequireAllFreed();
     }
 
+    /// <summary>The first owner is away for half of the rounds, so that the leaders of PGs are gates.</summary>
+    private void KillInEachStep()
+    {
+        foreach ((bool areLeadersGates, int party, int step) in
+            from leaders in (bool[])[false, true]
+            from party in Enumerable.Range(0, 3)
+            from step in Enumerable.Range(1, 3)
+            select (leaders, party, step))
+        {
+            World.RunFor(2 * Units.NanosPerSecond);
+            if (areLeadersGates && _owners[0].Host.IsRunning) { _owners[0].Host.Kill(); }
+            ulong last = _operator.Live[^1].Id;
+            _operator.Start(async () => _ = await _operator.TakeAsync(Volumes));
+            Await($"step {step}", () => StepAfter(last) >= step, SettleNanos, Waits);
+            ISimNode victim = party == 0 ? Mons.First(mon => mon.Server is { IsLeader: true })
+                : party == 1 ? _owners[1] : Leaders().Select(one => one.Osd).FirstOrDefault(Osds[0]);
+            victim.Host.CutPower();
+            World.RunFor(World.Prng.Between(1, 2 * Units.NanosPerSecond));
+            victim.Start();
+            Await("the snapshot", () => _operator.IsAtRest, SettleNanos, Waits);
+            foreach (TakenSnapshot one in _operator.Live[^3..]) { Do("it is read", () => _operator.AuditAsync(one)); }
+        }
+        _owners[0].Start();
+
+        int StepAfter(ulong id) => Mons.FirstOrDefault(mon => mon.Server is { IsLeader: true })
+            ?.Server!.Store.Map.Images.First().Snapshots is not { } of ? 0
+            : of.Taken > id ? 3 : of.IsRaising ? 2 : of.IsHolding ? 1 : 0;
+    }
+
+    /// <summary>Lets the OSDs log a new stamp and trim a snapshot. As with short room, they do not store that map.
+    /// </summary>
+    /// <returns>The snapshot that a recovery brings back.</returns>
+    private TakenSnapshot ChangeUnstored()
+    {
+        TakenSnapshot removed = _operator.Live[World.Prng.Below(_operator.Live.Count)];
+        foreach (OsdNode osd in Osds) { osd.Server!.Shards[0].MapCopy!.Stop(); }
+        Do("the last changes", async () =>
+        {
+            _ = _operator.Live.RemoveAll((await _operator.TakeAsync(Volumes)).Contains);
+            _ = await _operator.CoverAsync(ImageOp.Write);
+            await _operator.RemoveAsync(removed);
+        });
+        World.RunFor(World.Prng.Between(1, Units.NanosPerSecond));
+        foreach (OsdNode osd in Osds)
+        {
+            osd.Host.CutPower();
+            osd.Start();
+        }
+        return removed;
+    }
+
     private void RecoverMonitor(byte[]?[] copy)
     {
         World.RunFor(10 * Units.NanosPerSecond); // the OSDs get the last changes
+        TakenSnapshot? back = World.Seed % 2 == 0 ? ChangeUnstored() : null;
         Mons[0].Host.CutPower();
         Mons[0].Host.Disks[0].PutBack(copy);
         Mons[0].Start();
@@ -176,6 +229,8 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         _ = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
         admin.Stop();
         RecoveredAt = Mons[0].Server!.Store.Map.Pools.Single().RecoveredAt;
+        Require(back is null || back.Id < RecoveredAt, $"{back} is back without a mark");
+        if (back is not null) { Do($"{back} is removed again", () => _operator.RemoveAsync(back)); }
         int listed = Mons[0].Server!.Store.Map.Images.Sum(image => image.Snapshots.Count);
         Require(listed == _operator.Live.Count, $"{listed} snapshots are recovered, not {_operator.Live.Count}");
     }

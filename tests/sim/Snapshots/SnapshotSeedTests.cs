@@ -29,6 +29,10 @@ public sealed class SnapshotSeedTests
     public void A_recovered_monitor_knows_the_snapshots(ulong seed) => FixedSeeds.Check("oldsnapshots", seed);
 
     [Theory]
+    [MemberData(nameof(Seeds), "killedsnapshots")]
+    public void Each_party_dies_in_each_step(ulong seed) => FixedSeeds.Check("killedsnapshots", seed);
+
+    [Theory]
     [InlineData(SabotageKind.GroupWithoutHolds)]
     [InlineData(SabotageKind.StampPerCore)]
     [InlineData(SabotageKind.HoldAndStampReadApart)]

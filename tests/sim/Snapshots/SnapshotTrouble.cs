@@ -12,6 +12,10 @@ internal enum SnapshotTrouble
     /// <summary>The medium of one OSD rots, loses and misdirects old writes.</summary>
     Damage,
 
-    /// <summary>The only monitor is put back to a copy that lacks rounds and removals, and is recovered.</summary>
+    /// <summary>The only monitor is put back to a copy that lacks rounds and removals, and is recovered. In
+    /// every other seed the OSDs forget the last ones, too.</summary>
     OldMonitor,
+
+    /// <summary>First each party dies in each step of a round.</summary>
+    Kills,
 }

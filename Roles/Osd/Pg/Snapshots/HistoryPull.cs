@@ -54,6 +54,8 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         if (found == Errno.Io || !shard.TryKeepSnapshots()) { return Errno.Again; }
         ulong lost = Live.OwnerOf(found == Errno.None ? _own.LostUpTo : Histories.Of(_own.Key).Newest);
         if (lost == 0 && model is null && (await VerifyAsync(Live, suspects)).Damaged == 0) { return Errno.NotFound; }
+        // The copy could fill the shard while the blocks of the lost rows still take their room.
+        if (lost != 0 && found == Errno.None && Histories.Leaks.IsRoomComing) { return Errno.Busy; }
         HistoryPeers peers = new(shard, pg, obj);
         bool haveAllAnswered = await ChooseAsync(peers,
             head => head.LeaderTerm == pg.Group!.Term.Value && (head.Flags & HistoryHead.Serving) != 0, model);
@@ -62,8 +64,8 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         if (theirs > lost || (found != Errno.None && theirs == lost)) { return hopeless; }
         if (found != Errno.None)
         {
-            return !Histories.TryGiveUp(_own.Key, _own.Edition) ? Errno.Busy
-                : await new HistoryPull(shard, pg, obj).RepairAsync(suspects, model);
+            _ = Histories.TryGiveUp(_own.Key, _own.Edition);
+            return Errno.Busy;
         }
         (Errno status, Errno missing) = await CopyAsync(peers, suspects, null, isUrgent: false);
         return status != Errno.None ? Errno.Again : missing == Errno.BadMessage && theirs != 0 ? hopeless : missing;

@@ -56,6 +56,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private ulong _lastIndex;
     private ulong _purgeEpoch;
     private byte[] _base = [];
+    private bool? _hadHistory; // only with a deliberate defect
 
     public NodeId Peer => _peer;
 
@@ -192,8 +193,12 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         bool isKnown = _changes.TryFind(listed.Object, theirs, _shard.Objects.VersionOf(_pg.Id, listed.Object),
             out ulong units);
         if (isKnown) { Reached.Mark("osd: state transfer sends only what has changed"); }
+        if (Sabotage.Is(SabotageKind.RowsListedBeforeBlocks)) { _hadHistory = HasHistory(listed.Object); }
         return _stream.SendObjectAsync(listed.Object, listed.Version, isKnown ? units : null);
     }
+
+    private bool HasHistory(ObjectId obj) => _shard.Objects.History.Of(new ObjectKey(_pg.Id, obj)).Newest != 0
+        && !Sabotage.Is(SabotageKind.HistoryNotHandedOver);
 
     private static void PackList(ReadOnlySpan<ObjectVersion> page, Span<byte> items)
     {
@@ -268,11 +273,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         int flags = (part.HasMore ? StateTransferMessage.More : 0) | (part.HasLost ? StateTransferMessage.Lost : 0)
             | (part.ChangedUnits is null ? 0 : StateTransferMessage.Changes);
         // Asked only now, when all blocks have been read: a change meanwhile may have made the first row.
-        if (!part.HasMore && _shard.Objects.History.Of(new ObjectKey(_pg.Id, part.Object)).Newest != 0
-            && !Sabotage.Is(SabotageKind.HistoryNotHandedOver))
-        {
-            flags |= StateTransferMessage.History;
-        }
+        if (!part.HasMore && (_hadHistory ?? HasHistory(part.Object))) { flags |= StateTransferMessage.History; }
         StateTransferMessage message = MessageOf(StateTransferOp.Data, (byte)flags, (ushort)part.Count);
         message.Object = part.Object;
         message.Version = part.Version;

@@ -73,6 +73,9 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     /// <summary>Rows of a full sheet. So few give small histories many sheets.</summary>
     public int SheetRows { get; init; } = 20;
 
+    /// <summary>True if background work has to spare clients.</summary>
+    public bool IsBusy { get; init; }
+
     /// <summary>True if the next opening switches the shard to writing once.</summary>
     public bool WritesOnce { get; set; }
 
@@ -159,7 +162,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     {
         AuBytes = 8192,
         ObjectBytes = BlocksPerObject * Units.BlockBytes,
-        IdleNanos = 0,
+        IdleNanos = IsBusy ? long.MaxValue : 0,
         IdleRequestsPerSecond = int.MaxValue,
         CrcCacheBytes = 4 * Units.BlockBytes,
         ReserveAus = 12,
@@ -254,6 +257,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
         Log!.WakeCleaner();
         _tidier!.Look();
         Store!.History.Trimmer.Look();
+        Store.History.Leaks.Look();
     }
 
     /// <summary>Reads all and compares with what was applied.</summary>

@@ -50,6 +50,7 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
     [Theory]
     [InlineData(nameof(SabotageKind.UnknownSnapshotDead))]
     [InlineData(nameof(SabotageKind.EarlierRowIgnored))]
+    [InlineData(nameof(SabotageKind.TrimWithoutOlderSnapshot))]
     [InlineData(nameof(SabotageKind.KeepsWithoutRoom))]
     [InlineData(nameof(SabotageKind.DiscardedHoleKept))]
     [InlineData(nameof(SabotageKind.KeptBlockDiscarded))]

@@ -129,6 +129,47 @@ public sealed class HistoryTests
         Assert.Equal(0UL, world.Store.History.Of(KeyOf(0)).LostUpTo);
     }
 
+    /// <summary>Clients work meanwhile, and for a while a copy has a page that nothing names.</summary>
+    [Fact]
+    public void The_pages_of_a_lost_root_are_freed_without_a_restart()
+    {
+        for (ulong seed = 20; seed < 30; seed++)
+        {
+            using HistoryWorld world = New(seed);
+            ulong snapshot = Overwrite(world);
+            Damage(world, world.Store.History.Of(KeyOf(0)).Stored.Root.Page);
+            HistoryInstall copy = new(world.Store, new HistoryList(world.Store, new PgId(0), Obj(1)));
+            PooledBuffer block = TestRead.Rent(world.Shard.Reactor.Buffers, 1);
+            HistoryRow row = new(snapshot, HistoryRow.Home, 0, 0);
+            Assert.Equal(Errno.None, world.Shard.Run(copy.WriteAsync([row], 0, 1, block)));
+            block.Release();
+            world.Remove(snapshot);
+            world.Trim();
+            WorkWhile(world, () => world.Store.History.Leaks.IsRoomComing);
+            Assert.True(world.Store.Budget.Leaked > 0, "a page in use was freed");
+            copy.Dispose();
+            world.Shard.Iterate(20_000);
+            WorkWhile(world, () => world.Store.Budget.Leaked > 0);
+            world.Check();
+            world.Restart();
+            world.Check();
+        }
+
+        static void WorkWhile(HistoryWorld world, Func<bool> goesOn)
+        {
+            for (int step = 0; goesOn(); step++)
+            {
+                Assert.True(step < 5000);
+                world.Shard.Tend();
+                world.Step();
+            }
+        }
+    }
+
+    [Fact]
+    public void A_search_that_does_not_count_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.LeaksNotCounted, "was freed", The_pages_of_a_lost_root_are_freed_without_a_restart);
+
     [Fact]
     public void Fsck_finds_a_bad_block_that_only_a_snapshot_has()
     {
@@ -191,6 +232,26 @@ public sealed class HistoryTests
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Marks_and_rows_share_one_record_of_the_log(bool hasRows)
+    {
+        const uint Objects = 30;
+        using HistoryWorld world = New(13, dataBytes: 8 << 20);
+        if (hasRows) { _ = world.Take(); }
+        for (uint index = 0; index < Objects; index++) { _ = world.Shard.Write(0, index, 0, 1); }
+        world.MoveHome();
+        world.Store.CanMarkLost = true;
+        long before = world.Shard.Log!.Statistics.KvRecords;
+        for (uint index = 0; index < Objects; index++)
+        {
+            _ = world.Store.MarkHoles(new PgId(0), Obj(index), world.Shard[0].Applied, Blocks);
+        }
+        Assert.Equal(Errno.None, world.Shard.Run(world.Store.FlushAsync()));
+        Assert.Equal(hasRows, world.Shard.Log.Statistics.KvRecords - before == 1);
+    }
+
     [Fact]
     public void A_list_of_changes_that_goes_on_is_never_empty()
     {
@@ -212,6 +273,43 @@ public sealed class HistoryTests
         try { _ = Assert.ThrowsAny<XunitException>(() => InstallAhead(1_000_000)); }
         finally { Sabotage.Use(SabotageKind.None); }
     }
+
+    [Fact]
+    public void A_removal_waits_for_a_copy_of_the_history_and_does_not_void_it()
+    {
+        using HistoryWorld leader = New(7), follower = New(9);
+        foreach (HistoryWorld world in new[] { leader, follower, leader, follower }) { _ = Overwrite(world); }
+        Copy(leader, follower, beforeCommit: () =>
+        {
+            follower.Remove(follower.Live[0]);
+            follower.Shard.Iterate(1000);
+        });
+        follower.CheckTrimmed();
+        follower.Check();
+    }
+
+    [Fact]
+    public void A_trim_leaves_most_turns_of_the_loop_to_clients()
+    {
+        const int Objects = 40;
+        using HistoryWorld world = new(new LoggedObjectWorld(12, segments: 24, dataBytes: 8 << 20, groups: 1)
+        {
+            WritesOnce = true,
+            Objects = Objects,
+            IsBusy = true,
+        }.Begin());
+        ulong snapshot = world.Take();
+        for (uint index = 0; index < Objects; index++) { _ = world.Shard.Write(0, index, 0, 1); }
+        world.MoveHome();
+        world.Remove(snapshot);
+        int turns = 0;
+        for (; world.Store.History.Count > 0 && turns < 10_000; turns++) { world.Shard.Iterate(1); }
+        Assert.True(turns is > 8 * Objects and < 10_000, $"the trim has had {turns} turns");
+    }
+
+    [Fact]
+    public void A_trim_without_rest_is_noticed() => Defect.MustBeNoticed(SabotageKind.TrimWithoutRest,
+        "turns", A_trim_leaves_most_turns_of_the_loop_to_clients);
 
     /// <summary>Two replicas have the same log. One takes the other's history before it has applied the last entries.
     /// </summary>
@@ -240,7 +338,7 @@ public sealed class HistoryTests
         return isCut;
     }
 
-    private static void Copy(HistoryWorld from, HistoryWorld to)
+    private static void Copy(HistoryWorld from, HistoryWorld to, Action? beforeCommit = null)
     {
         List<HistoryRow> rows = List(from).Rows.ConvertAll(row => row with { Page = HistoryRow.Home });
         HistoryInstall install = new(to.Store, List(to));
@@ -252,10 +350,13 @@ public sealed class HistoryTests
             Assert.Equal(Errno.None, to.Shard.Run(install.WriteAsync(rows, i, 1, buffer)));
         }
         buffer.Release();
+        beforeCommit?.Invoke();
         uint number = 0;
         to.Shard.RunUntil(() => to.Store.TryBeginBusy(KeyOf(0), out number));
         if (!to.Shard.Device.IsCut) { Assert.Equal(Errno.None, to.Shard.Run(install.CommitAsync(number, rows, 0))); }
-        if (!to.Shard.Device.IsCut) { install.Dispose(); }
+        if (to.Shard.Device.IsCut) { return; }
+        install.Dispose();
+        to.Store.EndBusy(number);
     }
 
     private static HistoryList List(HistoryWorld world)
@@ -265,8 +366,8 @@ public sealed class HistoryTests
         return list;
     }
 
-    private static HistoryWorld New(ulong seed, int dataBytes = 4 * 1024 * 1024, int sheetRows = 20, bool isFilled =
-        true)
+    private static HistoryWorld New(
+        ulong seed, int dataBytes = 4 * 1024 * 1024, int sheetRows = 20, bool isFilled = true)
     {
         HistoryWorld world = new(new LoggedObjectWorld(seed, segments: 24, dataBytes: dataBytes, groups: 1)
         {
