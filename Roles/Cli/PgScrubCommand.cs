@@ -80,6 +80,10 @@ internal static class PgScrubCommand
             foreach ((ulong id, PgStatus status) in now)
             {
                 done += before.TryGetValue(id, out PgStatus? old) && HasEnded(old, status) ? 1 : 0;
+                if (old is not null && IsForgotten(old, status) && await AskAsync(session, map, status) is null)
+                {
+                    old.Term = status.Term;
+                }
                 damaged += status.DamagedBlocks;
                 unrepairable += status.Unrepairable;
             }
@@ -94,6 +98,10 @@ internal static class PgScrubCommand
     /// <summary>True if a pass has ended since <paramref name="before"/>. Only a leader can tell: without one the
     /// monitors know of no pass at all.</summary>
     internal static bool HasEnded(PgStatus before, PgStatus now) => now.HasLeader && now.ScrubbedMs > before.ScrubbedMs;
+
+    /// <summary>True if a new leader has to be asked: a pass ends with the leadership.</summary>
+    internal static bool IsForgotten(PgStatus before, PgStatus now) =>
+        now.HasLeader && now.Term != before.Term && !HasEnded(before, now);
 
     private static async ReactorTask<SortedDictionary<ulong, PgStatus>> StatsAsync(ClusterSession session, PgId? pg)
     {

@@ -13,6 +13,13 @@ public sealed class PgScrubTests
     public void A_pass_has_ended_when_the_leader_tells_another_time() =>
         Assert.True(PgScrubCommand.HasEnded(_before, new PgStatus { HasLeader = true, ScrubbedMs = 2000 }));
 
+    [Theory]
+    [InlineData(0, 1000, false)]
+    [InlineData(1, 1000, true)]
+    [InlineData(1, 2000, false)]
+    public void A_new_leader_is_asked_unless_the_pass_has_ended(uint term, uint scrubbed, bool isAsked) => Assert.Equal(
+        isAsked, PgScrubCommand.IsForgotten(_before, new() { HasLeader = true, Term = term, ScrubbedMs = scrubbed }));
+
     [Fact]
     public void A_pg_that_has_lost_its_leader_has_not_been_scrubbed()
     {
