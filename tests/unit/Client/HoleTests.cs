@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Tests.Sim.Harness;
@@ -171,6 +172,23 @@ public sealed class HoleTests
         cluster.Written[^2] = true; // by another client
         Assert.Equal([ImageBytes - 4096], FindData(reader, Large));
         reader.Close();
+    }
+
+    /// <summary>The lists are asked for at the end of the image, and come in many parts.</summary>
+    [Fact]
+    public void Are_listed_once_for_a_snapshot()
+    {
+        const long Size = 64L << 30;
+        FakeCluster cluster = new(ImageBytes) { Features = HelloFeatures.ObjectLists, ListPage = 1 };
+        cluster.Snapshots.Add(new SnapshotRecord { Id = 20, Name = "s", SizeBytes = Size });
+        List<long> stored = [];
+        for (long at = 0; at < ImageBytes; at += 2 * FakeCluster.ObjectBytes) { stored.Add(at); }
+        stored.ForEach(at => cluster.Written[at / 4096] = true);
+        ClientBench reader = new(cluster);
+        ChangeGateTests.Show(reader, ChangeGateTests.Taken(20));
+        Assert.True(reader.Open(ImageOpenMode.ReadOnly, image: "demo@s").IsOk);
+        for (int i = 0; i < 2; i++) { _ = reader.Run(ImageOp.BlockMap, Size / 2, Size / 2); }
+        Assert.Equal(stored.Count + 1, Cost(reader, () => Assert.Equal(stored, FindData(reader, Size))));
     }
 
     [Fact]

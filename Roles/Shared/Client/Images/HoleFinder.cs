@@ -32,15 +32,22 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     private uint _listFrom;
     private ImageIo? _seeking; // the map that waits for the lists
 
+    // The lists of a snapshot stay true: those of its data, and of its changes since another one.
+    private StoredObjects? _ofSnapshot;
+    private (ulong Since, StoredObjects? Objects) _ofChanges;
+
     /// <summary>True if objects that are not listed hold nothing. An old map does not show that a PG has been recovered
     /// from a replica with more objects.</summary>
     private bool MayTrustLists => _image.Stored.IsComplete && !router.IsMapOverdue;
 
     /// <summary>True if the I/O has no effect and no result where nothing is stored, and
-    /// this client owns the image.</summary>
-    public bool MaySkipHoles(ImageIo io) =>
-        _image.Generation != 0 && io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap && !io.IsZeroFill
-        && io.ChangedSince == 0;
+    /// this client owns the image, or has the lists of its snapshot.</summary>
+    public bool MaySkipHoles(ImageIo io) => io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap
+        && (_image.Generation != 0 ? !io.IsZeroFill && io.ChangedSince == 0 : ListsFor(io) is not null);
+
+    /// <returns>Null unless the objects that are not listed hold nothing for the I/O.</returns>
+    private StoredObjects? ListsFor(ImageIo io) => _image.Generation != 0 ? (MayTrustLists ? _image.Stored : null)
+        : io.ChangedSince == 0 ? _ofSnapshot : io.ChangedSince == _ofChanges.Since ? _ofChanges.Objects : null;
 
     /// <summary>Begins with what a new owner knows. Lists that are under way do not count for it.</summary>
     public void StartOver(StoredObjects stored) =>
@@ -51,7 +58,7 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     public bool TryPrepareMap(ImageIo io)
     {
         if (TrySeek(io)) { return false; }
-        LimitMap(io, MaySkipHoles(io) && MayTrustLists ? _image.Stored : null);
+        LimitMap(io, MaySkipHoles(io) ? ListsFor(io) : null);
         return true;
     }
 
@@ -70,13 +77,13 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     /// the image after the I/O had begun.</summary>
     public void SkipHoles(ImageIo io, ref ImageIoProgress progress)
     {
-        if (!MayTrustLists)
+        if (ListsFor(io) is not { } listed)
         {
             _askedForNothing++;
             return;
         }
         long at = io.OffsetBytes + progress.IssuedBytes, end = io.OffsetBytes + io.LengthBytes;
-        long to = Math.Min(end, NextBytes(_image.Stored, at, end));
+        long to = Math.Min(end, NextBytes(listed, at, end));
         if (to == end && progress.PartsMade == 0)
         {
             to = Math.Max(at, (end - 1) / router.Pool!.ObjectBytes * router.Pool.ObjectBytes);
@@ -116,19 +123,25 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
 
     /// <summary>Asks each PG for its next object, for this one map, after maps that showed no data. A read-only client
     /// does not hear of new objects, so its lists are good only for I/O that began before them. Nor does an owner
-    /// know what has changed since a snapshot.</summary>
+    /// know what has changed since a snapshot. The client of a snapshot lists all objects, once.</summary>
     private bool TrySeek(ImageIo io)
     {
         if (io.LengthBytes <= ImageIo.MaxMapRangeBytes) { return false; }
         if (MaySkipHoles(io) || !AreListsDue(_mappedForNothing)) { return false; }
         Reached.Mark("client: reader looks for the next object");
         (_seeking, _mappedForNothing) = (io, 0);
-        List(new StoredObjects(), (uint)(io.OffsetBytes / router.Pool!.ObjectBytes), io.ChangedSince);
+        uint from = _image.Snapshot is not null ? 0 : (uint)(io.OffsetBytes / router.Pool!.ObjectBytes);
+        List(new StoredObjects(), from, io.ChangedSince);
         return true;
     }
 
     private void EndSeek(ImageIo io, bool isListed)
     {
+        if (isListed && _image.Snapshot is not null)
+        {
+            if (io.ChangedSince == 0) { _ofSnapshot = _image.Listed; }
+            else { _ofChanges = (io.ChangedSince, _image.Listed); }
+        }
         LimitMap(io, isListed ? _image.Listed : null);
         if (io.IsMapHole) { io.Progress.IssuedBytes = io.LengthBytes; } // no other part is needed
         resume(io);
@@ -177,13 +190,13 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     public void OnListed(PgRequests pg, uint next, Errno status)
     {
         _listsUnderWay--;
-        if (_seeking is not null)
+        if (_seeking is not null && _image.Snapshot is null)
         {
             // A list may end before it has found anything. Nothing is known from there on.
             if (next != 0) { _image.Listed!.Add(next); }
             next = 0; // the first object of each PG is enough
-            if (status is not (Errno.None or Errno.NotSupported)) { _seeking.Fail(status); } // like any part of an I/O
         }
+        if (status is not (Errno.None or Errno.NotSupported)) { _seeking?.Fail(status); } // like any part of an I/O
         if (status == Errno.None && next != 0 && !_image.IsClosing && router.Requests.TryTake(out ObjectOp? op))
         {
             SendList(op, pg, next);
