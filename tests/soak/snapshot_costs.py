@@ -130,14 +130,26 @@ class Rows:
         print(f"{what}: {texts[0]} against {texts[1]}, {ratio:.3f} times", flush=True)
 
     def plain(self) -> None:
-        def speed(binary: str, mode: str) -> float:
-            with executable(binary), running(self.mib, memory=self.memory) as cluster:
-                make(cluster, "vol/a", self.mib)
-                return iops(cluster, "vol/a", mode, self.options.seconds)
+        """Two clusters take short turns, since the machine's speed drifts. Each start has its own luck, too."""
+        def speed(side: int, mode: str) -> float:
+            with executable(binaries[side]):
+                return iops(clusters[side], "vol/a", mode, 0.5)
 
-        for mode in "randwrite", "randread":
-            self.compare(f"IOPS of {mode}, against the baseline", functools.partial(speed, servers.BINARY, mode),
-                         functools.partial(speed, self.options.baseline, mode))
+        binaries = servers.BINARY, self.options.baseline
+        ratios: dict[str, list[float]] = {"randread": [], "randwrite": []}
+        for start in range(self.options.turns):
+            with contextlib.ExitStack() as stack:
+                clusters = {}
+                for side in start % 2, 1 - start % 2:
+                    with executable(binaries[side]):
+                        clusters[side] = stack.enter_context(running(self.mib, memory=self.memory))
+                        make(clusters[side], "vol/a", self.mib)
+                for mode, turn in itertools.product(ratios, range(round(2 * self.options.seconds))):
+                    speeds = {side: speed(side, mode) for side in (turn % 2, 1 - turn % 2)}
+                    ratios[mode].append(speeds[0] / speeds[1])
+        for mode, found in ratios.items():
+            low, median, high = statistics.quantiles(found)
+            print(f"IOPS of {mode}: {median:.3f} times the baseline (quartiles {low:.3f} and {high:.3f})", flush=True)
 
     def pause(self, what: str, cluster: Cluster, target: str, *parent: str) -> None:
         def take() -> float:
