@@ -28,7 +28,7 @@ internal sealed class OnePg : ClusterScenario, IDisposable
         DriftPpm = 0,
     })
     {
-        foreach (OsdNode osd in Osds) { osd.WriteOnce = writeOnce; }
+        foreach (OsdNode osd in Osds) { (osd.WriteOnce, osd.Lines) = (writeOnce, []); }
         Build();
         World.RunFor(3 * Units.NanosPerSecond); // the PG goes to its preferred leader
         Leader = Osds.Single(osd => GroupOn(osd).IsLeader);

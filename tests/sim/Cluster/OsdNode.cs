@@ -80,6 +80,9 @@ internal sealed class OsdNode : ISimNode
     /// of PGs, or refuse to start.</summary>
     public bool IsDamaged { get; set; }
 
+    /// <summary>Gets the lines of the log from the next start on.</summary>
+    public List<string>? Lines { get; set; }
+
     /// <summary>True if damage may have hit a payload of the log's newest batch. That looks like a torn tail, and only
     /// the peers can tell that the device has forgotten something.</summary>
     public bool MayHaveLostTail { get; set; }
@@ -253,7 +256,7 @@ internal sealed class OsdNode : ISimNode
             ChecksumCacheBytes = _storeDraw % 5 == 0 ? 4 * Units.BlockBytes : Units.MiB,
             Log = new DiskLogOptions { CacheBytes = _scenario.Draw.LogCacheBytes },
         };
-        Log log = new(Host.Name, Host.Clock, new TraceLog(Host));
+        Log log = new(Host.Name, Host.Clock, new TraceLog(Host, Lines));
         ConfigReload? settings = TakesSettings ? new ConfigReload(() => new FastblockConfig()) : null;
         var server = new OsdServer(options, log, shards => ports.GetRange(0, shards)) { Settings = settings };
         process.Own(server);

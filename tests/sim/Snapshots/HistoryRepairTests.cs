@@ -79,6 +79,7 @@ public sealed class HistoryRepairTests : IDisposable
         foreach (OsdNode osd in Pg.Osds) { _rig.Rot(osd, root); }
         Assert.Equal(HistoryRig.Unreadable, _rig.Ask(Pg.Leader, _first));
         Pg.Until("the loss is reported", () => OnePg.ShardOf(Pg.Leader).Repairs.Hopeless > 0);
+        Assert.Contains(Pg.Leader.Lines!, line => line.Contains($"has the id {_first}", StringComparison.Ordinal));
         ulong later = _rig.Take("later");
         int written = _rig.Ask(Pg.Leader, 0);
         _rig.Store(Pg.Osds);

@@ -66,6 +66,9 @@ internal sealed partial class BlockRepair : IObjectDamageSink
 
         /// <summary>For a history: the replica that a scrub has found to be right; null = none.</summary>
         public OsdId? Model { get; set; }
+
+        /// <summary>For a history without a good copy: the snapshot that the log has named.</summary>
+        public ulong NewestDamaged { get; set; }
     }
 
     private readonly PgShard _shard;
@@ -337,7 +340,13 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         (BlockSet blocks, OsdId? model) = (state.KeptBlocks, state.Model);
         // Only stored rows can be taken back.
         if (model is not null) { _ = await _shard.TidyAsync(pg.Id, history.Object, MoveKind.Fold); }
-        Errno status = await new HistoryPull(_shard, pg, history.Object).RepairAsync(blocks, model);
+        HistoryPull pull = new(_shard, pg, history.Object);
+        Errno status = await pull.RepairAsync(blocks, model);
+        if (status is Errno.BadMessage && pull.NewestDamaged != state.NewestDamaged)
+        {
+            state.NewestDamaged = pull.NewestDamaged;
+            _log.Error($"{history}: the newest one that needs lost data has the id {pull.NewestDamaged}");
+        }
         if (status is Errno.None)
         {
             Reached.Mark("osd: history repaired");

@@ -20,6 +20,9 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
 
     private readonly HistoryList _own = new(shard.Objects, pg.Id, obj);
 
+    /// <summary>Id of the newest snapshot that a repair has found damaged here; 0 = none.</summary>
+    public ulong NewestDamaged { get; private set; }
+
     private Histories Histories => shard.Objects.History;
     private LiveSnapshots Live => Histories.Catalog.LiveOf(obj.Image.Value);
 
@@ -53,6 +56,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         Errno found = await _own.ReadAsync();
         if (found == Errno.Io || !shard.TryKeepSnapshots()) { return Errno.Again; }
         ulong lost = Live.OwnerOf(found == Errno.None ? _own.LostUpTo : Histories.Of(_own.Key).Newest);
+        NewestDamaged = lost;
         if (lost == 0 && model is null && (await VerifyAsync(Live, suspects)).Damaged == 0) { return Errno.NotFound; }
         // The copy could fill the shard while the blocks of the lost rows still take their room.
         if (lost != 0 && found == Errno.None && Histories.Leaks.IsRoomComing) { return Errno.Busy; }
@@ -105,6 +109,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         PooledBuffer buffer = await shard.Objects.RentAsync(1);
         int damaged = await _own.VerifyAsync(rows, buffer, row => suspects.Has(row.Block));
         buffer.Release();
+        NewestDamaged = Math.Max(NewestDamaged, rows.FindLast(static row => row.IsDamaged).Stamp);
         return (rows, listed, damaged);
     }
 
