@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
@@ -181,19 +182,27 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
                 + $"monitor of this one "
                 + "('fastblock mon add --force'); --force continues without them, should all of them be lost for good");
         }
-        if (newest.MayLoseLocks && !request.Force)
+        if (!request.Force && WhyLocksSuffer(newest) is { } loss)
         {
-            return ControlCodec.Reply(ControlStatus.StatusWrongState,
-                $"osd.{newest.Osd} had no room for the names and locks of all snapshots: restore the newest backup of "
-                + "the monitors; --force continues, and snapshots that it lacks lose their names and locks");
+            return ControlCodec.Reply(ControlStatus.StatusWrongState, loss);
         }
         MonRecoverResult result = newest.Compare(_store.Map);
+        result.Missing.AddRange(newest.WithoutKeys(_store, onlyLocked: false)
+            .Select(name => $"KEYS of image {name}, which do not come back: only its exported data key opens it"));
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
         ControlReply reply = new() { Revision = _store.Revision, MonRecoverResult = result };
         if (!request.CheckOnly) { EnqueueMap(newest); }
         return reply;
     }
+
+    private string? WhyLocksSuffer(MonMapCopy newest) => newest.MayLoseLocks
+        ? $"osd.{newest.Osd} had no room for the names and locks of all snapshots: restore the newest backup of "
+            + "the monitors; --force continues, and snapshots that it lacks lose their names and locks"
+        : newest.WithoutKeys(_store, onlyLocked: true).FirstOrDefault() is { } name
+        ? $"the monitors lack the keys of {name}, whose snapshots have locks: restore their newest backup; "
+            + "--force continues, and only the image's exported data key opens it then"
+        : null;
 
     /// <summary>True if fewer than half of the OSDs have come that the store and the copy both have. With keys, OSDs
     /// that run may stay away because they do not believe this monitor. Theirs would be the newest maps.</summary>

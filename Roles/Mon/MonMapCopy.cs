@@ -78,6 +78,14 @@ internal sealed class MonMapCopy(uint? osd)
     /// <summary>True if the cluster may have locks, and the copy lacks the records of some snapshots.</summary>
     public bool MayLoseLocks => _map.Snapshots.UptimeMillis > 0 && RecoveredSnapshots.CountMissing(_map) > 0;
 
+    /// <summary>Names the encrypted images whose keys the store lacks. No OSD has those.</summary>
+    /// <param name="onlyLocked">True for the images with a snapshot that has had a lock.</param>
+    public IEnumerable<string> WithoutKeys(MonStore store, bool onlyLocked) => _map.Images
+        .Where(image => image is { Encryption: not null, State: ImageState.Ready }
+            && !store.TryGet(MapKeys.ImageKey(image.Id), out _)
+            && (!onlyLocked || _map.Snapshots.Of(image.Id).Exists(one => one.LockedUntilUptimeMs != 0)))
+        .Take(MostTold).Select(image => _map.FullName(image.Id));
+
     /// <summary>Lists the monitors that the store does not know; empty if there are none.</summary>
     public string OtherMons(ClusterMap store)
     {

@@ -176,6 +176,7 @@ internal sealed record MonMkfs
     private async ReactorTask<Errno> FillAsync(Reactor reactor, IBlockDevice device, MonDisk disk, MonBackup backup)
     {
         foreach (MapEntry entry in backup.Entries) { disk.AddValue(entry.Key, entry.Value.Span, entry.Revision); }
+        disk.AddValue(StoreKeys.Restored, [1], backup.Revision);
         disk.AddState(backup.Revision, applied: 1);
         while (!disk.TryFlush() || !disk.IsDurable)
         {

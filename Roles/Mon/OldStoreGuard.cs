@@ -125,6 +125,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     public void RemoveMark(MonChanges changes)
     {
         changes.Delete(StoreKeys.Behind);
+        if (_store.TryGet(StoreKeys.Restored, out _)) { changes.Delete(StoreKeys.Restored); }
         (_newestNamed, _hasToldMark) = (0, false);
     }
 

@@ -34,7 +34,8 @@ internal sealed class BackupCommands(MonFacts facts)
         for (int bytes = 0; at < _values.Count && bytes < MonLimits.PushBytes; at++)
         {
             (string key, StoreValue value) = _values[at];
-            if (key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal) || key == StoreKeys.Turn) { continue; }
+            if (key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal)) { continue; }
+            if (key is StoreKeys.Turn or StoreKeys.Restored) { continue; }
             bytes += key.Length + value.Bytes.Length + 16;
             page.Entries.Add(new MapEntry
             {

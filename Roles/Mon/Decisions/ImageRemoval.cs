@@ -126,6 +126,11 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             OwnerGeneration = image.OwnerGeneration + (image.Owned ? 1u : 0),
         });
         string until = graceMillis == 0 ? "" : $" until {WallTime.Format(since + graceMillis)}";
+        if (graceMillis > 0 && facts.Locks.LongestLock(image.Id, now) is { } locked
+            && locked.LockedUntilMs > since + graceMillis)
+        {
+            until = $" beyond its grace time, since {facts.Locks.Describe(locked, now)}";
+        }
         return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
             $"it stays in the trash{until}; 'fastblock trash restore {Map.FullName(image.Id)}' brings it back"));
     }

@@ -63,8 +63,10 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         }
         if (facts.ImageUsers.IsOwnerAlive(image!, nowNanos) && image!.OwnerInstance != instance && !request.TakeOver)
         {
+            string stop = image.OwnerDescription.StartsWith("vhost '", StringComparison.Ordinal)
+                ? "stop its guest and run 'fastblock vhost disk rm' there" : "stop it";
             return Refuse(ControlStatus.StatusWrongState,
-                $"image {image.Name} is owned by {ImageUsers.OwnerOf(image)}: stop it, or fence it off with "
+                $"image {image.Name} is owned by {ImageUsers.OwnerOf(image)}: {stop}, or fence it off with "
                 + $"'fastblock image fence {FullName(image)}'; {facts.ImageUsers.IfItIsDead(image, nowNanos)}");
         }
         if (IsMove(image!, instance) && !facts.TakeoverThrottle.TryMove(image!.Id, nowNanos))

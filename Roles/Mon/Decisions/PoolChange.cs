@@ -82,13 +82,19 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
 
     private async ReactorTask<string?> FindLockAsync(PoolId pool, LeaderTime now)
     {
+        if (RestoredStore.WhyKeepsAll(facts.Store) is { } doubt) { return doubt; }
         if (Map.Snapshots.UptimeMillis == 0) { return null; }
+        SnapshotRecord? longest = null;
         foreach (ImageInfo image in Map.Images)
         {
             if (facts.Steps.IsDue(1 + (image.Snapshots.Count / 16))) { await facts.Steps.RestAsync(); }
-            if (image.Pool == pool && facts.Locks.FindLock(image.Id, now) is { } locked) { return locked; }
+            if (image.Pool == pool && facts.Locks.LongestLock(image.Id, now) is { } locked
+                && locked.LockedUntilUptimeMs > (longest?.LockedUntilUptimeMs ?? 0))
+            {
+                longest = locked;
+            }
         }
-        return null;
+        return longest is null ? null : facts.Locks.Describe(longest, now);
     }
 
     private static string? LessSafety(PoolInfo old, PoolInfo now) =>

@@ -64,7 +64,7 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
             {
                 Record = schedule,
                 Target = SnapshotSchedules.TargetOf(Map, schedule),
-                Trouble = schedules.WhyLate(schedule) ?? "",
+                Trouble = schedules.TroubleOf(schedule) ?? "",
             });
         }
         return Answer(new ControlReply { ScheduleListResult = result });

@@ -180,6 +180,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
                 $"{client.Name} may remove only its own snapshots, and @{snapshot.Name} needs --manage");
         }
         if (facts.Locks.IsLocked(snapshot, now)) { return WrongState(facts.Locks.Describe(snapshot, now)); }
+        if (RestoredStore.WhyKeepsAll(facts.Store) is { } doubt) { return WrongState(doubt); }
         if (open.SubsystemOf(snapshot) is { } nqn)
         {
             return WrongState($"{name} is a volume of a subsystem: first 'fastblock subsystem remove "

@@ -194,9 +194,9 @@ internal sealed class HealthCode
             + "place stays where it is");
 
     public static readonly HealthCode OsdFull = new("OSD_FULL", HealthLevel.HealthErr,
-        "{0} OSDs are full: writes of new blocks to their PGs fail; overwrites, reads and trims go on",
-        "remove snapshots or images, trim file systems, or add OSDs; blocks that a snapshot needs can be neither "
-            + "overwritten nor trimmed meanwhile; a sparse file also needs room on its file system");
+        "{0} OSDs are full: writes of new blocks to their PGs fail; reads go on, and so do overwrites and trims of "
+            + "blocks that no snapshot needs",
+        "remove snapshots or images, trim file systems, or add OSDs; a sparse file also needs room on its file system");
 
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
         "{0} OSDs are nearly full", "remove snapshots or images, trim file systems, or add OSDs");
@@ -211,7 +211,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode ImageUnfinished = new("IMAGE_UNFINISHED", HealthLevel.HealthWarn,
         "{0} images were left unfinished by an import, a copy or a rollback",
-        "no client can open them: repeat the command, which goes on where it ended, or remove the image");
+        "no client can open them: repeat the command, which goes on where it ended; or remove a new image, and roll "
+            + "another one back to a snapshot");
 
     public static readonly HealthCode SnapshotLate = new("SNAPSHOT_LATE", HealthLevel.HealthWarn,
         "{0} schedules have missed two snapshots or more",

@@ -61,6 +61,7 @@ internal sealed class SnapshotResults(MonFacts facts, MonChanges changes, Leader
 
     private void Expire(ScheduleRecord schedule, ulong image)
     {
+        if (RestoredStore.WhyKeepsAll(facts.Store) is not null) { return; }
         Retention retention = new(schedule.Keep);
         _ = retention.Keeps(now.WallMillis);
         ImmutableList<SnapshotRecord> all = facts.Map.Snapshots.Of(image, schedule.Group);

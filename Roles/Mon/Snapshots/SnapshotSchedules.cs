@@ -31,6 +31,9 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
 
         /// <summary>Reason why a target has missed two periods; null = none has.</summary>
         public string? Late { get; set; }
+
+        /// <summary>Reason why a target that is due can have no snapshot; null = all can.</summary>
+        public string? Refusal { get; set; }
     }
 
     private ClusterMap Map => facts.Map;
@@ -46,6 +49,10 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
 
     /// <returns>The reason why a schedule has missed two periods; null if it has not.</returns>
     public string? WhyLate(ScheduleRecord schedule) => _passes.GetValueOrDefault(schedule.Id)?.Late;
+
+    /// <returns>The reason why a schedule is late, or its last run was refused; null if neither holds.</returns>
+    public string? TroubleOf(ScheduleRecord schedule) =>
+        WhyLate(schedule) ?? _passes.GetValueOrDefault(schedule.Id)?.Refusal;
 
     /// <summary>Looks at the schedules that have work. Called about once a second.</summary>
     public async ReactorTask RunAsync(LeaderTime now)
@@ -90,6 +97,7 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
             string? why = jobs[group is null ? image.Id.Value : 0].FirstOrDefault()?.Trouble
                 ?? (rounds.Images >= MonLimits.ImagesScheduled ? "too many snapshots are due at once" : null);
             string? refusal = why is null ? await StartAsync(schedule, group, image, now) : null;
+            pass.Refusal ??= refusal;
             pass.NextNanos = Math.Min(pass.NextNanos, now.Nanos + (refusal is null ? 0 : RetryNanos));
             long since = newest?.CreatedMs ?? Math.Max(schedule.CreatedMs, image.CreatedMillis);
             if (pass.Period - PeriodOf(schedule, since) > 2) { pass.Late ??= why ?? refusal ?? lateBefore; }

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Store;
@@ -49,9 +50,13 @@ internal sealed class LockClock(MonStore store)
     public bool IsInGrace(TrashInfo trash, LeaderTime now) =>
         trash.EndsMillis != 0 && !HasEnded(trash.SinceMillis, trash.EndsMillis, trash.EndsUptimeMillis, now);
 
-    /// <returns>A sentence about a locked snapshot of the image; null if it has none.</returns>
+    /// <returns>The snapshot of the image whose lock ends last; null if none is locked.</returns>
+    public SnapshotRecord? LongestLock(ImageId image, LeaderTime now) =>
+        store.Map.Snapshots.Of(image).Where(one => IsLocked(one, now)).MaxBy(one => one.LockedUntilUptimeMs);
+
+    /// <returns>A sentence about a lock that the image has, or may have; null if it has none.</returns>
     public string? FindLock(ImageId image, LeaderTime now) =>
-        store.Map.Snapshots.Of(image).FindLast(one => IsLocked(one, now)) is { } locked ? Describe(locked, now) : null;
+        LongestLock(image, now) is { } locked ? Describe(locked, now) : RestoredStore.WhyKeepsAll(store);
 
     public string Describe(SnapshotRecord locked, LeaderTime now) => $"{store.Map.FullName(locked)} is locked "
         + (now.WallMillis < locked.LockedUntilMs ? $"until {WallTime.Format(locked.LockedUntilMs)}"

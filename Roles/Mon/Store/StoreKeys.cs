@@ -21,6 +21,9 @@ internal static class StoreKeys
     /// nothing is served from it.</summary>
     public const string Behind = "behind";
 
+    /// <summary>Mark of a store from a backup that the OSDs have not confirmed: see RestoredStore.</summary>
+    public const string Restored = "restored";
+
     /// <summary>AuthorityRecord: the secret that signs the certificates of nodes. Never leaves the monitors.</summary>
     public const string Authority = "secret/authority";
 

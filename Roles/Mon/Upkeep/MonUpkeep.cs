@@ -46,6 +46,7 @@ internal sealed class MonUpkeep(MonFacts facts)
         await Planner.Progress.MeasureAsync(nowNanos);
         facts.Witness.Store(changes, nowNanos);
         facts.Locks.Store(changes, nowNanos);
+        RestoredStore.Confirm(facts, changes);
         return changes.IsEmpty ? null : changes;
     }
 

@@ -16,6 +16,13 @@ public sealed class ImageStateTests : SnapFixture
     private static UnfinishedRecord Mark => new() { Kind = UnfinishedKind.Diff, Source = "x" };
 
     [Fact]
+    public void A_rollback_of_a_disk_of_vhost_is_told_to_remove_the_disk()
+    {
+        Ok(Mon.Do(new() { ImageAcquire = new() { Image = A, Instance = OwnerOf(9), Description = "vhost 'a' on h" } }));
+        Refused(Own(A, finishes: true), StatusWrongState, "'fastblock vhost disk rm'");
+    }
+
+    [Fact]
     public void An_image_comes_back_from_the_trash_with_its_snapshots_and_rights()
     {
         _ = Take("s");

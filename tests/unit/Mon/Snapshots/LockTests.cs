@@ -95,6 +95,18 @@ public sealed class LockTests : SnapFixture
     }
 
     [Fact]
+    public void Answers_name_the_lock_that_ends_last()
+    {
+        _ = Take(Create("t", A, B));
+        Ok(Lock("t", Day));
+        Ok(Lock("t", 9 * Day, B));
+        Refused(Trash(TrashChange.Move, grace: Day), StatusOk, "beyond its grace time, since vol/a@s is locked");
+        Refused(Trash(TrashChange.Remove, force: true), StatusWrongState, "vol/a@s");
+        Refused(Mon.Do(new() { PoolSet = new() { Name = "vol", Replicas = 1, AllowLessSafety = true } }),
+            StatusWrongState, "vol/b@t");
+    }
+
+    [Fact]
     public void One_locked_part_keeps_the_snapshot_of_a_group_and_all_keys_of_its_image()
     {
         ImageKeySlot slot = new() { Kind = ImageKeyKind.ImageKeyFile, Wrapped = OwnerOf(1) };

@@ -94,6 +94,27 @@ public sealed class RecoveryTests : SnapFixture
     }
 
     [Fact]
+    public void A_restored_store_removes_nothing_until_most_osds_have_come()
+    {
+        _ = Take("s", B);
+        Ok(Trash(TrashChange.Move, grace: 1));
+        MonChanges changes = new(Mon.Store);
+        changes.Put(StoreKeys.Restored, [1]);
+        Mon.Apply(changes);
+        Mon.Facts.Reset(Mon.Now);
+        Pass(100);
+        Report(0);
+        _ = Mon.Tick();
+        Expire();
+        Assert.NotNull(Image(A).Trash);
+        Refused(Remove("s", B, force: true), ControlStatus.StatusWrongState, "may lack locks");
+        Refused(RemoveImage("c"), ControlStatus.StatusWrongState, "may lack locks");
+        Report(1);
+        _ = Mon.Tick();
+        Ok(Remove("s", B, force: true));
+    }
+
+    [Fact]
     public void Ids_that_make_no_sense_are_not_read()
     {
         ImageRecord good = new(ImageRecord.Parser.ParseFrom(Image(A).ToBytes())) { Stamp = 9, LiveSteps = { 4 } };

@@ -83,7 +83,10 @@ public sealed class ScheduleTests : SnapFixture
         MonChanges changes = new(Mon.Store);
         changes.Put(Image(A) with { Unfinished = new() { Kind = (UnfinishedKind)kind, Source = "x" } });
         Mon.Apply(changes);
-        Run(3 * Hour);
+        Run(Hour);
+        Assert.Equal(isLate, Mon.Do(new() { ScheduleList = new() }).ScheduleListResult.Schedules[0].Trouble != "");
+        Assert.False(Mon.HasHealth("SNAPSHOT_LATE"));
+        Run(2 * Hour);
         Assert.Equal(isLate, Mon.HasHealth("SNAPSHOT_LATE"));
     }
 
