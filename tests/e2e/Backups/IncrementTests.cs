@@ -150,7 +150,12 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
             rig.Run("while test -e backup/vm1/*$(date -u +%H%M%S).diff; do sleep 0.1; done");
             rig.Run("sh nightly vol/vm1 backup/vm1");
         }
-        foreach (string script in scripts[1..]) { rig.Run($"export FASTBLOCK_CONFIG=$PWD/fastblock.toml\n{script}"); }
+        string restore = $"export FASTBLOCK_CONFIG=$PWD/fastblock.toml\n{scripts[2]}";
+        Assert.Equal(1, rig.Try("flock backup/vm1 sh nightly vol/vm1 backup/vm1").Code);
+        rig.Run(scripts[1]);
+        rig.Run("set -- backup/vm1/*.diff; cp $2 good; printf x | dd of=$2 bs=1 seek=9999 conv=notrunc");
+        Assert.All([scripts[1], restore], script => Assert.Equal(1, rig.Try(script).Code));
+        rig.Run($"set -- backup/vm1/*.diff; mv good $2\n{restore}"); // goes on after the first diff
         Assert.Equal(2, Directory.GetFiles(rig.PathOf("backup/vm1"), "*.diff").Length);
         rig.Same("vol/vm1-restored", "vm1.raw");
     }
