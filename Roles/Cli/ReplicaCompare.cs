@@ -155,10 +155,17 @@ internal sealed class ReplicaCompare(ClusterSession session)
 
     private void WriteText(TextWriter output)
     {
+        if (_equal + _different.Count + _damaged.Count + _unknown.Count == 0)
+        {
+            output.WriteLine("there is no PG to compare");
+            return;
+        }
         foreach ((PgId pg, string text) in _different) { output.WriteLine($"pg {pg}: DIFFERENT: {text}"); }
         foreach ((PgId pg, string text) in _damaged) { output.WriteLine($"pg {pg}: DAMAGED: {text}"); }
         foreach ((PgId pg, string text) in _unknown) { output.WriteLine($"pg {pg}: not compared: {text}"); }
-        output.WriteLine($"{_equal} PGs with {_objects} objects: all replicas equal; {_different.Count} PGs differ; "
+        string equal = _equal == 0 ? "no PG was found equal"
+            : $"{_equal} PGs with {_objects} objects: all replicas equal";
+        output.WriteLine($"{equal}; {_different.Count} PGs differ; "
             + $"{_damaged.Count} have damaged replicas; {_unknown.Count} could not be compared");
     }
 

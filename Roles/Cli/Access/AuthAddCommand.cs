@@ -130,6 +130,7 @@ internal static class AuthAddCommand
             return grant.Level switch
             {
                 AuthLevel.Manage when grant.Image.Length == 0 => "fastblock image ls",
+                _ when grant.Backup => $"fastblock snap create {image}@NAME",
                 AuthLevel.Read => $"fastblock nbd {image} --read-only",
                 _ => $"fastblock nbd {image}",
             };

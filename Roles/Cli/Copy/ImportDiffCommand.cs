@@ -86,7 +86,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
     private async ReactorTask<(TargetImage Target, UnfinishedRecord Mark)> OpenAsync()
     {
         bool makes = from is null && !(await run.Step().MapAsync()).TryGetImage(spec.Pool, spec.Image, out _);
-        ImageInfo? info = makes ? null : await run.FindAsync(spec, "--write");
+        ImageInfo? info = makes ? null : await run.FindAsync(spec, "--manage");
         bool encrypts = run.Parsed.GetValue(CopyOptions.Encrypt);
         if (encrypts && info is { Encryption: null })
         {

@@ -7,6 +7,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -23,6 +24,11 @@ internal static class RollbackCommands
         Description = "Take no snapshot of the present state, which is then lost.",
     };
 
+    private static readonly Option<bool> Force = new("--force")
+    {
+        Description = "Begin although the pool seems to lack the room. The image may be left unfinished.",
+    };
+
     public static Command CreateForImage() => Create(new ManualCommand("rollback",
         "Give an image the contents and the size of a snapshot. Its present state stays as a new snapshot.",
         "fastblock snap rollback vol/vm1@monday"), "POOL/IMAGE@SNAP", OfImageAsync);
@@ -35,26 +41,33 @@ internal static class RollbackCommands
         Func<CopyRun, ImageSpec, ReactorTask<ExitCode>> body)
     {
         Argument<string> snapshot = CopyOptions.Named(name, "The snapshot. No client may be writing.");
-        return command.With([snapshot], NoUndo, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+        command.Aliases.Add("revert");
+        return command.With([snapshot], NoUndo, Force, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(snapshot));
-            return CopyRun.Run(parsed, run => body(run, spec));
+            return CopyRun.Run(parsed, async run =>
+            {
+                try { return await body(run, spec); }
+                catch (OperatorException error) when (error.Code is ExitCode.Permission && run.Aftermath.Length == 0)
+                {
+                    run.Aftermath = "the whole rollback needs --manage"; // each step names only its own right
+                    throw;
+                }
+            });
         });
     }
 
     private static async ReactorTask<ExitCode> OfImageAsync(CopyRun run, ImageSpec spec)
     {
-        ImageInfo image = await run.FindAsync(spec, "--write");
+        ImageInfo image = await run.FindAsync(spec, "--manage");
         return await RollBackAsync(run, spec, [await run.FindAsync(image.Id, spec)], group: 0);
     }
 
     private static async ReactorTask<ExitCode> OfGroupAsync(CopyRun run, ImageSpec spec)
     {
         string refused = $"group '{spec.Live}' was not rolled back";
-        ControlReply reply = await run.Snapshots.GroupsAsync(spec.Pool, spec.Image);
-        ClusterSession.Require(reply, refused);
-        ImageGroupRecord group = reply.GroupListResult.Groups[0];
-        reply = await run.Snapshots.ListAsync(new SnapshotListRequest { Group = group.Id, Name = spec.Snapshot });
+        ImageGroupRecord group = await GroupNames.FindAsync(run.Step(), spec, "--manage");
+        ControlReply reply = await run.Snapshots.ListAsync(new() { Group = group.Id, Name = spec.Snapshot });
         ClusterSession.Require(reply, refused);
         List<SnapshotStatus> parts = [.. reply.SnapshotListResult.Snapshots];
         List<ulong> then = parts.ConvertAll(part => part.Record.Image);
@@ -82,10 +95,22 @@ internal static class RollbackCommands
         {
             targets.Add(await TargetImage.OwnAsync(run, SpecOf(map, id), new ImageId(id), keys: null));
         }
-        string? undo = run.Parsed.GetValue(NoUndo) ? null : await KeepPresentAsync(run, targets, group);
-        await MarkAllAsync(targets, TargetImage.MarkOf(UnfinishedKind.Rollback, $"{parts[0].Record.Id}"));
+        if (parts.Exists(part => part.UnsafeBase)) { SourceImage.WarnOfRecovery(spec); }
+        bool hasUndo = !run.Parsed.GetValue(NoUndo);
+        if (!run.Parsed.GetValue(Force)) { await RollbackRoom.RequireAsync(run, targets, parts, hasUndo); }
+        ulong undoGroup = targets.TrueForAll(target => target.Mark is null) ? group : 0;
+        string? undo = hasUndo ? await KeepPresentAsync(run, targets, undoGroup) : null;
+        try { await MarkAllAsync(targets, TargetImage.MarkOf(UnfinishedKind.Rollback, $"{parts[0].Record.Id}")); }
+        catch (OperatorException error) when (undo is not null
+            && error.Code is ExitCode.WrongState or ExitCode.Permission)
+        {
+            await DropUndoAsync(run, targets, undoGroup, undo);
+            throw;
+        }
+        string back = $"{(undoGroup == 0 ? "" : "group ")}snap rollback "
+            + (undoGroup == group ? $"{spec.Live}" : "POOL/IMAGE");
         run.Aftermath = $"'{spec.Live}' is unfinished: repeat the command, with this or another snapshot"
-            + (undo is null ? "" : $"; '{undo}' has its former contents");
+            + (undo is null ? "" : $"; 'fastblock {back}@{undo}' brings its former contents back");
         long size = 0, bytes = 0, done = 0;
         for (int i = 0; i < targets.Count; i++)
         {
@@ -120,6 +145,18 @@ internal static class RollbackCommands
         }
     }
 
+    /// <summary>Removes the snapshot for undoing after a refusal. The monitors keep it for a marked image.</summary>
+    private static async ReactorTask DropUndoAsync(CopyRun run, List<TargetImage> targets, ulong group, string name)
+    {
+        foreach (ulong image in group != 0 ? [0] : targets.ConvertAll(target => target.Id.Value))
+        {
+            ControlReply reply = await run.Snapshots.AskAsync(
+                new ControlRequest { SnapshotRemove = new() { Image = image, Group = group, Name = name } });
+            if (reply.Status is ControlStatus.StatusOk or ControlStatus.StatusNotFound) { continue; }
+            run.Aftermath = $"snapshot '{name}' is left";
+        }
+    }
+
     /// <summary>Takes the snapshot for undoing. An unfinished image has no state that is worth it.</summary>
     /// <returns>Its name; null = none was needed.</returns>
     private static async ReactorTask<string?> KeepPresentAsync(CopyRun run, List<TargetImage> targets, ulong group)
@@ -127,7 +164,7 @@ internal static class RollbackCommands
         List<TargetImage> whole = targets.FindAll(target => target.Mark is null);
         if (whole.Count == 0) { return null; }
         string name = string.Create(CultureInfo.InvariantCulture, $"undo-{DateTime.UtcNow:yyyyMMdd-HHmmss.fff}");
-        SnapshotCreateRequest request = group != 0 && whole.Count == targets.Count
+        SnapshotCreateRequest request = group != 0
             ? new() { Group = group, Name = name }
             : new() { Snapshots = { whole.ConvertAll(one => new SnapshotName { Image = one.Id.Value, Name = name }) } };
         ClusterSession.Require(await run.Snapshots.CreateAsync(request),

@@ -34,8 +34,14 @@ internal static class ImageShowCommands
             return ClusterSession.Run(parsed, session => ListAsync(session, wanted, parsed.GetValue(all)));
         });
 
-        yield return ImageCommand.OnImage(new ManualCommand("info", "Show one image.", "fastblock image info vol/demo"),
-            InfoAsync);
+        Argument<string> shown = new("POOL/IMAGE[@SNAP]") { Description = "An image, or a snapshot." };
+        ManualCommand info = new("info", "Show one image or snapshot.", "fastblock image info vol/demo") { shown };
+        yield return info.Does(parsed =>
+        {
+            ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(shown));
+            return ClusterSession.Run(parsed,
+                session => spec.Snapshot is null ? InfoAsync(session, spec) : SnapshotText.ShowAsync(session, spec));
+        });
         yield return ImageCommand.OnImage(
             new ManualCommand("du", "Show how much of an image has been written (one copy).",
                 "fastblock image du vol/demo"), UsageAsync);
@@ -65,8 +71,8 @@ internal static class ImageShowCommands
     }
 
     /// <summary>Finds the pool in the map. Throws if it does not exist.</summary>
-    internal static PoolInfo FindPool(ClusterSession session, ClusterMap map, string name) =>
-        FindPool(map, name, session.Mon.Unseen($"--read {name}"));
+    internal static PoolInfo FindPool(ClusterSession session, ClusterMap map, string name, string right = "--read") =>
+        FindPool(map, name, session.Mon.Unseen($"{right} {name}"));
 
     private static PoolInfo FindPool(ClusterMap map, string name, string unseen)
     {

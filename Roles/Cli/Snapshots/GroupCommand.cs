@@ -60,7 +60,7 @@ internal static class GroupCommand
         return list.Does(parsed => SnapSession.Run(parsed, async session =>
         {
             if (parsed.GetValue(pool) is { } name) { _ = session.PoolOf(name); }
-            IList<ImageGroupRecord> groups = await session.GroupsAsync(parsed.GetValue(pool) ?? "", "");
+            IList<ImageGroupRecord> groups = await session.GroupsAsync(parsed.GetValue(pool) ?? "");
             CommandOutput.PrintList(session.Json, groups, (json, group) =>
             {
                 json.WriteNumber("id", group.Id);

@@ -22,9 +22,13 @@ internal static class ScheduleCommand
     internal static KeepRule ParseKeep(string text)
     {
         uint[] counts = new uint[KeepRules.Words.Length];
-        foreach (string[] pair in text.Split(',').Select(part => part.Split('=', 2)))
+        string[] parts = string.Join('=', text.Split(['=', ':'], StringSplitOptions.TrimEntries))
+            .Split([',', ';', ' '], StringSplitOptions.RemoveEmptyEntries);
+        foreach (string[] pair in parts.DefaultIfEmpty("").Select(part => part.Split('=', 2)))
         {
-            int at = pair.Length == 1 ? 0 : Array.IndexOf(KeepRules.Words, pair[0].Trim());
+            // Beside other parts, a bare number may be the rest of "hourly=1,000".
+            int at = pair.Length == 1 ? (parts.Length == 1 ? 0 : -1)
+                : Array.FindIndex(KeepRules.Words, word => word.Equals(pair[0], StringComparison.OrdinalIgnoreCase));
             if (at < 0 || counts[at] != 0 || !uint.TryParse(pair[^1], CultureInfo.InvariantCulture, out counts[at]))
             {
                 throw new OperatorException(ExitCode.Usage, $"--keep '{text}': write counts as in last=8,daily=7; "
@@ -41,7 +45,7 @@ internal static class ScheduleCommand
     {
         Option<string?> every = PeriodText.Option("--every", "The period, such as 15m, 1h or 1d; at least 1m.");
         every.Required = true;
-        Option<string> keep = new("--keep")
+        Option<string[]> keep = new("--keep")
         {
             Description = "Snapshots that stay: counts for last, hourly, daily, weekly, monthly and yearly.",
             HelpName = "RULE",
@@ -55,7 +59,7 @@ internal static class ScheduleCommand
         return Change(add, "set", parsed => new ScheduleRecord
         {
             EveryMs = PeriodText.Of(parsed, every) ?? 0,
-            Keep = ParseKeep(parsed.GetRequiredValue(keep)),
+            Keep = ParseKeep(string.Join(',', parsed.GetRequiredValue(keep))),
             LockMs = PeriodText.Of(parsed, locked) ?? 0,
         });
     }
@@ -86,7 +90,7 @@ internal static class ScheduleCommand
                 : name.Contains('/', StringComparison.Ordinal) ? ImageSpec.Parse(name) : null;
             return SnapSession.Run(parsed, async session =>
             {
-                schedule.Pool = session.PoolOf(spec?.Pool ?? name).Value;
+                schedule.Pool = session.PoolOf(spec?.Pool ?? name, "--manage").Value;
                 if (spec is not null)
                 {
                     (schedule.Image, schedule.Group) = await session.FindAsync(spec, isGroup, "--manage");

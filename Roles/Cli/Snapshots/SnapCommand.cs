@@ -58,7 +58,7 @@ internal static class SnapCommand
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(name));
             return SnapSession.Run(parsed, async session =>
             {
-                ulong image = session.ImageOf(spec, "--manage");
+                (ulong image, _) = await session.FindAsync(spec, isGroup: false, "--manage");
                 ControlReply reply = await session.AskAsync(
                     new() { SnapshotRemove = new() { Image = image, All = true, Force = parsed.GetValue(force) } },
                     $"the snapshots of '{spec}' were not removed");
@@ -88,7 +88,7 @@ internal static class SnapCommand
             }
             return SnapSession.Run(parsed, async session =>
             {
-                ulong id = session.ImageOf(spec, "--manage");
+                (ulong id, _) = await session.FindAsync(spec, isGroup: false, "--manage");
                 _ = await session.AskAsync(
                     new() { SnapshotRename = new() { Image = id, Name = spec.Snapshot, NewName = renamed.Snapshot } },
                     $"snapshot '{spec}' was not renamed");
@@ -137,8 +137,11 @@ internal static class SnapCommand
     }
 
     /// <summary>Takes only dates that mean the same in every country: a lock cannot be undone.</summary>
-    internal static long ParseDate(string text) => DateTimeOffset.TryParseExact(text.Replace(' ', 'T'),
-        ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HH:mm:ssK"], CultureInfo.InvariantCulture,
-        DateTimeStyles.AssumeUniversal, out DateTimeOffset date) ? date.ToUnixTimeMilliseconds()
-        : throw new OperatorException(ExitCode.Usage, $"--until '{text}': write 2030-01-31 or 2030-01-31T18:00");
+    internal static long ParseDate(string text) => DateTimeOffset.TryParseExact(
+        text.ToUpperInvariant().Replace("UTC", "Z", StringComparison.Ordinal).Replace('T', ' ').Replace('/', '-'),
+        ["yyyy-M-d", "yyyy-M-d H:mmK", "yyyy-M-d H:mm:ssK", "yyyy-M-d H:mm:ss.FFFFFFFK"], CultureInfo.InvariantCulture,
+        DateTimeStyles.AssumeUniversal | DateTimeStyles.AllowWhiteSpaces, out DateTimeOffset date)
+        ? date.ToUnixTimeMilliseconds()
+        : throw new OperatorException(ExitCode.Usage,
+            $"--until '{text}': write 2030-01-31 or 2030-01-31T18:00, or give a length such as --for 30d");
 }

@@ -2,13 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Linq;
-using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
+using static Fastblock.Roles.Cli.Images.SnapshotText;
 
 namespace Fastblock.Roles.Cli.Snapshots;
 
@@ -19,8 +19,8 @@ internal static class SnapListCommand
     private const long UsageNanos = 2 * Units.NanosPerSecond;
 
     public static Command OfImage() => Create(new ManualCommand("ls",
-        "List the snapshots of an image, with the room that each holds (one copy).", "fastblock snap ls vol/demo"),
-        ImageCommand.SpecArgument(), ImageSpec.Parse, ListImageAsync);
+        "List the snapshots of an image, with the room that each holds (one copy).", "fastblock snap ls vol/demo")
+    { Aliases = { "du" } }, ImageCommand.SpecArgument(), ImageSpec.Parse, ListImageAsync);
 
     public static Command OfGroup() => Create(new ManualCommand("ls", "List the snapshots of a group.",
         "fastblock group snap ls vol/db"), SnapSession.GroupArgument(), SnapSession.ParseGroup, ListGroupAsync);
@@ -50,6 +50,7 @@ internal static class SnapListCommand
 
     private static async ReactorTask ListImageAsync(SnapSession session, ImageSpec spec)
     {
+        await GroupNames.RefuseAsImageAsync(session.Cluster, spec);
         (PoolInfo pool, ImageInfo image) = ImageShowCommands.Find(session.Cluster, session.Map, spec);
         IList<SnapshotStatus> all = await session.ListAsync(new SnapshotListRequest { Image = image.Id.Value });
         ulong[] ids = [.. all.Select(one => one.Record.Id)];
@@ -99,28 +100,4 @@ internal static class SnapListCommand
         Open = parts.Any(one => one.Open),
         UnsafeBase = parts.Any(one => one.UnsafeBase),
     };
-
-    private static void WriteFields(Utf8JsonWriter json, SnapshotStatus status)
-    {
-        json.WriteNumber("id", status.Record.Id);
-        json.WriteString("name", status.Record.Name);
-        json.WriteNumber("created_ms", status.Record.CreatedMs);
-        json.WriteString("created_by", status.Record.Creator);
-        json.WriteBoolean("scheduled", status.Record.Schedule != 0);
-        json.WriteBoolean("locked", status.Locked);
-        json.WriteNumber("locked_until_ms", status.Record.LockedUntilMs);
-        json.WriteBoolean("open", status.Open);
-        json.WriteBoolean("before_recovery", status.UnsafeBase);
-    }
-
-    private static string Notes(SnapshotStatus status, string? first)
-    {
-        string?[] notes =
-        [
-            first, status.Record.Schedule != 0 ? "scheduled" : null, status.Open ? "open" : null,
-            status.UnsafeBase ? "before a recovery" : null,
-            status.Locked ? $"locked until {ImageShowCommands.Time(status.Record.LockedUntilMs)}" : null,
-        ];
-        return string.Join(", ", notes.Where(note => note is not null).DefaultIfEmpty("-"));
-    }
 }

@@ -56,15 +56,19 @@ internal sealed class SnapSession(ClusterSession session)
     public ulong ImageOf(ImageSpec spec, string right) =>
         ImageShowCommands.Find(session, Map, spec.Live, right).Image.Id.Value;
 
-    public PoolId PoolOf(string name) =>
-        ImageShowCommands.FindPool(session, Map, ImageSpec.ParseName(name, "pool")).Id;
+    public PoolId PoolOf(string name, string right = "--read") =>
+        ImageShowCommands.FindPool(session, Map, ImageSpec.ParseName(name, "pool"), right).Id;
 
-    public async ReactorTask<IList<ImageGroupRecord>> GroupsAsync(string pool, string name) =>
-        Require(await Calls.GroupsAsync(pool, name), "groups").GroupListResult.Groups;
+    public async ReactorTask<IList<ImageGroupRecord>> GroupsAsync(string pool) =>
+        Require(await Calls.GroupsAsync(pool, ""), "groups").GroupListResult.Groups;
 
     /// <summary>Finds an image or a group. The other id is 0.</summary>
-    public async ReactorTask<(ulong Image, ulong Group)> FindAsync(ImageSpec spec, bool isGroup, string right) =>
-        isGroup ? (0, (await GroupsAsync(spec.Pool, spec.Image))[0].Id) : (ImageOf(spec, right), 0);
+    public async ReactorTask<(ulong Image, ulong Group)> FindAsync(ImageSpec spec, bool isGroup, string right)
+    {
+        if (isGroup) { return (0, (await GroupNames.FindAsync(session, spec, right)).Id); }
+        await GroupNames.RefuseAsImageAsync(session, spec);
+        return (ImageOf(spec, right), 0);
+    }
 
     public async ReactorTask<IList<SnapshotStatus>> ListAsync(SnapshotListRequest request) =>
         Require(await Calls.ListAsync(request), "snapshots").SnapshotListResult.Snapshots;

@@ -29,7 +29,7 @@ internal static class TrashCommand
         ManualCommand list = new("ls", "List the images in the trash.", "fastblock trash ls") { pool };
         list.Aliases.Add("list");
         return list.Does(parsed => SnapSession.Run(parsed, async session =>
-            CommandOutput.PrintList(session.Json, Contents(session, parsed.GetValue(pool)), (json, image) =>
+            CommandOutput.PrintList(session.Json, Contents(session, parsed.GetValue(pool), "--read"), (json, image) =>
             {
                 json.WriteNumber("id", image.Id.Value);
                 json.WriteString("image", session.Map.FullName(image.Id));
@@ -79,7 +79,8 @@ internal static class TrashCommand
     {
         Argument<string> pool = new("POOL") { Description = "The pool." };
         Option<bool> force = ForceOption();
-        return new ManualCommand("purge", "Empty the trash of a pool. Images with a grace time or a lock stay.",
+        return new ManualCommand("purge",
+            "Empty the trash of a pool. Images with a grace time or a lock stay, with exit code 5.",
             "fastblock trash purge vol") { pool, force }.Does(parsed => SnapSession.Run(parsed, async session =>
         {
             List<string> removed = [], kept = [];
@@ -101,6 +102,7 @@ internal static class TrashCommand
                 CommandOutput.WriteStrings(json, "removed", removed);
                 CommandOutput.WriteStrings(json, "kept", kept);
             }, $"{removed.Count} removed, {kept.Count} still in the trash");
+            if (kept.Count > 0) { throw new OperatorException(ExitCode.WrongState, "not all were removed"); }
         }));
     }
 
@@ -130,9 +132,9 @@ internal static class TrashCommand
         });
     }
 
-    private static List<ImageInfo> Contents(SnapSession session, string? pool)
+    private static List<ImageInfo> Contents(SnapSession session, string? pool, string right = "--manage")
     {
-        PoolId? id = pool is null ? null : session.PoolOf(pool);
+        PoolId? id = pool is null ? null : session.PoolOf(pool, right);
         return [.. session.Map.Images.Where(image => image.Trash is not null && image.Pool == (id ?? image.Pool))];
     }
 

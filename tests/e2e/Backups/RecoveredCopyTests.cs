@@ -27,5 +27,7 @@ public sealed class RecoveredCopyTests
         Assert.Equal(0, rig.Repeat("image export vol/a a.out"));
         rig.Same("vol/b", "a.raw");
         rig.Try("fastblock image export-diff --from-snap s vol/a a.diff").Refused(5, "full backup");
+        rig.Run("fastblock image export vol/a@s s.out 2>&1 | grep 'check the result'");
+        rig.Run("fastblock snap rollback vol/a@s 2>&1 | grep 'check the result'");
     }
 }

@@ -31,6 +31,8 @@ public sealed class ResumeTests(BackupRig rig) : IClassFixture<BackupRig>
             """);
         rig.Run("fastblock subsystem create busy --allow any; fastblock subsystem add busy vol/d");
         rig.Try("fastblock group snap rollback vol/g@t").Refused(5, "subsystem");
+        rig.Try("fastblock snap revert vol/d@t").Refused(5, "subsystem");
+        Assert.Equal(1, rig.Try("fastblock snap ls vol/d --json").Json().GetArrayLength()); // none for undoing
         rig.Run("fastblock image diff vol/c; fastblock subsystem remove busy vol/d"); // no member stays marked
         rig.Kill("group snap rollback vol/g@t", "vol/d");
         rig.Try("fastblock image diff vol/c").Refused(5, "unfinished"); // although its own part is done

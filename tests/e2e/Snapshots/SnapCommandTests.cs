@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics;
 using System.IO;
 using System.Text.Json;
 using Fastblock.Tests.E2e.Kit;
@@ -36,8 +37,8 @@ public sealed class SnapCommandTests : IDisposable
         Assert.Equal(2, Json("group snap ls vol/db")[0].GetProperty("images").GetArrayLength());
         Assert.Equal(4, Json("df").GetProperty("pools")[0].GetProperty("snapshots").GetInt32());
         _ = Json("group snap rm vol/db@g");
-        _ = Json("snap schedule add vol/db --group --every 1d --keep daily=3");
-        Assert.Equal("daily=3", Json("snap schedule ls")[0].GetProperty("keep").GetString());
+        _ = Json("snap schedule add vol/db --group --every 1d --keep daily=3 --keep last=2");
+        Assert.Equal("last=2,daily=3", Json("snap schedule ls")[0].GetProperty("keep").GetString());
         Shell.Until("the first run", () => Json("group snap ls vol/db").GetArrayLength() > 0);
         _ = Json("snap schedule rm vol/db --group");
 
@@ -49,10 +50,67 @@ public sealed class SnapCommandTests : IDisposable
         _ = Json("image rm vol/a");
         Assert.Equal((1, 2), (Json("image ls").GetArrayLength(), Json("trash ls").GetArrayLength()));
         Run("trash restore vol/a").Refused(2, "has 2 images");
-        Assert.Equal(2, Json("trash purge vol").GetProperty("kept").GetArrayLength());
-        Assert.Equal(1, Json("trash purge vol --force").GetProperty("kept").GetArrayLength());
+        Assert.True(Run("trash purge vol") is { Code: 5, Output: "0 removed, 2 still in the trash\n" });
+        CommandResult forced = Run("trash purge vol --force --json");
+        Assert.Equal((5, 1), (forced.Code, JsonElement.Parse(forced.Output).GetProperty("kept").GetArrayLength()));
         _ = Json($"trash restore vol/{first} --image b");
         Run("snap rm vol/b@t --force").Refused(5, "is locked until");
+    }
+
+    [Fact]
+    public void Refusals_name_the_way_on()
+    {
+        _ = Json("image create vol/a --size 8M");
+        _ = Json("group create vol/db vol/a vol/demo");
+        _ = Json("group snap create vol/db@g");
+        _ = Json("image resize vol/a --size 9M");
+        Assert.Equal(8 << 20, Json("image info vol/a@g").GetProperty("size_bytes").GetInt64());
+        Run("image info vol/a@none").Refused(3, "no snapshot");
+        Assert.All(["snap du vol/db", "snap create vol/db@s", "snap rollback vol/db@g", "image export vol/db@g -"],
+            line => Run(line).Refused(3, "is a group"));
+        Run("group snap create vol/a@s").Refused(3, "is an image");
+        string key = Path.Combine(_cluster.Root, "part.key");
+        Assert.Contains("snap create vol/a@", Run($"auth add part --backup vol/a --out {key}").Ok().Output,
+            StringComparison.Ordinal);
+        Run("image diff --from-snap gone vol/a").Refused(3, "full backup");
+        Run($"group snap create vol/db@s --key {key}").Refused(3, "--add --backup POOL/IMAGE");
+        Run($"snap rollback vol/a@g --key {key}").Refused(8, "needs --manage");
+        _cluster.Kill("osd.0");
+        Assert.Contains("no PG was found equal", Run("fsck --compare --timeout 5").Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_backup_from_before_a_lock_costs_no_locked_snapshot()
+    {
+        string store = Path.Combine(_cluster.Root, "mon.0.img");
+        _ = Json("snap create vol/demo@s");
+        _ = Json($"mon backup {store}.backup");
+        _ = Json($"image create vol/e --size 1M --encrypt --image-key {store}.key");
+        _ = Json("snap create vol/e@s");
+        _ = Json("pool set vol --max-lock 2d");
+        _ = Json("snap lock vol/e@s --for 1d");
+        _ = Json("snap ls vol/e");
+        _cluster.Stop();
+        File.Delete(store);
+        _ = Json($"mon restore {store}.backup --device {store}");
+        using Process mon = Serve("mon", store);
+        try
+        {
+            Run("snap rm vol/demo@s --force").Refused(5, "may lack locks");
+            using Process osd = Serve("osd", Path.Combine(_cluster.Root, "osd.0.img"));
+            try
+            {
+                Shell.Until("the OSD", () => Run("health").Output.Contains("MON_STORE_OLD", StringComparison.Ordinal));
+                Run("mon recover").Refused(5, "lack the keys of vol/e");
+                Assert.Contains("KEYS of image vol/e", Run("mon recover --force").Output, StringComparison.Ordinal);
+                _ = Json("snap rm vol/demo@s --force");
+            }
+            finally { osd.Kill(); }
+        }
+        finally { mon.Kill(); }
+
+        Process Serve(string role, string device) =>
+            Shell.Start(Binary.Path, [role, "--device", device, "--config", $"{_cluster.Root}/fastblock.toml"]);
     }
 
     [Fact]

@@ -11,6 +11,7 @@ public sealed class SnapTextTests
 {
     [Theory]
     [InlineData("8", "last=8")]
+    [InlineData("Last = 2 daily:3; weekly=1,", "last=2,daily=3,weekly=1")]
     [InlineData("yearly=6,monthly=5, weekly=4,daily=3,hourly=2", "hourly=2,daily=3,weekly=4,monthly=5,yearly=6")]
     public void A_rule_is_read(string text, string shown) =>
         Assert.Equal(shown, ScheduleCommand.Format(ScheduleCommand.ParseKeep(text)));
@@ -18,6 +19,8 @@ public sealed class SnapTextTests
     [Theory]
     [InlineData("")]
     [InlineData("days=7")]
+    [InlineData("hourly=1,000")]
+    [InlineData("7 daily")]
     [InlineData("daily=-1")]
     [InlineData("daily=7,daily=1")]
     public void A_wrong_rule_is_refused(string text) =>
@@ -26,9 +29,11 @@ public sealed class SnapTextTests
     [Fact]
     public void A_date_is_in_utc_and_begins_with_its_year()
     {
-        Assert.All(["1970-01-02", "1970-01-02 00:00:00Z", "1970-01-02T01:00+01:00"],
+        Assert.All(["1970-01-02", "1970-01-02 00:00:00Z", "1970-01-02T01:00+01:00", " 1970/1/2 ",
+            "1970-01-02 00:00:00 UTC", "1970-01-02t00:00:00.000z", "1970-01-01 23:00:00 -0100"],
             text => Assert.Equal(86_400_000, SnapCommand.ParseDate(text)));
-        _ = Assert.Throws<OperatorException>(() => SnapCommand.ParseDate("01/02/2030"));
+        Assert.All(["01/02/2030", "30-01-02", "2030-01-02 6:00 PM", "2030-01-02 06:00 CET", "2030-01-02 6:00 UTC+2"],
+            text => Assert.Throws<OperatorException>(() => SnapCommand.ParseDate(text)));
     }
 
     [Fact]

@@ -18,7 +18,8 @@ internal sealed class DiffMerger
         if (_first.Header.To.Length == 0 || _first.Header.To != _second.Header.From)
         {
             throw new OperatorException(ExitCode.WrongState, $"the diffs do not follow each other: {first.Name} ends "
-                + $"at {Words(_first.Header.To)}, and {second.Name} begins at {Words(_second.Header.From)}");
+                + $"at {Words(_first.Header.To)}, and {second.Name} "
+                + (_second.Header.From is "" ? "holds a whole disk" : $"begins at {Words(_second.Header.From)}"));
         }
         Header = _second.Header with { From = _first.Header.From };
 

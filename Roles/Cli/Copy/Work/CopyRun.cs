@@ -6,6 +6,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Shared.Client.Copy;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
@@ -88,8 +89,12 @@ internal sealed class CopyRun
     }
 
     /// <param name="right">The option of 'auth rights' that a missing image may need.</param>
-    public async ReactorTask<ImageInfo> FindAsync(ImageSpec spec, string right = "--read") =>
-        ImageShowCommands.Find(_session, await Step().MapAsync(), spec.Live, right).Image;
+    public async ReactorTask<ImageInfo> FindAsync(ImageSpec spec, string right = "--read")
+    {
+        ClusterMap map = await Step().MapAsync();
+        await GroupNames.RefuseAsImageAsync(_session, spec);
+        return ImageShowCommands.Find(_session, map, spec.Live, right).Image;
+    }
 
     /// <returns>Null if the image has no such snapshot.</returns>
     public async ReactorTask<SnapshotStatus?> TryFindAsync(ImageId image, string name)

@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Copy;
@@ -30,7 +31,9 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
         }
         ImageSpec earlier = spec with { Snapshot = fromSnap };
         SnapshotStatus? snapshot = spec.Snapshot is null ? null : await run.FindAsync(info.Id, spec),
-            since = fromSnap is null ? null : await run.FindAsync(info.Id, earlier);
+            since = fromSnap is null ? null : await run.TryFindAsync(info.Id, fromSnap)
+                ?? throw new OperatorException(ExitCode.NotFound, $"there is no snapshot '{earlier}': 'fastblock snap "
+                    + $"ls {spec.Live}' lists them; if it is gone, begin anew with a full backup, without --from-snap");
         if (since?.Record.Id >= snapshot?.Record.Id)
         {
             throw new OperatorException(ExitCode.Usage, $"--from-snap: '{earlier}' is not older than '{spec}'");
@@ -40,9 +43,13 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
             throw new OperatorException(ExitCode.WrongState, $"a recovery may have changed '{earlier}', so the changes "
                 + "since then are unknown: make a full backup of a new snapshot, without --from-snap");
         }
+        if (snapshot is { UnsafeBase: true }) { WarnOfRecovery(spec); }
         CopyImage image = await run.OpenAsync(spec, info.Id, ImageOpenMode.ReadOnly, keys, snapshot?.Record.Id ?? 0);
         return new SourceImage(run, image, info, snapshot, since);
     }
+
+    public static void WarnOfRecovery(ImageSpec snapshot) =>
+        Console.Error.WriteLine($"fastblock: a recovery may have changed '{snapshot}': check the result");
 
     public ImageSource Extents(long from) => new(image.Port, since is null ? null : image.ChangesSince(since), from);
 

@@ -142,7 +142,7 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     private UnfinishedRecord WithLosses(UnfinishedRecord mark) =>
         WithLosses(mark, image.Client.Info.SizeGeneration, run.RecoveredAt(Spec.Pool));
 
-    private ReactorTask<CopyImage> OpenAsync(SnapshotStatus snapshot) => run.OpenAsync(
+    public ReactorTask<CopyImage> OpenAsync(SnapshotStatus snapshot) => run.OpenAsync(
         Spec with { Snapshot = snapshot.Record.Name }, Id, ImageOpenMode.ReadOnly, keys, snapshot.Record.Id);
 
     private async ReactorTask DiscardAllAsync()

@@ -103,7 +103,7 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
         if (io.Status == Errno.None) { return null; }
         string why = io.Status switch
         {
-            Errno.NoSpace => "its pool is full: see 'fastblock df'",
+            Errno.NoSpace => "its pool is full: remove snapshots or images, or add OSDs",
             Errno.Io => "the stored data is damaged: see 'fastblock health'",
             Errno.NotFound => "it, or a snapshot of it, was removed",
             Errno.Invalid => "it has become smaller",

@@ -1,0 +1,66 @@
+using System.Linq;
+using System.Text.Json;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Client.Snapshots;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Images;
+
+/// <summary>Prints snapshots, alone and in lists.</summary>
+internal static class SnapshotText
+{
+    /// <summary><c>fastblock image info POOL/IMAGE@SNAP</c>.</summary>
+    public static async ReactorTask<ExitCode> ShowAsync(ClusterSession session, ImageSpec spec)
+    {
+        ImageInfo image = ImageShowCommands.Find(session, await session.MapAsync(), spec.Live).Image;
+        SnapshotCalls calls = new(session.Mon, session.LeftNanos);
+        ControlReply reply = await calls.FindAsync(image.Id, spec.Snapshot!);
+        ClusterSession.Require(reply, "image info");
+        SnapshotStatus status = reply.SnapshotListResult.Snapshots[0];
+        SnapshotRecord one = status.Record;
+        CommandOutput.PrintObject(session.Json, json =>
+        {
+            json.WriteString("image", spec.Live.ToString());
+            WriteFields(json, status);
+            json.WriteNumber("size_bytes", one.SizeBytes);
+            json.WriteBoolean("of_group", one.Group != 0);
+            json.WriteBoolean("encrypted", image.Encryption is not null);
+        }, $"""
+            snapshot '{spec}':
+                id:          {one.Id}
+                size:        {SizeText.Format(one.SizeBytes)} ({one.SizeBytes} bytes)
+                encrypted:   {(image.Encryption is null ? "no" : "yes")}
+                taken:       {ImageShowCommands.Time(one.CreatedMs)}{(one.Creator is "" ? "" : $" by {one.Creator}")}
+                notes:       {Notes(status, one.Group != 0 ? "group" : null)}
+            """);
+        return ExitCode.Ok;
+    }
+
+    public static void WriteFields(Utf8JsonWriter json, SnapshotStatus status)
+    {
+        json.WriteNumber("id", status.Record.Id);
+        json.WriteString("name", status.Record.Name);
+        json.WriteNumber("created_ms", status.Record.CreatedMs);
+        json.WriteString("created_by", status.Record.Creator);
+        json.WriteBoolean("scheduled", status.Record.Schedule != 0);
+        json.WriteBoolean("locked", status.Locked);
+        json.WriteNumber("locked_until_ms", status.Record.LockedUntilMs);
+        json.WriteBoolean("open", status.Open);
+        json.WriteBoolean("before_recovery", status.UnsafeBase);
+    }
+
+    public static string Notes(SnapshotStatus status, string? first)
+    {
+        string?[] notes =
+        [
+            first, status.Record.Schedule != 0 ? "scheduled" : null, status.Open ? "open" : null,
+            status.UnsafeBase ? "before a recovery" : null,
+            status.Locked ? $"locked until {ImageShowCommands.Time(status.Record.LockedUntilMs)}" : null,
+        ];
+        return string.Join(", ", notes.Where(note => note is not null).DefaultIfEmpty("-"));
+    }
+}
