@@ -126,8 +126,8 @@ internal sealed class HealthCode
     public static readonly HealthCode ObjectUnrepairable = new("OBJECT_UNREPAIRABLE", HealthLevel.HealthErr,
         "{0} PGs have blocks without a good copy, or objects whose replicas differ",
         "the OSDs' logs name them; blocks without a good copy cannot be read until they are written again: restore "
-        + "that part of the image "
-        + "from a backup; replicas that differ are brought in line by 'fastblock pg scrub', unless no majority has "
+        + "that part of the image from a backup; those of snapshots cannot be written: remove each snapshot whose "
+        + "export fails; replicas that differ are brought in line by 'fastblock pg scrub', unless no majority has "
         + "the same");
 
     public static readonly HealthCode OsdLostData = new("OSD_LOST_DATA", HealthLevel.HealthErr,
