@@ -18,6 +18,9 @@ internal sealed class MonMapCopy(uint? osd)
     /// <summary>Maximum number of differences of each kind that are listed individually.</summary>
     private const int MostTold = 1000;
 
+    /// <summary>The same for images with other snapshots. Those of a schedule would hide the rest.</summary>
+    private const int MostWithSnapshots = 10;
+
     private readonly SortedDictionary<string, byte[]> _records = new(StringComparer.Ordinal);
     private readonly ClusterMap _map = new();
 
@@ -179,7 +182,7 @@ internal sealed class MonMapCopy(uint? osd)
 
     private static void Describe(ClusterMap of, ClusterMap than, RepeatedField<string> lines)
     {
-        int more = 0;
+        int more = 0, withSnapshots = 0;
         foreach (OsdInfo osd in of.Osds)
         {
             if (!than.TryGetOsd(osd.Id, out OsdInfo? other) || other.Device != osd.Device)
@@ -199,12 +202,16 @@ internal sealed class MonMapCopy(uint? osd)
             bool isThere = than.TryGetImage(image.Id, out ImageInfo? other)
                 && other.CreatedMillis == image.CreatedMillis;
             int snapshots = isThere ? image.Snapshots.Live.Except(other!.Snapshots.Live).Count() : 0;
-            if (snapshots > 0) { Tell($"{snapshots} snapshots of image {of.FullName(image.Id)}"); }
+            if (snapshots > 0 && ++withSnapshots <= MostWithSnapshots)
+            {
+                Tell($"{snapshots} snapshots of image {of.FullName(image.Id)}");
+            }
             if (isThere || image.State is ImageState.Purging) { continue; }
             string name = of.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name
                 : image.Pool.Value.ToString(System.Globalization.CultureInfo.InvariantCulture);
             Tell($"image {name}/{image.Name} (id {image.Id.Value}, {image.SizeBytes} bytes)");
         }
+        if (withSnapshots > MostWithSnapshots) { Tell($"snapshots of {withSnapshots} images in all"); }
         foreach (SubsystemInfo subsystem in of.Fabrics.Subsystems)
         {
             if (!than.Fabrics.TryGetSubsystem(subsystem.Nqn, out _)) { Tell($"subsystem {subsystem.Nqn}"); }

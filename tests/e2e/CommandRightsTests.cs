@@ -105,6 +105,7 @@ public sealed class CommandRightsTests
         ("??snap schedule rm vol/read", "manage admin"),
         ("??group remove vol/g vol/write", "manage admin"),
         ("??group snap rm vol/g@none", "manage admin"),
+        ("?group snap purge vol/g", "manage admin"),
         ("??trash restore vol/old", "manage admin"),
         ("?trash rm vol/older", "manage admin"),
         ("?trash purge vol", "read write manage see admin"), // each key empties the part that it sees

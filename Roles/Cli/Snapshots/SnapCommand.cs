@@ -1,8 +1,12 @@
 using System;
+using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
+using System.Linq;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
@@ -15,13 +19,13 @@ internal static class SnapCommand
     public static ManualCommand Create() => new("snap", "Take, list, schedule, lock and remove snapshots.")
     {
         SnapCreateCommand.Create(isGroup: false), SnapListCommand.OfImage(), CreateRemove(isGroup: false),
-        CreatePurge(), CreateRename(), CreateLock(isGroup: false), ScheduleCommand.Create(),
+        CreatePurge(isGroup: false), CreateRename(), CreateLock(isGroup: false), ScheduleCommand.Create(),
     };
 
     public static ManualCommand OfGroup() => new("snap", "Take, list, lock and remove snapshots of a group.")
     {
         SnapCreateCommand.Create(isGroup: true), SnapListCommand.OfGroup(), CreateRemove(isGroup: true),
-        CreateLock(isGroup: true),
+        CreatePurge(isGroup: true), CreateLock(isGroup: true),
     };
 
     private static Option<bool> ForceOption() => new("--force")
@@ -49,19 +53,23 @@ internal static class SnapCommand
         });
     }
 
-    private static ManualCommand CreatePurge()
+    private static ManualCommand CreatePurge(bool isGroup)
     {
-        (Argument<string> name, Option<bool> force) = (ImageCommand.SpecArgument(), ForceOption());
-        return new ManualCommand("purge", "Remove all snapshots of an image. Locked ones stay, with exit code 5.",
-            "fastblock snap purge vol/demo") { name, force }.Does(parsed =>
+        Argument<string> name = isGroup ? SnapSession.GroupArgument() : ImageCommand.SpecArgument();
+        Option<bool> force = ForceOption();
+        ManualCommand purge = new("purge",
+            $"Remove all snapshots of {(isGroup ? "a group" : "an image")}. Locked ones stay, with exit code 5.",
+            isGroup ? "fastblock group snap purge vol/db" : "fastblock snap purge vol/demo") { name, force };
+        return purge.Does(parsed =>
         {
-            ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(name));
+            string text = parsed.GetRequiredValue(name);
+            ImageSpec spec = isGroup ? SnapSession.ParseGroup(text) : ImageSpec.Parse(text);
             return SnapSession.Run(parsed, async session =>
             {
-                (ulong image, _) = await session.FindAsync(spec, isGroup: false, "--manage");
-                ControlReply reply = await session.AskAsync(
-                    new() { SnapshotRemove = new() { Image = image, All = true, Force = parsed.GetValue(force) } },
-                    $"the snapshots of '{spec}' were not removed");
+                SnapshotRemoveRequest request = new() { All = !isGroup, Force = parsed.GetValue(force) };
+                (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--manage");
+                ControlReply reply = isGroup ? await PurgeGroupAsync(session, request) : await session.AskAsync(
+                    new() { SnapshotRemove = request }, $"the snapshots of '{spec}' were not removed");
                 uint count = reply.SnapshotListResult.Removed;
                 CommandOutput.PrintObject(session.Json, json => json.WriteNumber("removed", count),
                     $"{count} snapshot{(count == 1 ? "" : "s")} of '{spec}' removed");
@@ -69,6 +77,26 @@ internal static class SnapCommand
                 throw new OperatorException(ExitCode.WrongState, $"not all were removed: {reply.Text}");
             });
         });
+    }
+
+    /// <summary>Removes one snapshot at a time: all of a group's would not fit into one transaction.</summary>
+    /// <returns>An answer like that to the purge of an image.</returns>
+    private static async ReactorTask<ControlReply> PurgeGroupAsync(SnapSession session, SnapshotRemoveRequest request)
+    {
+        ControlReply sum = new() { SnapshotListResult = new() };
+        IList<SnapshotStatus> parts = await session.ListAsync(new SnapshotListRequest { Group = request.Group });
+        foreach (string name in parts.Select(part => part.Record.Name).Distinct())
+        {
+            session.Cluster.RenewTimeout();
+            ControlReply reply = await session.Calls.AskAsync(new() { SnapshotRemove = new(request) { Name = name } });
+            if (reply.Status is ControlStatus.StatusWrongState) { sum.Text = reply.Text; }
+            else if (reply.Status is not ControlStatus.StatusNotFound)
+            {
+                ClusterSession.Require(reply, $"snapshot '{name}' and the later ones were not removed");
+                sum.SnapshotListResult.Removed++;
+            }
+        }
+        return sum;
     }
 
     private static ManualCommand CreateRename()

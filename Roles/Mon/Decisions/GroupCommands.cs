@@ -104,7 +104,7 @@ internal sealed class GroupCommands(MonFacts facts)
     {
         if (!Map.Snapshots.Of(0, group.Id).IsEmpty)
         {
-            return WrongState($"group {name} has snapshots: remove those that 'fastblock group snap ls {name}' lists");
+            return WrongState($"group {name} has snapshots: 'fastblock group snap purge {name}' removes them");
         }
         MonChanges changes = new(facts.Store);
         changes.Delete(MapKeys.Group(group.Id));

@@ -45,6 +45,11 @@ public sealed class SnapCommandTests : IDisposable
         Run("pool set vol --grace 7").Refused(2, "such as 15m");
         _ = Json("pool set vol --grace 7d --max-lock 2d");
         _ = Json("snap lock vol/a@t --for 1d");
+        _ = Json("group snap create vol/db@kept");
+        _ = Json("group snap lock vol/db@kept --for 1d");
+        _ = Json("group snap create vol/db@later");
+        Assert.Equal(5, Run("group snap purge vol/db").Code);
+        Assert.Equal(1, Json("group snap ls vol/db").GetArrayLength());
         long first = Json("trash mv vol/a").GetProperty("id").GetInt64();
         _ = Json("image create vol/a --size 1M");
         _ = Json("image rm vol/a");

@@ -120,7 +120,8 @@ internal sealed class OutputFile : IDisposable
         {
             if (Libc.lseek(_file.Fd, end, Libc.SEEK_SET) < 0)
             {
-                throw new OperatorException(ExitCode.Failed, $"{_file.Name}: its file system has no files that large");
+                throw new OperatorException(ExitCode.Failed,
+                    $"{_file.Name}: its file system has no files that large; qcow2 needs only the size of the data");
             }
             Position = end;
         }

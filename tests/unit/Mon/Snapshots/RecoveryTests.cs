@@ -115,6 +115,15 @@ public sealed class RecoveryTests : SnapFixture
     }
 
     [Fact]
+    public void The_preview_names_only_a_few_images_with_other_snapshots()
+    {
+        ulong[] images = [.. Enumerable.Range(0, 30).Select(i => Ok(Mon.CreateImage($"i{i}")).ImageCreateResult.Id)];
+        MonMapCopy copy = Copy(hasRecords: true);
+        _ = Take(Create("s", images));
+        Assert.Equal(["snapshots of 30 images in all"], copy.Compare(Mon.Map).Gone.Skip(10));
+    }
+
+    [Fact]
     public void Ids_that_make_no_sense_are_not_read()
     {
         ImageRecord good = new(ImageRecord.Parser.ParseFrom(Image(A).ToBytes())) { Stamp = 9, LiveSteps = { 4 } };
