@@ -380,9 +380,10 @@ internal sealed class VstartCluster : IDisposable
             : _options.NbdPort ?? _settings.NbdPort;
         File.Delete(_directory.NbdSocket);
         // The export fences an owner that died without giving the image back: it is the only
-        // writer that vstart knows of.
+        // writer that vstart knows of. It listens before the image is open, and must not give up after vstart has
+        // announced it.
         _ = TryStart("nbd", ["nbd", $"{PoolName}/{ImageName}", "--listen", $"127.0.0.1:{port}", "--listen",
-            _directory.NbdSocket, "--take-over", "--config", _directory.Config, .. Key]);
+            _directory.NbdSocket, "--take-over", "--timeout", "3600", "--config", _directory.Config, .. Key]);
         _admin.WaitForFact("the NBD export", () => !FreePorts.IsFree(port) && File.Exists(_directory.NbdSocket));
         _settings = _settings with { NbdPort = port };
         _settings.Save(_directory.Settings);
