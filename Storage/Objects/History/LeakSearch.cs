@@ -51,8 +51,9 @@ internal sealed class LeakSearch(ObjectStore store)
 
     private async ReactorTask RunAsync()
     {
-        _ruledOut = new AlignedMemory((int)((store.Blobs.Geometry.PageCount / 8 / Units.BlockBytes) + 1)
+        using AlignedMemory bits = new((int)((store.Blobs.Geometry.PageCount / 8 / Units.BlockBytes) + 1)
             * Units.BlockBytes);
+        _ruledOut = bits;
         (long wanted, int fits) = (Pages, 0);
         // What a lost place page has named is only known roughly. The second fit guards against a wrong count.
         for (int pass = 0; pass < MostPasses && fits < 2 && store.Budget.Leaked == wanted && !IsStopped; pass++)
@@ -69,7 +70,6 @@ internal sealed class LeakSearch(ObjectStore store)
             _pauseNanos = Math.Clamp(2 * _pauseNanos, FirstPauseNanos, LastPauseNanos);
             _nextNanos = store.Reactor.NowNanos + _pauseNanos;
         }
-        _ruledOut.Dispose();
         _ruledOut = null;
     }
 
