@@ -133,8 +133,24 @@ internal static class UsageErrors
             foreach (Command sub in command.Subcommands) { names.Add(sub.Name); }
         }
         string kind = isOption ? "option" : command.Subcommands.Count > 0 ? "command" : "argument";
-        return $"unknown {kind} '{token}' for '{CommandText.PathOf(command)}'{NearestName.Hint(token, names)}";
+        string hint = InsteadOf(token, command) is { } way ? $": {way}" : NearestName.Hint(token, names);
+        return $"unknown {kind} '{token}' for '{CommandText.PathOf(command)}'{hint}";
     }
+
+    /// <summary>Returns the way to do what a word of rbd does; null for other words.</summary>
+    private static string? InsteadOf(string token, Command command) => (CommandText.PathOf(command), token) switch
+    {
+        ("fastblock snap" or "fastblock group snap", "protect") =>
+            "'lock' keeps a snapshot until a date, and cannot be undone",
+        ("fastblock snap" or "fastblock group snap", "unprotect" or "unlock") =>
+            "no command ends a lock; 'ls' shows its date",
+        ("fastblock" or "fastblock image" or "fastblock snap", "clone") =>
+            "there are no clones; 'fastblock image cp' copies a snapshot",
+        ("fastblock", "du" or "info" or "cp" or "diff" or "export" or "import" or "export-diff" or "import-diff"
+            or "merge-diff") => $"write 'fastblock image {token}'",
+        (_, "--snap") => "write POOL/IMAGE@SNAP",
+        _ => null,
+    };
 
     private static IEnumerable<Option> AllOptions(Command command)
     {

@@ -80,7 +80,10 @@ public sealed class SnapCommandTests : IDisposable
         Run("image diff --from-snap gone vol/a").Refused(3, "full backup");
         Run($"group snap create vol/db@s --key {key}").Refused(3, "--add --backup POOL/IMAGE");
         Run($"snap rollback vol/a@g --key {key}").Refused(8, "needs --manage");
+        Run("image rm vol/a@g").Refused(2, "but a snapshot");
+        _cluster.Kill("nbd");
         _cluster.Kill("osd.0");
+        Run("snap create vol/demo@s --timeout 8").Refused(6, "taken: vol/demo");
         Assert.Contains("no PG was found equal", Run("fsck --compare --timeout 5").Output, StringComparison.Ordinal);
     }
 

@@ -1,6 +1,7 @@
 using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Snapshots;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Xunit;
 
@@ -25,6 +26,13 @@ public sealed class SnapTextTests
     [InlineData("daily=7,daily=1")]
     public void A_wrong_rule_is_refused(string text) =>
         Assert.Throws<OperatorException>(() => ScheduleCommand.ParseKeep(text));
+
+    [Fact]
+    public void A_period_needs_a_unit_with_one_meaning()
+    {
+        Assert.All(["7d", "1w", " 7 Days", "168H"], text => Assert.Equal(604_800_000, PeriodText.Parse(text)));
+        Assert.All(["", "d", "7", "1M", "0.5d", "-1d", "4000000000y"], text => Assert.Null(PeriodText.Parse(text)));
+    }
 
     [Fact]
     public void A_date_is_in_utc_and_begins_with_its_year()

@@ -128,7 +128,7 @@ internal sealed partial class MonClient : IControlChannelOwner
         request.ClientSequence = ++_sequence;
         long deadline = _reactor.NowNanos + timeoutNanos;
         string why = "";
-        bool reached = false;
+        bool reached = false, wasPutOff = false;
         int redirects = 0;
         while (_started && _reactor.NowNanos < deadline)
         {
@@ -147,6 +147,8 @@ internal sealed partial class MonClient : IControlChannelOwner
                 case ControlStatus.StatusTimeout:
                     reached = true;
                     channel.Close(Errno.TimedOut);
+                    // The deadline has cut this attempt short. The answer before it says what the monitor waits for.
+                    if (wasPutOff && attemptEnd == deadline) { return ControlCodec.Reply(reply.Status, why); }
                     break;
                 case ControlStatus.StatusNoConnection:
                     break;
@@ -167,6 +169,7 @@ internal sealed partial class MonClient : IControlChannelOwner
                 default:
                     return reply;
             }
+            wasPutOff = reply is { Status: ControlStatus.StatusAgain, Text.Length: > 0 };
             bool isLeaderless = reply is { Status: ControlStatus.StatusNotLeader, LeaderAddress.Length: 0 };
             why = isLeaderless ? $"{reply.Text}: {MonOutcomes.NoLeaderAdvice}" : reply.Text;
         }

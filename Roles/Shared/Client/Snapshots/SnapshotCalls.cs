@@ -52,10 +52,6 @@ internal sealed class SnapshotCalls(MonClient mon, long timeoutNanos)
         while (true)
         {
             ControlReply reply = await AskAsync(new ControlRequest { GroupList = request });
-            if (reply.Status is ControlStatus.StatusNotFound && await mon.WaitForMapAsync(timeoutNanos))
-            {
-                reply.Text += mon.Unseen($"--read {pool}");
-            }
             if (reply.GroupListResult is not { } page) { return reply; }
             all.Groups.AddRange(page.Groups);
             reply.GroupListResult = all;
