@@ -157,7 +157,12 @@ internal sealed partial class MonClient : IControlChannelOwner
                     FollowRedirect(channel, reply);
                     // A leader that can be reached has been reached by now.
                     request.Relay = reply.LeaderAddress.Length > 0 && ++redirects > RedirectsBeforeRelay;
-                    await PauseAsync(deadline);
+                    // Only the first redirect is followed at once: monitors may name each other during an election.
+                    if (redirects == 1 && reply.LeaderAddress.Length > 0)
+                    {
+                        _ = await WaitAsync(static client => client._leader is { IsUp: true }, PauseEnd(deadline));
+                    }
+                    else { await PauseAsync(deadline); }
                     break;
                 case ControlStatus.StatusAgain:
                     reached = true;
@@ -349,11 +354,11 @@ internal sealed partial class MonClient : IControlChannelOwner
         _leader ??= new ControlChannel(_reactor, _transport, address, MakeHello(), this);
     }
 
-    private async ReactorTask PauseAsync(long deadline)
-    {
-        long pause = (20 * Units.NanosPerMilli) + _prng.Between(0, 30 * Units.NanosPerMilli);
-        await _reactor.Delay(Math.Max(0, Math.Min(pause, deadline - _reactor.NowNanos)));
-    }
+    private ReactorDelay PauseAsync(long deadline) =>
+        _reactor.Delay(Math.Max(0, PauseEnd(deadline) - _reactor.NowNanos));
+
+    private long PauseEnd(long deadline) => Math.Min(deadline,
+        _reactor.NowNanos + (20 * Units.NanosPerMilli) + _prng.Between(0, 30 * Units.NanosPerMilli));
 
     /// <summary>Takes the current monitors from the map.</summary>
     private void LearnMons()
