@@ -12,6 +12,7 @@ namespace Fastblock.Roles.Osd.Shard;
 internal sealed partial class OsdShard
 {
     private DeviceRoom _room;
+    private bool _wasLeakStuck;
     private ObjectTidier? _tidier;
 
     /// <summary>Bytes that new writes can still get: the store's free space, less what the device cannot
@@ -62,6 +63,12 @@ internal sealed partial class OsdShard
         _tidier!.Look();
         Objects.History.Trimmer.Look();
         Objects.History.Leaks.Look();
+        if (Objects.History.Leaks.IsStuck && !_wasLeakStuck)
+        {
+            _log.Warn($"shard {Index}: {Objects.History.Leaks.Pages} blocks of damaged snapshots are not found: "
+                + "a restart frees them");
+        }
+        _wasLeakStuck = Objects.History.Leaks.IsStuck;
     }
 
     /// <summary>Reserves the log's space: elections, trims and removals must still work when the file system is

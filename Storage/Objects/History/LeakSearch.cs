@@ -31,8 +31,11 @@ internal sealed class LeakSearch(ObjectStore store)
     /// <summary>Number of leaked pages.</summary>
     public long Pages { get; private set; }
 
-    /// <summary>True if pages are leaked, and no search for them has failed.</summary>
-    public bool IsRoomComing => Pages > 0 && _pauseNanos == 0;
+    /// <summary>True while leaks may still be counted, or no search for them has failed.</summary>
+    public bool IsRoomComing => store.History.Remover.IsRunning || (Pages > 0 && _pauseNanos == 0);
+
+    /// <summary>True if searches have failed for about a minute.</summary>
+    public bool IsStuck => Pages > 0 && _pauseNanos >= 64 * FirstPauseNanos;
 
     private bool IsStopped => store.History.Trimmer.IsStopped;
     private Span<uint> RuledOut => MemoryMarshal.Cast<byte, uint>(_ruledOut!.Span(0, _ruledOut.Bytes));

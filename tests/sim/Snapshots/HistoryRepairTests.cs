@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Network;
@@ -40,7 +41,7 @@ public sealed class HistoryRepairTests : IDisposable
         Assert.Equal(1, _rig.Ask(victim, _first));
         _rig.AwaitRepairs();
         Assert.Equal((1, 2), (_rig.Stored(victim, _first), _rig.Stored(victim, second)));
-        Assert.Equal(0, OnePg.ShardOf(victim).Objects.Budget.Leaked);
+        Pg.Until("all room is back", () => OnePg.ShardOf(victim).Objects.Budget.Leaked == 0);
     }
 
     [Theory]
@@ -167,7 +168,33 @@ public sealed class HistoryRepairTests : IDisposable
         Defect.MustBeNoticed(SabotageKind.HistoryNotHandedOver, "wrong contents",
             () => A_state_transfer_brings_the_history_whatever_the_leader_has_lost(null));
 
-    /// <summary>The leader has chosen the object's version, and waits for a buffer to read it.</summary>
+    /// <summary>The follower hears no monitor. It has the leader's epoch when the transfer begins.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_snapshot_is_removed_during_a_state_transfer(bool isTheOnlyOne)
+    {
+        ulong second = isTheOnlyOne ? 0 : _rig.Take("second");
+        CutOff();
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        DuringTransfer(() =>
+        {
+            ObjectStore leader = OnePg.ShardOf(Pg.Leader).Objects;
+            Assert.Equal(leader.History.Catalog.Epoch, OnePg.ShardOf(Follower).Objects.History.Catalog.Epoch);
+            long kept = leader.Budget.Kept;
+            _rig.Remove("first");
+            Pg.Until("the room is back", () => leader.Budget.Kept < kept);
+            Assert.True(OnePg.GroupOn(Follower).IsRecovering);
+        });
+        Assert.True(_rig.Ask(Follower, _first) == HistoryRig.Unreadable, "wrong contents");
+        Assert.Equal(_rig.Stored(Pg.Leader, second), _rig.Stored(Follower, second));
+    }
+
+    /// <summary>Here an epoch that is sent once, at the beginning, is the same as none.</summary>
+    [Fact]
+    public void An_epoch_that_is_sent_once_is_noticed() => Defect.MustBeNoticed(SabotageKind.TrimEpochNotHandedOver,
+        "wrong contents", () => A_snapshot_is_removed_during_a_state_transfer(isTheOnlyOne: false));
+
     [Fact]
     public void A_state_transfer_brings_the_rows_of_a_write_that_overtakes_it()
     {
@@ -175,18 +202,7 @@ public sealed class HistoryRepairTests : IDisposable
         _rig.Remove("first");
         _rig.Remove("second");
         ulong last = _rig.Take("last");
-        List<PooledBuffer> taken = [];
-        Pg.Do(Pg.Leader, shard =>
-        {
-            while (shard.Reactor.Buffers.TryRent(64 * 1024, BufferUse.ReadBack) is { } one) { taken.Add(one); }
-        });
-        _rig.BringBack(Follower, meanwhile: () =>
-        {
-            Pg.Until("the state transfer begins", () => OnePg.GroupOn(Follower).IsRecovering);
-            Pg.World.RunFor(Units.NanosPerSecond);
-            _rig.Write(blocks: 1);
-            Pg.Do(Pg.Leader, _ => taken.ForEach(one => one.Release()));
-        });
+        DuringTransfer(() => _rig.Write(blocks: 1));
         Assert.True(_rig.Stored(Follower, last) == _rig.Stored(Pg.Leader, last), "wrong contents");
     }
 
@@ -211,12 +227,34 @@ public sealed class HistoryRepairTests : IDisposable
     public void A_row_with_a_newer_checksum_is_noticed() => Defect.MustBeNoticed(SabotageKind.RowWithNewerChecksum,
         "wrong contents", A_kept_block_is_repaired_when_its_checksum_comes_from_another_replica);
 
-    /// <returns>A second snapshot, which the follower has missed.</returns>
-    private ulong LeaveBehind()
+    /// <summary>Acts when the leader has chosen the object's version, and waits for a buffer to read it.</summary>
+    private void DuringTransfer(Action act)
+    {
+        List<PooledBuffer> taken = [];
+        Pg.Do(Pg.Leader, shard =>
+        {
+            while (shard.Reactor.Buffers.TryRent(64 * 1024, BufferUse.ReadBack) is { } one) { taken.Add(one); }
+        });
+        _rig.BringBack(Follower, meanwhile: () =>
+        {
+            Pg.Until("the state transfer begins", () => OnePg.GroupOn(Follower).IsRecovering);
+            Pg.World.RunFor(Units.NanosPerSecond);
+            act();
+            Pg.Do(Pg.Leader, _ => taken.ForEach(one => one.Release()));
+        });
+    }
+
+    private void CutOff()
     {
         Pg.World.Network.Isolate(Follower.Host);
         // Entries that wait in a connection would arrive after all.
         foreach (SimConnection one in Follower.Host.Process!.Seats[0].Transport.Connections) { one.Break(); }
+    }
+
+    /// <returns>A second snapshot, which the follower has missed.</returns>
+    private ulong LeaveBehind()
+    {
+        CutOff();
         ulong second = _rig.Take("second");
         _rig.Store(Pg.Leader, Pg.Followers[1]);
         return second;

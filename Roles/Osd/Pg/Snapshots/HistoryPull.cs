@@ -58,8 +58,6 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         ulong lost = Live.OwnerOf(found == Errno.None ? _own.LostUpTo : Histories.Of(_own.Key).Newest);
         NewestDamaged = lost;
         if (lost == 0 && model is null && (await VerifyAsync(Live, suspects)).Damaged == 0) { return Errno.NotFound; }
-        // The copy could fill the shard while the blocks of the lost rows still take their room.
-        if (lost != 0 && found == Errno.None && Histories.Leaks.IsRoomComing) { return Errno.Busy; }
         HistoryPeers peers = new(shard, pg, obj);
         bool haveAllAnswered = await ChooseAsync(peers,
             head => head.LeaderTerm == pg.Group!.Term.Value && (head.Flags & HistoryHead.Serving) != 0, model);
@@ -70,6 +68,11 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         {
             _ = Histories.TryGiveUp(_own.Key, _own.Edition);
             return Errno.Busy;
+        }
+        // The copy could fill the shard while the blocks of the lost rows still take their room.
+        if (lost != 0 && Histories.Leaks.IsRoomComing && 2L * peers.Source!.Rows.Count > shard.Objects.Budget.Lendable)
+        {
+            return Errno.NoSpace;
         }
         (Errno status, Errno missing) = await CopyAsync(peers, suspects, null, isUrgent: false);
         return status != Errno.None ? Errno.Again : missing == Errno.BadMessage && theirs != 0 ? hopeless : missing;
