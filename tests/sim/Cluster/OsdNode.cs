@@ -43,6 +43,7 @@ internal sealed class OsdNode : ISimNode
     /// times.</summary>
     private readonly ulong _storeDraw;
 
+    private DiskLogOptions _logOptions = new();
     private int _starts;
     private Guid _device;
     private uint? _id;
@@ -155,6 +156,9 @@ internal sealed class OsdNode : ISimNode
 
     public Guid Device => _device;
 
+    /// <summary>Lets the log do without payload kind 3. Call it before the first start.</summary>
+    public void AvoidHashedPayloads() => (_disk.HasWriteCache, _logOptions) = (false, new() { HashedBelowBytes = 0 });
+
     public string Describe()
     {
         var text = new StringBuilder($"{_wrong}");
@@ -254,7 +258,7 @@ internal sealed class OsdNode : ISimNode
             IdleNanos = _storeDraw % 3 == 0 ? 0 : Units.NanosPerSecond,
             IdleRequestsPerSecond = _storeDraw % 3 == 0 ? int.MaxValue : 200,
             ChecksumCacheBytes = _storeDraw % 5 == 0 ? 4 * Units.BlockBytes : Units.MiB,
-            Log = new DiskLogOptions { CacheBytes = _scenario.Draw.LogCacheBytes },
+            Log = _logOptions with { CacheBytes = _scenario.Draw.LogCacheBytes },
         };
         Log log = new(Host.Name, Host.Clock, new TraceLog(Host, Lines));
         ConfigReload? settings = TakesSettings ? new ConfigReload(() => new FastblockConfig()) : null;

@@ -86,7 +86,8 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
             TakenSnapshot?[] bases = earlier.Count == 0 ? [null] : [null, earlier[^1], Any(earlier)];
             foreach (TakenSnapshot? since in bases)
             {
-                if (await port.MapAsync(since?.Id ?? 0) is { } map) { snapshot.OnMapped(map, since); }
+                int damaged = scenario.MayBeDamaged ? (int)(scenario.Draw.ObjectBytes / Units.BlockBytes) : 0;
+                if (await port.MapAsync(since?.Id ?? 0) is { } map) { snapshot.OnMapped(map, since, damaged); }
                 else if (since is null || !(since.IsRemoved || since.Id < scenario.RecoveredAt))
                 {
                     RequireRemoved(snapshot);

@@ -41,6 +41,9 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
     public bool IsTight => trouble is SnapshotTrouble.FullDevices;
     public bool IsOver { get; private set; }
 
+    /// <summary>True until a damaged medium is repaired.</summary>
+    public bool MayBeDamaged => _damage is not null;
+
     /// <summary>Snapshots below this id are older than a recovery, and must be refused as bases.</summary>
     public ulong RecoveredAt { get; private set; }
 
@@ -97,7 +100,11 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
 
     public override void Run()
     {
-        foreach (OsdNode osd in Osds) { osd.WriteOnce = WriteOnceMode.All; } // later ones may have the older format
+        foreach (OsdNode osd in Osds)
+        {
+            osd.WriteOnce = WriteOnceMode.All; // later ones may have the older format
+            if (World.Seed % 7 == 3) { osd.AvoidHashedPayloads(); }
+        }
         base.Run();
     }
 
@@ -149,6 +156,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         Await("all I/O and all commands end", () => _operator.IsAtRest && _owners.TrueForAll(owner => owner.IsAtRest),
             SettleNanos, Waits);
         if (_damage is not null) { RequireRepair(_damage.Victim); }
+        _damage = null;
         if (_monitorCopy is not null) { RecoverMonitor(_monitorCopy); }
         if (IsTight) { Do("the devices fill up", FillAsync); }
         else { base.Settle(); }
@@ -179,6 +187,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
             ulong last = _operator.Live[^1].Id;
             _operator.Start(async () => _ = await _operator.TakeAsync(Volumes));
             Await($"step {step}", () => StepAfter(last) >= step, SettleNanos, Waits);
+            Require(StepAfter(last) == step, $"step {step} was left out");
             ISimNode victim = party == 0 ? Mons.First(mon => mon.Server is { IsLeader: true })
                 : party == 1 ? _owners[1] : Leaders().Select(one => one.Osd).FirstOrDefault(Osds[0]);
             victim.Host.CutPower();
@@ -249,6 +258,8 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
 
     private void AuditReplicas()
     {
+        Await("all shards have a map", () => Shards().TrueForAll(shard => shard.Map.Cluster is not null), SettleNanos,
+            State);
         foreach (TakenSnapshot snapshot in _operator.Live)
         {
             TakenSnapshot? since = _operator.Before(snapshot).FindLast(one => one.Id >= RecoveredAt);
@@ -273,6 +284,10 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
             Require(second < 120, $"space is not freed:{used}{State()}");
             World.RunFor(Units.NanosPerSecond);
         }
+        // Beside the leak of a lost place page, no search can succeed. Failed ones are repeated ever more seldom.
+        Await("the pages of lost tables are found", () => Shards().Select(shard => shard.Objects)
+            .All(store => store.History.Leaks.Pages == 0 || store.History.Leaks.Pages != store.Budget.Leaked),
+            4 * SettleNanos, State);
         AwaitEqualReplicas();
     }
 

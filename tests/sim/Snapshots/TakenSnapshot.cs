@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Tests.Sim.Harness;
 
@@ -51,17 +52,25 @@ internal sealed record TakenSnapshot(Volume Volume, string Name, ulong Id, Momen
     /// <summary>Requires that the mapped blocks turn the earlier snapshot into this one, and that no block is mapped
     /// without a change.</summary>
     /// <param name="since">Null = an image of zeros.</param>
-    public void OnMapped(ReadOnlySpan<byte> map, TakenSnapshot? since)
+    /// <param name="damagedBlocks">Blocks of an object if histories may be damaged, or 0. Such a history maps all of
+    /// its object.</param>
+    public void OnMapped(byte[] map, TakenSnapshot? since, int damagedBlocks)
     {
+        bool IsSet(int block) => block >= Blocks || (map[block / 8] >> (block % 8) & 1) != 0;
+
         for (int block = 0; block < Blocks; block++)
         {
-            bool isSet = (map[block / 8] >> (block % 8) & 1) != 0;
+            bool isSet = IsSet(block);
             if (isSet ? Volume.MayHaveChanged(block, since?.Begun ?? 0, Ended) : !Differs(block, since)) { continue; }
+            if (damagedBlocks > 0 && Enumerable.Range(block - (block % damagedBlocks), damagedBlocks).All(IsSet))
+            {
+                continue;
+            }
             throw new SimFailure($"the map of {this} since {since} {(isSet ? "invents" : "misses")} block {block}");
         }
     }
 
-    /// <inheritdoc cref="OnMapped" path="/param"/>
+    /// <param name="since">Null = an image of zeros.</param>
     public bool Differs(int block, TakenSnapshot? since)
     {
         long[] old = since?.Contents ?? [];
