@@ -127,8 +127,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     public bool IsStoreOld => _oldStore.IsStoreOld;
 
     /// <summary>True while a new monitor's store is older than the monitor. Its map may then name only monitors that
-    /// are long gone, so nothing may learn from it.</summary>
-    public bool ReplaysPast => _store.Revision < _identity.MembersRevision;
+    /// are long gone, so nothing may learn from it. A leader has all that there is.</summary>
+    public bool ReplaysPast => _store.Revision < _identity.MembersRevision && !IsLeader;
 
     /// <summary>Number of times that long work has paused: for tests.</summary>
     public long Rests => _queue.Steps.Rests;

@@ -132,9 +132,9 @@ internal sealed class MapCopy
         }
         if (delta.Full || _isBehind || _rights.Count + _waiting.Count > _limit) { NoteAll(map); }
         else { Note(delta); }
-        if (_timer.IsArmed || _isStopped) { return; }
-        bool isInRound = delta.Images.Count > 0 && map.TryGetImage(delta.Images[0], out ImageInfo? image)
-            && image.Snapshots.IsInRound;
+        if ((_timer.IsArmed && _rights.Count == 0) || _isStopped) { return; }
+        bool isInRound = _rights.Count == 0
+            && delta.Images.Exists(id => map.TryGetImage(id, out ImageInfo? image) && image.Snapshots.IsInRound);
         if (isInRound) { _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + RoundNanos); } else { Write(); }
     }
 
