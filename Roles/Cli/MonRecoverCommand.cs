@@ -77,6 +77,10 @@ internal static class MonRecoverCommand
             output.WriteLine($"  {(result.Done ? "was missing" : "missing")}: {line}");
         }
         foreach (string line in result.Gone) { output.WriteLine($"  removed since, or made on the old store: {line}"); }
+        foreach (string name in result.LostKeys)
+        {
+            output.WriteLine($"  lost for good: KEYS of image {name}; only its exported data key opens it");
+        }
         output.WriteLine(result.Done ? "done: the monitors continue from that map"
             : "nothing was done: without --check they continue from that map");
     }
@@ -95,6 +99,9 @@ internal static class MonRecoverCommand
         json.WriteEndArray();
         json.WriteStartArray("removed_since");
         foreach (string line in result.Gone) { json.WriteStringValue(line); }
+        json.WriteEndArray();
+        json.WriteStartArray("lost_keys");
+        foreach (string name in result.LostKeys) { json.WriteStringValue(name); }
         json.WriteEndArray();
         json.WriteEndObject();
     }

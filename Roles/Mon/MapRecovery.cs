@@ -187,8 +187,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             return ControlCodec.Reply(ControlStatus.StatusWrongState, loss);
         }
         MonRecoverResult result = newest.Compare(_store.Map);
-        result.Missing.AddRange(newest.WithoutKeys(_store, onlyLocked: false)
-            .Select(name => $"KEYS of image {name}, which do not come back: only its exported data key opens it"));
+        result.LostKeys.AddRange(newest.WithoutKeys(_store, onlyLocked: false));
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
         ControlReply reply = new() { Revision = _store.Revision, MonRecoverResult = result };

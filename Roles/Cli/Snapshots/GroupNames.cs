@@ -37,6 +37,5 @@ internal static class GroupNames
         session.Mon.Map.TryGetImage(spec.Pool, spec.Image, out _);
 
     private static ReactorTask<ControlReply> AskAsync(ClusterSession session, ImageSpec spec) =>
-        new SnapshotCalls(session.Mon, session.LeftNanos)
-            .AskAsync(new ControlRequest { GroupList = new() { Pool = spec.Pool, Name = spec.Image } });
+        new SnapshotCalls(session.Mon, session.LeftNanos).GroupsAsync(spec.Pool, spec.Image);
 }

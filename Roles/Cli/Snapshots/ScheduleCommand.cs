@@ -104,11 +104,22 @@ internal static class ScheduleCommand
         });
     }
 
-    private static ManualCommand CreateList() => new ManualCommand("ls", "List the schedules.",
-        "fastblock snap schedule ls").Does(parsed => SnapSession.Run(parsed, async session =>
+    private static ManualCommand CreateList()
+    {
+        Argument<string?> target = new("POOL|POOL/IMAGE")
+        {
+            Description = "Only those in this pool, or those of this name and of its pool.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        ManualCommand list = new("ls", "List the schedules.", "fastblock snap schedule ls") { target };
+        return list.Does(parsed => SnapSession.Run(parsed, async session =>
         {
             ControlReply reply = await session.AskAsync(new() { ScheduleList = new() }, "schedules");
-            CommandOutput.PrintList(session.Json, reply.ScheduleListResult.Schedules, (json, one) =>
+            string? name = parsed.GetValue(target), pool = name?.Split('/')[0];
+            if (pool is not null) { _ = session.PoolOf(pool, "--read"); }
+            ScheduleStatus[] shown = [.. reply.ScheduleListResult.Schedules.Where(one =>
+                name is null || one.Target == name || one.Target == pool || one.Target.Split('/')[0] == name)];
+            CommandOutput.PrintList(session.Json, shown, (json, one) =>
             {
                 json.WriteNumber("id", one.Record.Id);
                 json.WriteString("kind", KindOf(one.Record));
@@ -124,6 +135,7 @@ internal static class ScheduleCommand
                 one.Trouble.Length > 0 ? $"late: {one.Trouble}" : "ok",
             ]);
         }));
+    }
 
     private static string KindOf(ScheduleRecord schedule) =>
         schedule.Group != 0 ? "group" : schedule.Image != 0 ? "image" : "pool";

@@ -84,12 +84,16 @@ internal static class SnapCommand
     private static async ReactorTask<ControlReply> PurgeGroupAsync(SnapSession session, SnapshotRemoveRequest request)
     {
         ControlReply sum = new() { SnapshotListResult = new() };
+        int refused = 0;
         IList<SnapshotStatus> parts = await session.ListAsync(new SnapshotListRequest { Group = request.Group });
         foreach (string name in parts.Select(part => part.Record.Name).Distinct())
         {
             session.Cluster.RenewTimeout();
             ControlReply reply = await session.Calls.AskAsync(new() { SnapshotRemove = new(request) { Name = name } });
-            if (reply.Status is ControlStatus.StatusWrongState) { sum.Text = reply.Text; }
+            if (reply.Status is ControlStatus.StatusWrongState)
+            {
+                sum.Text = ++refused == 1 ? reply.Text : $"{refused} stay; the newest: {reply.Text}";
+            }
             else if (reply.Status is not ControlStatus.StatusNotFound)
             {
                 ClusterSession.Require(reply, $"snapshot '{name}' and the later ones were not removed");

@@ -39,6 +39,8 @@ public sealed class SnapCommandTests : IDisposable
         _ = Json("group snap rm vol/db@g");
         _ = Json("snap schedule add vol/db --group --every 1d --keep daily=3 --keep last=2");
         Assert.Equal("last=2,daily=3", Json("snap schedule ls")[0].GetProperty("keep").GetString());
+        Assert.Equal(1, Json("snap schedule ls vol").GetArrayLength());
+        Assert.Equal(0, Json("snap schedule ls vol/demo").GetArrayLength());
         Shell.Until("the first run", () => Json("group snap ls vol/db").GetArrayLength() > 0);
         _ = Json("snap schedule rm vol/db --group");
 
