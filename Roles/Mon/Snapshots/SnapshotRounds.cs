@@ -185,7 +185,8 @@ internal sealed class SnapshotRounds(MonFacts facts)
             if (image!.IsShrinking || gates.Leaderless is not null)
             {
                 job.Trouble = $"{Map.FullName(image.Id)}: "
-                    + (image.IsShrinking ? "it is still becoming smaller" : $"pg {gates.Leaderless} has no leader");
+                    + (image.IsShrinking ? "it is still becoming smaller; in a full pool that may need room"
+                        : $"pg {gates.Leaderless} has no leader");
                 return null;
             }
             all.Add(gates);

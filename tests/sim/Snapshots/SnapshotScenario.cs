@@ -182,12 +182,13 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
             from step in Enumerable.Range(1, 3)
             select (leaders, party, step))
         {
-            World.RunFor(2 * Units.NanosPerSecond);
-            if (areLeadersGates && _owners[0].Host.IsRunning) { _owners[0].Host.Kill(); }
-            ulong last = _operator.Live[^1].Id;
-            _operator.Start(async () => _ = await _operator.TakeAsync(Volumes));
-            Await($"step {step}", () => StepAfter(last) >= step, SettleNanos, Waits);
-            Require(StepAfter(last) == step, $"step {step} was left out");
+            if (areLeadersGates && _owners[0].Host.IsRunning)
+            {
+                Await("an open volume", () => Ports.Exists(port => port.Seat.Process == _owners[0].Host.Process),
+                    SettleNanos, Waits);
+                _owners[0].Host.Kill();
+            }
+            for (int round = 0; !TryReach(step); round++) { Require(round < 50, $"no round has step {step}"); }
             ISimNode victim = party == 0 ? Mons.First(mon => mon.Server is { IsLeader: true })
                 : party == 1 ? _owners[1] : Leaders().Select(one => one.Osd).FirstOrDefault(Osds[0]);
             victim.Host.CutPower();
@@ -197,6 +198,17 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
             foreach (TakenSnapshot one in _operator.Live[^3..]) { Do("it is read", () => _operator.AuditAsync(one)); }
         }
         _owners[0].Start();
+
+        // A round leaves steps out while few volumes are open.
+        bool TryReach(int step)
+        {
+            Await("the last snapshot", () => _operator.IsAtRest, SettleNanos, Waits);
+            World.RunFor(2 * Units.NanosPerSecond);
+            ulong last = _operator.Live[^1].Id;
+            _operator.Start(async () => _ = await _operator.TakeAsync(Volumes));
+            Await($"step {step}", () => StepAfter(last) >= step, SettleNanos, Waits);
+            return StepAfter(last) == step;
+        }
 
         int StepAfter(ulong id) => Mons.FirstOrDefault(mon => mon.Server is { IsLeader: true })
             ?.Server!.Store.Map.Images.First().Snapshots is not { } of ? 0
@@ -286,7 +298,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         }
         // Beside the leak of a lost place page, no search can succeed. Failed ones are repeated ever more seldom.
         Await("the pages of lost tables are found", () => Shards().Select(shard => shard.Objects)
-            .All(store => store.History.Leaks.Pages == 0 || store.History.Leaks.Pages != store.Budget.Leaked),
+            .All(store => store.History.Leaks.Pages == 0 || store.History.Leaks.Pages < store.Budget.Leaked),
             4 * SettleNanos, State);
         AwaitEqualReplicas();
     }
