@@ -85,7 +85,12 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
 
     private async ReactorTask<(TargetImage Target, UnfinishedRecord Mark)> OpenAsync()
     {
-        bool makes = from is null && !(await run.Step().MapAsync()).TryGetImage(spec.Pool, spec.Image, out _);
+        bool makes = !(await run.Step().MapAsync()).TryGetImage(spec.Pool, spec.Image, out _);
+        if (makes && from is not null) // no similar name is offered: the diff might fit that image, and ruin it
+        {
+            throw new OperatorException(ExitCode.NotFound, $"there is no image '{spec}', and {source.Name} begins at "
+                + $"snapshot '{from}': import the earlier diffs first{run.Step().Mon.Unseen($"--manage {spec}")}");
+        }
         ImageInfo? info = makes ? null : await run.FindAsync(spec, "--manage");
         bool encrypts = run.Parsed.GetValue(CopyOptions.Encrypt);
         if (encrypts && info is { Encryption: null })

@@ -67,6 +67,7 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         const string Apply = "fastblock image import-diff w.diff vol/x";
         rig.Try("fastblock image diff --from-snap 2 vol/w@1").Refused(2, "not older");
         rig.Try("fastblock image import-diff full.diff vol/x").Refused(5, "has data");
+        rig.Try($"{Apply}2").Refused(3, "earlier diffs");
         rig.Try(Apply).Refused(5, "does not have");
         rig.Run("fastblock snap create vol/x@1");
         foreach (string change in (string[])["write 15M 512", "write -zu 0 1M"])
@@ -155,7 +156,11 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Run(scripts[1]);
         rig.Run("set -- backup/vm1/*.diff; cp $2 good; printf x | dd of=$2 bs=1 seek=9999 conv=notrunc");
         Assert.All([scripts[1], restore], script => Assert.Equal(1, rig.Try(script).Code));
-        rig.Run($"set -- backup/vm1/*.diff; mv good $2\n{restore}"); // goes on after the first diff
+        rig.Run("set -- backup/vm1/*.diff; rm $2; mkdir future; touch future/backup-9.diff");
+        Assert.Equal(1, rig.Try(restore).Code);
+        Assert.Contains("is missing", rig.Try("sh nightly vol/vm1 backup/vm1").Error, StringComparison.Ordinal);
+        Assert.Contains("the clock", rig.Try("sh nightly vol/vm1 future").Error, StringComparison.Ordinal);
+        rig.Run($"set -- backup/vm1/*.sum; mv good ${{2%.sum}}\n{restore}"); // goes on after the first diff
         Assert.Equal(2, Directory.GetFiles(rig.PathOf("backup/vm1"), "*.diff").Length);
         rig.Same("vol/vm1-restored", "vm1.raw");
     }
