@@ -2,6 +2,7 @@ using System;
 using System.CommandLine;
 using System.Globalization;
 using System.Linq;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -79,15 +80,14 @@ internal static class ScheduleCommand
         {
             Description = "An image, or a pool for each of its images.",
         };
-        Option<bool> group = new("--group") { Description = "The name is that of a group." };
+        Option<bool> group = GroupOption();
         command.Arguments.Add(target);
         command.Options.Add(group);
         return command.Does(parsed =>
         {
             (ScheduleRecord schedule, string name) = (read(parsed), parsed.GetRequiredValue(target));
             bool isGroup = parsed.GetValue(group);
-            ImageSpec? spec = isGroup ? SnapSession.ParseGroup(name)
-                : name.Contains('/', StringComparison.Ordinal) ? ImageSpec.Parse(name) : null;
+            ImageSpec? spec = ParseTarget(name, isGroup);
             return SnapSession.Run(parsed, async session =>
             {
                 schedule.Pool = session.PoolOf(spec?.Pool ?? name, "--manage").Value;
@@ -108,17 +108,17 @@ internal static class ScheduleCommand
     {
         Argument<string?> target = new("POOL|POOL/IMAGE")
         {
-            Description = "Only those in this pool, or those of this name and of its pool.",
+            Description = "Only those in this pool, or those that take snapshots of this image.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        ManualCommand list = new("ls", "List the schedules.", "fastblock snap schedule ls") { target };
+        Option<bool> group = GroupOption();
+        ManualCommand list = new("ls", "List the schedules.", "fastblock snap schedule ls") { target, group };
         return list.Does(parsed => SnapSession.Run(parsed, async session =>
         {
             ControlReply reply = await session.AskAsync(new() { ScheduleList = new() }, "schedules");
-            string? name = parsed.GetValue(target), pool = name?.Split('/')[0];
-            if (pool is not null) { _ = session.PoolOf(pool, "--read"); }
-            ScheduleStatus[] shown = [.. reply.ScheduleListResult.Schedules.Where(one =>
-                name is null || one.Target == name || one.Target == pool || one.Target.Split('/')[0] == name)];
+            Predicate<ScheduleRecord> isMeant = parsed.GetValue(target) is not { } name ? _ => true
+                : await FilterAsync(session, name, parsed.GetValue(group));
+            ScheduleStatus[] shown = [.. reply.ScheduleListResult.Schedules.Where(one => isMeant(one.Record))];
             CommandOutput.PrintList(session.Json, shown, (json, one) =>
             {
                 json.WriteNumber("id", one.Record.Id);
@@ -136,6 +136,24 @@ internal static class ScheduleCommand
             ]);
         }));
     }
+
+    private static async ReactorTask<Predicate<ScheduleRecord>> FilterAsync(
+        SnapSession session, string name, bool isGroup)
+    {
+        ImageSpec? spec = ParseTarget(name, isGroup);
+        uint pool = session.PoolOf(spec?.Pool ?? name).Value;
+        if (spec is null) { return one => one.Pool == pool; }
+        (ulong image, ulong group) = await session.FindAsync(spec, isGroup, "--read");
+        if (isGroup) { return one => one.Group == group; }
+        group = (await session.GroupsAsync("")).FirstOrDefault(one => one.Images.Contains(image))?.Id ?? 0;
+        return one => one.Group != 0 ? one.Group == group : one.Image != 0 ? one.Image == image : one.Pool == pool;
+    }
+
+    /// <returns>Null for a pool.</returns>
+    private static ImageSpec? ParseTarget(string name, bool isGroup) => isGroup ? SnapSession.ParseGroup(name)
+        : name.Contains('/', StringComparison.Ordinal) ? ImageSpec.Parse(name) : null;
+
+    private static Option<bool> GroupOption() => new("--group") { Description = "The name is that of a group." };
 
     private static string KindOf(ScheduleRecord schedule) =>
         schedule.Group != 0 ? "group" : schedule.Image != 0 ? "image" : "pool";

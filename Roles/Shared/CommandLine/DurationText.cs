@@ -3,16 +3,29 @@ using System.Globalization;
 
 namespace Fastblock.Roles.Shared.CommandLine;
 
-/// <summary>Durations as operators write them: 90s, 10m, 2h or 7d. A number alone is seconds.</summary>
+/// <summary>Durations as operators write them: 90s, 10m, 2h, 7 days, 4w or 1y. A number alone is seconds, and a year
+/// has 365 days. "M" is refused: it may mean months.</summary>
 internal static class DurationText
 {
+    private const long Day = 86_400;
+
     public static bool TryParse(string text, out long millis)
     {
-        long unit = text.Length == 0 ? 0
-            : text[^1] switch { 's' => 1000, 'm' => 60_000, 'h' => 3_600_000, 'd' => 86_400_000, _ => 0 };
-        ReadOnlySpan<char> digits = unit > 0 ? text.AsSpan(0, text.Length - 1) : text;
-        bool isNumber = uint.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out uint number);
-        millis = number * (unit > 0 ? unit : 1000);
-        return isNumber;
+        string unit = text.TrimStart([.. " 0123456789"]);
+        long seconds = unit is "M" ? 0 : unit.ToUpperInvariant() switch
+        {
+            "" => text.EndsWith(' ') ? 0 : 1,
+            "S" or "SEC" or "SECOND" or "SECONDS" => 1,
+            "M" or "MIN" or "MINUTE" or "MINUTES" => 60,
+            "H" or "HOUR" or "HOURS" => 3600,
+            "D" or "DAY" or "DAYS" => Day,
+            "W" or "WEEK" or "WEEKS" => 7 * Day,
+            "Y" or "YEAR" or "YEARS" => 365 * Day,
+            _ => 0,
+        };
+        bool isValid = uint.TryParse(text.AsSpan(..^unit.Length), CultureInfo.InvariantCulture, out uint count)
+            && seconds > 0 && count * seconds <= uint.MaxValue * Day;
+        millis = isValid ? count * seconds * 1000 : 0;
+        return isValid;
     }
 }

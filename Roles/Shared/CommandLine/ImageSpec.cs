@@ -27,7 +27,7 @@ internal sealed record ImageSpec(string Pool, string Image)
     /// <summary>Same as <see cref="TryParse"/>, but throws a usage error.</summary>
     public static ImageSpec Parse(string text) => TryParse(text, out ImageSpec? spec) ? spec
         : throw new OperatorException(ExitCode.Usage, text.Split('@') is [string live, _] && TryParse(live, out _)
-            ? $"'{text}' is not an image, but a snapshot: write {live}, or see 'fastblock snap --help'"
+            ? $"'{text}' is not an image, but a snapshot: see 'fastblock snap --help'"
             : $"'{text}' is not an image: write pool/image, as in vol/demo ({Names.Rule})");
 
     /// <summary>Parses "pool/image" or "pool/image@snapshot", or throws a usage error.</summary>

@@ -39,8 +39,10 @@ public sealed class SnapCommandTests : IDisposable
         _ = Json("group snap rm vol/db@g");
         _ = Json("snap schedule add vol/db --group --every 1d --keep daily=3 --keep last=2");
         Assert.Equal("last=2,daily=3", Json("snap schedule ls")[0].GetProperty("keep").GetString());
-        Assert.Equal(1, Json("snap schedule ls vol").GetArrayLength());
-        Assert.Equal(0, Json("snap schedule ls vol/demo").GetArrayLength());
+        Assert.All(["vol", "vol/demo", "vol/db --group"],
+            target => Assert.Equal(1, Json($"snap schedule ls {target}").GetArrayLength()));
+        Run("snap schedule ls vol/nope").Refused(3, "no image");
+        Assert.Equal(0, Json("snap schedule ls vol/a").GetArrayLength());
         Shell.Until("the first run", () => Json("group snap ls vol/db").GetArrayLength() > 0);
         _ = Json("snap schedule rm vol/db --group");
 
@@ -52,6 +54,9 @@ public sealed class SnapCommandTests : IDisposable
         _ = Json("group snap create vol/db@later");
         Assert.Equal(5, Run("group snap purge vol/db").Code);
         Assert.Equal(1, Json("group snap ls vol/db").GetArrayLength());
+        _ = Json("group snap create vol/db@too");
+        _ = Json("group snap lock vol/db@too --for 1d");
+        Assert.Contains("2 stay", Run("group snap purge vol/db").Error, StringComparison.Ordinal);
         long first = Json("trash mv vol/a").GetProperty("id").GetInt64();
         _ = Json("image create vol/a --size 1M");
         _ = Json("image rm vol/a");
