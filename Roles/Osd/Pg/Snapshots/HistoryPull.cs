@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Raft;
@@ -70,7 +71,8 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
             return Errno.Busy;
         }
         // The copy could fill the shard while the blocks of the lost rows still take their room.
-        if (lost != 0 && Histories.Leaks.IsRoomComing && 2L * peers.Source!.Rows.Count > shard.Objects.Budget.Lendable)
+        if (lost != 0 && Histories.Leaks.IsRoomComing
+            && 2L * peers.Source!.Rows.Count(static row => row.HasData) > shard.Objects.Budget.Lendable)
         {
             return Errno.NoSpace;
         }
