@@ -84,12 +84,21 @@ class Trial:
                             relay(client, monitor, sys.maxsize)
         return int(self.cluster.processes["command"].wait())
 
+    def export(self, image: str) -> subprocess.CompletedProcess[bytes]:
+        """Goes through a snapshot, since a killed command stays the owner."""
+        done = subprocess.run(self.command("snap", "create", f"{image}@look"), capture_output=True, check=False)
+        if done.returncode == 0:
+            done.stdout = read(self.cluster, f"{image}@look")
+            self.cluster.cli("snap", "rm", f"{image}@look", "--force")
+        return done
+
     def states(self) -> set[str]:
         found = set()
         for image, old, wanted in zip(self.images, self.old, self.wanted):
-            done = subprocess.run(self.command("image", "export", image, "-"), capture_output=True, check=False)
+            done = self.export(image)
             is_marked = done.returncode == WRONG_STATE and b"unfinished" in done.stderr
-            require(is_marked or done.stdout in (old, wanted), f"{image} has wrong data: {done.stderr!r}")
+            is_right = done.returncode == 0 and done.stdout in (old, wanted)
+            require(is_marked or is_right, f"{image} has wrong data: {done.stderr!r}")
             found.add("unfinished" if is_marked else "old" if done.stdout == old else "rolled back")
         require(not found >= {"old", "rolled back"}, f"{self.group} is half rolled back")
         return found
@@ -108,7 +117,7 @@ class Trial:
 def main() -> None:
     argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    for party in "osd.0", "mon.0", "command":
+    for party in "command", "osd.0", "mon.0":
         cluster = Cluster(mons=1, osds=1, size="4G", network=False)
         print(f"logs are in {cluster.folder}, and stay after a failure", flush=True)
         keep = True

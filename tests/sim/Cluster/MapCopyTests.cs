@@ -42,6 +42,22 @@ public sealed class MapCopyTests : IDisposable
         Assert.Equal(21UL, _world.Shard!.EpochAtStart.Value);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_round_of_a_snapshot_delays_the_copy_unless_rights_change(bool rightsChange)
+    {
+        Take(Map(epoch: 20, images: 2));
+        _world.Do(shard =>
+        {
+            ImageInfo image = shard.Map.Images.Last() with { Snapshots = new() { Hold = 21, HoldMillis = 100 } };
+            Assert.True(shard.Map.TryPut(MapKeys.Image(image.Id), image.ToBytes(), new Epoch(21)));
+            shard.MapCopy!.OnMapChanged(new MapDelta { Images = { shard.Map.Images.First().Id, image.Id } });
+            shard.MapCopy.OnMapChanged(new MapDelta { Cluster = rightsChange });
+            Assert.Equal(rightsChange ? 21UL : 20, shard.MapCopy.Epoch.Value);
+        });
+    }
+
     /// <summary>A cluster that goes on from a copy still offers its volumes.</summary>
     [Fact]
     public void Subsystems_are_in_the_copy()
