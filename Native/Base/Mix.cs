@@ -21,4 +21,7 @@ internal static class Mix
 
     /// <summary>Folds <paramref name="next"/> into a running digest; the order matters.</summary>
     public static ulong Fold(ulong digest, ulong next) => unchecked(Bits(digest ^ next) + 0x632BE59BD9B4E019);
+
+    /// <summary>Hashes two small numbers. <see cref="Fold"/> alone would see only their exclusive or.</summary>
+    public static ulong Pair(ulong first, ulong second) => Fold(unchecked(first * Step), second);
 }

@@ -56,7 +56,7 @@ internal sealed class NsidHistory(MonStore store, string table)
     }
 
     private static ulong IdOf(NamespaceInfo volume) =>
-        (volume.Snapshot == 0 ? volume.Image.Value : Mix.Fold(volume.Image.Value, volume.Snapshot) >> 1)
+        (volume.Snapshot == 0 ? volume.Image.Value : Mix.Pair(volume.Image.Value, volume.Snapshot) >> 1)
             | (volume.HasLargeBlocks ? NamespaceInfo.LargeBlocks : 0);
 
     private byte[] Stored(string key) => store.TryGet(key, out StoreValue value) ? value.Bytes : [];

@@ -31,7 +31,7 @@ internal sealed class LiveSnapshots(ulong epoch, ulong knownUpTo, ulong[] ids)
     /// <summary>Returns a number that is equal for equal lists; never 0.</summary>
     public ulong Digest()
     {
-        ulong digest = knownUpTo;
+        ulong digest = Mix.Fold(0, knownUpTo); // unmixed, it would cancel the id of a single snapshot
         foreach (ulong id in ids) { digest = Mix.Fold(digest, id); }
         return digest | 1;
     }

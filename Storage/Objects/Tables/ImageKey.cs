@@ -8,5 +8,5 @@ internal readonly record struct ImageKey(ulong Group, ulong Image) : IHashKey<Im
 {
     public ImageKey(PgId group, ImageId image) : this(group.Value, image.Value) { }
 
-    public ulong Hash() => Mix.Fold(Group, Image);
+    public ulong Hash() => Mix.Pair(Group, Image);
 }

@@ -8,5 +8,5 @@ internal readonly record struct ObjectKey(ulong Group, ulong Image, uint Index) 
 {
     public ObjectKey(PgId group, ObjectId obj) : this(group.Value, obj.Image.Value, obj.Index) { }
 
-    public ulong Hash() => Mix.Fold(Mix.Fold(Group, Image), Index);
+    public ulong Hash() => Mix.Fold(Mix.Pair(Group, Image), Index);
 }

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 using Xunit;
@@ -119,6 +120,18 @@ public sealed class SnapshotCommandTests : SnapFixture
 
         ControlReply Drop(string name) =>
             Mon.Do(new() { NamespaceRemove = new() { Subsystem = "db", Pool = "vol", Image = name } });
+    }
+
+    [Fact]
+    public void Snapshots_of_different_images_are_different_volumes()
+    {
+        NsidHistory history = new(Mon.Store, StoreKeys.NsidHistory);
+        Assert.Distinct(Enumerable.Range(0, 256).Select(both =>
+        {
+            MonChanges changes = new(Mon.Store);
+            history.Set(changes, "db", new(1, new((ulong)both / 16), Snapshot: ((ulong)both % 16) + 1));
+            return Convert.ToHexString(changes.Entries.Single().Value!);
+        }));
     }
 
     [Fact]
