@@ -162,6 +162,9 @@ internal sealed class OneClient
         Sequence = sequence,
     });
 
+    public void DiscardObject(OsdShard shard, ulong sequence) => Send(shard,
+        new DataRequest { Tag = 1 + sequence, Op = DataOp.Discard, Sequence = sequence, LengthBytes = ObjectBytes });
+
     private void Send(OsdShard shard, DataRequest request, PooledBuffer? data = null)
     {
         request.Pg = OneShard.Pg;

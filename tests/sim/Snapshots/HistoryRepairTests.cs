@@ -106,6 +106,27 @@ public sealed class HistoryRepairTests : IDisposable
         Assert.All(Pg.Osds, osd => Assert.Equal(1, _rig.Stored(osd, _first)));
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_replica_without_the_object_differs_unless_its_map_is_newer(bool isNewer, bool atLeader)
+    {
+        OsdNode one = atLeader ? Pg.Leader : Follower;
+        _rig.Discard();
+        if (isNewer)
+        {
+            foreach (OsdNode late in Pg.Osds.Except([one])) { Pg.World.Network.Cut(Pg.Mons[0].Host, late.Host); }
+            _rig.Remove("first");
+        }
+        else { _rig.Forget(one); }
+        Pg.Do(one, shard => shard.Objects.ForgetBelow(OneShard.Pg, OnePg.GroupOn(one).Applied.Value + 1));
+        Assert.Equal([one], Pg.Osds.Where(osd => !HistoryRig.HasObject(osd)));
+        Pg.Scrub();
+        Assert.Equal(isNewer, Pg.Osds.All(osd => OnePg.ShardOf(osd).Counters.ScrubDifferences == 0));
+    }
+
     /// <param name="root">Null = the leader's history is sound.</param>
     [Theory]
     [InlineData(null)]

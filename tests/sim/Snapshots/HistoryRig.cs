@@ -44,6 +44,16 @@ internal sealed class HistoryRig : IDisposable
     public void Write(int blocks = Blocks) => Assert.Equal(DataStatus.Ok,
         Pg.Ask(++_writes + 1, shard => Pg.Client.WriteBlocks(shard, _writes, blocks)));
 
+    /// <summary>Leaves the object nothing but its history.</summary>
+    public void Discard()
+    {
+        Assert.Equal(DataStatus.Ok, Pg.Ask(++_writes + 1, shard => Pg.Client.DiscardObject(shard, _writes)));
+        Pg.World.RunFor(Units.NanosPerSecond);
+        foreach (OsdNode osd in Pg.Osds) { Fold(osd); }
+    }
+
+    public static bool HasObject(OsdNode osd) => OnePg.ShardOf(osd).Objects.VersionOf(OneShard.Pg, Target) != 0;
+
     /// <summary>Writes, and takes a snapshot of that.</summary>
     public ulong Take(string name)
     {

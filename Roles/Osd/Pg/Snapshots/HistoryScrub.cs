@@ -67,7 +67,7 @@ internal sealed class HistoryScrub(PgShard shard, PgReplica pg)
             bool isConfirmed = digests.AsSpan().SequenceEqual(before);
             _suspects[key.Object] = isConfirmed ? null : digests;
             again |= !isConfirmed;
-            if (!isConfirmed) { continue; }
+            if (!isConfirmed || await MayBeTrimmedAsync(key.Object, osds, lines)) { continue; }
             Reached.Mark("osd: scrub found histories that differ");
             shard.Counters.ScrubDifferences++;
             int model = Array.FindIndex(digests, digest => digests.AsSpan().Count(digest) * 2 > digests.Length);
@@ -93,6 +93,21 @@ internal sealed class HistoryScrub(PgShard shard, PgReplica pg)
         ulong version = present[0]!.Value.Version;
         return present.Length * 2 > lines.Length && version != 0
             && Array.TrueForAll(present, line => line!.Value.Version == version);
+    }
+
+    /// <summary>True if a replica without the object may have a newer list of snapshots than the others. It has no line
+    /// that would say so.</summary>
+    private async ReactorTask<bool> MayBeTrimmedAsync(ObjectId obj, List<uint> osds, ScrubLine?[] lines)
+    {
+        if (Array.TrueForAll(lines, static line => line is not null)) { return false; }
+        for (int i = 0; i < lines.Length; i++)
+        {
+            if (lines[i] is not null || osds[i] == shard.Identity.Id.Value) { continue; }
+            if (!pg.IsServing) { return true; }
+            HistoryPeers.Listing? listing = await new HistoryPeers(shard, pg, obj).ListAsync(new OsdId(osds[i]));
+            if (listing is null || listing.Head.Epoch > shard.Map.Epoch.Value) { return true; }
+        }
+        return shard.Snapshots.Find(obj.Image)?.Digest() != Array.Find(lines, static line => line is not null)?.Version;
     }
 
     private SortedDictionary<DamagedBlock, ScrubLine?[]> TakeLines(SortedDictionary<uint, List<ScrubLine>> results)
