@@ -214,8 +214,8 @@ class Rows:
             for name in "ab":
                 cluster.stop(name)
             self.compare("IOPS of randread with 100 snapshots, against none",
-                         lambda: iops(cluster, "vol/a", "randread", self.options.seconds),
-                         lambda: iops(cluster, "vol/b", "randread", self.options.seconds))
+                         lambda: iops(cluster, "vol/a", "randread", 0.5),
+                         lambda: iops(cluster, "vol/b", "randread", 0.5), times=round(10 * self.options.seconds))
 
     def trim(self) -> None:
         def p99(meanwhile: Callable[[], object]) -> float:

@@ -182,13 +182,13 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
             from step in Enumerable.Range(1, 3)
             select (leaders, party, step))
         {
-            if (areLeadersGates && _owners[0].Host.IsRunning)
+            int rounds = 0;
+            do
             {
-                Await("an open volume", () => Ports.Exists(port => port.Seat.Process == _owners[0].Host.Process),
-                    SettleNanos, Waits);
-                _owners[0].Host.Kill();
+                Require(rounds++ < 50, $"no round has step {step}");
+                if (areLeadersGates && (rounds > 1 || _owners[0].Host.IsRunning)) { KillWhileOpen(_owners[0]); }
             }
-            for (int round = 0; !TryReach(step); round++) { Require(round < 50, $"no round has step {step}"); }
+            while (!TryReach(step));
             ISimNode victim = party == 0 ? Mons.First(mon => mon.Server is { IsLeader: true })
                 : party == 1 ? _owners[1] : Leaders().Select(one => one.Osd).FirstOrDefault(Osds[0]);
             victim.Host.CutPower();
@@ -213,6 +213,13 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         int StepAfter(ulong id) => Mons.FirstOrDefault(mon => mon.Server is { IsLeader: true })
             ?.Server!.Store.Map.Images.First().Snapshots is not { } of ? 0
             : of.Taken > id ? 3 : of.IsRaising ? 2 : of.IsHolding ? 1 : 0;
+    }
+
+    private void KillWhileOpen(OwnerNode owner)
+    {
+        if (!owner.Host.IsRunning) { owner.Start(); }
+        Await("an open volume", () => Ports.Exists(port => port.Seat.Process == owner.Host.Process), SettleNanos);
+        owner.Host.Kill();
     }
 
     /// <summary>Lets the OSDs log a new stamp and trim a snapshot. As with short room, they do not store that map.
