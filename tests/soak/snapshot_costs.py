@@ -133,7 +133,7 @@ class Rows:
         """Two clusters take short turns, since the machine's speed drifts. Each start has its own luck, too."""
         def speed(side: int, mode: str) -> float:
             with executable(binaries[side]):
-                return iops(clusters[side], "vol/a", mode, 0.5)
+                return iops(clusters[side], "vol/a", mode, 0.25)
 
         binaries = servers.BINARY, self.options.baseline
         ratios: dict[str, list[float]] = {"randread": [], "randwrite": []}
@@ -144,12 +144,13 @@ class Rows:
                     with executable(binaries[side]):
                         clusters[side] = stack.enter_context(running(self.mib, memory=self.memory))
                         make(clusters[side], "vol/a", self.mib)
-                for mode, turn in itertools.product(ratios, range(round(2 * self.options.seconds))):
-                    speeds = {side: speed(side, mode) for side in (turn % 2, 1 - turn % 2)}
-                    ratios[mode].append(speeds[0] / speeds[1])
+                for mode, found in ratios.items():
+                    pairs = [{side: speed(side, mode) for side in (turn % 2, 1 - turn % 2)}
+                             for turn in range(start, start + round(4 * self.options.seconds))]
+                    found.append(statistics.geometric_mean(pair[0] / pair[1] for pair in pairs))
         for mode, found in ratios.items():
-            low, median, high = statistics.quantiles(found)
-            print(f"IOPS of {mode}: {median:.3f} times the baseline (quartiles {low:.3f} and {high:.3f})", flush=True)
+            median, error = statistics.median(found), 1.25 * statistics.stdev(found) / len(found) ** 0.5
+            print(f"IOPS of {mode}: {median:.3f} times the baseline, with a standard error of {error:.3f}", flush=True)
 
     def pause(self, what: str, cluster: Cluster, target: str, *parent: str) -> None:
         def take() -> float:
