@@ -19,8 +19,9 @@ internal static class RollbackRoom
         bool hasUndo)
     {
         ControlReply reply = await run.Step().AskAsync(new ControlRequest { Df = new() }, "nothing was rolled back");
-        // A new leading monitor has only zeros, until the OSDs have reported.
-        foreach (PoolUsage pool in reply.DfResult.Pools.Where(pool => pool.UsedBytes > 0))
+        // A new leading monitor has only zeros, until the OSDs have reported. A pool's use lags behind theirs.
+        bool haveAllReported = reply.DfResult.Osds.All(osd => osd.Uncounted || osd.SizeBytes > 0);
+        foreach (PoolUsage pool in reply.DfResult.Pools.Where(pool => haveAllReported || pool.UsedBytes > 0))
         {
             (TargetImage Target, SnapshotStatus Part)[] whole =
                 [.. targets.Zip(parts).Where(one => one.First.Spec.Pool == pool.Name && one.First.Mark is null)];
