@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Fastblock.Roles.Shared.CommandLine;
 
-/// <summary>Durations as operators write them: 90s, 10m, 2h, 7 days, 4w or 1y. A number alone is seconds, and a year
+/// <summary>Durations as operators write them: 90s, 10m, 2h, 7d, 4w or 1y. A number alone is seconds, and a year
 /// has 365 days. "M" is refused: it may mean months.</summary>
 internal static class DurationText
 {
@@ -11,11 +11,10 @@ internal static class DurationText
 
     public static bool TryParse(string text, out long millis)
     {
-        string unit = text.TrimStart([.. " 0123456789"]);
+        string unit = text.TrimStart([.. "0123456789"]);
         long seconds = unit is "M" ? 0 : unit.ToUpperInvariant() switch
         {
-            "" => text.EndsWith(' ') ? 0 : 1,
-            "S" or "SEC" or "SECOND" or "SECONDS" => 1,
+            "" or "S" or "SEC" or "SECOND" or "SECONDS" => 1,
             "M" or "MIN" or "MINUTE" or "MINUTES" => 60,
             "H" or "HOUR" or "HOURS" => 3600,
             "D" or "DAY" or "DAYS" => Day,

@@ -19,8 +19,13 @@ internal static class PeriodText
             $"{option.Name} '{text}': write a time such as 15m, 12h, 4w, 30d for a month, or 1y; at most 100 years");
 
     /// <summary>Returns milliseconds, or null. Only 0 needs no unit.</summary>
-    internal static long? Parse(string text) => DurationText.TryParse(text, out long millis)
-        && millis <= ClusterLimits.MaxKeepMillis && (millis == 0 || char.IsLetter(text[^1])) ? millis : null;
+    internal static long? Parse(string text)
+    {
+        text = text.Trim();
+        if (text.Split(' ') is [string count, [>= 'A', ..] unit]) { text = count + unit; }
+        return DurationText.TryParse(text, out long millis) && millis <= ClusterLimits.MaxKeepMillis
+            && (millis == 0 || char.IsLetter(text[^1])) ? millis : null;
+    }
 
     public static string Format(long millis)
     {
