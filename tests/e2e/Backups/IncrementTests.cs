@@ -149,9 +149,12 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         {
             rig.Change("vol/vm1", "vm1.raw", $"write -P {night} {night}M 2M");
             rig.Run("while test -e backup/vm1/*$(date -u +%H%M%S).diff; do sleep 0.1; done");
+            if (night == 2) { rig.Run("mv backup/vm1/*.diff backup/vm1/next"); } // as after a crash
             rig.Run("sh nightly vol/vm1 backup/vm1");
         }
         string restore = $"export FASTBLOCK_CONFIG=$PWD/fastblock.toml\n{scripts[2]}";
+        rig.Run("mkdir backup/empty");
+        Assert.NotEqual(0, rig.Try(restore.Replace("backup/vm1", "backup/empty", StringComparison.Ordinal)).Code);
         Assert.Equal(1, rig.Try("flock backup/vm1 sh nightly vol/vm1 backup/vm1").Code);
         rig.Run(scripts[1]);
         rig.Run("set -- backup/vm1/*.diff; cp $2 good; printf x | dd of=$2 bs=1 seek=9999 conv=notrunc");
