@@ -40,4 +40,14 @@ internal readonly record struct PgId(ulong Value) : IComparable<PgId>
 }
 
 /// <summary>One fixed slice of an image inside its PG.</summary>
-internal readonly record struct ObjectId(ImageId Image, uint Index);
+internal readonly record struct ObjectId(ImageId Image, uint Index)
+{
+    /// <summary>Marks the index of a mask: the companion of a clone's object, which lists its discarded blocks. No
+    /// image is large enough for such an index.</summary>
+    public const uint MaskBit = 1u << 31;
+
+    public bool IsMask => Index >= MaskBit;
+
+    /// <summary>Returns the mask of this object. It lies in the same PG.</summary>
+    public ObjectId ToMask() => new(Image, Index | MaskBit);
+}

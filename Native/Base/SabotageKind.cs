@@ -562,4 +562,40 @@ internal enum SabotageKind
 
     /// <summary>A PG serves a snapshot whose round has not ended.</summary>
     SnapshotReadBeforeTaken,
+
+    /// <summary>The owner of a clone leaves out discards of objects that only an ancestor has.</summary>
+    CloneDiscardSkipped,
+
+    /// <summary>A Fill writes blocks that are no longer inherited.</summary>
+    FillUnconditional,
+
+    /// <summary>A Fill passes no gate, but has the stamp of its client's map.</summary>
+    FillStamped,
+
+    /// <summary>A discard of a part of an inherited block takes that block for zeros.</summary>
+    EdgeWithoutFill,
+
+    /// <summary>The repair of a difference does not tell a clone's zeros from its holes.</summary>
+    InheritedBlockRewritten,
+
+    /// <summary>A read takes inherited blocks for zeros if the clone has become flat meanwhile.</summary>
+    AncestorsOfNewerMap,
+
+    /// <summary>A PG does not note that a clone is flat.</summary>
+    FlatForgotten,
+
+    /// <summary>An owner reads from its parent without asking whether it still owns the clone.</summary>
+    InheritedReadUnproved,
+
+    /// <summary>A PG has one window of sequences for all writers of an image.</summary>
+    WritersShareWindow,
+
+    /// <summary>The stored session has the newest writer alone.</summary>
+    WritersNotStored,
+
+    /// <summary>A new writer leaves the sessions of ended writers open.</summary>
+    SuccessorEndsNobody,
+
+    /// <summary>A fence of one writer lifts the bans of others.</summary>
+    OnlyOneBan,
 }

@@ -3,7 +3,7 @@ using Fastblock.Net.Transport;
 
 namespace Fastblock.Net.Codec;
 
-/// <summary>Flags of a <see cref="DataRequest"/>. Unknown bits are refused.</summary>
+/// <summary>Flags of a <see cref="DataRequest"/>. All bits are in use.</summary>
 [Flags]
 internal enum DataFlags : byte
 {
@@ -21,6 +21,10 @@ internal enum DataFlags : byte
     /// has announced <see cref="HelloFeatures.ReplicaReads"/>.</summary>
     AnyReplica = 4,
 
+    /// <summary>The image is a clone, and an ancestor may have data in the range. Holes that were never discarded are
+    /// inherited.</summary>
+    Inherits = 8,
+
     /// <summary>The sender gets no newer map. The OSD serves the request although the PG has changed since. Only for an
     /// OSD that has announced <see cref="HelloFeatures.HalfFailures"/>.</summary>
     OldMap = 16,
@@ -33,5 +37,7 @@ internal enum DataFlags : byte
     /// right to write, and <see cref="HelloFeatures.HalfFailures"/>.</summary>
     WithoutMonitors = 64,
 
-    All = NoHole | Resent | AnyReplica | OldMap | Forward | WithoutMonitors,
+    /// <summary>Discard and WriteZeroes: the clone was flattened. The PG ignores <see cref="Inherits"/> from now on,
+    /// except for snapshots.</summary>
+    Flat = 128,
 }

@@ -20,6 +20,9 @@ internal static class DataLimits
     /// lowest unfinished + this is answered Again. The replicated duplicate table has one bit for each.</summary>
     public const int SessionWindow = 1024;
 
+    /// <summary>Maximum other writers that an OpenSession names. Fences count as writers for a moment.</summary>
+    public const int MaxFellows = 24;
+
     /// <summary>Returns the number of blocks that [offset, offset + length) touches.</summary>
     public static int TouchedBlocks(uint offsetBytes, uint lengthBytes) => lengthBytes == 0 ? 0
         : (int)(((ulong)offsetBytes + lengthBytes + Units.BlockBytes - 1) / Units.BlockBytes

@@ -31,6 +31,13 @@ internal enum DataOp : byte
     /// <see cref="HelloFeatures.CompareAndWrite"/>.</summary>
     CompareAndWrite = 8,
 
+    /// <summary>Writes whole blocks of a clone if all of them are still inherited; otherwise the answer is Differs. It
+    /// changes no contents, so it needs neither a session nor a stamp.</summary>
+    Fill = 9,
+
+    /// <summary>The whole blocks of the range inherit no longer. A clone's discard begins with it.</summary>
+    Mask = 10,
+
     /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.
     /// Only for an OSD that has announced <see cref="HelloFeatures.ObjectLists"/>.</summary>
     ListObjects = 16,

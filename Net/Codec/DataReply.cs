@@ -34,8 +34,8 @@ internal ref struct DataReply
     /// <summary>Read only: CRCs, one per block of the payload.</summary>
     public ReadOnlySpan<uint> BlockCrcs;
 
-    /// <summary>BlockMap only: bit i (bit i % 8 of byte i / 8) = touched block i has data;
-    /// rounded up to whole bytes.</summary>
+    /// <summary>BlockMap: bit i (bit i % 8 of byte i / 8) = touched block i has data; rounded up to whole bytes. If a
+    /// clone inherits blocks, a second such bitmap names them. A Read has only that one.</summary>
     public ReadOnlySpan<byte> Map;
 
     /// <summary>Serialises the reply.</summary>

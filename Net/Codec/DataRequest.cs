@@ -1,4 +1,5 @@
 using System;
+using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Net.Codec;
@@ -55,6 +56,12 @@ internal ref struct DataRequest
     /// Travels in the place of <see cref="LowestUnfinished"/>.</summary>
     public ulong Since;
 
+    /// <summary>Reads of a snapshot: the clone whose rights count; 0 = those to the image itself.</summary>
+    public ImageId Heir;
+
+    /// <summary>OpenSession: generations of the other writers, ascending. They follow the header.</summary>
+    public ReadOnlySpan<ulong> Fellows;
+
     /// <summary>Write and CompareAndWrite: CRCs, one per block of the payload.</summary>
     public ReadOnlySpan<uint> BlockCrcs;
 
@@ -68,12 +75,15 @@ internal ref struct DataRequest
 
     /// <summary>True if the operation is logged under a sequence.</summary>
     public readonly bool IsMutation => Op is DataOp.Write or DataOp.Discard or DataOp.WriteZeroes
-        or DataOp.CompareAndWrite;
+        or DataOp.CompareAndWrite or DataOp.Mask;
+
+    /// <summary>True if the operation logs nothing.</summary>
+    public readonly bool IsRead => Op is DataOp.Read or DataOp.BlockMap or DataOp.ListObjects;
 
     /// <summary>Number of blocks that travel with the request.</summary>
     public readonly int PayloadBlocks => Op switch
     {
-        DataOp.Write => Blocks,
+        DataOp.Write or DataOp.Fill => Blocks,
         DataOp.CompareAndWrite => 2,
         _ => 0,
     };
@@ -100,8 +110,9 @@ internal ref struct DataRequest
         writer.U64(HasSince ? Since : LowestUnfinished);
         writer.U64(ImageSizeBytes);
         writer.U64(Stamp);
-        writer.Zeros(8);
+        writer.U64(Heir.Value);
         writer.U32List(BlockCrcs);
+        if (!Fellows.IsEmpty) { writer.Bytes(MemoryMarshal.AsBytes(Fellows)); }
         return writer.Position;
     }
 
@@ -129,16 +140,34 @@ internal ref struct DataRequest
         _ = reader.TryU64(out request.LowestUnfinished);
         _ = reader.TryU64(out request.ImageSizeBytes);
         _ = reader.TryU64(out request.Stamp);
-        _ = reader.TryU64(out ulong reserved);
+        _ = reader.TryU64(out ulong heir);
         request.Op = (DataOp)op;
         request.Flags = (DataFlags)flags;
         request.Pg = new PgId(pg);
         request.Epoch = new Epoch(epoch);
-        request.Image = new ImageId(image);
+        (request.Image, request.Heir) = (new ImageId(image), new ImageId(heir));
         if (request.HasSince) { (request.Since, request.LowestUnfinished) = (request.LowestUnfinished, 0); }
-        if (!reader.TryU32List(crcCount, out request.BlockCrcs) || reader.Remaining != 0) { return false; }
-        if (reserved != 0 || (request.Flags & ~DataFlags.All) != 0) { return false; }
-        return request.IsSound(payloadBytes);
+        if (!reader.TryU32List(crcCount, out request.BlockCrcs)) { return false; }
+        if (reader.Remaining != 0 && !(request.Op == DataOp.OpenSession
+            && TryReadFellows(body[^reader.Remaining..], request.OwnerGeneration, out request.Fellows)))
+        {
+            return false;
+        }
+        return (heir == 0 || (request.IsRead && request.Stamp != 0 && request.Since == 0))
+            && request.IsSound(payloadBytes);
+    }
+
+    /// <summary>Reads the generations that stay open beside a new one, from a request or from its entry.</summary>
+    public static bool TryReadFellows(ReadOnlySpan<byte> bytes, ulong generation, out ReadOnlySpan<ulong> fellows)
+    {
+        fellows = MemoryMarshal.Cast<byte, ulong>(bytes);
+        ulong before = 0;
+        foreach (ulong one in fellows)
+        {
+            if (one <= before) { return false; }
+            before = one;
+        }
+        return bytes.Length % sizeof(ulong) == 0 && fellows.Length <= DataLimits.MaxFellows && before < generation;
     }
 
     private readonly bool IsSound(int payloadBytes)
@@ -160,7 +189,9 @@ internal ref struct DataRequest
             DataOp.OpenSession or DataOp.CloseSession => (OffsetBytes | LengthBytes) == 0 && OwnerGeneration != 0,
             DataOp.Read or DataOp.Write => LengthBytes != 0 && Blocks <= DataLimits.MaxBlocks,
             DataOp.CompareAndWrite => Blocks == 1 && Sequence != ulong.MaxValue,
-            DataOp.Discard or DataOp.WriteZeroes or DataOp.BlockMap => LengthBytes != 0,
+            DataOp.Fill => (OffsetBytes | LengthBytes) % Units.BlockBytes == 0
+                && Blocks is > 0 and <= DataLimits.MaxBlocks,
+            DataOp.Discard or DataOp.WriteZeroes or DataOp.BlockMap or DataOp.Mask => LengthBytes != 0,
             DataOp.ListObjects => OffsetBytes == 0 && LengthBytes != 0 && LengthBytes % Units.BlockBytes == 0
                 && Blocks <= DataLimits.MaxBlocks,
             _ => false,

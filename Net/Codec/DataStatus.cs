@@ -57,5 +57,8 @@ internal enum DataStatus : byte
     /// <summary>Final: the snapshot was removed, or was never taken.</summary>
     NoSuchSnapshot = 16,
 
-    Last = NoSuchSnapshot,
+    /// <summary>Again, after a Fill: the request needs the contents of a block that a clone inherits.</summary>
+    Inherited = 17,
+
+    Last = Inherited,
 }

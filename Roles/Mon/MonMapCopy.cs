@@ -84,7 +84,7 @@ internal sealed class MonMapCopy(uint? osd)
     /// <summary>Names the encrypted images whose keys the store lacks. No OSD has those.</summary>
     /// <param name="onlyLocked">True for the images with a snapshot that has had a lock.</param>
     public IEnumerable<string> WithoutKeys(MonStore store, bool onlyLocked) => _map.Images
-        .Where(image => image is { Encryption: not null, State: ImageState.Ready }
+        .Where(image => image is { Encryption: not null, State: ImageState.Ready, IsRetired: false }
             && !store.TryGet(MapKeys.ImageKey(image.Id), out _)
             && (!onlyLocked || _map.Snapshots.Of(image.Id).Exists(one => one.LockedUntilUptimeMs != 0)))
         .Take(MostTold).Select(image => _map.FullName(image.Id));

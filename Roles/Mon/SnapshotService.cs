@@ -60,7 +60,8 @@ internal sealed class SnapshotService(Reactor reactor, MonFacts facts, MonUpkeep
         if (_parked.Count > 0) { Release(one => reactor.NowNanos >= one.UntilNanos); }
         if (nowNanos < _nextChoresNanos || !mayWork()) { return; }
         _nextChoresNanos = nowNanos + Units.NanosPerSecond;
-        if (facts.Map.Snapshots.UptimeMillis > 0) { _ = queue.EnqueueOnce(ExpireAsync); }
+        bool mayExpire = facts.Map.Snapshots.UptimeMillis > 0 || facts.Map.Clones.Hiding.Count > 0;
+        if (mayExpire) { _ = queue.EnqueueOnce(ExpireAsync); }
         if (facts.Map.Cluster?.Has(ClusterFlag.Snapshots) != true) { return; }
         _ = queue.EnqueueOnce(ScheduleAsync);
         Wake();

@@ -23,7 +23,7 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
 {
     private readonly MapEncoder _maps = new(store);
     private readonly PushSender _pushes = new();
-    private (ClientTable, AuthMode) _shownRights;
+    private (ClientTable, AuthMode, object) _shownRights;
     private CallbackTimer? _timer;
     private int _nextWatch;
     private long _mapsUsedNanos;
@@ -99,7 +99,8 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
     /// their connection: a client that is added again begins anew.</summary>
     private void FollowRights()
     {
-        (ClientTable, AuthMode) rights = (store.Map.Clients, store.Map.Cluster!.Auth);
+        (ClientTable, AuthMode, object) rights =
+            (store.Map.Clients, store.Map.Cluster!.Auth, store.Map.Clones.PoolLinks);
         if (_shownRights == rights) { return; }
         _shownRights = rights;
         foreach (ControlSession session in sessions.ToArray())

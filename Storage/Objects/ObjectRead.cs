@@ -70,6 +70,9 @@ internal abstract unsafe class ObjectRead : IRunnable
     /// <summary>Raft index of the object's last change that the read saw; 0 = the object does not exist.</summary>
     public ulong Version { get; internal set; }
 
+    /// <summary>After a success: true if a block of the read is no hole.</summary>
+    public bool IsStored(int index) => _sources[index] != Source.Hole;
+
     /// <summary>Sets up the next read. Not allowed during a read.</summary>
     public void Prepare(PgId group, ObjectId obj, int firstBlock, int blocks, PooledBuffer buffer, int bufferOffset = 0,
         ulong snapshot = 0)

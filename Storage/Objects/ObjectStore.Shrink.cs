@@ -4,7 +4,7 @@ using Fastblock.Storage.Tables;
 
 namespace Fastblock.Storage.Objects;
 
-/// <summary>Frees what lies beyond the end of an image that became smaller.</summary>
+/// <summary>Frees what lies beyond the end of an image that became smaller. The masks of a clone stay.</summary>
 internal sealed unsafe partial class ObjectStore
 {
     /// <summary>Empties the image's objects in this group from <paramref name="firstObject"/> on. This has the same
@@ -13,14 +13,13 @@ internal sealed unsafe partial class ObjectStore
     /// because each step of a large cut meets those of all steps before.</summary>
     public void ShrinkImage(PgId group, ImageId image, uint firstObject, ulong version, ulong stamp = 0)
     {
-        for (ObjectKey key = new(group.Value, image.Value, firstObject); TryFindFrom(ref key);
-            key = key with { Index = key.Index + 1 })
+        for (ObjectKey key = new(group.Value, image.Value, firstObject);
+            TryFindFrom(ref key) && key.Index < ObjectId.MaskBit; key = key with { Index = key.Index + 1 })
         {
             if (HasData(_onodes[_onodes.Find(key)]))
             {
                 ApplyDiscard(group, new ObjectId(image, key.Index), version, 0, _options.BlocksPerObject, stamp);
             }
-            if (key.Index == uint.MaxValue) { return; }
         }
     }
 
@@ -28,12 +27,12 @@ internal sealed unsafe partial class ObjectStore
     /// end of the image. Freeing a whole image at once would keep the loop busy for a long time.</summary>
     /// <param name="firstObject">First object to free, counted over all steps.</param>
     /// <param name="atMost">Maximum number of objects in a step.</param>
-    /// <param name="withEmpty">True if objects without data count, too.</param>
+    /// <param name="withEmpty">True if masks, and objects without data, count, too.</param>
     /// <returns>At least <paramref name="firstObject"/>. That value itself means that one step is enough.</returns>
     public uint BeginOfStep(PgId group, ImageId image, uint firstObject, int atMost, bool withEmpty)
     {
         SortedLeaves<ObjectKey, Onode>.Place place = _onodes.InOrder.LowerBound(
-            new ObjectKey(group.Value, image.Value, uint.MaxValue), out bool isThere);
+            new ObjectKey(group.Value, image.Value, withEmpty ? uint.MaxValue : ObjectId.MaskBit - 1), out bool isThere);
         if (isThere) { place = place.Next; }
         uint begin = firstObject;
         for (int count = 0; ;)
@@ -59,7 +58,7 @@ internal sealed unsafe partial class ObjectStore
         {
             Onode* onode = _onodes.InOrder.At(ref place);
             if (onode is null || onode->Group != group.Value || onode->Image != image.Value) { return false; }
-            if (HasData(onode)) { return true; }
+            if (HasData(onode)) { return onode->Index < ObjectId.MaskBit; }
         }
     }
 

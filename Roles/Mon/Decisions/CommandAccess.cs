@@ -51,7 +51,7 @@ internal sealed class CommandAccess(MonFacts facts)
     /// <summary>Returns the part of the map that a peer may see.</summary>
     public MapView ViewOf(Caller caller) =>
         Find(caller, out ClientInfo? client) is not null ? MapView.Nothing : client is null ? MapView.All
-            : MapView.Of(client);
+            : MapView.Of(client, Map.Clones);
 
     /// <returns>Null if the command may be carried out, otherwise the refusal.</returns>
     /// <param name="client">As in <see cref="Find"/>.</param>
@@ -91,6 +91,9 @@ internal sealed class CommandAccess(MonFacts facts)
             CommandRight.Write when request.ImageProgress is { Unfinished: not null } progress
                 && Map.TryGetImage(new ImageId(progress.Image), out ImageInfo? image) && image.Unfinished is null =>
                 WhyNotImages(request, client, CommandRight.Manage),
+            CommandRight.Manage when request.ImageCreateShared?.Parent is { } parent =>
+                WhyNotImages(request, client, right)
+                    ?? WhyNotImages(new() { SnapshotList = new() { Image = parent.Image } }, client, CommandRight.Read),
             CommandRight.Backup => WhyNotBackup(request, client),
             CommandRight.Read or CommandRight.Write or CommandRight.Manage => WhyNotImages(request, client, right),
             _ => Refuse(ControlStatus.StatusPermission, $"{client.Name} is a client: only nodes may ask this"),

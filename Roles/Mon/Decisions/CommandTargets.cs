@@ -34,6 +34,10 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.HostView => Image("serve", request.HostView.Image),
         CommandOneofCase.Reservation => Image("write to", request.Reservation.Image),
         CommandOneofCase.ImageCreateUnfinished => [Pool("make images in", request.ImageCreateUnfinished.Pool)],
+        CommandOneofCase.ImageCreateShared => [Pool("make images in", request.ImageCreateShared.Pool)],
+        CommandOneofCase.ImageFlatten => Image("flatten", request.ImageFlatten.Image),
+        CommandOneofCase.ImageWriters => Image("share", request.ImageWriters.Image),
+        CommandOneofCase.ImageLimit => [Image("limit", request.ImageLimit.Pool, request.ImageLimit.Image)],
         CommandOneofCase.ImageProgress => Image("replace the contents of", request.ImageProgress.Image),
         CommandOneofCase.Trash => Image("remove or restore", request.Trash.Image),
         CommandOneofCase.SnapshotCreate when request.SnapshotCreate is var create => create.Group != 0

@@ -15,7 +15,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
 {
     private ClusterMap Map => facts.Map;
 
-    public MonVerdict Create(ImageCreateRequest request, long wallMillis)
+    /// <param name="model">Has the ancestors and the number of writers; null = an ordinary image.</param>
+    public MonVerdict Create(ImageCreateRequest request, long wallMillis, ImageInfo? model = null)
     {
         if (!Map.TryGetPool(request.Pool, out PoolInfo? pool)) { return NoSuchPool(request.Pool); }
         if (!Names.IsValid(request.Name)) { return Invalid($"'{request.Name}' is not an image name: {Names.Rule}"); }
@@ -29,7 +30,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         }
         MonChanges changes = new(facts.Store);
         ids.SkipUnheard(changes, StoreKeys.NextImage, most: 1_000_000);
-        ImageInfo image = new()
+        ImageInfo image = (model ?? new()) with
         {
             Id = new ImageId(changes.Take(StoreKeys.NextImage, first: 1)),
             Name = request.Name,
@@ -69,16 +70,21 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     /// <summary>Makes an image smaller. If it was never opened for writing, there is nothing to cut.</summary>
     private MonVerdict Shrink(ImageInfo image, ImageResizeRequest request)
     {
+        if (image.AncestorsOf(0) is [{ } parent, ..] && request.SizeBytes < parent.SizeBytes)
+        {
+            return WrongState($"{request.Pool}/{request.Name} inherits {parent.SizeBytes} bytes, and cannot become "
+                + $"smaller: first 'fastblock image flatten {request.Pool}/{request.Name}'");
+        }
         if (!request.AllowShrink)
         {
             return Refuse(ControlStatus.StatusWrongState, $"{request.Pool}/{request.Name} has {image.SizeBytes} bytes: "
                 + "what lies beyond a smaller size is lost; --allow-shrink says that this is meant");
         }
-        if (image.OwnerGeneration > 0 && !image.IsShrinking && TooManyFreeing() is { } tooMany) { return tooMany; }
+        if (image.MayHaveData && !image.IsShrinking && TooManyFreeing() is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
-        changes.Put(image.CutTo(request.SizeBytes) with { IsShrinking = image.OwnerGeneration > 0 });
+        changes.Put(image.CutTo(request.SizeBytes) with { IsShrinking = image.MayHaveData });
         return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
-            image.OwnerGeneration > 0 ? FreedBehind(image, "lay beyond") : ""));
+            image.MayHaveData ? FreedBehind(image, "lay beyond") : ""));
     }
 
     public string FreedBehind(ImageInfo image, string what)

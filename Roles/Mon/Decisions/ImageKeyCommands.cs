@@ -16,14 +16,14 @@ internal sealed class ImageKeyCommands(MonFacts facts, ImageCommands images)
     private const int MaxSaltBytes = 64;
 
     /// <summary>Makes an encrypted image with its first slot, in one transaction.</summary>
-    public MonVerdict Create(ImageCreateRequest request, long wallMillis)
+    public MonVerdict Create(ImageCreateRequest request, long wallMillis, ImageInfo? model = null)
     {
         if (request.Cipher == 0 || request.Key is null)
         {
             return Invalid("an encrypted image needs a cipher and a key slot");
         }
         if (WhyNot(request.Key) is { } wrong) { return Invalid(wrong); }
-        MonVerdict made = images.Create(request, wallMillis);
+        MonVerdict made = images.Create(request, wallMillis, model);
         if (made.Changes is not { } changes) { return made; }
         ImageId image = new(made.Reply.ImageCreateResult.Id);
         ImageKeyRecord record = new() { Image = image.Value };

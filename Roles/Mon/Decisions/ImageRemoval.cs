@@ -47,7 +47,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
     public MonVerdict Change(TrashRequest request, LeaderTime now)
     {
         if (!Map.TryGetImage(new ImageId(request.Image), out ImageInfo? image) || image.State is not ImageState.Ready
-            || image.IsNamed != (request.Change is TrashChange.Move))
+            || image.IsRetired || image.IsNamed != (request.Change is TrashChange.Move))
         {
             return NoSuchImage(request.Image);
         }
@@ -67,7 +67,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         };
     }
 
-    /// <summary>Removes one image whose grace time has passed.</summary>
+    /// <summary>Removes one image whose grace time has passed, or else frees what clones need no longer.</summary>
     /// <returns>Null if there is none.</returns>
     public async ReactorTask<MonChanges?> ExpireAsync(LeaderTime now)
     {
@@ -85,6 +85,22 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (!Map.TryGetImage(id, out ImageInfo? image) || !IsExpired(image, now)) { continue; }
             if (Free(image, now).Changes is { } changes) { return changes; }
+        }
+        return RestoredStore.WhyKeepsAll(facts.Store) is null ? await FreeParentAsync(now) : null;
+    }
+
+    private async ReactorTask<MonChanges?> FreeParentAsync(LeaderTime now)
+    {
+        foreach (ulong id in Map.Clones.Hiding)
+        {
+            _ = Map.TryGetImage(new ImageId(id), out ImageInfo? image);
+            ulong[] hidden = image!.Snapshots.Hidden;
+            if (facts.Steps.IsDue(1 + (hidden.Length / 16))) { await facts.Steps.RestAsync(); }
+            if (hidden.Length > 0 && hidden.All(one => Map.Clones.CountChildren(image.Id, one) > 0)) { continue; }
+            if (image.IsRetired) { return Free(image, now).Changes; }
+            MonChanges changes = new(facts.Store);
+            changes.PutWithout(image, []);
+            return changes;
         }
         return null;
     }
@@ -118,12 +134,10 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
     {
         MonChanges changes = new(facts.Store);
         long since = Math.Max(1, now.WallMillis);
-        changes.Put(image with
+        changes.Put((image.HasWriters ? image.EndWriters() : image) with
         {
             Trash = graceMillis == 0 ? new TrashInfo(since, 0, 0)
                 : new TrashInfo(since, since + graceMillis, facts.Locks.After(graceMillis, changes, now.Nanos)),
-            Owned = false,
-            OwnerGeneration = image.OwnerGeneration + (image.Owned ? 1u : 0),
         });
         string until = graceMillis == 0 ? "" : $" until {WallTime.Format(since + graceMillis)}";
         if (graceMillis > 0 && facts.Locks.LongestLock(image.Id, now) is { } locked
@@ -137,11 +151,12 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
 
     /// <summary>Removes an image for good. The name is free immediately. The PGs delete the objects, and the record is
     /// deleted when all have reported. The owner generation is raised, so that no write of a forgotten owner arrives
-    /// after the purge.</summary>
+    /// after the purge. An image with clones is only retired until the last of them has gone.</summary>
     private MonVerdict Free(ImageInfo image, LeaderTime now)
     {
         if (facts.Locks.FindLock(image.Id, now) is { } locked) { return WrongState(locked); }
-        if (images.TooManyFreeing() is { } tooMany) { return tooMany; }
+        int clones = image.Snapshots.Live.Sum(id => Map.Clones.CountChildren(image.Id, id));
+        if (clones == 0 && images.TooManyFreeing() is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
         if (facts.Store.TryGet(MapKeys.Reservation(image.Id), out _))
         {
@@ -150,14 +165,15 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         if (image.Encryption is not null) { changes.Delete(MapKeys.ImageKey(image.Id)); }
         AuthCommands.Forget(facts, changes, image.Pool, image.Id);
         changes.DeleteSchedules(schedule => schedule.Image == image.Id.Value);
-        changes.PutWithout(image with
+        changes.PutWithout(image.EndWriters() with
         {
-            State = ImageState.Purging,
-            Owned = false,
-            OwnerGeneration = image.OwnerGeneration + 1,
+            State = clones > 0 ? ImageState.Ready : ImageState.Purging,
+            IsRetired = clones > 0,
             Trash = null,
             Unfinished = null,
         }, image.Snapshots.Live);
-        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, images.FreedBehind(image, "was written to it")));
+        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
+            clones == 0 ? images.FreedBehind(image, "was written to it")
+                : $"its space comes back when its clones ({clones}) are flattened or removed"));
     }
 }

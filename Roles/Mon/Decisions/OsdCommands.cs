@@ -256,10 +256,10 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         if (condition is null || Sabotage.Is(SabotageKind.OwnerAtOsdsIgnored)) { return; }
         foreach (OwnerSign sign in condition.Owners)
         {
-            if (Map.TryGetImage(new ImageId(sign.Image), out ImageInfo? image) && image.Owned
-                && image.OwnerGeneration == sign.Generation)
+            if (Map.TryGetImage(new ImageId(sign.Image), out ImageInfo? image)
+                && image.FindWriter(sign.Generation) is not null)
             {
-                facts.ImageUsers.HeardByOsd(image.Id, nowNanos);
+                facts.ImageUsers.HeardByOsd(image, sign.Generation, nowNanos);
             }
         }
     }

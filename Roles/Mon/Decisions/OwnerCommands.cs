@@ -15,9 +15,8 @@ using static Fastblock.Roles.Mon.Decisions.RequestChecks;
 namespace Fastblock.Roles.Mon.Decisions;
 
 /// <summary>Decides which clients may use an image: its owner, the only one that writes, and those that have it open
-/// for reading. A fence can be permanent, because a supervisor restarts a fenced owner within seconds, and that owner
-/// would take the image back.</summary>
-internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
+/// for reading. <see cref="WriterCommands"/> decides for several writers.</summary>
+internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands writers)
 {
     private ClusterMap Map => facts.Map;
 
@@ -54,21 +53,30 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
             return Refuse(ControlStatus.StatusWrongState,
                 $"image {image.Name} is {(image.Owned ? $"owned by {ImageUsers.OwnerOf(image)}, instance {image.OwnerInstance}" : "owned by no client")}, not by {from}");
         }
-        if (WhyNotBan(request.Ban) is { } wrong) { return Invalid(wrong); }
-        if (request.Ban is null && WhyBanned(image!, request, instance, wallMillis) is { } why)
+        if (ImageBans.WhyNot(image, request.Ban, wallMillis) is { } wrong) { return Invalid(wrong); }
+        if (request.Ban is null && ImageBans.Find(image, WriterCommands.Of(request), wallMillis) is { } ban)
         {
-            MonVerdict refused = Refuse(ControlStatus.StatusWrongState, why);
-            refused.Reply.ImageAcquireResult = new ImageAcquireResult { KeptAwayUntilMs = image!.BannedUntilMillis };
-            return refused;
+            return ImageBans.Refuse(Map, image, ban, wallMillis);
         }
-        if (facts.ImageUsers.IsOwnerAlive(image!, nowNanos) && image!.OwnerInstance != instance && !request.TakeOver)
+        return Grant(ImageBans.With(image, request.Ban, wallMillis), request, client, nowNanos, wallMillis);
+    }
+
+    private MonVerdict Grant(ImageInfo image, ImageAcquireRequest request, string client, long nowNanos,
+        long wallMillis)
+    {
+        _ = UuidBytes.TryRead(request.Instance, out Guid instance);
+        bool shares = request.Shares && image.Writers.Most > 1;
+        bool isInTheWay = image.Owned ? image.OwnerInstance != instance && !request.Ends.Contains(image.OwnerGeneration)
+            : !shares;
+        if (isInTheWay && facts.ImageUsers.IsOwnerAlive(image, nowNanos) && !request.TakeOver)
         {
-            string stop = image.OwnerDescription.StartsWith("vhost '", StringComparison.Ordinal)
+            string stop = ImageUsers.OwnerOf(image).StartsWith("vhost '", StringComparison.Ordinal)
                 ? "stop its guest and run 'fastblock vhost disk rm' there" : "stop it";
             return Refuse(ControlStatus.StatusWrongState,
                 $"image {image.Name} is owned by {ImageUsers.OwnerOf(image)}: {stop}, or fence it off with "
                 + $"'fastblock image fence {FullName(image)}'; {facts.ImageUsers.IfItIsDead(image, nowNanos)}");
         }
+        if (shares) { return writers.Join(image, request, client, new LeaderTime(nowNanos, wallMillis)); }
         if (IsMove(image!, instance) && !facts.TakeoverThrottle.TryMove(image!.Id, nowNanos))
         {
             return Refuse(ControlStatus.StatusAgain,
@@ -76,8 +84,9 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         }
         MonChanges changes = new(facts.Store);
         ulong generation = ids.NextGeneration(image!);
-        changes.Put(WithBan(image!, request.Ban, wallMillis) with
+        changes.Put(image = image with
         {
+            Writers = image.Writers with { Open = [], StraysUpTo = 0 },
             OwnerGeneration = generation,
             Owned = true,
             OwnerInstance = instance,
@@ -88,7 +97,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
             OwnerFeatures = (HelloFeatures)request.MoreFeatures,
             AcquiredMillis = wallMillis,
         });
-        facts.ImageUsers.Renewed(image!.Id, nowNanos);
+        facts.ImageUsers.Renewed(image, generation, nowNanos);
         return Do(changes, new ControlReply
         {
             ImageAcquireResult = new ImageAcquireResult
@@ -105,8 +114,10 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
         // Another client now owns the image: the caller has what it wanted, and its generation is void anyway.
         if (!IsOwner(image!, request.Instance, request.Generation)) { return Answer(new ControlReply()); }
         MonChanges changes = new(facts.Store);
-        changes.Put(image! with { Owned = false, ClosedGeneration = request.AllClosed ? request.Generation : 0 });
-        facts.ImageUsers.Forget(image!.Id);
+        image = !image!.Owned ? WriterCommands.Leave(image, request)
+            : image with { Owned = false, ClosedGeneration = request.AllClosed ? request.Generation : 0 };
+        changes.Put(image);
+        facts.ImageUsers.ForgetEnded(image);
         return Do(changes);
     }
 
@@ -114,9 +125,9 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
     public MonVerdict Progress(ImageProgressRequest request, long nowNanos)
     {
         if (!TryFindImage(request.Image, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
-        if (!IsOwner(image!, request.Instance, request.Generation))
+        if (!image!.Owned || !IsOwner(image, request.Instance, request.Generation))
         {
-            return Refuse(ControlStatus.StatusPermission, $"image {image!.Name} is no longer owned by this client");
+            return Refuse(ControlStatus.StatusPermission, $"image {image.Name} is no longer owned by this client");
         }
         if (ImageCommands.ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
         if (image!.Unfinished is null && WhyNotAllMons(facts, HelloFeatures.Snapshots) is { } old) { return old; }
@@ -165,10 +176,15 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
                 ? $"image {image.Name} was taken over by {ImageUsers.OwnerOf(image)}"
                 : $"image {image.Name} is no longer owned by this client");
         }
-        facts.ImageUsers.Renewed(image!.Id, nowNanos);
-        facts.Servers.Saw(image.OwnerInstance, keyName, "client", image.OwnerDescription, request.Version, nowNanos);
-        facts.ImageLoads.Note(request, nowNanos);
-        return Answer(new ControlReply());
+        facts.ImageUsers.Renewed(image!, request.Generation, nowNanos);
+        _ = UuidBytes.TryRead(request.Instance, out Guid instance);
+        facts.Servers.Saw(instance, keyName, "client", image!.FindWriter(request.Generation)!.Description,
+            request.Version, nowNanos);
+        facts.ImageLoads.Note(request, nowNanos, isShared: !image.Owned);
+        if (image.Owned) { return Answer(new ControlReply()); }
+        IoLoad?[] loads = Array.ConvertAll(image.Writers.Open, one => facts.ImageLoads.Find(image.Id, one.Generation));
+        float share = LimitShares.Divide(IoLimits.Of(Map, image), loads)[image.Writers.IndexOf(request.Generation)];
+        return Answer(new ControlReply { ImageAcquireResult = new ImageAcquireResult { LimitShare = share } });
     }
 
     private MonVerdict ReaderRenew(ImageInfo image, ImageRenewRequest request, string keyName, long nowNanos)
@@ -220,49 +236,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids)
     }
 
     private static bool IsOwner(ImageInfo image, Google.Protobuf.ByteString instance, ulong generation) =>
-        image.Owned && image.OwnerGeneration == generation
-        && UuidBytes.TryRead(instance, out Guid uuid) && image.OwnerInstance == uuid;
+        image.FindWriter(generation)?.Instance == instance;
 
     private string FullName(ImageInfo image) => Map.FullName(image.Id);
-
-    // ---- fences that last ----
-
-    private static string? WhyNotBan(ImageBan? ban)
-    {
-        if (ban is null || ban.Keep || ban.ForMs == 0) { return null; }
-        if (ban.ForMs < 0 || ban.ForMs > ClusterLimits.MaxBanMillis)
-        {
-            return $"a client is kept away for at most {ClusterLimits.MaxBanMillis / 86_400_000} days";
-        }
-        bool hasClient = UuidBytes.TryRead(ban.Instance, out Guid instance) && instance != Guid.Empty;
-        return IsText(ban.Host) && ban.Host.Length > 0 != hasClient ? null : "either a host or a client is kept away";
-    }
-
-    private static ImageInfo WithBan(ImageInfo image, ImageBan? ban, long wallMillis)
-    {
-        if (ban is null || ban.Keep) { return image; }
-        _ = UuidBytes.TryRead(ban.Instance, out Guid instance);
-        return image with
-        {
-            BannedUntilMillis = ban.ForMs > 0 ? wallMillis + ban.ForMs : 0,
-            BannedHost = ban.ForMs > 0 ? ban.Host : "",
-            BannedInstance = ban.ForMs > 0 ? instance : Guid.Empty,
-        };
-    }
-
-    /// <returns>The reason why this client may not own the image now; null if it may.</returns>
-    private string? WhyBanned(ImageInfo image, ImageAcquireRequest request, Guid instance, long wallMillis)
-    {
-        long left = image.BannedUntilMillis - wallMillis;
-        if (left <= 0 || Sabotage.Is(SabotageKind.FenceForgotten)) { return null; }
-        string host = request.Host.Length > 0 ? request.Host : ClientDescription.HostIn(request.Description);
-        bool isMeant = image.BannedHost.Length > 0
-            ? HostName.IsNameOf(image.BannedHost, host) || HostName.IsNameOf(host, image.BannedHost)
-            : image.BannedInstance == instance;
-        return !isMeant ? null
-            : $"image {image.Name}: a fence keeps "
-                + $"{(image.BannedHost.Length > 0 ? $"host {image.BannedHost}" : "this client")} away for "
-            + $"{(left + 999) / 1000} s more, until {WallTime.Format(image.BannedUntilMillis)}; "
-            + $"'fastblock image fence {FullName(image)} --for 0' ends that";
-    }
 }

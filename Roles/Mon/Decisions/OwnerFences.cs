@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
@@ -24,14 +25,17 @@ internal sealed class OwnerFences(MonFacts facts)
         foreach (ImageInfo image in facts.Map.Images)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            if (!image.Owned || image.OwnerClient.Length == 0 || image.State is not ImageState.Ready) { continue; }
-            bool mayWrite = clients.TryGet(image.OwnerClient, out ClientInfo? owner)
-                && owner.Allows(AuthLevel.Write, image.Pool, image.Id);
-            if (mayWrite) { continue; }
+            if (!image.HasWriters || image.State is not ImageState.Ready) { continue; }
+            WriterRecord[] all = image.ListWriters();
+            WriterRecord[] staying = Array.FindAll(all, one => one.Client.Length == 0
+                || (clients.TryGet(one.Client, out ClientInfo? its)
+                    && its.Allows(AuthLevel.Write, image.Pool, image.Id)));
+            if (staying.Length == all.Length) { continue; }
             if (ended == most) { return; }
             ended++;
-            changes.Put(image with { Owned = false, OwnerGeneration = image.OwnerGeneration + 1 });
-            facts.ImageUsers.Forget(image.Id);
+            ImageInfo after = image.EndWriters(staying);
+            changes.Put(after);
+            facts.ImageUsers.ForgetEnded(after);
         }
         if (ended == 0) { _checked = clients; }
     }

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -88,7 +89,8 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         foreach (ImageInfo image in Map.Images)
         {
             if (facts.Steps.IsDue(1 + (image.Snapshots.Count / 16))) { await facts.Steps.RestAsync(); }
-            if (image.Pool == pool && facts.Locks.LongestLock(image.Id, now) is { } locked
+            if ((image.Pool == pool || image.Ancestors.Any(one => one.Pool == pool.Value))
+                && facts.Locks.LongestLock(image.Id, now) is { } locked
                 && locked.LockedUntilUptimeMs > (longest?.LockedUntilUptimeMs ?? 0))
             {
                 longest = locked;

@@ -79,7 +79,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
     public MonVerdict Remove(PoolRemoveRequest request)
     {
         if (!Map.TryGetPool(request.Name, out PoolInfo? pool)) { return NoSuchPool(request.Name); }
-        int ready = 0, trashed = 0;
+        int ready = 0, trashed = 0, retired = 0;
         MonChanges changes = new(facts.Store);
         foreach (ImageInfo image in Map.Images)
         {
@@ -87,6 +87,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             // The image's PGs are deleted as a whole, with what is left of it.
             if (image.State is ImageState.Purging) { changes.Delete(MapKeys.Image(image.Id)); }
             else if (image.Trash is not null) { trashed++; }
+            else if (image.IsRetired) { retired++; }
             else { ready++; }
         }
         if (ready > 0)
@@ -97,6 +98,13 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return WrongState($"pool {pool.Name} has {trashed} images in the trash: first 'fastblock trash purge "
                 + $"{pool.Name} --force'");
+        }
+        if (retired > 0)
+        {
+            return Map.Clones.PoolLinks.FirstOrDefault(link => link.Ancestors == pool.Id.Value) is (> 0 and var id, _)
+                && Map.TryGetPool(new PoolId(id), out PoolInfo? other)
+                ? WrongState($"clones in pool {other.Name} inherit from pool {pool.Name}: flatten or remove them first")
+                : Refuse(ControlStatus.StatusAgain, "the parents of removed clones are not freed yet");
         }
         if (Map.Snapshots.Groups.Values.FirstOrDefault(one => one.Pool == pool.Id.Value) is { } group)
         {

@@ -38,6 +38,9 @@ internal sealed class RequestDispatcher
     private readonly ImageCommands _images;
     private readonly ImageKeyCommands _imageKeys;
     private readonly OwnerCommands _owners;
+    private readonly WriterCommands _writers;
+    private readonly CloneCommands _clones;
+    private readonly LimitCommands _limits;
     private readonly SnapshotCommands _snapshots;
     private readonly GroupCommands _groups;
     private readonly ScheduleCommands _schedules;
@@ -68,7 +71,10 @@ internal sealed class RequestDispatcher
         _lostMajority = new LostMajority(facts, upkeep.Leaderless, pgMaker);
         _images = new ImageCommands(facts, upkeep.Images, ids);
         _imageKeys = new ImageKeyCommands(facts, _images);
-        _owners = new OwnerCommands(facts, ids);
+        _writers = new WriterCommands(facts, ids);
+        _owners = new OwnerCommands(facts, ids, _writers);
+        _clones = new CloneCommands(facts, _images, _imageKeys);
+        _limits = new LimitCommands(facts, _images);
         Removal = new ImageRemoval(facts, _images);
         _snapshots = new SnapshotCommands(facts, upkeep.Rounds);
         _groups = new GroupCommands(facts);
@@ -248,10 +254,10 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.AuthStatus => _authMode.Status(),
             ControlRequest.CommandOneofCase.SnapshotCreate =>
                 await _snapshots.CreateAsync(request, NameOf(caller), nowNanos),
-            _ => DispatchSnapshots(request, caller, rights, new LeaderTime(nowNanos, wallMillis)),
+            _ => DispatchServices(request, caller, rights, new LeaderTime(nowNanos, wallMillis)),
         };
 
-    private MonVerdict DispatchSnapshots(ControlRequest request, Caller caller, ClientInfo? rights, LeaderTime now) =>
+    private MonVerdict DispatchServices(ControlRequest request, Caller caller, ClientInfo? rights, LeaderTime now) =>
         request.CommandCase switch
         {
             ControlRequest.CommandOneofCase.Gates => _snapshots.NoteGates(request.Gates, caller, rights),
@@ -268,6 +274,11 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.ImageProgress => _owners.Progress(request.ImageProgress, now.Nanos),
             ControlRequest.CommandOneofCase.Trash => Removal.Change(request.Trash, now),
             ControlRequest.CommandOneofCase.PoolKeep => _poolChange.Keep(request.PoolKeep),
+            ControlRequest.CommandOneofCase.ImageCreateShared => _clones.Create(request.ImageCreateShared, now),
+            ControlRequest.CommandOneofCase.ImageFlatten => _clones.Flatten(request.ImageFlatten),
+            ControlRequest.CommandOneofCase.ImageWriters => _writers.Allow(request.ImageWriters, now.Nanos),
+            ControlRequest.CommandOneofCase.ImageLimit => _limits.OfImage(request.ImageLimit),
+            ControlRequest.CommandOneofCase.PoolLimit => _limits.OfPool(request.PoolLimit),
             _ => Answer(UnknownRequest.Reply()),
         };
 }

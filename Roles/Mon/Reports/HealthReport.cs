@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -86,7 +87,8 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         foreach (ImageInfo image in Map.Images)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (image.Owned && image.State is ImageState.Ready && !facts.ImageUsers.IsOwnerAlive(image, nowNanos))
+            if (image is { HasWriters: true, State: ImageState.Ready }
+                && !image.ListWriters().All(one => facts.ImageUsers.IsAlive(image, one.Generation, nowNanos)))
             {
                 silent.Add(Describe(view, image, image.Name));
             }
@@ -193,7 +195,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
                 if (Steps.IsDue()) { await Steps.RestAsync(); }
                 bool isOthers = Map.TryGetImage(volume.Image, out ImageInfo? image) && volume.Snapshot == 0
                     && facts.ImageUsers.IsOwnerAlive(image, nowNanos)
-                    && !Map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out _);
+                    && !(image.Owned && Map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out _));
                 if (isOthers && Map.TryGetPool(image!.Pool, out PoolInfo? pool))
                 {
                     _ = inUse.Add(Describe(view, image, $"{pool.Name}/{image.Name}"));

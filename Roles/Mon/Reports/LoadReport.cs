@@ -26,7 +26,7 @@ internal sealed class LoadReport(MonFacts facts)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (!facts.ImageLoads.IsFresh(entry, nowNanos) || !Map.TryGetImage(entry.Image, out ImageInfo? image)
                 || image.State is not ImageState.Ready || !view.Sees(image.Pool, image.Id)
-                || (entry.Generation != 0 && !(image.Owned && image.OwnerGeneration == entry.Generation)))
+                || (entry.Generation != 0 && image.FindWriter(entry.Generation) is null))
             {
                 continue;
             }
@@ -82,7 +82,7 @@ internal sealed class LoadReport(MonFacts facts)
         Id = image.Id.Value,
         Name = $"{(Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "")}/{image.Name}",
         Load = new IoLoad(),
-        Host = ClientDescription.HostIn(first.Generation == 0 ? first.Description : image.OwnerDescription),
+        Host = ClientDescription.HostIn(image.FindWriter(first.Generation)?.Description ?? first.Description),
     };
 
     /// <summary>Keeps the rows with the highest ranks. Equal ones stay in the order of their offers.</summary>

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -61,7 +62,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (image.State is ImageState.Purging) { result.ImagesPurging++; }
             else if (image.Trash is not null) { result.ImagesInTrash++; }
-            else { result.Images++; }
+            else if (image.IsNamed) { result.Images++; }
         }
         result.Snapshots = (uint)Map.Snapshots.Count;
         await AddFreeingAsync(result, view);
@@ -138,19 +139,20 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
         foreach (ImageInfo image in Map.Images)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (!image.Owned || image.State is ImageState.Purging || !view.Sees(image.Pool, image.Id)) { continue; }
-            result.Sessions.Add(new SessionStatus
+            if (!image.HasWriters || !image.IsNamed || !view.Sees(image.Pool, image.Id)) { continue; }
+            result.Sessions.AddRange(image.ListWriters().Select(one => new SessionStatus
             {
                 Image = image.Id.Value,
                 ImageName = image.Name,
                 PoolName = Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "",
-                Generation = image.OwnerGeneration,
-                Instance = UuidBytes.ToBytes(image.OwnerInstance),
-                Description = image.OwnerDescription,
-                AcquiredMs = image.AcquiredMillis,
-                RenewedMsAgo = facts.ImageUsers.RenewedAgoNanos(image.Id, nowNanos) / Units.NanosPerMilli,
-                Alive = facts.ImageUsers.IsOwnerAlive(image, nowNanos),
-            });
+                Generation = one.Generation,
+                Instance = one.Instance,
+                Description = one.Description,
+                AcquiredMs = one.AcquiredMs,
+                RenewedMsAgo =
+                    facts.ImageUsers.RenewedAgoNanos(image.Id, one.Generation, nowNanos) / Units.NanosPerMilli,
+                Alive = facts.ImageUsers.IsAlive(image, one.Generation, nowNanos),
+            }));
         }
         foreach (ImageReader reader in facts.ImageUsers.Readers(nowNanos))
         {

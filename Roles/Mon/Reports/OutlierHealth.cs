@@ -114,14 +114,14 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (client.Load.CutOff.Count == 0 || !facts.ImageLoads.IsFresh(client, nowNanos)
                 || !Map.TryGetImage(client.Image, out ImageInfo? image)
-                || (client.Generation != 0 && (!image.Owned || image.OwnerGeneration != client.Generation)))
+                || (client.Generation != 0 && image.FindWriter(client.Generation) is null))
             {
                 continue;
             }
             SortedSet<uint> osds = [.. client.Load.CutOff];
             _ = osds.RemoveWhere(id => !Map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.Up
                 || WaitsForDevice(osd));
-            string who = client.Generation == 0 ? client.Description : ImageUsers.OwnerOf(image);
+            string who = image.FindWriter(client.Generation) is { } one ? ImageUsers.NameOf(one) : client.Description;
             if (osds.Count > 0) { found.Add($"{Describe(view, image, who)} does not reach {PeerVotes.ListOf(osds)}"); }
         }
         return found;
@@ -130,11 +130,11 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
     private List<string> CutOffOwners(MapView view, long nowNanos)
     {
         List<string> found = [];
-        foreach (ImageId id in facts.ImageUsers.HeardOnlyByOsds(nowNanos))
+        foreach ((ImageId id, ulong generation) in facts.ImageUsers.HeardOnlyByOsds(nowNanos))
         {
-            if (Map.TryGetImage(id, out ImageInfo? image) && image.Owned)
+            if (Map.TryGetImage(id, out ImageInfo? image) && image.FindWriter(generation) is { } writer)
             {
-                found.Add(Describe(view, image, ImageUsers.OwnerOf(image)));
+                found.Add(Describe(view, image, ImageUsers.NameOf(writer)));
             }
         }
         return found;

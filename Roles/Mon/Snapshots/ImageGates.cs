@@ -8,11 +8,11 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Snapshots;
 
-/// <summary>The gates of one image in one round, and their answers: none, its owner, or the leaders of its
-/// PGs.</summary>
+/// <summary>The gates of one image in one round, and their answers: none, its owner, its writers, or the
+/// leaders of its PGs.</summary>
 internal sealed class ImageGates
 {
-    /// <summary>By the number of the PG; an owner has place 0.</summary>
+    /// <summary>By the number of the PG, or in the order of the writers.</summary>
     private readonly Gate[] _gates;
 
     private ImageGates(ImageInfo image, int places) => (Image, _gates) = (image, new Gate[places]);
@@ -39,17 +39,20 @@ internal sealed class ImageGates
     public static async ReactorTask<ImageGates> ChooseAsync(MonFacts facts, ImageInfo image, bool isOwnerSilent,
         long nowNanos)
     {
-        if ((!image.Owned && image.ClosedGeneration == image.OwnerGeneration)
+        if ((!image.HasWriters && image.ClosedGeneration == image.OwnerGeneration)
             || !facts.Map.TryGetPool(image.Pool, out PoolInfo? pool))
         {
             return new ImageGates(image, 0);
         }
-        if (!isOwnerSilent && facts.ImageUsers.IsOwnerAlive(image, nowNanos)
-            && image.OwnerFeatures.HasFlag(HelloFeatures.Snapshots))
+        // A writer answers once all PGs have its session, and so have ended the strays before it.
+        WriterRecord[] writers = image.ListWriters();
+        if (!isOwnerSilent && writers is [.., { } newest] && newest.Generation > image.Writers.StraysUpTo
+            && Array.TrueForAll(writers, one => facts.ImageUsers.IsAlive(image, one.Generation, nowNanos))
+            && (!image.Owned || image.OwnerFeatures.HasFlag(HelloFeatures.Snapshots)))
         {
-            ImageGates owner = new(image, 1) { Count = 1 };
-            owner._gates[0].IsNeeded = true;
-            return owner;
+            ImageGates clients = new(image, writers.Length) { Count = writers.Length };
+            Array.Fill(clients._gates, new Gate { IsNeeded = true });
+            return clients;
         }
         ImageGates leaders = new(image, pool.PgCount) { AreLeaders = true };
         long objects = (image.SizeBytes + pool.ObjectBytes - 1) / pool.ObjectBytes;
@@ -69,7 +72,8 @@ internal sealed class ImageGates
     /// <param name="isHolding">True in step 1. There a newer leader may still take the place of a gate.</param>
     public void Note(GateReport report, bool isHolding)
     {
-        (uint place, ulong term) = AreLeaders ? (new PgId(report.Pg).Number, report.Term) : (0, 0);
+        (uint place, ulong term) = AreLeaders ? (new PgId(report.Pg).Number, report.Term)
+            : ((uint)Math.Max(0, Image.Writers.IndexOf(report.Generation)), 0);
         if (place >= _gates.Length) { return; }
         ref Gate gate = ref _gates[place];
         if (!gate.IsNeeded || gate.Step is GateStep.Raised || term < gate.Term) { return; }
@@ -89,6 +93,7 @@ internal sealed class ImageGates
     }
 
     /// <summary>Names a gate that has not reached a step.</summary>
-    public string NameMissing(GateStep step) => !AreLeaders ? "its owner" : "the leader of pg "
-        + new PgId(Image.Pool, (uint)Array.FindIndex(_gates, gate => gate.IsNeeded && gate.Step != step));
+    public string NameMissing(GateStep step) => !AreLeaders ? (Image.Owned ? "its owner" : "one of its writers")
+        : "the leader of pg "
+            + new PgId(Image.Pool, (uint)Array.FindIndex(_gates, gate => gate.IsNeeded && gate.Step != step));
 }

@@ -35,12 +35,14 @@ internal static class RecoveredSnapshots
         {
             // Another lost change may have given the image an owner. Leaders are its gates until it is closed again.
             ImageSnapshots live = image.Snapshots.WithoutRound();
+            ImageWriters writers = image.Writers with { StraysUpTo = image.OwnerGeneration };
             records[MapKeys.Image(image.Id)] =
-                (image with { Snapshots = live, ClosedGeneration = ulong.MaxValue }).ToBytes();
+                (image with { Snapshots = live, Writers = writers, ClosedGeneration = ulong.MaxValue }).ToBytes();
             SortedSet<string> names = new(StringComparer.Ordinal);
             for (int i = live.Live.Length - 1; i >= 0; i--)
             {
                 ulong id = live.Live[i];
+                if (!live.IsReadable(id)) { continue; }
                 SnapshotRecord snapshot = (copy.Snapshots.Find(image.Id, id) ?? old.Snapshots.Find(image.Id, id))
                     ?.Clone() ?? new() { Image = image.Id.Value, Id = id, SizeBytes = image.SizeBytes };
                 if (snapshot.Name.Length == 0 || !names.Add(snapshot.Name)) { snapshot.Name = $"recovered-{id}"; }

@@ -60,7 +60,8 @@ internal sealed class SnapshotJob(IReadOnlyList<SnapshotName> parts)
         foreach (SnapshotName part in Parts)
         {
             ImageId image = new(part.Image);
-            int count = map.TryGetImage(image, out ImageInfo? info) ? info.Snapshots.Count : 0;
+            int count = map.TryGetImage(image, out ImageInfo? info)
+                ? info.Snapshots.Count + info.Snapshots.Hidden.Length : 0;
             if (facts.Steps.IsDue(1 + (count / 16))) { await facts.Steps.RestAsync(); }
             if (count >= ClusterLimits.MaxImageSnapshots)
             {

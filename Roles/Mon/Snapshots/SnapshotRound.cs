@@ -94,6 +94,7 @@ internal sealed class SnapshotRound
             return "another change came first";
         }
         if ((image.Owned, image.OwnerGeneration) != (was.Owned, was.OwnerGeneration)) { return "its owner changed"; }
+        if (image.Writers.Open.Length != was.Writers.Open.Length) { return "one of its writers left"; }
         if ((image.SizeBytes, image.SizeGeneration) != (was.SizeBytes, was.SizeGeneration)
             && !Sabotage.Is(SabotageKind.ResizeInRoundIgnored))
         {

@@ -83,7 +83,6 @@ internal sealed class SnapshotRounds(MonFacts facts)
     public void Note(GatesRequest request, Caller caller, ClientInfo? client)
     {
         bool isNews = false;
-        _ = UuidBytes.TryRead(request.Instance, out Guid instance);
         foreach (GateReport report in request.Reports)
         {
             if (!_running.TryGetValue(report.Image, out (SnapshotRound Round, ImageGates Gates) at)) { continue; }
@@ -92,7 +91,7 @@ internal sealed class SnapshotRounds(MonFacts facts)
                 ? caller.Role is PeerRole.Osd && Map.TryGetPg(new PgId(report.Pg), out PgInfo? pg)
                     && pg.Id.Pool == image.Pool && DataHolders.Contain(pg, new OsdId(caller.NodeId))
                 : caller.Role is PeerRole.Client && client?.Allows(AuthLevel.Write, image.Pool, image.Id) != false
-                    && (instance, report.Generation) == (image.OwnerInstance, image.OwnerGeneration);
+                    && image.FindWriter(report.Generation)?.Instance == request.Instance;
             if (!isGate || report.Id != at.Round.Id) { continue; }
             at.Gates.Note(report, at.Round.IsHolding);
             isNews |= at.Gates.IsBroken || at.Round.HasAnswered(at.Gates);

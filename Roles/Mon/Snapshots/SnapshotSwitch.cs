@@ -22,7 +22,7 @@ internal static class SnapshotSwitch
         $"the cluster uses snapshots, which the version of {server} does not know: upgrade fastblock there";
 
     /// <returns>Null if every OSD can keep snapshots, also those that are down; otherwise the refusal.</returns>
-    public static ControlReply? WhyNotOsds(MonFacts facts, long nowNanos)
+    public static ControlReply? WhyNotOsds(MonFacts facts, long nowNanos, string first = "snapshot")
     {
         if (facts.Map.Cluster!.Has(ClusterFlag.Snapshots)) { return null; }
         List<OsdInfo> down = [], old = [], twice = [];
@@ -39,7 +39,7 @@ internal static class SnapshotSwitch
         }
         if (down.Count + old.Count + twice.Count == 0) { return null; }
         return ControlCodec.Reply(ControlStatus.StatusWrongState,
-            "the first snapshot needs all OSDs upgraded, with the format of osd.write_once. "
+            $"the first {first} needs all OSDs upgraded, with the format of osd.write_once. "
                 + $"{Name("Start or remove", down)}{Name("Upgrade", old)}{Name("The old format is on", twice)}"
                 + "'fastblock config set osd write_once all' changes the format; older versions cannot read it");
     }

@@ -15,7 +15,8 @@ internal sealed class ImageLoads(long ttlNanos)
     /// <summary>Stands for the owner where readers have their <see cref="IoLoad.Source"/>.</summary>
     private const ulong Owner = 0;
 
-    private readonly SortedDictionary<(ulong Image, ulong Source), Entry> _entries = [];
+    /// <summary>Writers that share an image are told apart by their generations; all others have 0 there.</summary>
+    private readonly SortedDictionary<(ulong Image, ulong Source, ulong Writer), Entry> _entries = [];
     private int _readers;
     private long _nextSweepNanos;
 
@@ -32,19 +33,24 @@ internal sealed class ImageLoads(long ttlNanos)
     }
 
     /// <summary>Takes the figures of a renewal that was granted. Older clients send none.</summary>
-    public void Note(ImageRenewRequest renewal, long nowNanos)
+    public void Note(ImageRenewRequest renewal, long nowNanos, bool isShared = false)
     {
         if (renewal.Load is not { Source: not Owner } load) { return; }
         if (nowNanos >= _nextSweepNanos) { Sweep(nowNanos); }
-        Remove((renewal.Image, load.Source)); // also when a reader has become the owner
+        Remove((renewal.Image, load.Source, 0)); // also when a reader has become the owner
         bool isReader = renewal.Generation == 0;
         if (isReader && (renewal.Closed || _readers >= MonLimits.Readers)) { return; }
         _readers += isReader ? 1 : 0;
-        _entries[(renewal.Image, isReader ? load.Source : Owner)] = new Entry(new ImageId(renewal.Image),
-            renewal.Generation, isReader ? renewal.Description : "", Loads.Checked(load), nowNanos);
+        _entries[(renewal.Image, isReader ? load.Source : Owner, isShared ? renewal.Generation : 0)] = new Entry(
+            new ImageId(renewal.Image), renewal.Generation, isReader ? renewal.Description : "",
+            Loads.Checked(load), nowNanos);
     }
 
-    private void Remove((ulong Image, ulong Source) key)
+    /// <summary>Returns the figures of one of several writers.</summary>
+    public IoLoad? Find(ImageId image, ulong generation) =>
+        _entries.GetValueOrDefault((image.Value, Owner, generation))?.Load;
+
+    private void Remove((ulong Image, ulong Source, ulong Writer) key)
     {
         if (_entries.Remove(key) && key.Source != Owner) { _readers--; }
     }
@@ -52,12 +58,12 @@ internal sealed class ImageLoads(long ttlNanos)
     private void Sweep(long nowNanos)
     {
         _nextSweepNanos = nowNanos + ttlNanos;
-        List<(ulong, ulong)> gone = [];
-        foreach (((ulong, ulong) key, Entry entry) in _entries)
+        List<(ulong, ulong, ulong)> gone = [];
+        foreach (((ulong, ulong, ulong) key, Entry entry) in _entries)
         {
             if (!IsFresh(entry, nowNanos)) { gone.Add(key); }
         }
-        foreach ((ulong, ulong) key in gone) { Remove(key); }
+        foreach ((ulong, ulong, ulong) key in gone) { Remove(key); }
     }
 
     /// <summary>The figures of one client.</summary>

@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -11,10 +13,8 @@ namespace Fastblock.Roles.Mon.State;
 /// <param name="ttlNanos">Time for which a client counts as alive after it was heard.</param>
 internal sealed class ImageUsers(long ttlNanos)
 {
-    private readonly SortedDictionary<ulong, long> _renewed = [];
-
-    /// <summary>Owners that only OSDs have heard since their last renewal, and when that began.</summary>
-    private readonly SortedDictionary<ulong, long> _withoutMonitors = [];
+    /// <summary>By image: its owner, or its writers.</summary>
+    private readonly SortedDictionary<ulong, List<Heard>> _renewed = [];
 
     private readonly SortedDictionary<(ulong Image, Guid Instance, ulong Snapshot), ImageReader> _readers = [];
     private long _sinceNanos;
@@ -23,7 +23,6 @@ internal sealed class ImageUsers(long ttlNanos)
     public void Reset(long nowNanos)
     {
         _renewed.Clear();
-        _withoutMonitors.Clear();
         _readers.Clear();
         _sinceNanos = nowNanos;
     }
@@ -33,57 +32,75 @@ internal sealed class ImageUsers(long ttlNanos)
 
     // ---- owners ----
 
-    /// <summary>Notes that the owner of an image was heard.</summary>
-    public void Renewed(ImageId image, long nowNanos)
-    {
-        _renewed[image.Value] = nowNanos;
-        _ = _withoutMonitors.Remove(image.Value);
-    }
+    /// <summary>Notes that the owner of an image, or one of its writers, was heard.</summary>
+    public void Renewed(ImageInfo image, ulong generation, long nowNanos) =>
+        Note(image, new Heard(generation, nowNanos, OnlyByOsdsSince: null));
 
-    /// <summary>Notes that an OSD has heard the owner of an image, whose renewals do not get through.</summary>
-    public void HeardByOsd(ImageId image, long nowNanos)
-    {
-        _renewed[image.Value] = nowNanos;
-        _ = _withoutMonitors.TryAdd(image.Value, nowNanos);
-    }
+    /// <summary>Notes that an OSD has heard a writer whose renewals do not get through.</summary>
+    public void HeardByOsd(ImageInfo image, ulong generation, long nowNanos) =>
+        Note(image, new Heard(generation, nowNanos, Find(image.Id, generation).OnlyByOsdsSince ?? nowNanos));
 
-    /// <summary>Returns the images whose living owners have long reached only OSDs: longer than an election of the
-    /// monitors takes.</summary>
-    public IEnumerable<ImageId> HeardOnlyByOsds(long nowNanos)
+    /// <summary>Returns the living writers that have long reached only OSDs: longer than an election of the monitors
+    /// takes.</summary>
+    public IEnumerable<(ImageId Image, ulong Generation)> HeardOnlyByOsds(long nowNanos)
     {
-        foreach ((ulong id, long since) in _withoutMonitors)
+        foreach ((ulong id, List<Heard> all) in _renewed)
         {
-            if (_renewed[id] - since >= ttlNanos / 2 && nowNanos - _renewed[id] < ttlNanos) { yield return new(id); }
+            foreach ((ulong generation, long at, long? since) in all)
+            {
+                if (at - since >= ttlNanos / 2 && nowNanos - at < ttlNanos) { yield return (new(id), generation); }
+            }
         }
     }
 
-    public void Forget(ImageId image)
+    /// <summary>Forgets the writers that this record of the image lacks.</summary>
+    public void ForgetEnded(ImageInfo image)
     {
-        _ = _renewed.Remove(image.Value);
-        _ = _withoutMonitors.Remove(image.Value);
+        if (!image.HasWriters) { _ = _renewed.Remove(image.Id.Value); }
+        _ = _renewed.GetValueOrDefault(image.Id.Value)?.RemoveAll(one => image.FindWriter(one.Generation) is null);
     }
 
-    /// <summary>Returns the time since an image's owner was heard; at most since this leadership began.</summary>
-    public long RenewedAgoNanos(ImageId image, long nowNanos)
-    {
-        long heard = _renewed.TryGetValue(image.Value, out long at) ? Math.Max(at, _sinceNanos) : _sinceNanos;
-        return Math.Max(0, nowNanos - heard);
-    }
+    /// <summary>Returns the time since a writer was heard; at most since this leadership began.</summary>
+    public long RenewedAgoNanos(ImageId image, ulong generation, long nowNanos) =>
+        Math.Max(0, nowNanos - Math.Max(Find(image, generation).Nanos, _sinceNanos));
 
-    public bool IsOwnerAlive(ImageInfo image, long nowNanos) =>
-        image.Owned && RenewedAgoNanos(image.Id, nowNanos) < ttlNanos;
+    public bool IsAlive(ImageInfo image, ulong generation, long nowNanos) =>
+        RenewedAgoNanos(image.Id, generation, nowNanos) < ttlNanos;
+
+    /// <summary>True if the owner, or any of several writers, was heard in time.</summary>
+    public bool IsOwnerAlive(ImageInfo image, long nowNanos) => SilenceOf(image, nowNanos) < ttlNanos;
 
     /// <summary>Says for how long an owner that is not heard again still keeps others away.</summary>
     public string IfItIsDead(ImageInfo image, long nowNanos)
     {
-        long left = Math.Max(0, ttlNanos - RenewedAgoNanos(image.Id, nowNanos));
+        long left = Math.Max(0, ttlNanos - SilenceOf(image, nowNanos));
         return $"should it be dead, it keeps others away for "
             + $"{(left + Units.NanosPerSecond - 1) / Units.NanosPerSecond} s more";
     }
 
-    /// <summary>Names the owner of an image for people.</summary>
+    /// <summary>Names the owner of an image, or its writers, for people.</summary>
     public static string OwnerOf(ImageInfo image) =>
-        image.OwnerDescription.Length > 0 ? image.OwnerDescription : image.OwnerInstance.ToString();
+        image.Writers.Open.Length > 0 ? string.Join(" and ", image.Writers.Open.Select(NameOf))
+        : image.OwnerDescription.Length > 0 ? image.OwnerDescription : image.OwnerInstance.ToString();
+
+    public static string NameOf(WriterRecord writer) =>
+        writer.Description.Length == 0 && UuidBytes.TryRead(writer.Instance, out Guid id) ? id.ToString()
+            : writer.Description;
+
+    private long SilenceOf(ImageInfo image, long nowNanos) => !image.HasWriters ? ttlNanos
+        : image.ListWriters().Min(one => RenewedAgoNanos(image.Id, one.Generation, nowNanos));
+
+    private Heard Find(ImageId image, ulong generation) =>
+        _renewed.GetValueOrDefault(image.Value)?.Find(one => one.Generation == generation) ?? default;
+
+    private void Note(ImageInfo image, Heard heard)
+    {
+        if (!_renewed.TryGetValue(image.Id.Value, out List<Heard>? all)) { _renewed[image.Id.Value] = all = new(1); }
+        _ = all.RemoveAll(one => one.Generation == heard.Generation || image.Writers.IndexOf(one.Generation) < 0);
+        all.Add(heard);
+    }
+
+    private readonly record struct Heard(ulong Generation, long Nanos, long? OnlyByOsdsSince);
 
     // ---- readers ----
 

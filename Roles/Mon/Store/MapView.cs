@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
@@ -58,7 +59,9 @@ internal sealed class MapView
     /// <summary>True if all images of some pool are seen.</summary>
     public bool SeesWholePools => SeesAll || _allImages || _wholePools.Count > 0;
 
-    public static MapView Of(ClientInfo client)
+    /// <param name="clones">Adds the pools from which clones of the client's pools inherit, without their
+    /// images.</param>
+    public static MapView Of(ClientInfo client, CloneIndex? clones = null)
     {
         if (client.IsAdmin) { return All; }
         bool isHost = client.Has(AuthRight.Host) && HostClients.HostOf(client.Name) is not null;
@@ -77,6 +80,10 @@ internal sealed class MapView
             _ = view._pools.Add(pool.Value);
             if (grant.Image is { } image) { view._images[image.Value] = pool.Value; }
             else { _ = view._wholePools.Add(pool.Value); }
+        }
+        foreach ((_, uint pool) in Array.FindAll(clones?.PoolLinks ?? [], link => view._pools.Contains(link.Pool)))
+        {
+            _ = view._pools.Add(pool);
         }
         view.Sign();
         return view;

@@ -51,13 +51,21 @@ internal sealed class MonChanges(MonStore store)
     public void Put(SnapshotRecord snapshot) =>
         Put(MapKeys.Snapshot(snapshot.Image, snapshot.Id), snapshot.ToByteArray());
 
-    /// <summary>Puts an image without some of its snapshots. Each replica then frees their blocks.</summary>
+    /// <summary>Puts an image without some of its snapshots. Each replica then frees their blocks. Those with
+    /// clones only lose their names. A flat image loses its ancestors with the last snapshot that inherits.</summary>
     public void PutWithout(ImageInfo image, IEnumerable<ulong> snapshots)
     {
         SortedSet<ulong> gone = [.. snapshots];
         foreach (ulong id in gone) { Delete(MapKeys.Snapshot(image.Id.Value, id)); }
+        gone.UnionWith(image.Snapshots.Hidden);
+        ulong[] hidden = [.. gone.Where(id => store.Map.Clones.CountChildren(image.Id, id) > 0)];
+        gone.ExceptWith(hidden);
         ulong[] left = Array.FindAll(image.Snapshots.Live, id => !gone.Contains(id));
-        Put(image with { Snapshots = image.Snapshots with { Live = left } });
+        Put(image with
+        {
+            Snapshots = image.Snapshots with { Live = left, Hidden = hidden },
+            Ancestors = image.State is ImageState.Purging ? [] : image.AncestorsOf(left.FirstOrDefault()),
+        });
     }
 
     /// <summary>Deletes the schedules of a target that is being removed.</summary>

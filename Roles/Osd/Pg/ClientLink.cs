@@ -44,7 +44,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
             connection.Close(Errno.Protocol);
             return;
         }
-        if (!_rights.Allow(in request))
+        if (!(request.Heir == default ? _rights.Allow(in request) : _rights.AllowInherited(in request, shard.Map)))
         {
             Refuse(in request);
             return;
@@ -116,7 +116,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
     public void Answer(in DataReply reply, PooledBuffer payload, int payloadBytes)
     {
         if (IsClosed) { return; }
-        Span<byte> body = stackalloc byte[DataReply.HeaderBytes + (DataLimits.MaxBlocks * sizeof(uint))];
+        Span<byte> body = stackalloc byte[DataReply.HeaderBytes + (DataLimits.MaxBlocks * (sizeof(uint) + 1))];
         PayloadPart part = new(payload, 0, payloadBytes);
         Send(body[..reply.Write(body)], MemoryMarshal.CreateReadOnlySpan(ref part, 1));
     }
@@ -126,7 +126,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
     private void Refuse(in DataRequest request)
     {
         Epoch known = shard.Keys!.Known.Epoch; // after a start without monitors, the only one
-        known = shard.Map.Epoch > known ? shard.Map.Epoch : known;
+        known = shard.Map.Epoch > known || request.Heir != default ? shard.Map.Epoch : known;
         Answer(new DataReply
         {
             Tag = request.Tag,

@@ -144,6 +144,7 @@ internal sealed partial class PgImages
         PgOpHeader header = new()
         {
             Kind = PgOpKind.CutImage,
+            Flags = image.FlattenedAt != 0 ? PgOpHeader.Flat : (byte)0,
             Image = image.Id.Value,
             ImageBytes = (ulong)sizeBytes,
             SizeGeneration = image.SizeGeneration,

@@ -70,5 +70,5 @@ internal sealed partial class PgImages(PgReplica replica, PgShard shard)
     /// that supplied it. Snapshots may still need what a cut has not reached.</summary>
     public bool IsUnreferenced(ObjectId obj) =>
         _pg.Sessions.Find(obj.Image) is not { } session
-        || (EndOf(obj.Index, 0) >= session.SizeBytes && session.Stamp == 0);
+        || (EndOf(obj.Index, 0) >= session.SizeBytes && session.Stamp == 0 && !obj.IsMask);
 }

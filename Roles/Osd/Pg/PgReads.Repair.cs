@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg;
 
@@ -50,7 +51,16 @@ internal sealed partial class PgReads
     {
         uint[] crcs = new uint[op.Count];
         BlockSource[] before = new BlockSource[op.Count];
-        Errno status = op.NamesSnapshot ? await _snapshots.ReadAroundDamageAsync(op, crcs) : Errno.Stale;
+        Errno status = !op.NamesSnapshot ? Errno.Stale
+            : await _snapshots.ReadAroundDamageAsync(op.Target, op.Stamp, op.From, op.Data!, crcs);
+        BlockSet own = default;
+        if (status == Errno.None && op.Inherits)
+        {
+            // Peers send zeros for holes. A damaged history has to be repaired before it can tell them apart.
+            (status, own) = await _shard.Objects.History.Reader.MapDataAsync(_pg.Id, op.Target, op.Stamp);
+            if (status == Errno.BadMessage) { _shard.Repairs.AddHistory(_pg.Id, op.Target); }
+            if (status != Errno.None) { status = Errno.Again; }
+        }
         if (op.NamesSnapshot && TryRefuseSnapshot(op)) { return; }
         for (int round = 0; status == Errno.Stale && round < MaxReadRounds; round++)
         {
@@ -69,7 +79,8 @@ internal sealed partial class PgReads
             return;
         }
         _shard.Counters.ReadsFromPeers++;
-        AnswerRead(op, DataReplyFlags.None, crcs);
+        if (Inherits(op)) { AnswerClone(op, op.NamesSnapshot ? own : _pg.Clones.OwnBlocks(op.Target), crcs); }
+        else { AnswerRead(op, DataReplyFlags.None, crcs); }
     }
 
     private BlockSource Locate(ReadOp op, int index) => _shard.Objects.Locate(_pg.Id, op.Target, op.From + index);

@@ -146,6 +146,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
             FinishRead(op, refusal);
             return;
         }
+        op.Inherits = Inherits(op);
         if (op.Op == DataOp.BlockMap)
         {
             if (op.NamesSnapshot) { AnswerSnapshotMapAsync(op).Start(); } else { AnswerBlockMap(op); }
@@ -158,7 +159,8 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         }
         if (_shard.Objects.VersionOf(_pg.Id, op.Target) == 0)
         {
-            AnswerRead(op, DataReplyFlags.Zeroes, default);
+            if (op.Inherits) { AnswerClone(op, own: default, crcs: default); }
+            else { AnswerRead(op, DataReplyFlags.Zeroes, default); }
             return;
         }
         PooledBuffer? buffer = _shard.Reactor.Buffers.TryRent(op.Count * Units.BlockBytes, BufferUse.Client);
@@ -197,7 +199,8 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         if (op.NamesSnapshot && TryRefuseSnapshot(op)) { return; }
         if (status == Errno.None)
         {
-            AnswerRead(op, DataReplyFlags.None, op.Crcs);
+            if (op.Inherits) { AnswerClone(op, OwnBlocksOf(op), op.Crcs); }
+            else { AnswerRead(op, DataReplyFlags.None, op.Crcs); }
             return;
         }
         ReadDamagedAsync(op).Start();
@@ -208,7 +211,56 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
 
     public void OnReadRefused(ReadOp op) => FinishRead(op, DataStatus.NotLeader);
 
-    private void AnswerRead(ReadOp op, DataReplyFlags flags, ReadOnlySpan<uint> crcs)
+    /// <summary>Asked in the step that locates the blocks: a clone may become flat while they are read.</summary>
+    private bool Inherits(ReadOp op) => op.Inherits && (op.NamesSnapshot || !_pg.Clones.IsFlat(op.Target.Image));
+
+    private static BlockSet OwnBlocksOf(ReadOp op)
+    {
+        BlockSet own = default;
+        for (int i = 0; i < op.Count; i++)
+        {
+            if (op.IsStored(i)) { own.Add(op.From + i); }
+        }
+        return own;
+    }
+
+    /// <summary>Answers a read or a map of a clone. Only holes need the mask.</summary>
+    private void AnswerClone(ReadOp op, in BlockSet own, ReadOnlySpan<uint> crcs)
+    {
+        BlockSet mask = default;
+        int firstHole = op.From;
+        while (firstHole < op.From + op.Count && own.Has(firstHole)) { firstHole++; }
+        if (firstHole == op.From + op.Count || _pg.Clones.TryFindMask(op.Target, op.Stamp, out mask))
+        {
+            AnswerMasked(op, own, mask, crcs);
+        }
+        else { AnswerCloneAsync(op, own, crcs.ToArray()).Start(); }
+    }
+
+    private async ReactorTask AnswerCloneAsync(ReadOp op, BlockSet own, uint[] crcs)
+    {
+        (DataStatus status, BlockSet mask) = await _pg.Clones.ReadMaskAsync(op.Target, op.Stamp);
+        if (op.IsGivenUp) { op.End(); }
+        else if (op.NamesSnapshot && TryRefuseSnapshot(op)) { return; }
+        else if (status != DataStatus.Ok) { FinishRead(op, status); }
+        else { AnswerMasked(op, own, mask, crcs); }
+    }
+
+    private void AnswerMasked(ReadOp op, in BlockSet own, in BlockSet mask, ReadOnlySpan<uint> crcs)
+    {
+        Span<byte> inherited = stackalloc byte[(op.Count + 7) / 8];
+        inherited.Clear();
+        for (int i = 0; i < op.Count; i++)
+        {
+            if (!own.Has(op.From + i) && !mask.Has(op.From + i)) { inherited[i / 8] |= (byte)(1 << (i % 8)); }
+        }
+        if (!inherited.ContainsAnyExcept((byte)0)) { inherited = default; }
+        if (op.Op == DataOp.BlockMap) { AnswerBlockMap(op, own, inherited); }
+        else { AnswerRead(op, own.IsEmpty ? DataReplyFlags.Zeroes : DataReplyFlags.None, crcs, inherited); }
+    }
+
+    private void AnswerRead(ReadOp op, DataReplyFlags flags, ReadOnlySpan<uint> crcs,
+        ReadOnlySpan<byte> inherited = default)
     {
         _shard.Counters.Reads++;
         if (op.IsByFollower) { _shard.Counters.ReadsByFollower++; }
@@ -225,6 +277,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         DataReply reply = _pg.ReplyTo(op.Tag, DataStatus.Ok);
         reply.Times = times;
         reply.Flags = flags;
+        reply.Map = inherited;
         if (flags == DataReplyFlags.Zeroes) { op.Link!.Answer(in reply); }
         else
         {
@@ -245,22 +298,25 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
 
     private async ReactorTask AnswerSnapshotMapAsync(ReadOp op)
     {
-        BlockSet blocks = await _snapshots.MapAsync(op);
-        if (!TryRefuseSnapshot(op)) { AnswerBlockMap(op, blocks); }
+        (DataStatus status, BlockSet blocks) = op.Inherits && op.Since != 0 ? await _snapshots.MapCloneChangesAsync(op)
+            : (DataStatus.Ok, await _snapshots.MapAsync(op));
+        if (TryRefuseSnapshot(op)) { return; }
+        if (status != DataStatus.Ok) { FinishRead(op, status); }
+        else if (op.Inherits && op.Since == 0) { AnswerClone(op, blocks, crcs: default); }
+        else { AnswerBlockMap(op, blocks); }
     }
 
     private void AnswerBlockMap(ReadOp op)
     {
-        Span<ulong> words = stackalloc ulong[(DataLimits.MaxMapBytes / 8) + 1];
-        words.Clear();
-        _ = _shard.Objects.GetBlockMap(_pg.Id, op.Target, words[..((_pg.BlocksPerObject + 63) / 64)]);
-        AnswerBlockMap(op, words);
+        BlockSet own = _pg.Clones.OwnBlocks(op.Target);
+        if (op.Inherits) { AnswerClone(op, own, crcs: default); } else { AnswerBlockMap(op, own); }
     }
 
-    private void AnswerBlockMap(ReadOp op, ReadOnlySpan<ulong> words)
+    private void AnswerBlockMap(ReadOp op, ReadOnlySpan<ulong> words, ReadOnlySpan<byte> inherited = default)
     {
-        Span<byte> map = stackalloc byte[(op.Count + 7) / 8];
+        Span<byte> map = stackalloc byte[((op.Count + 7) / 8) + inherited.Length];
         map.Clear();
+        inherited.CopyTo(map[^inherited.Length..]);
         for (int i = 0; i < op.Count; i++)
         {
             int block = op.From + i;

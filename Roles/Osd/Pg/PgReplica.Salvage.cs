@@ -121,7 +121,7 @@ internal sealed partial class PgReplica
         int sinceRest = 0;
         foreach (ImageInfo image in new System.Collections.Generic.List<ImageInfo>(_shard.Map.Images))
         {
-            if (image.Pool != Id.Pool || image.State != ImageState.Ready || image.OwnerGeneration == 0) { continue; }
+            if (image.Pool != Id.Pool || image.State != ImageState.Ready || !image.MayHaveData) { continue; }
             long objects = (image.SizeBytes + pool.ObjectBytes - 1) / pool.ObjectBytes;
             for (uint index = 0; index < objects; index++)
             {

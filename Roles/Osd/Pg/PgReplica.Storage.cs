@@ -141,7 +141,8 @@ internal sealed partial class PgReplica : ILogListener
     /// <returns>None, or the log's error if it has no room now.</returns>
     public Errno FinishStateTransfer(RaftSnapshotMetadata from)
     {
-        if (Received.Images.Exists(static session => session.Stamp != 0) && !_shard.TryKeepSnapshots())
+        if (Received.Images.Exists(static session => session.Stamp != 0 || session.FellowCount > 0)
+            && !_shard.TryKeepSnapshots())
         {
             return Errno.Again;
         }

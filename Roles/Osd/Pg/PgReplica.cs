@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Clones;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Sessions;
@@ -34,6 +35,7 @@ internal sealed partial class PgReplica : IStateMachine
         Reads = new PgReads(this, shard);
         Images = new PgImages(this, shard);
         Stamps = new PgStamps(this, shard);
+        Clones = new PgClones(this, shard);
         Followers = new PgFollowers(this, shard);
     }
 
@@ -42,6 +44,7 @@ internal sealed partial class PgReplica : IStateMachine
     public PgImages Images { get; }
 
     public PgStamps Stamps { get; }
+    public PgClones Clones { get; }
     public PgFollowers Followers { get; }
 
     /// <summary>This replica's part in scrubs.</summary>
@@ -89,7 +92,8 @@ internal sealed partial class PgReplica : IStateMachine
         {
             return Errno.Invalid;
         }
-        if (op.Stamp != 0 && Group is not null && !_shard.TryKeepSnapshots()) { return Errno.Again; }
+        bool isNewFormat = entry.Header.Length > PgOpHeader.SizeBytes;
+        if (isNewFormat && Group is not null && !_shard.TryKeepSnapshots()) { return Errno.Again; }
         if (op.Stamp != 0 && op.Kind != PgOpKind.Write && op.HasRange && Group is not null
             && _shard.Objects.History.Keeper.AreDiscardsAhead)
         {
@@ -202,7 +206,7 @@ internal sealed partial class PgReplica : IStateMachine
             if (!_isSalvaged) { Scrub.OnMark(entry.Index.Value, in op); }
             return;
         }
-        SessionVerdict verdict = _sessions.Apply(entry.Index.Value, in op);
+        SessionVerdict verdict = _sessions.Apply(entry.Index.Value, in op, PgOpHeader.FellowsOf(entry.Header));
         Stamps.OnApplied(in op);
         // The entry that opened the session is lost.
         if (_isSalvaged && verdict == SessionVerdict.UnknownSession) { verdict = SessionVerdict.Fresh; }

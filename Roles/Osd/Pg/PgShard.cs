@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Clones;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Pg.Snapshots;
@@ -76,6 +77,8 @@ internal abstract class PgShard
     public SnapshotLists Snapshots { get; }
 
     public LeaderGates Gates { get; }
+
+    public MaskCache Masks { get; } = new();
 
     /// <inheritdoc cref="OsdOptions.MaxAnswerBytes"/>
     public int MaxAnswerBytes => _options.MaxAnswerBytes;

@@ -48,7 +48,7 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
         if (image.Pool != pg.Id.Pool) { return DataStatus.Invalid; }
         if (image.State == ImageState.Purging) { return DataStatus.NoSuchImage; }
         ImageSnapshots known = image.Snapshots;
-        if (known.IsReadable(snapshot)) { return DataStatus.Ok; }
+        if (known.IsKept(snapshot)) { return DataStatus.Ok; }
         if (known.IsRaising && snapshot == known.Stamp)
         {
             return Sabotage.Is(SabotageKind.SnapshotReadBeforeTaken) ? DataStatus.Ok : DataStatus.Again;
@@ -61,6 +61,7 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
     public bool TryAccept(ClientLink link, in DataRequest request, ref PgOpHeader header)
     {
         if (request.Op == DataOp.OpenSession) { return link.SendsStamps || KnowsOwner(in request); }
+        if (request.Op == DataOp.Fill && Sabotage.Is(SabotageKind.FillStamped)) { header.Stamp = request.Stamp; }
         if (!request.IsMutation) { return true; }
         if (shard.Gates.Holds(pg, request.Image)) { return false; }
         if (request.Stamp != 0 && request.Stamp > LastLogged(request.Image) && !TryBelieve(in request, ref header))

@@ -6,6 +6,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg;
 
@@ -23,6 +24,31 @@ internal sealed partial class PgWrites
             TakeAgreedAsync(op, op.Rewrite).Start();
             return;
         }
+        if (!op.IsMask && !op.Header.IsFill && (!op.Inherits || _pg.Clones.IsFlat(op.Header.ImageId)))
+        {
+            ReadEdges(op);
+        }
+        else if (_pg.Clones.TryFindMask(op.Header.ObjectId, 0, out BlockSet mask)) { OnMaskRead(op, mask); }
+        else { ReadMaskAsync(op).Start(); }
+    }
+
+    private async ReactorTask ReadMaskAsync(WriteOp op)
+    {
+        op.Stage = WriteOp.OpStage.Merging;
+        (DataStatus status, BlockSet mask) = await _pg.Clones.ReadMaskAsync(op.Header.ObjectId, 0);
+        if (status == DataStatus.Ok) { OnMaskRead(op, mask); } else { Finish(op, status); }
+        if (op.Stage == WriteOp.OpStage.Ready) { _shard.PumpLater(_pg); }
+    }
+
+    private void OnMaskRead(WriteOp op, in BlockSet mask)
+    {
+        if (_pg.Clones.Judge(op, mask) is { } answer) { Finish(op, answer); }
+        else if (op.IsMask || op.Header.IsFill) { op.Stage = WriteOp.OpStage.Ready; }
+        else { ReadEdges(op); }
+    }
+
+    private void ReadEdges(WriteOp op)
+    {
         int edges = op.IsComparison ? 1 : (op.FirstBlockIsPartial ? 1 : 0) + (op.LastBlockIsPartial ? 1 : 0);
         PooledBuffer? buffer = _shard.Reactor.Buffers.TryRent(edges * Units.BlockBytes, BufferUse.Client);
         if (buffer is null)
@@ -119,8 +145,11 @@ internal sealed partial class PgWrites
 
     /// <summary>Zeroes: clears the covered part of the edge blocks, which become the entry's payload. An edge block
     /// without data is left out: a trim must not ask for room where there was nothing.</summary>
-    private static void CutEdges(WriteOp op)
+    private void CutEdges(WriteOp op)
     {
+        // A clone's block stays even if only zeros are left: a hole would inherit again.
+        BlockSet kept = op.Inherits || (op.Header.Kind == PgOpKind.CutImage && _pg.Clones.KeepsZeros(op.Header.ImageId))
+            ? _pg.Clones.OwnBlocks(op.Header.ObjectId) : default;
         PooledBuffer edges = op.EdgeBuffer!;
         int head = op.StartBytes % Units.BlockBytes;
         int tail = op.EndBytes % Units.BlockBytes;
@@ -128,13 +157,16 @@ internal sealed partial class PgWrites
         {
             int end = op.Header.Blocks == 1 && tail != 0 ? tail : Units.BlockBytes;
             edges.Span(head, end - head).Clear();
-            if (HasData(edges.Span(0, Units.BlockBytes))) { op.Header.Flags |= PgOpHeader.FirstBlockInPayload; }
+            if (HasData(edges.Span(0, Units.BlockBytes)) || kept.Has(op.Header.FirstBlock))
+            {
+                op.Header.Flags |= PgOpHeader.FirstBlockInPayload;
+            }
         }
         if (op.LastBlockIsPartial)
         {
             Span<byte> last = edges.Span(LastSlot(op) * Units.BlockBytes, Units.BlockBytes);
             last[..tail].Clear();
-            if (HasData(last))
+            if (HasData(last) || kept.Has(op.Header.FirstBlock + op.Header.Blocks - 1))
             {
                 bool isOnly = (op.Header.Flags & PgOpHeader.FirstBlockInPayload) == 0;
                 if (isOnly && LastSlot(op) > 0) { last.CopyTo(edges.Span(0, Units.BlockBytes)); }

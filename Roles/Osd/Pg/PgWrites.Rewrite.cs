@@ -48,13 +48,16 @@ internal sealed partial class PgWrites
         }
         bool isUnreferenced = rewrite.Holders.Count == 0 && _pg.Images.IsUnreferenced(op.Header.ObjectId);
         (Errno status, uint crc) = isUnreferenced ? (Errno.None, rewrite.Crc) : (Errno.NotConnected, 0);
+        bool isStored = false;
         for (int i = 0; status != Errno.None && i < rewrite.Holders.Count; i++)
         {
-            (status, crc) = await _shard.Repairs.ReadFromAsync(_pg, rewrite.Holders[i], op.Header.ObjectId,
+            (status, crc, isStored) = await _shard.Repairs.ReadFromAsync(_pg, rewrite.Holders[i], op.Header.ObjectId,
                 op.Header.FirstBlock, buffer);
         }
-        // Only the bytes tell a hole: data may have the checksum of zeros.
-        if (status == Errno.None && crc == rewrite.Crc && !isUnreferenced && HasData(buffer.Span(0, Units.BlockBytes)))
+        // A clone's zeros must not become a hole. With an older replica only the bytes tell one.
+        isStored &= !Sabotage.Is(SabotageKind.InheritedBlockRewritten);
+        if (status == Errno.None && crc == rewrite.Crc && !isUnreferenced
+            && (isStored || HasData(buffer.Span(0, Units.BlockBytes))))
         {
             op.Header.Flags = PgOpHeader.FirstBlockInPayload;
             op.Payload = buffer;

@@ -51,12 +51,12 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Images.FindImage(header.ImageId, request.Epoch, out header.ImageBytes, out header.SizeGeneration);
         // A first session takes the size and the number of cuts from the map, which must be at least as new as the
         // client's.
-        if (request.Op == DataOp.OpenSession && request.Epoch > _shard.Map.Epoch
+        if (request.Op is DataOp.OpenSession or DataOp.Fill && request.Epoch > _shard.Map.Epoch
             && _pg.Sessions.Find(header.ImageId) is null)
         {
             refusal = DataStatus.Again;
         }
-        if (request.IsMutation && header.FirstBlock + header.Blocks > _pg.BlocksPerObject)
+        if (request.FirstBlock + request.Blocks > _pg.BlocksPerObject)
         {
             refusal = DataStatus.OutOfRange;
         }
@@ -65,7 +65,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Answer(link, request.Tag, refusal, header.ImageId);
             return;
         }
-        if (JoinSameRequest(in header, link, request.Tag)) { return; }
+        if (!header.IsFill && JoinSameRequest(in header, link, request.Tag)) { return; }
         SessionVerdict verdict = _pg.Sessions.Judge(in header);
         if (verdict != SessionVerdict.Fresh)
         {
@@ -87,11 +87,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             return;
         }
         // Checked only now: a repeated write that was done while the image was larger is answered as done.
-        DataStatus outside = request.IsMutation
-            ? _pg.Images.CheckEnd(header.ImageId,
-                _pg.Images.EndOf(request.ObjectIndex, (ulong)request.OffsetBytes + request.LengthBytes),
-                header.ImageBytes, header.SizeGeneration, request.Epoch)
-            : DataStatus.Ok;
+        DataStatus outside = request.LengthBytes > 0 ? CheckEnd(in request, in header) : DataStatus.Ok;
         if (outside != DataStatus.Ok)
         {
             _pg.Answer(link, request.Tag, outside, header.ImageId);
@@ -103,8 +99,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Answer(link, request.Tag, DataStatus.BadChecksum, header.ImageId);
             return;
         }
-        if ((request.PayloadBlocks > 0 && IsFull && !MayOverwrite(in header))
-            || (request.Op == DataOp.OpenSession && !HasRoomFor(header.ImageId)))
+        if (LacksRoom(in request, in header))
         {
             _pg.Answer(link, request.Tag, DataStatus.NoSpace, header.ImageId);
             return;
@@ -114,7 +109,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Answer(link, request.Tag, DataStatus.Again, header.ImageId);
             return;
         }
-        if (request.IsMutation && _shard.Objects.History.Catalog.Epoch != 0 && IsFull && KeepsBlocks(header))
+        if (request.IsMutation && _shard.Objects.History.Catalog.Epoch != 0
+            && (IsFull || (request.PayloadBlocks > 0 && IsOverQuota)) && KeepsBlocks(header))
         {
             Reached.Mark("osd: no room to keep a block");
             _pg.Answer(link, request.Tag, DataStatus.NoSpace, header.ImageId);
@@ -137,9 +133,31 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             request.BlockCrcs.CopyTo(op.CrcSlots);
         }
         op.IsComparison = request.Op == DataOp.CompareAndWrite;
+        op.Inherits = (request.Flags & DataFlags.Inherits) != 0;
+        if (!request.Fellows.IsEmpty) { op.Fellows = request.Fellows.ToArray(); }
         Append(op);
         TryStart(op);
     }
+
+    private DataStatus CheckEnd(in DataRequest request, in PgOpHeader header)
+    {
+        ulong end = (ulong)request.OffsetBytes + request.LengthBytes;
+        if (header.IsFill) { end -= Units.BlockBytes - Units.SectorBytes; } // an image may end inside a block
+        return _pg.Images.CheckEnd(header.ImageId, _pg.Images.EndOf(request.ObjectIndex, end), header.ImageBytes,
+            header.SizeGeneration, request.Epoch);
+    }
+
+    /// <summary>True if a request needs room that the PG does not have. The mask of a stored object passes, since its
+    /// discard may free much more.</summary>
+    private bool LacksRoom(in DataRequest request, in PgOpHeader header)
+    {
+        if (request.Op is DataOp.OpenSession or DataOp.Fill && !HasRoomFor(header.ImageId)) { return true; }
+        bool isFull = request.PayloadBlocks > 0 ? IsFull || IsOverQuota
+            : request.Op == DataOp.Mask && IsFull && _shard.Objects.VersionOf(_pg.Id, request.Object) == 0;
+        return isFull && !MayOverwrite(in header);
+    }
+
+    private bool IsOverQuota => _shard.Map.TryGetPool(_pg.Id.Pool, out PoolInfo? pool) && pool.IsFull;
 
     /// <summary>Begins an operation that no client has asked for.</summary>
     /// <returns>False if no operation is free.</returns>
@@ -161,17 +179,19 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         {
             DataOp.OpenSession => PgOpKind.OpenSession,
             DataOp.CloseSession => PgOpKind.CloseSession,
-            DataOp.Write or DataOp.CompareAndWrite => PgOpKind.Write,
+            DataOp.Write or DataOp.CompareAndWrite or DataOp.Fill or DataOp.Mask => PgOpKind.Write,
             _ => (request.OffsetBytes | request.LengthBytes) % Units.BlockBytes == 0 ? PgOpKind.Discard
                 : PgOpKind.WriteZeroes,
         },
-        ObjectIndex = request.ObjectIndex,
+        Flags = request.Op == DataOp.Fill ? PgOpHeader.Fills
+            : (request.Flags & DataFlags.Flat) != 0 ? PgOpHeader.Flat : (byte)0,
+        ObjectIndex = request.Op == DataOp.Mask ? request.Object.ToMask().Index : request.ObjectIndex,
         Image = request.Image.Value,
         OwnerGeneration = request.OwnerGeneration,
         Sequence = request.Sequence,
         LowestUnfinished = request.LowestUnfinished,
-        FirstBlock = request.FirstBlock,
-        Blocks = request.Blocks,
+        FirstBlock = request.Op == DataOp.Mask ? 0 : request.FirstBlock,
+        Blocks = request.Op == DataOp.Mask ? 1 : request.Blocks,
     };
 
     /// <summary>True if another image may be opened here, or if this one was opened before.</summary>
@@ -336,8 +356,15 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.Again);
             return;
         }
+        // No session would refuse a Fill that follows the purge of its image.
+        if (op.Header.IsFill && _pg.Images.FindImage(op.Header.ImageId, default, out _, out _) != DataStatus.Ok)
+        {
+            Finish(op, DataStatus.Again);
+            return;
+        }
         _pg.Stamps.Choose(ref op.Header);
-        Errno status = _pg.Group.TryPropose(op.Header.Bytes, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
+        ReadOnlySpan<byte> header = op.Fellows is null ? op.Header.Bytes : op.Header.WithFellows(op.Fellows);
+        Errno status = _pg.Group.TryPropose(header, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
             op.PayloadCrcs, op.Ticket, out _);
         switch (status)
         {
@@ -380,12 +407,12 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     public void OnWriteApplied(WriteOp op)
     {
         ServerTimes times = default;
-        if (op.Link is not null)
+        if (op.Link is not null && !op.IsMask)
         {
             _shard.Counters.Writes++;
             _shard.Counters.WriteBytes += op.EndBytes - op.StartBytes;
             if (op.Header.Kind != PgOpKind.Write) { _shard.Counters.ZeroedBytes += op.EndBytes - op.StartBytes; }
-            if (op.NeedsMerge) { _shard.Counters.PartialWrites++; }
+            if (op.NeedsMerge && !op.Header.IsFill) { _shard.Counters.PartialWrites++; }
             times = op.TimesAt(_shard.Reactor.NowNanos);
             _shard.Counters.WriteLatency.Record(times.TotalNanos);
             _shard.Counters.WriteWait.Record(times.WaitNanos);

@@ -61,6 +61,9 @@ internal sealed class ReadOp : ObjectRead
 
     public bool NamesSnapshot => (Stamp | Since) != 0;
 
+    /// <summary>True if the answer has to name inherited blocks.</summary>
+    public bool Inherits { get; set; }
+
     /// <summary>End of the range, within the object.</summary>
     public ulong EndBytes { get; private set; }
 
@@ -84,6 +87,7 @@ internal sealed class ReadOp : ObjectRead
         Op = request.Op;
         IsByFollower = false;
         IsGivenUp = false;
+        Inherits = (request.Flags & DataFlags.Inherits) != 0;
         IsForAnyReplica = (request.Flags & DataFlags.AnyReplica) != 0;
         OwnerGeneration = request.OwnerGeneration;
         Target = request.Object;

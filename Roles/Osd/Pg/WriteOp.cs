@@ -87,6 +87,15 @@ internal sealed class WriteOp
     /// has them until the comparison.</summary>
     public bool IsComparison { get; set; }
 
+    /// <summary>True if the holes of the range may be inherited.</summary>
+    public bool Inherits { get; set; }
+
+    /// <summary>True if the entry writes a mask. The range is then that of the discard.</summary>
+    public bool IsMask => Header.ObjectId.IsMask && Rewrite is null;
+
+    /// <summary>OpenSession: the other writers; null = none.</summary>
+    public ulong[]? Fellows { get; set; }
+
     /// <summary>True if a comparison found other contents. The entry then changes nothing but the session.</summary>
     public bool HasDiffered { get; set; }
 
@@ -125,7 +134,7 @@ internal sealed class WriteOp
 
     /// <summary>True if existing data must be read before the operation can be logged.</summary>
     public bool NeedsMerge =>
-        Rewrite is not null || IsComparison
+        Rewrite is not null || IsComparison || IsMask || Header.IsFill
         || (Header.Kind is PgOpKind.Write or PgOpKind.WriteZeroes or PgOpKind.CutImage
         && (FirstBlockIsPartial || LastBlockIsPartial));
 
@@ -143,12 +152,16 @@ internal sealed class WriteOp
         Stage = OpStage.Waiting;
     }
 
-    /// <summary>True if the two operations touch a common block.</summary>
+    /// <summary>True if the two operations touch a common block. A Fill depends on its object's mask, too.</summary>
     public bool Overlaps(WriteOp other) =>
-        Header.Blocks > 0 && other.Header.Blocks > 0
-        && Header.Image == other.Header.Image && Header.ObjectIndex == other.Header.ObjectIndex
-        && Header.FirstBlock < other.Header.FirstBlock + other.Header.Blocks
-        && other.Header.FirstBlock < Header.FirstBlock + Header.Blocks;
+        Header.Blocks > 0 && other.Header.Blocks > 0 && Header.Image == other.Header.Image
+        && (Header.ObjectIndex ^ other.Header.ObjectIndex) switch
+        {
+            0 => Header.FirstBlock < other.Header.FirstBlock + other.Header.Blocks
+                && other.Header.FirstBlock < Header.FirstBlock + Header.Blocks,
+            ObjectId.MaskBit => Header.IsFill || other.Header.IsFill,
+            _ => false,
+        };
 
     /// <summary>Releases the buffers, and returns the operation to its pool.</summary>
     public void End()
@@ -157,7 +170,7 @@ internal sealed class WriteOp
         Payload?.Release();
         EdgeBuffer?.Release();
         (Payload, EdgeBuffer, Link, Queue, Rewrite) = (null, null, null, null, null);
-        (IsComparison, HasDiffered) = (false, false);
+        (IsComparison, HasDiffered, Inherits, Fellows) = (false, false, false, null);
         Stage = OpStage.Free;
         _shard.WriteOps.Return(this);
     }

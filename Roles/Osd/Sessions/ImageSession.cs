@@ -1,22 +1,29 @@
 using System;
 using System.Buffers.Binary;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
 
 namespace Fastblock.Roles.Osd.Sessions;
 
 /// <summary>
 /// The record that one PG keeps of one image: the highest owner generation, whether that owner's session is open, the
 /// size, and which of its requests were applied. The record is replicated state: only applied entries change it, and it
-/// is the same on every replica. The window holds one bit for each of <see cref="WindowSize"/> sequences from the
-/// lowest unfinished one on. The client has had all answers below that, so no request below it is ever applied again.
+/// is the same on every replica. Writers that share the image with the newest one are its *fellows*.
 /// </summary>
 internal sealed class ImageSession(ImageId image)
 {
-    /// <summary>Maximum number of unfinished requests of one session and PG; the client respects it.</summary>
-    public const int WindowSize = 1024;
+    /// <inheritdoc cref="SessionWindow.Size"/>
+    public const int WindowSize = SessionWindow.Size;
 
-    /// <summary>Longest stored form: numbers, and for an open session one bit for each sequence.</summary>
-    public const int MaxStoredBytes = StampedNumbersBytes + (WindowSize / 8);
+    /// <summary>Longest stored form: numbers, and the window of each open writer.</summary>
+    public const int MaxStoredBytes =
+        StampedNumbersBytes + SessionWindow.BitsBytes + (DataLimits.MaxFellows * FellowBytes);
+
+    private const int FellowBytes = 16 + SessionWindow.BitsBytes;
+
+    // The stored state has these flags in its first byte, and the number of fellows in its second.
+    private const ulong OpenFlag = 1, FlatFlag = 2;
 
     private const int NumbersBytes = 56;
 
@@ -26,7 +33,8 @@ internal sealed class ImageSession(ImageId image)
     /// <summary>Length of the numbers in records written before sizes had a generation.</summary>
     private const int OldNumbersBytes = 48;
 
-    private readonly ulong[] _applied = new ulong[WindowSize / 64];
+    private SessionWindow _newest = new(0);
+    private SessionWindow[] _fellows = [];
 
     public ImageId Image { get; } = image;
     public ulong OwnerGeneration { get; private set; }
@@ -41,7 +49,16 @@ internal sealed class ImageSession(ImageId image)
     /// and the first opening raise it.</summary>
     public ulong SizeGeneration { get; private set; }
 
-    public ulong LowestUnfinished { get; private set; } = 1;
+    public ulong LowestUnfinished => _newest.LowestUnfinished;
+
+    /// <summary>True if the image was a clone, and may have holes that neither inherit nor are masked.</summary>
+    public bool IsFlat { get; set; }
+
+    public int FellowCount => _fellows.Length;
+
+    /// <summary>Length of the stored form.</summary>
+    public int StoredBytes => (Stamp == 0 ? NumbersBytes : StampedNumbersBytes)
+        + (IsOpen ? SessionWindow.BitsBytes : 0) + (_fellows.Length * FellowBytes);
 
     /// <summary>Highest stamp of the applied entries. No later entry changes a snapshot up to this id.</summary>
     public ulong Stamp { get; set; }
@@ -60,53 +77,62 @@ internal sealed class ImageSession(ImageId image)
     public SessionVerdict Judge(ulong ownerGeneration, ulong sequence, ulong lowestUnfinished)
     {
         SessionVerdict owner = JudgeOwner(ownerGeneration);
-        if (owner != SessionVerdict.Fresh) { return owner; }
-        if (Sabotage.Is(SabotageKind.LateDuplicateWrite) && sequence < LowestUnfinished + WindowSize)
-        {
-            return SessionVerdict.Fresh;
-        }
-        if (sequence < LowestUnfinished) { return SessionVerdict.Finished; }
-        if (lowestUnfinished > sequence || sequence - Math.Max(LowestUnfinished, lowestUnfinished) >= WindowSize)
-        {
-            return SessionVerdict.BeyondWindow;
-        }
-        // Beyond the present window nothing was ever applied; its bit stands for an older sequence.
-        if (sequence - LowestUnfinished >= WindowSize) { return SessionVerdict.Fresh; }
-        return IsApplied(sequence) ? SessionVerdict.Duplicate : SessionVerdict.Fresh;
+        return owner == SessionVerdict.Fresh ? WindowOf(ownerGeneration).Judge(sequence, lowestUnfinished) : owner;
     }
 
     /// <summary>Judges the owner alone, as for a read.</summary>
     public SessionVerdict JudgeOwner(ulong ownerGeneration)
     {
         if (Sabotage.Is(SabotageKind.NoOwnerGenerations) && IsOpen) { return SessionVerdict.Fresh; }
-        if (ownerGeneration < OwnerGeneration) { return SessionVerdict.StaleOwner; }
+        if (ownerGeneration < OwnerGeneration)
+        {
+            return FindFellow(ownerGeneration) is null ? SessionVerdict.StaleOwner : SessionVerdict.Fresh;
+        }
         return ownerGeneration == OwnerGeneration && IsOpen ? SessionVerdict.Fresh : SessionVerdict.UnknownSession;
     }
 
+    /// <summary>Judges an OpenSession, and changes nothing.</summary>
+    public SessionVerdict JudgeOpen(ulong ownerGeneration) => ownerGeneration > OwnerGeneration ? SessionVerdict.Fresh
+        : ownerGeneration == OwnerGeneration ? (IsOpen ? SessionVerdict.Duplicate : SessionVerdict.UnknownSession)
+        : FindFellow(ownerGeneration) is null ? SessionVerdict.StaleOwner : SessionVerdict.Duplicate;
+
     /// <summary>Applies an OpenSession entry.</summary>
+    /// <param name="fellows">The writers that the monitors listed beside this one. All others end.</param>
     /// <returns>Fresh or Duplicate if the session is now open, otherwise the reason why not.</returns>
-    public SessionVerdict Open(ulong ownerGeneration, ulong sizeBytes, ulong sizeGeneration = 0)
+    public SessionVerdict Open(ulong ownerGeneration, ulong sizeBytes, ulong sizeGeneration = 0,
+        ReadOnlySpan<ulong> fellows = default)
     {
         bool isFirst = OwnerGeneration == 0 && SizeBytes == 0;
-        if (ownerGeneration < OwnerGeneration) { return SessionVerdict.StaleOwner; }
-        if (ownerGeneration == OwnerGeneration)
-        {
-            return IsOpen ? SessionVerdict.Duplicate : SessionVerdict.UnknownSession;
-        }
-        OwnerGeneration = ownerGeneration;
-        IsOpen = true;
+        if (ownerGeneration <= OwnerGeneration) { return JudgeOpen(ownerGeneration); }
+        _fellows = fellows.IsEmpty ? [] : WindowsOf(fellows);
+        (OwnerGeneration, IsOpen, _newest) = (ownerGeneration, true, new SessionWindow(ownerGeneration));
         if (isFirst) { SizeGeneration = sizeGeneration; } // nothing was written, so there is nothing to cut
         Grow(sizeBytes, sizeGeneration);
-        LowestUnfinished = 1;
-        Array.Clear(_applied);
         return SessionVerdict.Fresh;
     }
 
-    /// <summary>Applies a CloseSession entry; closing a session that is not the current one changes nothing.</summary>
+    /// <summary>Keeps the windows of those writers that are open. A writer whose own entry has not come yet gets one:
+    /// that entry will no longer be the newest.</summary>
+    private SessionWindow[] WindowsOf(ReadOnlySpan<ulong> fellows)
+    {
+        List<SessionWindow> windows = [];
+        foreach (SessionWindow one in IsOpen ? [.. _fellows, _newest] : _fellows)
+        {
+            bool isForgotten = Sabotage.Is(SabotageKind.SuccessorEndsNobody) && _fellows.Length < 8;
+            if (fellows.Contains(one.Generation) || isForgotten) { windows.Add(one); }
+        }
+        foreach (ulong generation in fellows)
+        {
+            if (generation > OwnerGeneration) { windows.Add(new SessionWindow(generation)); }
+        }
+        return [.. windows];
+    }
+
+    /// <summary>Applies a CloseSession entry; closing a session that is not open changes nothing.</summary>
     public void Close(ulong ownerGeneration)
     {
-        if (ownerGeneration != OwnerGeneration || !IsOpen) { return; }
-        IsOpen = false;
+        if (ownerGeneration == OwnerGeneration) { IsOpen = false; }
+        else { _fellows = Array.FindAll(_fellows, one => one.Generation != ownerGeneration); }
     }
 
     /// <summary>Refuses owners up to this generation from now on. A later owner opens its session as usual.</summary>
@@ -117,17 +143,15 @@ internal sealed class ImageSession(ImageId image)
     {
         if (OwnerGeneration == 0 && SizeBytes == 0) { (SizeBytes, SizeGeneration) = (sizeBytes, sizeGeneration); }
         if (ownerGeneration < OwnerGeneration) { return; }
-        OwnerGeneration = ownerGeneration;
-        IsOpen = false;
+        (OwnerGeneration, IsOpen, _fellows) = (ownerGeneration, false, []);
     }
 
     /// <summary>Remembers a request that was judged Fresh as applied.</summary>
-    public void Record(ulong sequence, ulong lowestUnfinished, ulong sizeBytes, ulong sizeGeneration = 0)
+    /// <param name="ownerGeneration">Its writer; 0 = the newest.</param>
+    public void Record(ulong sequence, ulong lowestUnfinished, ulong sizeBytes, ulong sizeGeneration = 0,
+        ulong ownerGeneration = 0)
     {
-        AdvanceTo(lowestUnfinished); // first: it frees the bit
-        if (Sabotage.Is(SabotageKind.LateDuplicateWrite) && sequence < LowestUnfinished) { return; }
-        Invariant.Require(sequence >= LowestUnfinished && sequence - LowestUnfinished < WindowSize);
-        _applied[Word(sequence)] |= Bit(sequence);
+        WindowOf(ownerGeneration).Record(sequence, lowestUnfinished);
         Grow(sizeBytes, sizeGeneration);
     }
 
@@ -144,28 +168,19 @@ internal sealed class ImageSession(ImageId image)
         return true;
     }
 
-    private void Grow(ulong sizeBytes, ulong sizeGeneration) => SizeBytes = EndFor(sizeBytes, sizeGeneration);
+    public void Grow(ulong sizeBytes, ulong sizeGeneration) => SizeBytes = EndFor(sizeBytes, sizeGeneration);
 
-    /// <summary>Moves the window: the client has had all answers below <paramref name="lowestUnfinished"/>.</summary>
-    private void AdvanceTo(ulong lowestUnfinished)
+    private SessionWindow WindowOf(ulong generation) =>
+        Sabotage.Is(SabotageKind.WritersShareWindow) ? _newest : FindFellow(generation) ?? _newest;
+
+    private SessionWindow? FindFellow(ulong generation)
     {
-        if (lowestUnfinished <= LowestUnfinished) { return; }
-        if (lowestUnfinished - LowestUnfinished >= WindowSize)
+        foreach (SessionWindow one in _fellows)
         {
-            Array.Clear(_applied);
+            if (one.Generation == generation) { return one; }
         }
-        else
-        {
-            for (ulong s = LowestUnfinished; s < lowestUnfinished; s++) { _applied[Word(s)] &= ~Bit(s); }
-        }
-        LowestUnfinished = lowestUnfinished;
+        return null;
     }
-
-    private bool IsApplied(ulong sequence) => (_applied[Word(sequence)] & Bit(sequence)) != 0;
-
-    private static int Word(ulong sequence) => (int)(sequence % WindowSize / 64);
-
-    private static ulong Bit(ulong sequence) => 1UL << (int)(sequence % 64);
 
     /// <summary>Writes the stored form; docs/internals/on-disk-format.md, "PG state". A closed session needs no window:
     /// it refuses everything.</summary>
@@ -177,40 +192,57 @@ internal sealed class ImageSession(ImageId image)
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[8..], OwnerGeneration);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[16..], SizeBytes);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[24..], LowestUnfinished);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..], IsOpen ? 1UL : 0);
+        SessionWindow[] fellows = Sabotage.Is(SabotageKind.WritersNotStored) ? [] : _fellows;
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..],
+            (IsOpen ? OpenFlag : 0) | (IsFlat ? FlatFlag : 0) | ((ulong)fellows.Length << 8));
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], asOf);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[48..], SizeGeneration);
         int numbers = Stamp == 0 ? NumbersBytes : StampedNumbersBytes;
         if (Stamp != 0) { BinaryPrimitives.WriteUInt64LittleEndian(bytes[NumbersBytes..], Stamp); }
-        if (!IsOpen) { return numbers; }
-        for (int i = 0; i < _applied.Length; i++)
+        if (IsOpen) { _newest.Bits.CopyTo(bytes[numbers..]); }
+        int at = numbers + (IsOpen ? SessionWindow.BitsBytes : 0);
+        foreach (SessionWindow one in fellows)
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(bytes[(numbers + (i * 8))..], _applied[i]);
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes[at..], one.Generation);
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes[(at + 8)..], one.LowestUnfinished);
+            one.Bits.CopyTo(bytes[(at + 16)..]);
+            at += FellowBytes;
         }
-        return numbers + (WindowSize / 8);
+        return at;
     }
 
     /// <summary>Reads the stored form, from disk or from another replica.</summary>
     public static bool TryLoad(ReadOnlySpan<byte> bytes, out ImageSession session)
     {
         session = new ImageSession(default);
-        int numbers = bytes.Length > StampedNumbersBytes ? bytes.Length - (WindowSize / 8) : bytes.Length;
+        if (bytes.Length < OldNumbersBytes) { return false; }
+        ulong state = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]);
+        if ((state & 0xFF) > (OpenFlag | FlatFlag) || state >> 8 > DataLimits.MaxFellows) { return false; }
+        int fellowsAt = bytes.Length - ((int)(state >> 8) * FellowBytes);
+        int numbers = fellowsAt - ((state & OpenFlag) != 0 ? SessionWindow.BitsBytes : 0);
         if (numbers is not (OldNumbersBytes or NumbersBytes or StampedNumbersBytes)) { return false; }
         session = new ImageSession(new ImageId(BinaryPrimitives.ReadUInt64LittleEndian(bytes)))
         {
             OwnerGeneration = BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
             SizeBytes = BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
-            LowestUnfinished = BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]),
-            IsOpen = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]) == 1,
+            IsOpen = (state & OpenFlag) != 0,
+            IsFlat = (state & FlatFlag) != 0,
             AsOf = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
             SizeGeneration = numbers >= NumbersBytes ? BinaryPrimitives.ReadUInt64LittleEndian(bytes[48..]) : 0,
             Stamp = numbers > NumbersBytes ? BinaryPrimitives.ReadUInt64LittleEndian(bytes[NumbersBytes..]) : 0,
         };
-        bool isOpenSound = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]) <= 1;
-        if (!isOpenSound || session.IsOpen != (bytes.Length > numbers)) { return false; }
-        for (int i = 0; session.IsOpen && i < session._applied.Length; i++)
+        session._newest = new(session.OwnerGeneration, BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]));
+        bytes[numbers..fellowsAt].CopyTo(session._newest.Bits);
+        for (bytes = bytes[fellowsAt..]; !bytes.IsEmpty; bytes = bytes[FellowBytes..])
         {
-            session._applied[i] = BinaryPrimitives.ReadUInt64LittleEndian(bytes[(numbers + (i * 8))..]);
+            SessionWindow one = new(BinaryPrimitives.ReadUInt64LittleEndian(bytes),
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]));
+            if (one.LowestUnfinished == 0 || session.JudgeOpen(one.Generation) != SessionVerdict.StaleOwner)
+            {
+                return false;
+            }
+            bytes[16..FellowBytes].CopyTo(one.Bits);
+            session._fellows = [.. session._fellows, one];
         }
         return session.LowestUnfinished > 0 && (session.Stamp != 0 || numbers <= NumbersBytes);
     }

@@ -59,9 +59,9 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
         switch (op.Kind)
         {
             case PgOpKind.OpenSession:
-                if (session is null || op.OwnerGeneration > session.OwnerGeneration) { return SessionVerdict.Fresh; }
-                if (op.OwnerGeneration < session.OwnerGeneration) { return SessionVerdict.StaleOwner; }
-                return session.IsOpen ? SessionVerdict.Duplicate : SessionVerdict.UnknownSession;
+                return session?.JudgeOpen(op.OwnerGeneration) ?? SessionVerdict.Fresh;
+            case PgOpKind.Write when op.IsFill:
+                return session is { IsFlat: true } ? SessionVerdict.Duplicate : SessionVerdict.Fresh;
             case PgOpKind.CloseSession:
                 return session is not null && session.JudgeOwner(op.OwnerGeneration) == SessionVerdict.Fresh
                     ? SessionVerdict.Fresh
@@ -86,6 +86,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     /// leader looked at its size.</summary>
     private SessionVerdict JudgeRange(in PgOpHeader op)
     {
+        if (op.ObjectId.IsMask) { return SessionVerdict.Fresh; }
         ulong endBlock = ((ulong)op.ObjectIndex * (ulong)blocksPerObject) + (ulong)(op.FirstBlock + op.Blocks);
         ulong end = Find(op.ImageId)!.EndFor(op.ImageBytes, op.SizeGeneration);
         if (endBlock <= (end + Units.BlockBytes - 1) / Units.BlockBytes || Sabotage.Is(SabotageKind.CutsForgotten))
@@ -99,7 +100,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     /// <summary>Applies the session part of the next entry.</summary>
     /// <returns>Fresh = the caller changes the objects accordingly; anything else = the
     /// entry changes no data.</returns>
-    public SessionVerdict Apply(ulong index, in PgOpHeader op)
+    public SessionVerdict Apply(ulong index, in PgOpHeader op, ReadOnlySpan<ulong> fellows = default)
     {
         Advance(index);
         if (Find(op.ImageId) is { } stored && index <= stored.AsOf)
@@ -113,7 +114,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                 if (verdict == SessionVerdict.Fresh)
                 {
                     ImageSession session = FindOrAdd(op.ImageId);
-                    _ = session.Open(op.OwnerGeneration, op.ImageBytes, op.SizeGeneration);
+                    _ = session.Open(op.OwnerGeneration, op.ImageBytes, op.SizeGeneration, fellows);
                     MarkDirty(session);
                 }
                 break;
@@ -156,20 +157,29 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                 if (verdict != SessionVerdict.Fresh) { Refused.Add(index); }
                 break;
             default:
-                if (verdict == SessionVerdict.Fresh) { verdict = JudgeRange(in op); }
-                if (verdict == SessionVerdict.Fresh)
-                {
-                    ImageSession session = Find(op.ImageId)!;
-                    session.Record(op.Sequence, op.LowestUnfinished, op.ImageBytes, op.SizeGeneration);
-                    MarkDirty(session);
-                }
-                else
-                {
-                    Refused.Add(index);
-                }
+                if (verdict == SessionVerdict.Fresh) { verdict = ApplyChange(in op); }
+                if (verdict != SessionVerdict.Fresh) { Refused.Add(index); }
                 break;
         }
         if (op.Stamp != 0) { RaiseStamp(in op); }
+        if ((op.Flags & PgOpHeader.Flat) != 0 && Find(op.ImageId) is { IsFlat: false } flat)
+        {
+            flat.IsFlat = !Sabotage.Is(SabotageKind.FlatForgotten);
+            MarkDirty(flat);
+        }
+        return verdict;
+    }
+
+    /// <summary>Applies a write, a discard or a Fill that its session allows.</summary>
+    private SessionVerdict ApplyChange(in PgOpHeader op)
+    {
+        ImageSession session = FindOrAdd(op.ImageId);
+        if (op.IsFill && session.SizeBytes == 0) { session.Fence(0, op.ImageBytes, op.SizeGeneration); }
+        MarkDirty(session);
+        SessionVerdict verdict = JudgeRange(in op);
+        if (verdict != SessionVerdict.Fresh) { return verdict; }
+        if (op.IsFill) { session.Grow(op.ImageBytes, op.SizeGeneration); }
+        else { session.Record(op.Sequence, op.LowestUnfinished, op.ImageBytes, op.SizeGeneration, op.OwnerGeneration); }
         return verdict;
     }
 

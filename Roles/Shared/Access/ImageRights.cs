@@ -30,9 +30,25 @@ internal sealed class ImageRights(NodeKeys? keys, PeerIdentity? peer)
     public bool Allow(in DataRequest request)
     {
         if (keys is null) { return true; }
-        AuthLevel level = request.Op is DataOp.Read or DataOp.BlockMap or DataOp.ListObjects
-            && (request.Flags & DataFlags.WithoutMonitors) == 0 ? AuthLevel.Read : AuthLevel.Write;
+        AuthLevel level =
+            request.IsRead && (request.Flags & DataFlags.WithoutMonitors) == 0 ? AuthLevel.Read : AuthLevel.Write;
         return Allow(level, request.Pg.Pool, request.Image);
+    }
+
+    /// <summary>True if the client may read a snapshot for a clone: the right to the clone covers its
+    /// ancestors.</summary>
+    public bool AllowInherited(in DataRequest request, ClusterMap map)
+    {
+        if (keys is null) { return true; }
+        if ((request.Flags & DataFlags.WithoutMonitors) == 0 && map.TryGetImage(request.Heir, out ImageInfo? heir)
+            && Allow(AuthLevel.Read, heir.Pool, heir.Id))
+        {
+            foreach (AncestorRecord one in heir.Ancestors)
+            {
+                if (one.Image == request.Image.Value && one.Snapshot == request.Stamp) { return true; }
+            }
+        }
+        return Allow(in request);
     }
 
     private bool Allow(AuthLevel level, PoolId pool, ImageId image)

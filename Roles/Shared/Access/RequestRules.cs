@@ -85,6 +85,14 @@ internal static class RequestRules
         Case.Trash => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolKeep => new(Right.Admin, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
 
+        // A clone needs the right to read its parent, too.
+        Case.ImageCreateShared => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
+        Case.ImageFlatten => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageWriters => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
+        Case.ImageLimit => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolLimit => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolQuota => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
         Case.SubsystemCreate => new(Right.Manage, By.Leader, Needs.FabricsRecords, TakesId: false, ListsPeers: false),
         Case.SubsystemRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SubsystemHost => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

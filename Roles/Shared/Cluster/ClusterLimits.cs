@@ -65,6 +65,15 @@ internal static class ClusterLimits
     /// <summary>Longest lock, grace time or period of a schedule: 100 years.</summary>
     public const long MaxKeepMillis = 36_500L * 86_400_000;
 
+    /// <summary>Maximum snapshots from which one clone inherits. A read may ask each of them.</summary>
+    public const int MaxAncestors = 8;
+
+    /// <summary>Maximum writers of one image.</summary>
+    public const int MaxWriters = 16;
+
+    /// <summary>Maximum hosts and clients that fences keep away from an image with several writers.</summary>
+    public const int MaxBans = 32;
+
     public const int MaxNameChars = 64;
 
     /// <summary>Longest text that a peer can have stored: hosts, racks, descriptions.</summary>

@@ -37,6 +37,8 @@ internal sealed class ClusterMap
     /// <summary>Names of snapshots, groups and schedules. Empty at clients, which ask the monitors.</summary>
     public SnapshotTable Snapshots { get; private set; } = SnapshotTable.Empty;
 
+    public CloneIndex Clones { get; private set; } = new();
+
     /// <summary>OSDs by ascending id; not to be changed.</summary>
     public List<OsdInfo> Osds => _osds.Values;
 
@@ -250,6 +252,7 @@ internal sealed class ClusterMap
         Clients = other.Clients;
         Cluster = other.Cluster;
         Snapshots = other.Snapshots;
+        Clones = other.Clones;
         Era = other.Era;
         Epoch = other.Epoch;
     }
@@ -284,6 +287,7 @@ internal sealed class ClusterMap
             (uint, string) name = (old.Pool.Value, old.Name);
             if (_imagesByName.TryGetValue(name, out ImageInfo? named) && named.Id == id) { _imagesByName.Remove(name); }
         }
+        Clones.Replace(old, image);
         if (image is null) { return; }
         _images[id.Value] = image;
         if (image.IsFreeing) { _freeing[id.Value] = image; }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -36,7 +37,32 @@ internal sealed record ImageInfo
     /// <summary>Features without which a client would misuse the image. Monitors hide the image from other clients,
     /// and do not let them own it.</summary>
     public HelloFeatures ClientsNeed => (Encryption is null ? HelloFeatures.None : HelloFeatures.EncryptedImages)
-        | (Unfinished is null && Trash is null ? HelloFeatures.None : HelloFeatures.Snapshots);
+        | (Unfinished is null && Trash is null && !IsRetired && !WasCloned && Writers.Most == 1 ? HelloFeatures.None
+            : HelloFeatures.Snapshots);
+
+    /// <summary>The image's own limits; see <see cref="IoLimits.Of"/>.</summary>
+    public IoLimits Limits { get; init; } = IoLimits.None;
+
+    /// <summary>The snapshots from which the image, or one of its own snapshots, inherits: the parent first. Not to be
+    /// changed.</summary>
+    public AncestorRecord[] Ancestors { get; init; } = [];
+
+    /// <summary>Revision from which only older snapshots inherit; 0 = the image was never flattened.</summary>
+    public ulong FlattenedAt { get; init; }
+
+    /// <summary>True if the image was made as a clone, even if it is flat now.</summary>
+    public bool WasCloned => Ancestors.Length > 0 || FlattenedAt != 0;
+
+    /// <summary>False if no PG can have data of the image. A clone is flattened without an owner.</summary>
+    public bool MayHaveData => OwnerGeneration > 0 || WasCloned;
+
+    /// <summary>True if the image was removed, and stays without a name for its clones.</summary>
+    public bool IsRetired { get; init; }
+
+    public ImageWriters Writers { get; init; } = ImageWriters.None;
+
+    /// <summary>True if the image has an owner, or writers that share it. They may be dead.</summary>
+    public bool HasWriters => Owned || Writers.Open.Length > 0;
 
     public ImageSnapshots Snapshots { get; init; } = ImageSnapshots.None;
 
@@ -48,7 +74,7 @@ internal sealed record ImageInfo
     public TrashInfo? Trash { get; init; }
 
     /// <summary>True if the image is found by its name: it is neither removed nor in the trash.</summary>
-    public bool IsNamed => State is ImageState.Ready && Trash is null;
+    public bool IsNamed => State is ImageState.Ready && Trash is null && !IsRetired;
 
     /// <summary>The last owner generation that ended with all its PGs closed.</summary>
     public ulong ClosedGeneration { get; init; }
@@ -107,6 +133,11 @@ internal sealed record ImageInfo
         if (!UuidBytes.TryRead(record.BannedInstance, out Guid banned)) { return false; }
         if (!TryReadCuts(record, out IReadOnlyList<ImageCut> cuts)) { return false; }
         if (!ImageSnapshots.TryRead(record, out ImageSnapshots snapshots)) { return false; }
+        if (record.Ancestors.Count > ClusterLimits.MaxAncestors
+            || record.Ancestors.Any(one => one.Snapshot == 0 || !IsValidSize(one.SizeBytes)))
+        {
+            return false;
+        }
         info = new ImageInfo
         {
             Id = new ImageId(record.Id),
@@ -117,6 +148,11 @@ internal sealed record ImageInfo
             IsShrinking = record.Shrinking,
             Cuts = cuts,
             Snapshots = snapshots,
+            Limits = IoLimits.Read(record.Limits),
+            Ancestors = record.Ancestors.Count == 0 ? [] : [.. record.Ancestors],
+            FlattenedAt = record.FlattenedAt,
+            IsRetired = record.Retired,
+            Writers = ImageWriters.Read(record),
             Unfinished = record.Unfinished,
             Trash = record.TrashedMs == 0 ? null : new(record.TrashedMs, record.TrashEndsMs, record.TrashEndsUptimeMs),
             ClosedGeneration = record.ClosedGeneration,
@@ -156,6 +192,45 @@ internal sealed record ImageInfo
     public static bool IsValidSize(long bytes) =>
         bytes is > 0 and <= ClusterLimits.MaxImageBytes && bytes % Units.SectorBytes == 0;
 
+    /// <summary>Returns the ancestors of one of the image's snapshots; 0 = of the image itself.</summary>
+    public AncestorRecord[] AncestorsOf(ulong snapshot) =>
+        FlattenedAt == 0 || (snapshot != 0 && snapshot < FlattenedAt) ? Ancestors : [];
+
+    /// <summary>Returns the writers that share the image, or its owner in their form.</summary>
+    public WriterRecord[] ListWriters() => !Owned ? Writers.Open :
+    [
+        new()
+        {
+            Generation = OwnerGeneration,
+            Instance = UuidBytes.ToBytes(OwnerInstance),
+            Description = OwnerDescription,
+            Process = OwnerProcess,
+            Host = OwnerHost,
+            Client = OwnerClient,
+            AcquiredMs = AcquiredMillis,
+        },
+    ];
+
+    /// <summary>Returns the bans that have not ended.</summary>
+    public BanRecord[] ListBans(long wallMillis) => Array.FindAll(
+    [
+        .. Writers.EarlierBans,
+        new BanRecord { UntilMs = BannedUntilMillis, Host = BannedHost, Instance = UuidBytes.ToBytes(BannedInstance) },
+    ], one => one.UntilMs > wallMillis);
+
+    /// <summary>Finds the owner, or one of several writers.</summary>
+    public WriterRecord? FindWriter(ulong generation) => Array.Find(ListWriters(), one => one.Generation == generation);
+
+    /// <summary>Returns the image after the monitors have ended its owner, or some of its writers. The PGs learn of
+    /// that from the next one.</summary>
+    /// <param name="staying">Writers that go on.</param>
+    public ImageInfo EndWriters(params WriterRecord[] staying) => this with
+    {
+        Owned = false,
+        OwnerGeneration = OwnerGeneration + 1,
+        Writers = Writers with { Open = staying, StraysUpTo = OwnerGeneration },
+    };
+
     /// <summary>Returns the image with a smaller size.</summary>
     public ImageInfo CutTo(long sizeBytes)
     {
@@ -181,6 +256,7 @@ internal sealed record ImageInfo
     {
         ImageRecord record = ToRecord();
         Snapshots.WriteTo(record);
+        Writers.WriteTo(record);
         foreach (ImageCut cut in Cuts)
         {
             record.Cuts.Add(new ImageCutRecord { SizeGeneration = cut.SizeGeneration, SizeBytes = cut.SizeBytes });
@@ -197,6 +273,10 @@ internal sealed record ImageInfo
         SizeGeneration = SizeGeneration,
         Shrinking = IsShrinking,
         Unfinished = Unfinished,
+        Limits = { Limits.Records },
+        Ancestors = { Ancestors },
+        FlattenedAt = FlattenedAt,
+        Retired = IsRetired,
         TrashedMs = Trash?.SinceMillis ?? 0,
         TrashEndsMs = Trash?.EndsMillis ?? 0,
         TrashEndsUptimeMs = Trash?.EndsUptimeMillis ?? 0,

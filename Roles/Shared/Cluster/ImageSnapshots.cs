@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Net.Proto;
 
 namespace Fastblock.Roles.Shared.Cluster;
@@ -33,6 +34,9 @@ internal sealed record ImageSnapshots
     /// ones count as live.</summary>
     public ulong[] Live { get; init; } = [];
 
+    /// <summary>Live ids of snapshots that were removed, and stay for clones; ascending, not to be changed.</summary>
+    public ulong[] Hidden { get; init; } = [];
+
     /// <summary>True in step 1.</summary>
     public bool IsHolding => Hold > Stamp;
 
@@ -41,10 +45,13 @@ internal sealed record ImageSnapshots
 
     public bool IsInRound => Hold != 0 || IsRaising;
 
-    /// <summary>Number of snapshots that are ready.</summary>
-    public int Count => Live.Length - (IsRaising ? 1 : 0);
+    /// <summary>Number of snapshots that are ready, and have a name.</summary>
+    public int Count => Live.Length - Hidden.Length - (IsRaising ? 1 : 0);
 
-    public bool IsReadable(ulong id) => id <= Taken && Live.AsSpan().BinarySearch(id) >= 0;
+    /// <summary>True if PGs serve the snapshot, at least to clones.</summary>
+    public bool IsKept(ulong id) => id <= Taken && Live.AsSpan().BinarySearch(id) >= 0;
+
+    public bool IsReadable(ulong id) => IsKept(id) && Hidden.AsSpan().BinarySearch(id) < 0;
 
     /// <summary>Ends the round under way. Its id dies, unless <see cref="Taken"/> has reached it.</summary>
     public ImageSnapshots WithoutRound() =>
@@ -71,6 +78,7 @@ internal sealed record ImageSnapshots
             Stamp = record.Stamp,
             Taken = record.Taken,
             Live = live,
+            Hidden = record.Hidden.Count == 0 ? [] : [.. live.Intersect(record.Hidden)],
         };
         return true;
     }
@@ -79,6 +87,7 @@ internal sealed record ImageSnapshots
     {
         (record.Hold, record.HoldMs, record.LeadersHold) = (Hold, (uint)HoldMillis, LeadersHold);
         (record.Stamp, record.Taken) = (Stamp, Taken);
+        record.Hidden.AddRange(Hidden);
         for (int i = 0; i < Live.Length; i++) { record.LiveSteps.Add(Live[i] - (i == 0 ? 0 : Live[i - 1])); }
     }
 }

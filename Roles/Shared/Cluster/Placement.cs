@@ -14,7 +14,7 @@ internal static class Placement
     /// <param name="pgCount">A power of two.</param>
     public static uint PgNumber(ObjectId target, int pgCount)
     {
-        ulong hash = Mix.Bits(unchecked(Mix.Bits(target.Image.Value) + target.Index));
+        ulong hash = Mix.Bits(unchecked(Mix.Bits(target.Image.Value) + (target.Index & ~ObjectId.MaskBit)));
         return (uint)(hash & ((ulong)pgCount - 1));
     }
 

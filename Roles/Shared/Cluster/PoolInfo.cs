@@ -40,6 +40,18 @@ internal sealed record PoolInfo
     /// <summary>A recovery may have changed the snapshots with lower ids.</summary>
     public ulong RecoveredAt { get; init; }
 
+    /// <summary>Defaults for the pool's images.</summary>
+    public IoLimits Limits { get; init; } = IoLimits.None;
+
+    /// <summary>Quota for the sum of the sizes of images; 0 = none.</summary>
+    public long MaxProvisionedBytes { get; init; }
+
+    /// <summary>Quota for one copy of the stored data; 0 = none.</summary>
+    public long MaxUsedBytes { get; init; }
+
+    /// <summary>True if the pool has reached <see cref="MaxUsedBytes"/>, and takes no new data.</summary>
+    public bool IsFull { get; init; }
+
     public long CreatedMillis { get; init; }
 
     /// <summary>Revision of the last change of this record.</summary>
@@ -67,6 +79,10 @@ internal sealed record PoolInfo
             GraceMillis = Math.Clamp(record.GraceMs, 0, ClusterLimits.MaxKeepMillis),
             MaxLockMillis = Math.Clamp(record.MaxLockMs, 0, ClusterLimits.MaxKeepMillis),
             RecoveredAt = record.RecoveredAt,
+            Limits = IoLimits.Read(record.Limits),
+            MaxProvisionedBytes = Math.Max(0, record.MaxProvisionedBytes),
+            MaxUsedBytes = Math.Max(0, record.MaxUsedBytes),
+            IsFull = record.Full,
             CreatedMillis = record.CreatedMs,
             Changed = changed,
         };
@@ -97,6 +113,10 @@ internal sealed record PoolInfo
         GraceMs = GraceMillis,
         MaxLockMs = MaxLockMillis,
         RecoveredAt = RecoveredAt,
+        Limits = { Limits.Records },
+        MaxProvisionedBytes = MaxProvisionedBytes,
+        MaxUsedBytes = MaxUsedBytes,
+        Full = IsFull,
         CreatedMs = CreatedMillis,
     }.ToByteArray();
 }

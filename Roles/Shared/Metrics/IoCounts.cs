@@ -12,6 +12,9 @@ internal sealed class IoCounts
     /// <summary>Operations that have ended, well or not. The other counters take only those that ended well.</summary>
     public long Ended;
 
+    /// <summary>Operations that have had to wait for a limit.</summary>
+    public long Throttled;
+
     public long Reads;
     public long ReadBytes;
     public long ReadNanos;
@@ -30,6 +33,7 @@ internal sealed class IoCounts
         unchecked
         {
             (Ended, Begun) = (Ended + other.Ended, Begun + other.Begun);
+            Throttled += other.Throttled;
             (Reads, Writes) = (Reads + other.Reads, Writes + other.Writes);
             (ReadBytes, WriteBytes) = (ReadBytes + other.ReadBytes, WriteBytes + other.WriteBytes);
             (ReadNanos, WriteNanos) = (ReadNanos + other.ReadNanos, WriteNanos + other.WriteNanos);
@@ -50,6 +54,7 @@ internal sealed class IoCounts
             WriteBytes = PerSecond(WriteBytes, before.WriteBytes),
             ReadWait = PerSecond(ReadNanos, before.ReadNanos) / Units.NanosPerSecond,
             WriteWait = PerSecond(WriteNanos, before.WriteNanos) / Units.NanosPerSecond,
+            Throttled = PerSecond(Throttled, before.Throttled),
             InFlight = (uint)System.Math.Clamp(Begun - Ended, 0, int.MaxValue),
             Stalled = before.Begun > before.Ended && Ended == before.Ended,
         };

@@ -27,6 +27,7 @@ internal static class Loads
             WriteBytes = Rate(told.WriteBytes),
             ReadWait = Rate(told.ReadWait),
             WriteWait = Rate(told.WriteWait),
+            Throttled = Rate(told.Throttled),
             InFlight = told.InFlight,
             Stalled = told.Stalled,
             CutOff = { System.Linq.Enumerable.Take(told.CutOff, CutOffMax) },
@@ -40,6 +41,7 @@ internal static class Loads
         (sum.ReadBytes, sum.WriteBytes) = (sum.ReadBytes + more.ReadBytes, sum.WriteBytes + more.WriteBytes);
         (sum.ReadWait, sum.WriteWait) = (sum.ReadWait + more.ReadWait, sum.WriteWait + more.WriteWait);
         sum.InFlight = (uint)Math.Min(uint.MaxValue, (long)sum.InFlight + more.InFlight);
+        sum.Throttled += more.Throttled;
         sum.Stalled |= more.Stalled;
     }
 

@@ -2,6 +2,7 @@ using System;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
 
 namespace Fastblock.Roles.Shared.Pg;
 
@@ -25,6 +26,12 @@ internal struct PgOpHeader
 
     /// <summary>CutImage: the size is already set; this entry frees more of what lies beyond it.</summary>
     public const byte Continues = 4;
+
+    /// <summary>Discard, WriteZeroes and CutImage: the clone was flattened, so its holes are zeros.</summary>
+    public const byte Flat = 8;
+
+    /// <summary>Write: a copy of blocks that a clone inherits. It belongs to no session.</summary>
+    public const byte Fills = 16;
 
     [FieldOffset(0)] public PgOpKind Kind;
     [FieldOffset(1)] public byte Flags;
@@ -59,6 +66,8 @@ internal struct PgOpHeader
 
     public readonly ImageId ImageId => new(Image);
 
+    public readonly bool IsFill => Kind == PgOpKind.Write && (Flags & Fills) != 0;
+
     /// <summary>See <see cref="LowestUnfinished"/>.</summary>
     public readonly uint FirstFreed => (uint)Math.Min(LowestUnfinished, uint.MaxValue);
 
@@ -86,6 +95,11 @@ internal struct PgOpHeader
         {
             bytes[..SizeBytes].CopyTo(MemoryMarshal.AsBytes(new Span<PgOpHeader>(ref header)));
         }
+        else if (bytes.Length > StampedBytes)
+        {
+            return MemoryMarshal.TryRead(bytes, out header) && header is { Kind: PgOpKind.OpenSession, Blocks: 0 }
+                && DataRequest.TryReadFellows(bytes[StampedBytes..], header.OwnerGeneration, out _);
+        }
         else if (bytes.Length != StampedBytes || !MemoryMarshal.TryRead(bytes, out header) || header.Stamp == 0)
         {
             return false;
@@ -104,6 +118,15 @@ internal struct PgOpHeader
             && header.FirstBlock <= blocksPerObject - header.Blocks
             && header.Blocks >= header.PayloadBlocks;
     }
+
+    /// <summary>Returns the generations that an OpenSession leaves open. They follow a header with a stamp, which may
+    /// then be 0.</summary>
+    public static ReadOnlySpan<ulong> FellowsOf(ReadOnlySpan<byte> bytes) =>
+        bytes.Length > StampedBytes ? MemoryMarshal.Cast<byte, ulong>(bytes[StampedBytes..]) : default;
+
+    /// <summary>Returns the header as it is logged with <see cref="FellowsOf"/>.</summary>
+    public readonly byte[] WithFellows(ReadOnlySpan<ulong> fellows) =>
+        [.. MemoryMarshal.AsBytes(new ReadOnlySpan<PgOpHeader>(in this)), .. MemoryMarshal.AsBytes(fellows)];
 
     public readonly void Write(Span<byte> bytes) => Bytes.CopyTo(bytes);
 }

@@ -507,11 +507,12 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         return Errno.None;
     }
 
-    public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver,
+    public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, ImageOpenMode mode,
         Guid onlyFrom, bool finishes, long deadlineNanos)
     {
         await ReactorTask.Completed;
         OnlyFrom = onlyFrom;
+        bool takeOver = mode is ImageOpenMode.TakeOver or ImageOpenMode.Fence;
         if (IsOwnerAlive && !takeOver) { return new OwnershipGrant(Errno.Busy, 0, 0, "owned by somebody"); }
         IsOwnerAlive = true;
         return new OwnershipGrant(Errno.None, ++LastGeneration, 10 * Units.NanosPerSecond, "");
@@ -537,12 +538,13 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     public IoLoad? Load { get; private set; }
     public int Releases { get; private set; }
 
-    public async ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos)
+    public async ReactorTask<(Errno Status, float LimitShare)> RenewAsync(ImageId image, ulong generation, IoLoad load,
+        long deadlineNanos)
     {
         await ReactorTask.Completed;
         Renewals++;
         Load = load;
-        return RenewAnswer;
+        return (RenewAnswer, 0);
     }
 
     public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, ulong snapshot, string description,

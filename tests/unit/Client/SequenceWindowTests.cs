@@ -31,7 +31,7 @@ public sealed class SequenceWindowTests
         ulong taken = 0;
         for (int round = 0; round < 50_000; round++)
         {
-            if (window.HasRoom && prng.Below(2) == 0) { open.Add(taken = window.TryTake()); }
+            if (window.HasRoomFor(1) && prng.Below(2) == 0) { open.Add(taken = window.TryTake()); }
             else if (open.Count > 0)
             {
                 int pick = prng.Below(open.Count);

@@ -118,6 +118,7 @@ internal sealed class CopyRun
     {
         ImageClient client = new(_links, _session.ImageOptions with
         {
+            IgnoresLimits = true,
             Finishes = mode == ImageOpenMode.Write,
             Keys = keys,
             KeepsCiphertext = keys is null,

@@ -81,14 +81,14 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// <summary>Reads the copy of a block at one replica, which may be this one. That replica has applied at least as
     /// much as this one.</summary>
     /// <returns>None and the block's checksum; anything else = the replica cannot say.</returns>
-    public async ReactorTask<(Errno Status, uint Crc)> ReadFromAsync(PgReplica pg, OsdId osd, ObjectId obj,
-        int block, PooledBuffer into)
+    public async ReactorTask<(Errno Status, uint Crc, bool IsStored)> ReadFromAsync(PgReplica pg, OsdId osd,
+        ObjectId obj, int block, PooledBuffer into)
     {
         if (osd == _shard.Identity.Id)
         {
             AwaitedRead read = new(_shard.Objects);
             Errno own = await read.RunAsync(pg.Id, obj, block, 1, into);
-            return (own, read.Crcs[0]);
+            return (own, read.Crcs[0], read.IsStored(0));
         }
         (Errno status, RepairCall call) = await AskAsync(pg, osd, RepairOp.Block, obj, block);
         uint crc = call.Crc;
@@ -103,7 +103,7 @@ internal sealed partial class BlockRepair : IChecksumSource
             (status, crc) = (Errno.None, _shard.Objects.ZeroBlockCrc);
         }
         call.Release();
-        return (status, crc);
+        return (status, crc, call.IsStored);
     }
 
     /// <inheritdoc/>

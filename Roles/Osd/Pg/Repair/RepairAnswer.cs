@@ -25,6 +25,9 @@ internal ref struct RepairAnswer
     /// <summary>Block: CRC-32C of the payload.</summary>
     public uint Crc;
 
+    /// <summary>Block: true if it is no hole. Older versions never say so.</summary>
+    public bool IsStored;
+
     /// <summary>Version of the object that the answer was read from.</summary>
     public ulong Version;
 
@@ -34,7 +37,8 @@ internal ref struct RepairAnswer
     {
         WireWriter writer = new(body);
         writer.U8((byte)Op);
-        writer.Zeros(3);
+        writer.U8(IsStored ? (byte)1 : (byte)0);
+        writer.Zeros(2);
         writer.U32((uint)Status);
         writer.U32(Tag);
         writer.U32(Crc);
@@ -52,7 +56,8 @@ internal ref struct RepairAnswer
         if (body.Length < HeaderBytes) { return false; }
         WireReader reader = new(body);
         _ = reader.TryU8(out byte op);
-        _ = reader.TryBytes(3, out _);
+        _ = reader.TryBytes(3, out ReadOnlySpan<byte> flags);
+        answer.IsStored = (flags[0] & 1) != 0;
         _ = reader.TryU32(out uint status);
         _ = reader.TryU32(out answer.Tag);
         _ = reader.TryU32(out answer.Crc);

@@ -15,6 +15,7 @@ internal sealed class RepairCall(RepairLink link, RepairMessage message, long as
     public ReactorSignal<Errno> Done { get; } = new();
 
     public uint Crc { get; set; }
+    public bool IsStored { get; set; }
     public ulong Version { get; set; }
 
     /// <summary>Lines of a scrub result.</summary>

@@ -77,7 +77,7 @@ internal sealed class RepairLink : IConnectionHandler
         }
         // the asker has given up meanwhile
         if (!_calls.TryGetValue(answer.Tag, out RepairCall? call) || answer.Op != call.Message.Op) { return; }
-        (call.Crc, call.Version) = (answer.Crc, answer.Version);
+        (call.Crc, call.Version, call.IsStored) = (answer.Crc, answer.Version, answer.IsStored);
         call.Items = answer.Items.ToArray();
         if (frame.PayloadBytes > 0)
         {

@@ -103,7 +103,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
             return;
         }
         if (read.Version == 0) { Answer(in message, Errno.Stale); }
-        else { Answer(in message, Errno.None, read.Version, read.Crcs[0], buffer); }
+        else { Answer(in message, Errno.None, read.Version, read.Crcs[0], buffer, read.IsStored(0)); }
     }
 
     private async ReactorTask AnswerChecksumsAsync(RepairMessage message, PgReplica pg, PooledBuffer buffer)
@@ -145,7 +145,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
     }
 
     private void Answer(in RepairMessage message, Errno status, ulong version = 0,
-        uint crc = 0, PooledBuffer? payload = null)
+        uint crc = 0, PooledBuffer? payload = null, bool isStored = false)
     {
         if (_isClosed) { return; }
         Span<byte> body = stackalloc byte[RepairAnswer.HeaderBytes];
@@ -156,6 +156,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
             Status = status,
             Version = version,
             Crc = crc,
+            IsStored = isStored,
         };
         body = body[..answer.Write(body)];
         if (payload is null)

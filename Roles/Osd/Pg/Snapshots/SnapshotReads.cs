@@ -44,36 +44,42 @@ internal sealed class SnapshotReads(PgReplica pg, PgShard shard)
         return blocks;
     }
 
+    /// <summary>Maps the changes of a clone. The discard of an inherited block leaves no row, but changes the
+    /// mask.</summary>
+    public async ReactorTask<(DataStatus Status, BlockSet Blocks)> MapCloneChangesAsync(ReadOp op)
+    {
+        (DataStatus status, BlockSet before) = await pg.Clones.ReadMaskAsync(op.Target, op.Since);
+        if (status != DataStatus.Ok) { return (status, default); }
+        (status, BlockSet after) = await pg.Clones.ReadMaskAsync(op.Target, op.Stamp);
+        BlockSet blocks = await MapAsync(op);
+        for (int i = 0; i < CrcPageFormat.MaxBlocks / 64; i++) { blocks[i] |= before[i] ^ after[i]; }
+        return (status, blocks);
+    }
+
     /// <summary>Repeats a failed read block by block, with the help of the other replicas.</summary>
     /// <returns>None; BadMessage = no replica has a good copy; anything else = not now.</returns>
-    public async ReactorTask<Errno> ReadAroundDamageAsync(ReadOp op, uint[] crcs)
+    /// <param name="crcs">Gets the CRC-32C of each block; its length is their number.</param>
+    public async ReactorTask<Errno> ReadAroundDamageAsync(ObjectId target, ulong snapshot, int firstBlock,
+        PooledBuffer buffer, uint[] crcs)
     {
         AwaitedRead read = new(shard.Objects);
-        for (int i = 0; i < op.Count; i++)
+        for (int i = 0; i < crcs.Length; i++)
         {
-            (int block, int offset) = (op.From + i, i * Units.BlockBytes);
+            (int block, int offset) = (firstBlock + i, i * Units.BlockBytes);
             if (read.KnowsHistory)
             {
-                Errno own = await read.RunAsync(pg.Id, op.Target, block, 1, op.Data!, offset, op.Stamp);
+                Errno own = await read.RunAsync(pg.Id, target, block, 1, buffer, offset, snapshot);
                 crcs[i] = read.Crcs[0];
                 if (own == Errno.None) { continue; }
                 if (read.KnowsCrcs && crcs[i] == ObjectStore.LostCrc) { return Errno.BadMessage; }
                 shard.Repairs.OnReadFailed(read);
             }
-            Errno status = await FetchAsync(op, i, crcs);
-            if (status != Errno.None) { return status; }
+            (Errno status, RepairCall? call) = await new HistoryPeers(shard, pg, target).ReadAsync(snapshot, block, 1);
+            if (call is null) { return status; }
+            call.Payload!.Span(0, Units.BlockBytes).CopyTo(buffer.Span(offset, Units.BlockBytes));
+            crcs[i] = HistoryHead.ItemsOf<uint>(call.Items)[0];
+            call.Release();
         }
-        return Errno.None;
-    }
-
-    private async ReactorTask<Errno> FetchAsync(ReadOp op, int index, uint[] crcs)
-    {
-        HistoryPeers peers = new(shard, pg, op.Target);
-        (Errno status, RepairCall? call) = await peers.ReadAsync(op.Stamp, op.From + index, 1);
-        if (call is null) { return status; }
-        call.Payload!.Span(0, Units.BlockBytes).CopyTo(op.Data!.Span(index * Units.BlockBytes, Units.BlockBytes));
-        crcs[index] = HistoryHead.ItemsOf<uint>(call.Items)[0];
-        call.Release();
         return Errno.None;
     }
 }

@@ -150,7 +150,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         int used = 0;
         foreach (ImageSession session in _pg.Sessions.Images)
         {
-            if (page.Length - used < ImageSession.MaxStoredBytes + sizeof(ushort))
+            if (page.Length - used < session.StoredBytes + sizeof(ushort))
             {
                 pages.Add(page[..used]);
                 used = 0;

@@ -36,6 +36,9 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     private StoredObjects? _ofSnapshot;
     private (ulong Since, StoredObjects? Objects) _ofChanges;
 
+    /// <summary>That of a clone's parent; null = nothing is inherited.</summary>
+    public HoleFinder? OfParent { get; set; }
+
     /// <summary>True if objects that are not listed hold nothing. An old map does not show that a PG has been recovered
     /// from a replica with more objects.</summary>
     private bool MayTrustLists => _image.Stored.IsComplete && !router.IsMapOverdue;
@@ -43,15 +46,45 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     /// <summary>True if the I/O has no effect and no result where nothing is stored, and
     /// this client owns the image, or has the lists of its snapshot.</summary>
     public bool MaySkipHoles(ImageIo io) => io.Op is ImageOp.Discard or ImageOp.WriteZeroes or ImageOp.BlockMap
-        && (_image.Generation != 0 ? !io.IsZeroFill && io.ChangedSince == 0 : ListsFor(io) is not null);
+        && (_image.IsSoleWriter ? !io.IsZeroFill && io.ChangedSince == 0 : ListsFor(io) is not null);
 
     /// <returns>Null unless the objects that are not listed hold nothing for the I/O.</returns>
-    private StoredObjects? ListsFor(ImageIo io) => _image.Generation != 0 ? (MayTrustLists ? _image.Stored : null)
-        : io.ChangedSince == 0 ? _ofSnapshot : io.ChangedSince == _ofChanges.Since ? _ofChanges.Objects : null;
+    private StoredObjects? ListsFor(ImageIo io) =>
+        io.ChangedSince == 0 ? DataLists : io.ChangedSince == _ofChanges.Since ? _ofChanges.Objects : null;
+
+    private StoredObjects? DataLists => _image.IsSoleWriter ? (MayTrustLists ? _image.Stored : null) : _ofSnapshot;
+
+    /// <summary>True if a clone has neither data nor a mask for the object. An owner still has to prove that it is
+    /// one.</summary>
+    public bool IsUntouched(uint index)
+    {
+        if (DataLists is { } listed) { return listed.FindFrom(index, index + 1L) > index; }
+        _askedForNothing = Math.Min(_askedForNothing + 1, router.Pgs.Length);
+        return false;
+    }
+
+    /// <summary>Returns the first byte in a range at which this ancestor, or one of its own, may have data;
+    /// <paramref name="end"/> = there is none.</summary>
+    public long FindData(long at, long end)
+    {
+        if (at >= Math.Min(end, _image.SizeBytes)) { return end; }
+        if (_ofSnapshot is not null) { return NextBytes(_ofSnapshot, at, end, withInherited: true); }
+        _askedForNothing++;
+        ListIfDue();
+        return at;
+    }
 
     /// <summary>Begins with what a new owner knows. Lists that are under way do not count for it.</summary>
     public void StartOver(StoredObjects stored) =>
         (_image.Stored, _hasListFailed, _askedForNothing) = (stored, true, 0);
+
+    /// <summary>Called when a clone has become flat. Lists from before lack the objects that were filled
+    /// since.</summary>
+    public void OnFlattened()
+    {
+        (OfParent, _hasListFailed) = (null, true);
+        _image.Stored.Invalidate();
+    }
 
     /// <summary>Prepares a block map before its parts are issued.</summary>
     /// <returns>False if it has to wait for lists, and is resumed then.</returns>
@@ -69,7 +102,8 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     {
         if (io.LengthBytes <= ImageIo.MaxMapRangeBytes) { return; }
         long end = io.OffsetBytes + io.LengthBytes;
-        long unstored = listed is null ? 0 : Math.Min(end, NextBytes(listed, io.OffsetBytes, end)) - io.OffsetBytes;
+        long unstored = listed is null ? 0
+            : NextBytes(listed, io.OffsetBytes, end, io.ChangedSince == 0) - io.OffsetBytes;
         io.LimitMap(Math.Max(unstored, ImageIo.MaxMapRangeBytes), isHole: unstored > ImageIo.MaxMapRangeBytes);
     }
 
@@ -83,7 +117,8 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
             return;
         }
         long at = io.OffsetBytes + progress.IssuedBytes, end = io.OffsetBytes + io.LengthBytes;
-        long to = Math.Min(end, NextBytes(listed, at, end));
+        long to = NextBytes(listed, at, end,
+            withInherited: io.ChangedSince == 0 && !(io.IsChange && Sabotage.Is(SabotageKind.CloneDiscardSkipped)));
         if (to == end && progress.PartsMade == 0)
         {
             to = Math.Max(at, (end - 1) / router.Pool!.ObjectBytes * router.Pool.ObjectBytes);
@@ -94,11 +129,12 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     }
 
     /// <summary>Returns the start of the first object at or after <paramref name="at"/> that may hold data.</summary>
-    private long NextBytes(StoredObjects objects, long at, long end)
+    private long NextBytes(StoredObjects objects, long at, long end, bool withInherited)
     {
+        if (withInherited && OfParent is not null && (end = OfParent.FindData(at, end)) == at) { return at; }
         long objectBytes = router.Pool!.ObjectBytes;
         long index = objects.FindFrom(at / objectBytes, ((end - 1) / objectBytes) + 1);
-        return Math.Max(at, index * objectBytes);
+        return Math.Clamp(index * objectBytes, at, end);
     }
 
     /// <summary>True if the number of requests that found nothing has reached the cost of new lists.</summary>
@@ -109,9 +145,10 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     /// <summary>Starts new lists if they are due. The owner's I/O does not wait for them.</summary>
     public void ListIfDue()
     {
-        if (_image.Generation == 0 || !AreListsDue(_askedForNothing)) { return; }
+        bool isOfUse = _image.IsSoleWriter || (_image.Snapshot is not null && _ofSnapshot is null);
+        if (!isOfUse || !AreListsDue(_askedForNothing)) { return; }
         _askedForNothing = 0;
-        List(_image.Stored, from: 0, since: 0);
+        List(_image.IsSoleWriter ? _image.Stored : new StoredObjects(), from: 0, since: 0);
     }
 
     private void List(StoredObjects into, uint from, ulong since)
@@ -137,11 +174,6 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
 
     private void EndSeek(ImageIo io, bool isListed)
     {
-        if (isListed && _image.Snapshot is not null)
-        {
-            if (io.ChangedSince == 0) { _ofSnapshot = _image.Listed; }
-            else { _ofChanges = (io.ChangedSince, _image.Listed); }
-        }
         LimitMap(io, isListed ? _image.Listed : null);
         if (io.IsMapHole) { io.Progress.IssuedBytes = io.LengthBytes; } // no other part is needed
         resume(io);
@@ -170,6 +202,11 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
         bool isListed = _nextList == router.Pgs.Length && !_hasListFailed;
         if (isListed) { _image.Listed!.Complete(_listEra); }
         else { _listAgainNanos = router.Reactor.NowNanos + ListAgainNanos; }
+        if (isListed && _image.Snapshot is not null)
+        {
+            if (_image.ListedSince == 0) { _ofSnapshot = _image.Listed; }
+            else { _ofChanges = (_image.ListedSince, _image.Listed); }
+        }
         if (_seeking is not { } io) { return; }
         _seeking = null;
         EndSeek(io, isListed);
@@ -190,7 +227,7 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     public void OnListed(PgRequests pg, uint next, Errno status)
     {
         _listsUnderWay--;
-        if (_seeking is not null && _image.Snapshot is null)
+        if (_seeking is not null && _image.Snapshot is null && !_image.Info.WasCloned) // masks come last
         {
             // A list may end before it has found anything. Nothing is known from there on.
             if (next != 0) { _image.Listed!.Add(next); }

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Images.Clones;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.ImageKeys;
@@ -14,6 +15,9 @@ namespace Fastblock.Roles.Shared.Client.Images;
 internal sealed partial class ImageClient
 {
     private readonly ReactorSignal<bool> _drained = new();
+
+    /// <summary>True once a closing client starts no more work for the I/O that it has.</summary>
+    private bool _isDrained;
 
     private static ImageOpenResult NoBuffer => new(Errno.NoBuffers, "no buffer is free");
 
@@ -58,7 +62,8 @@ internal sealed partial class ImageClient
             return new ImageOpenResult(Errno.Invalid,
                 $"it is unfinished: 'fastblock image info {Name}' names the command that has to end first");
         }
-        if (mode != ImageOpenMode.Fence && !_options.KeepsCiphertext) // a fence reads and writes nothing
+        bool isFence = mode is ImageOpenMode.Fence or ImageOpenMode.FenceSome; // reads and writes nothing
+        if (!isFence && !_options.KeepsCiphertext)
         {
             long began = Reactor.NowNanos;
             ImageOpenResult unlocked = await FindKeyAsync(info, deadline);
@@ -68,6 +73,7 @@ internal sealed partial class ImageClient
         }
         if (!_router.TryStart()) { return NoBuffer; }
         _image.Follow(info);
+        if (!isFence && OpenParent() is { IsOk: false } orphan) { return orphan; }
         _image.IsReadOnly = mode == ImageOpenMode.ReadOnly;
         _image.Meter = new IoMeter(_counts, Reactor.Clock.NowNanos);
         _ownership.Description = description;
@@ -75,6 +81,7 @@ internal sealed partial class ImageClient
         ImageOpenResult granted = IsReadOnly ? ready : await _ownership.AcquireAsync(mode, Guid.Empty, deadline);
         if (!granted.IsOk)
         {
+            Parent?.Close();
             _router.Stop();
             return granted;
         }
@@ -116,7 +123,11 @@ internal sealed partial class ImageClient
 
     /// <summary>Gives the ownership back, and goes on as a reader. New writes end with ReadOnly; those in flight have a
     /// limited time to end.</summary>
-    public ReactorTask StepDownAsync() => _ownership.StepDownAsync();
+    public ReactorTask StepDownAsync()
+    {
+        Hurry();
+        return _ownership.StepDownAsync();
+    }
 
     /// <summary>Returns the image for clients on other reactors. Call it only after a successful open with
     /// <see cref="ImageClientOptions.IsShared"/>. Those clients must be closed before this one.</summary>
@@ -124,7 +135,7 @@ internal sealed partial class ImageClient
     {
         Invariant.Require(_router.Pool is not null && _options.IsShared);
         return new SharedImage(Name, ImageId, Generation, Array.ConvertAll(_router.Pgs, static pg => pg.Window),
-            _image.Stored, _key, _image.Meter!, _image.Gate, _image.Snapshot);
+            _image.Stored, _key, _image.Meter!, _image.Gate, _image.Snapshot, Limiter, _image.Fellows);
     }
 
     /// <summary>Joins an image that another client of this process has open; once per client, instead of opening it.
@@ -145,6 +156,9 @@ internal sealed partial class ImageClient
         (_image.Generation, _image.GrantedGeneration) = (open.Generation, open.Generation);
         (_image.IsReadOnly, _image.Stored, _image.Meter, _key) =
             (open.Generation == 0, open.Stored, open.Meter, open.Key);
+        (_image.Limiter, _image.Fellows) = (open.Limiter, open.Fellows);
+        if (OpenParent() is { IsOk: false } orphan) { return orphan; }
+        if (image.FlattenedAt != 0) { open.Stored.Invalidate(); } // the other cores may not know that yet
         open.Meter.Join(_counts);
         UsePool(pool, open.Windows, areOpen: true);
         if (_image.Fault == Errno.None) { _image.State = ClientState.Open; }
@@ -182,11 +196,14 @@ internal sealed partial class ImageClient
     /// <returns>False if I/O was given up.</returns>
     private async ReactorTask<bool> DrainAsync()
     {
-        if (_openIos == 0) { return true; }
+        Hurry();
+        _isDrained = _openIos == 0;
+        if (_isDrained) { return true; }
         CallbackTimer limit = new(_ => _drained.Set(false));
         Reactor.Arm(limit, Reactor.NowNanos + _options.CloseTimeoutNanos);
         bool isInTime = await _drained;
         Reactor.Disarm(limit);
+        _isDrained = true;
         if (isInTime) { return true; }
         // The close must not go on from within FailAll, which would end the requests to close the sessions, too.
         FailAll(Errno.ShutDown);
@@ -210,6 +227,48 @@ internal sealed partial class ImageClient
 
     private string WhyNoMonitor(string unknown) => _authority.Refusal is { Length: > 0 } words ? words : unknown;
 
+    /// <summary>Opens the ancestors, as the clone's record describes them. That asks no server. After a failure the
+    /// client has left the links.</summary>
+    private ImageOpenResult OpenParent()
+    {
+        ImageOpenResult result = new(Errno.None, "");
+        if (_image.Ancestors is not [{ } first, .. { } older]) { return result; }
+        DataKey? key = _key is null ? null : ParentKey.Unwrap(first.WrappedKey.Span, _key);
+        ImageClient parent = new(_router.Links, _options with { IsShared = false }, _router.Prng) { _key = key };
+        result = _options.KeepsCiphertext && Info.Encryption is not null
+                ? new(Errno.NotSupported, "a clone and its parent have different keys: flatten it first")
+            : key is null && !first.WrappedKey.IsEmpty ? new(Errno.NotPermitted, "its key does not open its parent")
+            : parent.OpenAncestor(_image, first, older);
+        if (!result.IsOk) { _router.Stop(); }
+        else { (Parent, _holes.OfParent) = (new ParentImage(this, _image, parent, _options.Log), parent._holes); }
+        return result;
+    }
+
+    private ImageOpenResult OpenAncestor(OpenImage child, AncestorRecord record, AncestorRecord[] older)
+    {
+        if (!Map.TryGetPool(new PoolId(record.Pool), out PoolInfo? pool))
+        {
+            return new ImageOpenResult(Errno.NotFound, "the pool of its parent is missing");
+        }
+        if (!_router.TryStart()) { return NoBuffer; }
+        (_image.Name, _image.Heir) = (child.Name, child.Heir == default ? child.Id : child.Heir);
+        _image.Snapshot = new() { Id = record.Snapshot, SizeBytes = Units.RoundUp(record.SizeBytes, Units.BlockBytes) };
+        _image.Follow(new ImageInfo { Id = new ImageId(record.Image), Pool = pool.Id, Ancestors = older });
+        _image.Meter = new IoMeter(_counts, Reactor.NowNanos);
+        ImageOpenResult result = OpenParent();
+        SequenceWindow[] unused = new SequenceWindow[pool.PgCount];
+        Array.Fill(unused, new SequenceWindow());
+        if (result.IsOk) { UsePool(pool, unused, areOpen: true); }
+        return result;
+    }
+
+    /// <summary>Closes the client of an ancestor at once. It has no session, and its reads may be given up.</summary>
+    internal void CloseAncestor()
+    {
+        Fence(Errno.ShutDown, "closed");
+        TearDown();
+    }
+
     private void UsePool(PoolInfo pool, SequenceWindow[] windows, bool areOpen)
     {
         _image.Cipher = _key is null ? null : new ImageCipher(_key);
@@ -227,6 +286,7 @@ internal sealed partial class ImageClient
 
     private void TearDown()
     {
+        Parent?.Close();
         _authority.RemoveListener(this);
         _image.Meter!.Leave(_counts);
         _ownership.StopRenewals();

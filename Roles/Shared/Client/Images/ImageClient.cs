@@ -3,7 +3,9 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Client.Images.Clones;
 using Fastblock.Roles.Shared.Client.Images.Gates;
+using Fastblock.Roles.Shared.Client.Images.Limits;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
@@ -28,12 +30,17 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     private readonly ImageOwnership _ownership;
     private readonly OwnerRounds _rounds;
     private readonly HeldChanges _held;
+    private readonly ThrottledIos _throttled;
     private readonly RingQueue<ImageIo> _stalled = new(64);
+
+    /// <summary>Stalled I/Os that are no changes, once a request is parked. They must not wait behind those.</summary>
+    private readonly RingQueue<ImageIo> _passing = new(4);
     private readonly RingQueue<ImageIo> _over = new(64);
     private readonly IoCounts _counts = new();
     private bool _isRunQueued;
     private long _openIos;
     private int _openChanges;
+    private long _nextFullLineNanos;
 
     /// <summary>Makes a client with links of its own.</summary>
     public ImageClient(Reactor reactor, ITransport transport, IImageAuthority authority,
@@ -50,6 +57,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         _ownership = new ImageOwnership(_authority, _router, _holes, listener: this);
         _rounds = new OwnerRounds(Reactor, _image, _authority);
         _held = new HeldChanges(Reactor, _image, resume: IssueParts);
+        _throttled = new ThrottledIos(Reactor, _image, _counts, resume: Start);
     }
 
     public Reactor Reactor { get; }
@@ -78,7 +86,16 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     int IOwnershipListener.OpenChanges => _openChanges;
 
-    private ClusterMap Map => _authority.Map;
+    /// <summary>Shared by all cores of the image.</summary>
+    public IoLimiter Limiter => _image.Limiter;
+
+    /// <summary>Null unless the image inherited when it was opened.</summary>
+    public ParentImage? Parent { get; private set; }
+
+    internal ClusterMap Map => _authority.Map;
+
+    /// <summary>The newest map by which an OSD has denied this image or one of its ancestors.</summary>
+    internal Epoch DeniedAt => new(Math.Max(_image.DeniedAt.Value, Parent?.Client.DeniedAt.Value ?? 0));
 
     /// <summary>Returns <see cref="AtomicBytes"/> of a pool's images.</summary>
     public static long AtomicBytesOf(PoolInfo pool) => Math.Min(pool.ObjectBytes, NetLimits.MaxPayloadBytes);
@@ -97,7 +114,41 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             EndLater(io);
             return;
         }
-        if (io.IsChange ? _held.TryPass(io) : io.Op != ImageOp.BlockMap || _holes.TryPrepareMap(io)) { IssueParts(io); }
+        if (!_image.Limiter.IsActive || io.Op is ImageOp.BlockMap or ImageOp.Fill || _throttled.TryPass(io))
+        {
+            Start(io);
+        }
+    }
+
+    /// <summary>Starts the I/Os that wait for a limit now, for a front end that has to stop.</summary>
+    public void Hurry() => _throttled.Release(Errno.None);
+
+    private void Start(ImageIo io)
+    {
+        if (io.Status != Errno.None
+            || (io.IsChange ? _held.TryPass(io) : io.Op != ImageOp.BlockMap || _holes.TryPrepareMap(io)))
+        {
+            IssueParts(io);
+        }
+    }
+
+    void IRequestListener.OnInherited(ObjectOp op, ReadOnlySpan<byte> blocks) => Parent?.Complete(op, blocks);
+
+    void IRequestListener.OnParked(ObjectOp op)
+    {
+        for (int i = _router.Requests.Parked == 1 ? _stalled.Count : 0; i > 0; i--) { Stall(_stalled.PopFront()); }
+        if (op.WaitsForRoom)
+        {
+            Stats.WaitsForRoom++;
+            if (Reactor.NowNanos >= _nextFullLineNanos)
+            {
+                _options.Log?.Warn($"{Name}: writes wait for room, since the pool is full: see 'fastblock health'");
+            }
+            _nextFullLineNanos = Reactor.NowNanos + (60 * _options.FullRetryNanos);
+        }
+        else if (Parent is null) { op.Pg.Unpark(op, Errno.Io); }
+        else { Parent.FillEdgesAsync(op).Start(); }
+        ServeStalled();
     }
 
     void IRequestListener.OnFinished(ObjectOp op, Errno status)
@@ -129,7 +180,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             return;
         }
         io.Progress.PartsInFlight--;
-        if (status == Errno.Differs && TryCompareAgain(io))
+        if (status == Errno.Differs && kind == DataOp.CompareAndWrite && TryCompareAgain(io))
         {
             ServeStalled();
             return;
@@ -141,9 +192,16 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         if (!waits) { IssueParts(io); }
     }
 
+    private void Stall(ImageIo io) => (_router.Requests.Parked > 0 && !io.IsChange ? _passing : _stalled).PushBack(io);
+
     /// <summary>Gives free requests to the I/Os that have waited longest.</summary>
     private void ServeStalled()
     {
+        while ((_router.Requests.HasFree || _router.Requests.HasSpare) && _passing.TryPopFront(out ImageIo? io))
+        {
+            io.Progress.IsStalled = false;
+            IssueParts(io);
+        }
         while (_router.Requests.HasFree && _stalled.TryPopFront(out ImageIo? waiting))
         {
             waiting.Progress.IsStalled = false;
@@ -170,7 +228,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     void IOwnershipListener.EndChanges(Errno status)
     {
+        _throttled.Release(status, withReads: false);
         _held.FailAll(status);
+        while (_passing.TryPopFront(out ImageIo? io)) { _stalled.PushBack(io); }
         for (int i = _stalled.Count; i > 0 && _stalled.TryPopFront(out ImageIo? io); i--)
         {
             if (io.Op == ImageOp.Read) { _stalled.PushBack(io); } else { EndStalled(io, status); }
@@ -184,7 +244,12 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     private void FollowMap(bool imagesOnly)
     {
         if (_router.Pool is null || _image.Fault != Errno.None) { return; }
-        if (!Map.TryGetImage(ImageId, out ImageInfo? image) || image.State == ImageState.Purging)
+        if (_image.Heir != default)
+        {
+            _router.OnMapChanged(imagesOnly); // the clone's record has all the rest
+            return;
+        }
+        if (!Map.TryGetImage(ImageId, out ImageInfo? image) || image.State == ImageState.Purging || image.IsRetired)
         {
             Fence(Errno.NotFound, "the image was removed" + _authority.Unseen(_image.RightTo(IsReadOnly)));
             return;
@@ -194,14 +259,23 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             Fence(Errno.NotFound, "the snapshot was removed");
             return;
         }
-        if (_image.GrantedGeneration != 0 && image.OwnerGeneration > _image.GrantedGeneration)
+        if (_image.GrantedGeneration != 0 && image.OwnerGeneration > _image.GrantedGeneration
+            && image.Writers.IndexOf(_image.GrantedGeneration) < 0)
         {
             string or = image.Owned ? "" : _ownership.OrNoRight;
-            _ownership.OnStale($"another client owns the image now: {image.OwnerDescription}{or}");
+            _ownership.OnStale(image is { Owned: false, Writers.Most: > 1 } ? ImageOwnership.FencedText + or
+                : $"another client owns the image now: {image.OwnerDescription}{or}");
             if (_image.Fault != Errno.None) { return; }
         }
+        bool areLimitsOld = !imagesOnly || image.Limits != Info.Limits;
         _image.Follow(image);
+        if (areLimitsOld && !_image.HasJoined && !_options.IgnoresLimits) { Limiter.OfMap = IoLimits.Of(Map, Info); }
         _rounds.Follow();
+        if (Parent is { IsClosed: false } && _image.Ancestors.Length == 0)
+        {
+            _holes.OnFlattened();
+            Parent.Close();
+        }
         _router.OnMapChanged(imagesOnly);
         _held.Resume();
     }
@@ -220,14 +294,17 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     /// <summary>Ends all I/O. Stalled I/Os come first: they would take the requests that
     /// become free, and send more.</summary>
-    private void FailAll(Errno status)
+    internal void FailAll(Errno status)
     {
+        _throttled.Release(status);
         _held.FailAll(status);
-        while (_stalled.TryPopFront(out ImageIo? io) || _stalledZeroFills.TryPopFront(out io))
+        while (_stalled.TryPopFront(out ImageIo? io) || _stalledZeroFills.TryPopFront(out io)
+            || _passing.TryPopFront(out io))
         {
             EndStalled(io, status);
         }
         foreach (PgRequests pg in _router.Pgs) { pg.FailAll(status); }
+        Parent?.FailAll(status);
     }
 
     private void EndStalled(ImageIo io, Errno status)
@@ -247,6 +324,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     private Errno Check(ImageIo io)
     {
         if (_image.Fault != Errno.None) { return _image.Fault; }
+        if (io.Op == ImageOp.Fill || io.Progress.OnlyAsks) { return _isDrained ? Errno.ShutDown : Errno.None; }
         if (_router.Pool is null || _image.IsClosing) { return Errno.ShutDown; }
         if (io.Op == ImageOp.Flush) { return Errno.None; }
         if (io.OffsetBytes < 0 || io.LengthBytes <= 0 || io.OffsetBytes > SizeBytes
@@ -282,7 +360,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     /// <summary>Splits off parts of the I/O, as far as its share and the request table allow. Ends the I/O when all its
     /// parts have ended.</summary>
-    private void IssueParts(ImageIo io)
+    internal void IssueParts(ImageIo io)
     {
         ref ImageIoProgress progress = ref io.Progress;
         if (progress.IsIssuing) { return; } // a part ended while it was being submitted: the loop below continues
@@ -295,7 +373,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
                 io.Fail(_image.Fault);
                 break;
             }
-            if (_holes.MaySkipHoles(io))
+            if (_holes.MaySkipHoles(io) && !progress.OnlyAsks)
             {
                 _holes.SkipHoles(io, ref progress);
                 if (progress.IssuedBytes == io.LengthBytes) { break; }
@@ -306,15 +384,15 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
                 _stalledZeroFills.PushBack(io);
                 break;
             }
-            if (!_router.Requests.TryTake(out ObjectOp? op))
+            if (!_router.Requests.TryTake(out ObjectOp? op, passesParked: !io.IsChange))
             {
                 progress.IsStalled = true;
-                _stalled.PushBack(io);
+                Stall(io);
                 break;
             }
             if (io.IsZeroFill) { _zeroFills++; }
             PgRequests pg = FillNextPart(op, io, ref progress);
-            pg.Submit(op);
+            if (!_image.Info.WasCloned || !TryInherit(op, io)) { pg.Submit(op); }
         }
         _holes.ListIfDue();
         progress.IsIssuing = false;
@@ -341,6 +419,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         {
             ImageOp.Read => DataOp.Read,
             ImageOp.Write => DataOp.Write,
+            ImageOp.Fill => DataOp.Fill,
             ImageOp.CompareAndWrite => DataOp.CompareAndWrite,
             ImageOp.Discard => DataOp.Discard,
             ImageOp.WriteZeroes when io.NoHole && !Sabotage.Is(SabotageKind.KeptZerosFreed) => DataOp.Write,
@@ -363,6 +442,27 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         progress.PartsMade++;
         progress.PartsInFlight++;
         return op.Pg;
+    }
+
+    /// <summary>Adapts a request to a clone. A discard of whole blocks masks them first.</summary>
+    /// <returns>True if the parent serves it alone; it has ended then.</returns>
+    private bool TryInherit(ObjectOp op, ImageIo io)
+    {
+        if (io.Progress.OnlyAsks) { return false; }
+        if (io.IsChange) { _image.Stored.Add(op.ObjectIndex); }
+        long at = io.OffsetBytes + op.IoOffsetBytes, end = at + op.LengthBytes;
+        if (io.ChangedSince == 0 && (_holes.OfParent?.FindData(at, end) ?? end) == end) { return false; }
+        op.Flags = DataFlags.Inherits;
+        if (op.Op is DataOp.Discard or DataOp.WriteZeroes && Units.BlocksRoundedUp(at) < end / Units.BlockBytes)
+        {
+            op.Op = DataOp.Mask;
+        }
+        if (op.Op != DataOp.Read || !_holes.IsUntouched(op.ObjectIndex)) { return false; }
+        Parent!.ReadInstead(op);
+        Account(op);
+        _router.Requests.Free(op);
+        io.Progress.PartsInFlight--;
+        return true;
     }
 
     private void Account(ObjectOp op)
@@ -391,6 +491,12 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     private void End(ImageIo io)
     {
+        if (io.Status == Errno.Again && Parent is not null)
+        {
+            Parent.Repeat(io);
+            if (_isDrained) { Parent.FailAll(Errno.ShutDown); }
+            return;
+        }
         _openIos--;
         if (io.IsChange) { _openChanges--; }
         if (io.IsChange || io.Op == ImageOp.Read) { Count(io); }

@@ -20,6 +20,15 @@ internal sealed record ImageClientOptions
     /// <summary>True if this client may own an unfinished image, in order to finish it.</summary>
     public bool Finishes { get; init; }
 
+    /// <summary>True if the image's limits do not bind this client, which has a pace of its own.</summary>
+    public bool IgnoresLimits { get; init; }
+
+    /// <summary>Tells whether a change waits for room instead of failing; null = it fails. Any thread.</summary>
+    public Func<bool>? WaitsWhenFull { get; init; }
+
+    /// <summary>Pause between the attempts of changes that wait for room.</summary>
+    public long FullRetryNanos { get; init; } = Units.NanosPerSecond;
+
     /// <summary>Location of this client: reads go to the nearest replica. Null = reads go to the leader.</summary>
     public ClientLocation? Place { get; init; }
 

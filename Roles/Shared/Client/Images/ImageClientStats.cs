@@ -24,6 +24,16 @@ internal sealed class ImageClientStats
     /// <summary>Reads whose payload did not match its checksum on arrival.</summary>
     public long ReadChecksumErrors;
 
+    /// <summary>I/Os that have had to wait for a limit, and the sum of their waits.</summary>
+    public long Throttled;
+    public long ThrottledMicros;
+
+    /// <summary>Refusals for lack of room after which a request has waited.</summary>
+    public long WaitsForRoom;
+
+    /// <summary>Bytes that a clone has read from its parent.</summary>
+    public long InheritedBytes;
+
     public long ReadBytes;
     public long WrittenBytes;
 

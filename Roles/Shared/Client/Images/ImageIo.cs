@@ -40,6 +40,9 @@ internal sealed class ImageIo(IImageIoListener listener)
     /// holes.</summary>
     public ulong ChangedSince { get; set; }
 
+    /// <summary>True if a BlockMap reports only data that a clone inherits; set after <see cref="Prepare"/>.</summary>
+    public bool OnlyInherited { get; set; }
+
     /// <summary>True if the owner wants the checksums of a Read: see <see cref="BlockCrcs"/>.</summary>
     public bool WantsCrcs { get; set; }
 
@@ -183,8 +186,8 @@ internal sealed class ImageIo(IImageIoListener listener)
         _dataCount = 1;
     }
 
-    /// <summary>Releases the results and clears everything but the owner.</summary>
-    public void Reset()
+    /// <summary>Image side: releases the results, so that the I/O can begin again.</summary>
+    internal void Rewind()
     {
         for (int i = 0; i < _pieceCount; i++)
         {
@@ -192,13 +195,19 @@ internal sealed class ImageIo(IImageIoListener listener)
             _pieces[i] = default;
         }
         _pieceCount = 0;
+        Status = Errno.None;
+        Progress = default;
+    }
+
+    /// <summary>Releases the results and clears everything but the owner.</summary>
+    public void Reset()
+    {
+        Rewind();
         Array.Clear(_data, 0, _dataCount);
         _dataCount = 0;
         Op = ImageOp.None;
         (NoHole, WantsCrcs, HasCrcs) = (false, false, false);
-        (IsMapHole, ChangedSince) = (false, 0);
-        Status = Errno.None;
-        Progress = default;
+        (IsMapHole, ChangedSince, OnlyInherited) = (false, 0, false);
     }
 
     /// <summary>Copies the result of a Read; <paramref name="target"/> has LengthBytes.</summary>

@@ -9,6 +9,9 @@ internal struct ImageIoProgress
     /// <summary>Id of the newest snapshot that a change follows.</summary>
     public ulong Stamp;
 
+    /// <summary>Time from which a change has waited for a snapshot.</summary>
+    public long HeldNanos;
+
     /// <summary>Parts made so far, which is also the number of the next read piece.</summary>
     public int PartsMade;
 

@@ -24,4 +24,8 @@ internal enum ImageOp : byte
     /// <summary>Reports which blocks of the range have data. The answer to a long range
     /// may cover only its start.</summary>
     BlockMap,
+
+    /// <summary>Gives a clone its own copy of whole blocks that it inherits, within one request. Only
+    /// <see cref="Clones.ParentImage"/> makes it.</summary>
+    Fill,
 }

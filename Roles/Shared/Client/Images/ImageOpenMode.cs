@@ -16,4 +16,12 @@ internal enum ImageOpenMode : byte
     /// the recorded owner until its time to live is over. A PG that it did not reach still obeys the previous owner, so
     /// the image must not be shown as free.</summary>
     Fence,
+
+    /// <summary>Becomes one of several writers. Same as <see cref="Write"/> for an image that allows only
+    /// one.</summary>
+    Shared,
+
+    /// <summary>Same as <see cref="Shared"/>, but only to shut out the writers that the authority names. The others go
+    /// on.</summary>
+    FenceSome,
 }

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images.Gates;
+using Fastblock.Roles.Shared.Client.Images.Limits;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Metrics;
@@ -24,6 +25,23 @@ internal sealed class OpenImage
     public SnapshotRecord? Snapshot { get; set; }
 
     public ChangeGate Gate { get; set; } = new();
+
+    public IoLimiter Limiter { get; set; } = new();
+
+    /// <summary>The clone for which this snapshot is read; none = it was opened by its name.</summary>
+    public ImageId Heir { get; set; }
+
+    /// <summary>The newest map by which an OSD has denied the image, the snapshot or the right to them.</summary>
+    public Epoch DeniedAt { get; set; }
+
+    /// <summary>The ancestors of what is open.</summary>
+    public AncestorRecord[] Ancestors => Info.AncestorsOf(Snapshot?.Id ?? 0);
+
+    /// <summary>Generations of the other writers when this one began; null = it has the image alone.</summary>
+    public ulong[]? Fellows { get; set; }
+
+    /// <summary>True if no other client can change the contents.</summary>
+    public bool IsSoleWriter => Generation != 0 && Fellows is null;
 
     /// <summary>The newest record of the image that the map has shown.</summary>
     public ImageInfo Info { get; private set; } = new();

@@ -1,6 +1,7 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images.Gates;
+using Fastblock.Roles.Shared.Client.Images.Limits;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Metrics;
@@ -8,11 +9,12 @@ using Fastblock.Roles.Shared.Metrics;
 namespace Fastblock.Roles.Shared.Client.Images;
 
 /// <summary>An image that this process has open, for clients on other reactors to join. All of them work under the same
-/// owner generation, and number their writes together. Immutable except for the windows, the objects, the gate
-/// and the meter, which any thread may use.</summary>
+/// owner generation, and number their writes together. Immutable except for the windows, the objects, the gate,
+/// the limiter and the meter, which any thread may use.</summary>
 /// <param name="Generation">0 = open for reading only.</param>
 /// <param name="Windows">One for each PG of the pool.</param>
 /// <param name="Stored">The objects that may hold data.</param>
 /// <param name="Key">Null for an image that is not encrypted.</param>
 internal sealed record SharedImage(string Name, ImageId Id, ulong Generation, SequenceWindow[] Windows,
-    StoredObjects Stored, DataKey? Key, IoMeter Meter, ChangeGate Gate, SnapshotRecord? Snapshot);
+    StoredObjects Stored, DataKey? Key, IoMeter Meter, ChangeGate Gate, SnapshotRecord? Snapshot, IoLimiter Limiter,
+    ulong[]? Fellows);

@@ -18,13 +18,13 @@ internal sealed class GateReporter(Reactor reactor, MonClient mons, GatesRequest
     private const long TimeoutNanos = 2 * Units.NanosPerSecond;
 
     /// <summary>At most one report for each gate: the newest.</summary>
-    private readonly SortedDictionary<(ulong Image, ulong Pg), GateReport> _unsent = [];
+    private readonly SortedDictionary<(ulong Image, ulong Pg, ulong Writer), GateReport> _unsent = [];
     private int _requests;
     private bool _isQueued;
 
     public void Add(GateReport report)
     {
-        _unsent[(report.Image, report.Pg)] = report;
+        _unsent[(report.Image, report.Pg, report.Generation)] = report;
         SendSoon();
     }
 
@@ -49,7 +49,7 @@ internal sealed class GateReporter(Reactor reactor, MonClient mons, GatesRequest
             if (request.Reports.Count == MaxReportsPerRequest) { break; }
             request.Reports.Add(report);
         }
-        foreach (GateReport report in request.Reports) { _ = _unsent.Remove((report.Image, report.Pg)); }
+        foreach (GateReport one in request.Reports) { _ = _unsent.Remove((one.Image, one.Pg, one.Generation)); }
         _requests++;
         _ = await mons.RequestAsync(new ControlRequest { Gates = request }, TimeoutNanos);
         _requests--;

@@ -19,6 +19,7 @@ internal sealed class HeldChanges(Reactor reactor, OpenImage image, Action<Image
     public bool TryPass(ImageIo io)
     {
         if (image.Gate.TryPass(out io.Progress.Stamp)) { return true; }
+        io.Progress.HeldNanos = reactor.NowNanos;
         _held.PushBack(io);
         if (!IsArmed) { reactor.Arm(this, reactor.NowNanos + LookNanos); }
         return false;
@@ -49,7 +50,7 @@ internal sealed class HeldChanges(Reactor reactor, OpenImage image, Action<Image
     public override void OnTimer(long nowNanos)
     {
         Resume();
-        if (!_held.IsEmpty && nowNanos - _held[0].SubmittedNanos >= image.Gate.HoldNanos)
+        if (!_held.IsEmpty && nowNanos - _held[0].Progress.HeldNanos >= image.Gate.HoldNanos)
         {
             image.Gate.Release();
             Resume();

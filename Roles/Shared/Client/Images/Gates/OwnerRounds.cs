@@ -22,8 +22,8 @@ internal sealed class OwnerRounds(Reactor reactor, OpenImage image, IImageAuthor
 
     private (ulong Id, GateStep Step) _told;
 
-    /// <summary>True if every change passes this gate: all PGs have shut earlier owners out.</summary>
-    private bool IsOnlyWriter => image is { State: ClientState.Open, Generation: not 0, Fault: Errno.None };
+    /// <summary>True if every change passes this gate or a fellow's: all PGs shut others out.</summary>
+    private bool IsGate => image is { State: ClientState.Open, Generation: not 0, Fault: Errno.None };
 
     /// <summary>Follows the newest record of the image. A reader follows the stamp, too: it may become the
     /// owner.</summary>
@@ -37,7 +37,7 @@ internal sealed class OwnerRounds(Reactor reactor, OpenImage image, IImageAuthor
             _stamp = now.Stamp;
             if (image.Gate.Raise(_stamp) && _held == _stamp) { _unbroken = _stamp; }
         }
-        bool isAsked = now.IsInRound && !now.LeadersHold && IsOnlyWriter;
+        bool isAsked = now.IsInRound && !now.LeadersHold && IsGate;
         if (isAsked && now.IsHolding && now.Hold > _held)
         {
             _held = now.Hold;

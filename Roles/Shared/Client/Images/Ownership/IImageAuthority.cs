@@ -46,16 +46,16 @@ internal interface IImageAuthority
     void Report(GateReport report);
 
     /// <summary>Asks to own the image.</summary>
-    /// <param name="takeOver">Takes the image even from a live owner.</param>
     /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
     /// <param name="finishes">See <see cref="ImageClientOptions.Finishes"/>.</param>
-    ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver, Guid onlyFrom,
+    ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, ImageOpenMode mode, Guid onlyFrom,
         bool finishes, long deadlineNanos);
 
     /// <summary>Renews the ownership, and reports the recent I/O.</summary>
     /// <returns>None; Stale = another client owns the image now; anything else: the outcome is unknown, ask
     /// again.</returns>
-    ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos);
+    ReactorTask<(Errno Status, float LimitShare)> RenewAsync(ImageId image, ulong generation, IoLoad load,
+        long deadlineNanos);
 
     /// <summary>Announces that this client has opened the image for reading, or has closed it. Readers are listed, but
     /// do not exclude other clients.</summary>

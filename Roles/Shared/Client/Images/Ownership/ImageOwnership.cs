@@ -19,6 +19,9 @@ namespace Fastblock.Roles.Shared.Client.Images.Ownership;
 /// </code></summary>
 internal sealed class ImageOwnership
 {
+    /// <summary>The reason why one of several writers ends.</summary>
+    public const string FencedText = "this writer was fenced, or was silent for too long";
+
     /// <summary>Pause between looks at what has to end first.</summary>
     private const long LookNanos = Units.NanosPerMilli;
 
@@ -82,11 +85,13 @@ internal sealed class ImageOwnership
     /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
     public async ReactorTask<ImageOpenResult> AcquireAsync(ImageOpenMode mode, Guid onlyFrom, long deadline)
     {
-        OwnershipGrant grant = await _authority.AcquireAsync(_image.Id, Description,
-            mode is ImageOpenMode.TakeOver or ImageOpenMode.Fence, onlyFrom, _router.Options.Finishes, deadline);
+        OwnershipGrant grant = await _authority.AcquireAsync(_image.Id, Description, mode, onlyFrom,
+            _router.Options.Finishes, deadline);
         if (grant.Status == Errno.None)
         {
             (_image.GrantedGeneration, _ttlNanos, _refusalText) = (grant.Generation, grant.TtlNanos, "");
+            _image.Fellows = grant.Fellows;
+            _image.Limiter.SetShare(grant.LimitShare);
             if (_image.IsUsable) { ArmRenewal(); }
         }
         return new ImageOpenResult(grant.Status, grant.Text);
@@ -301,13 +306,18 @@ internal sealed class ImageOwnership
             return;
         }
         if (!_signTimer.IsArmed) { _reactor.Arm(_signTimer, _reactor.NowNanos + (_ttlNanos / 10)); }
-        Errno status = await _authority.RenewAsync(_image.Id, granted, load, _reactor.NowNanos + _ttlNanos);
+        (Errno status, float share) =
+            await _authority.RenewAsync(_image.Id, granted, load, _reactor.NowNanos + _ttlNanos);
         _isRenewing = false;
-        if (status == Errno.None) { _reactor.Disarm(_signTimer); }
+        if (status == Errno.None)
+        {
+            _reactor.Disarm(_signTimer);
+            _image.Limiter.SetShare(share);
+        }
         if (!_image.IsUsable) { return; }
         if (status == Errno.Stale && granted == _image.GrantedGeneration)
         {
-            OnStale($"another client owns the image now{OrNoRight}");
+            OnStale((_image.Fellows is null ? "another client owns the image now" : FencedText) + OrNoRight);
         }
         if (_image.Fault == Errno.None) { ArmRenewal(); }
     }

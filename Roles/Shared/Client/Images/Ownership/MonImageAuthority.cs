@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Monitors;
@@ -42,6 +44,9 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     /// <summary>Client that the monitors keep away from the image after a fence; null = this is no fence.</summary>
     public ImageBan? Ban { get; init; }
+
+    /// <summary>Generations of the writers that <see cref="ImageOpenMode.FenceSome"/> ends.</summary>
+    public IReadOnlyList<ulong> Ends { get; init; } = [];
 
     /// <summary>Tells whether the process of an owner has ended. Null = unknown: the client waits for
     /// the owner's time to live.</summary>
@@ -98,32 +103,40 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     private ReactorTask<bool> WaitForMapOfAsync(ControlReply reply, long deadlineNanos) =>
         _mons.WaitForEpochAsync(new Epoch(reply.Revision), deadlineNanos - _reactor.NowNanos);
 
-    public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, bool takeOver,
+    public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, ImageOpenMode mode,
         Guid onlyFrom, bool finishes, long deadlineNanos)
     {
-        ControlReply reply = await AskToOwnAsync(image, description, takeOver,
-            onlyFrom == Guid.Empty ? OnlyFrom : onlyFrom, finishes, deadlineNanos);
+        ImageAcquireRequest request = RequestToOwn(image, description, mode, finishes);
+        request.FromInstance = UuidBytes.ToBytes(onlyFrom == Guid.Empty ? OnlyFrom : onlyFrom);
+        ControlReply reply =
+            await _mons.RequestAsync(new ControlRequest { ImageAcquire = request }, deadlineNanos - _reactor.NowNanos);
         string note = "";
-        if (reply.Status == ControlStatus.StatusWrongState && !takeOver && OwnerThatHasEnded(image) is { } dead)
+        if (reply.Status == ControlStatus.StatusWrongState && !request.TakeOver && OwnerThatHasEnded(image) is { } dead)
         {
             // Only from that owner: another client may have been faster.
-            reply = await AskToOwnAsync(image, description, takeOver: true, dead.OwnerInstance, finishes,
-                deadlineNanos);
+            request = new(request) { TakeOver = true, FromInstance = UuidBytes.ToBytes(dead.OwnerInstance) };
+            reply = await _mons.RequestAsync(new ControlRequest { ImageAcquire = request },
+                deadlineNanos - _reactor.NowNanos);
             note = $"taken over from {dead.OwnerDescription}, which has ended without giving the image back";
         }
         Errno status = reply.Status != ControlStatus.StatusWrongState ? StatusOf(reply.Status)
             : reply.ImageAcquireResult is { KeptAwayUntilMs: > 0 } ? Errno.Stale : Errno.Busy;
-        if (status == Errno.None && reply.ImageAcquireResult is not { Generation: > 0 }) { status = Errno.Protocol; }
+        bool isSound = reply.ImageAcquireResult is { Generation: > 0, Fellows.Count: <= DataLimits.MaxFellows };
+        if (status == Errno.None && !isSound) { status = Errno.Protocol; }
         // This monitor may lag behind the leader: wait for the map that names this client as
         // owner, with the current size and stamp.
         if (status == Errno.None) { _ = await WaitForMapOfAsync(reply, deadlineNanos); }
-        return status == Errno.None
-            ? new OwnershipGrant(status, reply.ImageAcquireResult.Generation,
-                reply.ImageAcquireResult.TtlMs * Units.NanosPerMilli, note)
-            : new OwnershipGrant(status, 0, 0, reply.Text);
+        if (status != Errno.None) { return new OwnershipGrant(status, 0, 0, reply.Text); }
+        ImageAcquireResult result = reply.ImageAcquireResult;
+        return new OwnershipGrant(status, result.Generation, result.TtlMs * Units.NanosPerMilli, note)
+        {
+            Fellows = result.Shared ? [.. result.Fellows] : null,
+            LimitShare = result.LimitShare,
+        };
     }
 
-    public async ReactorTask<Errno> RenewAsync(ImageId image, ulong generation, IoLoad load, long deadlineNanos)
+    public async ReactorTask<(Errno Status, float LimitShare)> RenewAsync(ImageId image, ulong generation, IoLoad load,
+        long deadlineNanos)
     {
         ControlReply reply = await _mons.RequestAsync(new ControlRequest
         {
@@ -138,8 +151,8 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         }, deadlineNanos - _reactor.NowNanos);
         // From a monitor that accepts this client, it means that another client owns the image. Monitors that refuse
         // this client say nothing about the image.
-        return reply.Status == ControlStatus.StatusPermission && !_mons.IsRefused ? Errno.Stale
-            : StatusOf(reply.Status);
+        return (reply.Status == ControlStatus.StatusPermission && !_mons.IsRefused ? Errno.Stale
+            : StatusOf(reply.Status), reply.ImageAcquireResult?.LimitShare ?? 0);
     }
 
     public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, ulong snapshot, string description,
@@ -188,25 +201,26 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         }
     }
 
-    private ReactorTask<ControlReply> AskToOwnAsync(ImageId image, string description, bool takeOver,
-        Guid onlyFrom, bool finishes, long deadlineNanos) =>
-        _mons.RequestAsync(new ControlRequest
+    private ImageAcquireRequest RequestToOwn(ImageId image, string description, ImageOpenMode mode, bool finishes)
+    {
+        WriterRecord[] writers = Map.TryGetImage(image, out ImageInfo? info) ? info.Writers.Open : [];
+        writers = Array.FindAll(writers, one => Processes?.HasSurelyEnded(one.Process) is true);
+        return new ImageAcquireRequest
         {
-            ImageAcquire = new ImageAcquireRequest
-            {
-                Image = image.Value,
-                Instance = UuidBytes.ToBytes(_instance),
-                Description = description,
-                TakeOver = takeOver,
-                FromInstance = UuidBytes.ToBytes(onlyFrom),
-                Process = Processes?.Own ?? "",
-                Host = Processes is null ? "" : HostName.Full,
-                Ban = Ban,
-                Finishes = finishes,
-                KnowsEncryption = true,
-                MoreFeatures = (ulong)(OwnFeatures & ~HelloFeatures.EncryptedImages),
-            },
-        }, deadlineNanos - _reactor.NowNanos);
+            Image = image.Value,
+            Instance = UuidBytes.ToBytes(_instance),
+            Description = description,
+            TakeOver = mode is ImageOpenMode.TakeOver or ImageOpenMode.Fence,
+            Shares = mode is ImageOpenMode.Shared or ImageOpenMode.FenceSome,
+            Ends = { Ends, writers.Select(one => one.Generation) },
+            Process = Processes?.Own ?? "",
+            Host = Processes is null ? "" : HostName.Full,
+            Ban = Ban,
+            Finishes = finishes,
+            KnowsEncryption = true,
+            MoreFeatures = (ulong)(OwnFeatures & ~HelloFeatures.EncryptedImages),
+        };
+    }
 
     /// <summary>Returns the owner in the map if its process has ended.</summary>
     private ImageInfo? OwnerThatHasEnded(ImageId image) =>

@@ -8,4 +8,11 @@ namespace Fastblock.Roles.Shared.Client.Images.Ownership;
 /// <param name="Generation">Owner generation that every request of the new owner carries.</param>
 /// <param name="TtlNanos">Lifetime of the ownership without a renewal.</param>
 /// <param name="Text">Reason for a refusal. For a grant: a note to the user, usually empty.</param>
-internal readonly record struct OwnershipGrant(Errno Status, ulong Generation, long TtlNanos, string Text);
+internal readonly record struct OwnershipGrant(Errno Status, ulong Generation, long TtlNanos, string Text)
+{
+    /// <inheritdoc cref="OpenImage.Fellows"/>
+    public ulong[]? Fellows { get; init; }
+
+    /// <summary>This writer's part of the image's limits; 0 = all.</summary>
+    public float LimitShare { get; init; }
+}

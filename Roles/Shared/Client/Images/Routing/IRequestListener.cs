@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
@@ -16,4 +17,11 @@ internal interface IRequestListener
 
     /// <summary>Called when a PG knows that the image was removed.</summary>
     void OnRemoved();
+
+    /// <summary>Called before a read or a map of a clone is finished.</summary>
+    /// <param name="blocks">Bitmap of its inherited blocks.</param>
+    void OnInherited(ObjectOp op, ReadOnlySpan<byte> blocks);
+
+    /// <summary>Called when a request begins to wait for room, or needs a Fill.</summary>
+    void OnParked(ObjectOp op);
 }

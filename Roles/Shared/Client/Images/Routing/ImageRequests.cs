@@ -11,9 +11,16 @@ internal sealed class ImageRequests(RequestTable table, int most)
     /// go on.</summary>
     public bool HasFree => _taken < most && (_taken == 0 || !table.IsCrowded);
 
-    public bool TryTake([NotNullWhen(true)] out ObjectOp? op)
+    /// <summary>Number of requests that wait for room or for a Fill.</summary>
+    public int Parked { get; set; }
+
+    public bool HasSpare => Parked > 0 && _taken < 2 * most;
+
+    /// <param name="passesParked">True for a request that must not wait for parked ones. It has as many places again
+    /// then.</param>
+    public bool TryTake([NotNullWhen(true)] out ObjectOp? op, bool passesParked = false)
     {
-        op = HasFree ? table.Take() : null;
+        op = HasFree || (passesParked && HasSpare) ? table.Take() : null;
         if (op is not null) { _taken++; }
         return op is not null;
     }

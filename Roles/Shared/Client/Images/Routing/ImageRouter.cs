@@ -30,6 +30,7 @@ internal sealed class ImageRouter
     }
 
     public Reactor Reactor { get; }
+    public OsdLinks Links => _links;
     public ITransport Transport => _links.Transport;
     public ImageClientOptions Options { get; }
     public Prng Prng { get; }

@@ -5,7 +5,7 @@ namespace Fastblock.Roles.Shared.Client.Images.Routing;
 
 /// <summary>One request to one PG: a part of an <see cref="ImageIo"/>, or the opening or closing of a
 /// session. Pooled by the <see cref="RequestTable"/>. Always in exactly one list: the free list, its PG's
-/// queue, or its PG's sent requests.</summary>
+/// queue, or its PG's sent or parked requests.</summary>
 internal sealed class ObjectOp(int slot)
 {
     public const int MaxSlots = 1 << 24;
@@ -55,16 +55,24 @@ internal sealed class ObjectOp(int slot)
     public PooledBuffer? Bounce { get; set; }
 
     public bool WantsBounce { get; set; }
+
+    /// <summary>True if a parked request waits for room, not for a Fill.</summary>
+    public bool WaitsForRoom { get; set; }
+
     public ObjectOp? Previous { get; set; }
     public ObjectOp? Next { get; set; }
 
     /// <summary>True if the request writes zeros that no buffer of the I/O holds.</summary>
     public bool IsZeroFill => Op == DataOp.Write && Io!.IsZeroFill;
 
-    public bool NeedsSequence => Op is DataOp.Write or DataOp.Discard or DataOp.WriteZeroes or DataOp.CompareAndWrite;
+    public bool NeedsSequence =>
+        Op is DataOp.Write or DataOp.Discard or DataOp.WriteZeroes or DataOp.CompareAndWrite or DataOp.Mask;
+
+    /// <summary>True if the payload is the data to write, and nothing else.</summary>
+    public bool IsWrite => Op is DataOp.Write or DataOp.Fill;
 
     /// <summary>True if buffers of the I/O hold data for this request.</summary>
-    public bool HasData => Op is DataOp.Write or DataOp.CompareAndWrite;
+    public bool HasData => IsWrite || Op is DataOp.CompareAndWrite;
 
     /// <summary>Number of data bytes that the I/O holds for this request.</summary>
     public int DataBytes => Op == DataOp.CompareAndWrite ? 2 * LengthBytes : LengthBytes;

@@ -6,4 +6,7 @@ internal enum ObjectOpState : byte
     Free,
     Queued,
     Sent,
+
+    /// <summary>Waits for room or for a Fill, and keeps its sequence.</summary>
+    Parked,
 }

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.ImageKeys;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
@@ -29,7 +30,7 @@ internal sealed partial class PgRequests
         int parts = 0;
         ReadOnlySpan<uint> crcs = default;
         if (op.IsZeroFill) { crcs = _router.Scratch.GatherZeros(op.OffsetBytes, op.LengthBytes, out parts); }
-        else if (op.Op == DataOp.Write)
+        else if (op.IsWrite)
         {
             parts = GatherPayload(op);
             crcs = op.Io!.HasCrcs && !op.WantsBounce && op.Bounce is null
@@ -39,6 +40,7 @@ internal sealed partial class PgRequests
             if (op.Io.Source is { IsLost: true }) { return Errno.Again; }
         }
         else if (op.Op == DataOp.CompareAndWrite) { crcs = GatherComparison(op, out parts); }
+        if (_image.Info.FlattenedAt != 0) { FollowFlattening(op); }
         DataRequest request = new()
         {
             Tag = op.Tag,
@@ -57,7 +59,13 @@ internal sealed partial class PgRequests
             Stamp = op.NeedsSequence ? op.Io!.Progress.Stamp : _image.Snapshot?.Id ?? 0,
             Since = op.Op == DataOp.ListObjects ? _image.ListedSince : op.Io?.ChangedSince ?? 0,
             BlockCrcs = crcs,
+            Heir = _image.Heir,
+            Fellows = op.Op == DataOp.OpenSession ? _image.Fellows : default,
         };
+        if (op.Op == DataOp.Fill && Sabotage.Is(SabotageKind.FillStamped))
+        {
+            request.Stamp = Math.Max(_image.Info.Snapshots.Stamp, _image.Info.Snapshots.Hold);
+        }
         int bodyBytes = request.Write(_router.Scratch.Body);
         Errno status = link.TrySend(_router.Scratch.Body.AsSpan(0, bodyBytes), _router.Scratch.Parts.AsSpan(0, parts));
         if (status != Errno.None) { return status; }
@@ -66,6 +74,13 @@ internal sealed partial class PgRequests
         op.SentAs = request.OwnerGeneration;
         _image.Stats.Sent++;
         return Errno.None;
+    }
+
+    /// <summary>The clone may have become flat since the request was made. Masks still count for its changes.</summary>
+    private void FollowFlattening(ObjectOp op)
+    {
+        if (_image.Ancestors.Length == 0 && op.Io is { ChangedSince: 0 }) { op.Flags &= ~DataFlags.Inherits; }
+        if (op.Op is DataOp.Discard or DataOp.WriteZeroes) { op.Flags |= DataFlags.Flat; }
     }
 
     /// <summary>Assembles the payload as whole blocks: zeros up to the data, the data, zeros behind it.</summary>
@@ -124,7 +139,7 @@ internal sealed partial class PgRequests
         int count = op.Io.SliceData(op.IoOffsetBytes, op.DataBytes, scratch.Parts, 0);
         ImageCipher? cipher = _image.Cipher;
         long place = op.Io.OffsetBytes + op.IoOffsetBytes;
-        bool isOneStep = cipher is not null && op.Op == DataOp.Write && AreWholeSectors(scratch.Parts.AsSpan(0, count));
+        bool isOneStep = cipher is not null && op.IsWrite && AreWholeSectors(scratch.Parts.AsSpan(0, count));
         int at = 0;
         for (int i = 0; i < count; i++)
         {
@@ -150,7 +165,7 @@ internal sealed partial class PgRequests
     /// zeros stay zeros where the image is known to have a hole.</summary>
     private static void EncryptCopy(ImageCipher cipher, ObjectOp op, long place, PooledBuffer copy)
     {
-        if (op.Op == DataOp.Write)
+        if (op.IsWrite)
         {
             cipher.Encrypt(place, copy.Span(0, op.LengthBytes), copy.Span(0, op.LengthBytes));
             return;
@@ -172,6 +187,11 @@ internal sealed partial class PgRequests
         if (_stall is not null && reply.Status != DataStatus.Again && _stall.Covers(op))
         {
             (_stall, _pausedUntilNanos) = (null, 0);
+        }
+        if (reply.Status is DataStatus.NotPermitted or DataStatus.NoSuchImage or DataStatus.NoSuchSnapshot
+            && reply.Epoch > _image.DeniedAt)
+        {
+            _image.DeniedAt = reply.Epoch;
         }
         switch (reply.Status)
         {
@@ -199,7 +219,8 @@ internal sealed partial class PgRequests
             case DataStatus.StaleOwner:
             case DataStatus.UnknownSession when _image.GrantedGeneration != 0:
                 uint use = op.Generation; // the listener may end the request, and another one may take its slot
-                _router.Listener.OnStale(reply.Status == DataStatus.StaleOwner
+                _router.Listener.OnStale(_image.Fellows is not null ? ImageOwnership.FencedText
+                    : reply.Status == DataStatus.StaleOwner
                     ? $"another client owns the image now (generation {reply.OwnerGeneration}, ours was "
                         + $"{_image.Generation})"
                     : $"PG {Id} has closed the session of generation {_image.Generation}");
@@ -216,12 +237,17 @@ internal sealed partial class PgRequests
             case DataStatus.NoSuchImage:
                 _router.Listener.OnRemoved();
                 return;
-            case DataStatus.Differs when op.Op == DataOp.CompareAndWrite:
+            case DataStatus.Differs when op.Op is DataOp.CompareAndWrite or DataOp.Fill:
                 OnAnswered(op);
                 Finish(op, Errno.Differs);
                 break;
             case DataStatus.NoSuchSnapshot:
                 Finish(op, Errno.NotFound); // it may be the earlier one of a map; the cluster map ends an open one
+                break;
+            case DataStatus.Inherited when op.NeedsSequence:
+            case DataStatus.NoSpace when (op.NeedsSequence || op.IsWrite)
+                && _router.Options.WaitsWhenFull?.Invoke() is true:
+                if (isNewest) { Park(op, forRoom: reply.Status == DataStatus.NoSpace); }
                 break;
             case DataStatus.NoSpace:
                 Finish(op, Errno.NoSpace);
@@ -305,13 +331,32 @@ internal sealed partial class PgRequests
         {
             stages.Record(op.SentNanos - op.QueuedNanos, _router.Reactor.NowNanos - op.SentNanos, in reply.Times);
         }
-        Finish(op, Errno.None);
+        int ownBytes = op.Op == DataOp.BlockMap ? MapBytesOf(op) : 0;
+        if (reply.Map.Length > ownBytes && op.Op is DataOp.Read or DataOp.BlockMap)
+        {
+            _router.Listener.OnInherited(op, reply.Map[ownBytes..]);
+        }
+        if (op.Op == DataOp.Mask) { DiscardMasked(op); } else { Finish(op, Errno.None); }
     }
+
+    /// <summary>Goes on with the second request of a clone's discard. Late replies to the first do not
+    /// count for it.</summary>
+    private void DiscardMasked(ObjectOp op)
+    {
+        Unlink(op);
+        Window.Finish(op.Sequence);
+        (op.Op, op.Sequence, op.Generation) = (DataOp.Discard, 0, unchecked(op.Generation + 1));
+        Submit(op);
+    }
+
+    private static int MapBytesOf(ObjectOp op) =>
+        (DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes) + 7) / 8;
 
     /// <summary>Checks the data of a read against its checksums, and hands it to the I/O without copying.</summary>
     private bool TryTakeData(ObjectOp op, in DataReply reply, in Frame frame)
     {
         int blocks = DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes);
+        if (!reply.Map.IsEmpty && reply.Map.Length != MapBytesOf(op)) { return false; }
         if ((reply.Flags & DataReplyFlags.Zeroes) != 0)
         {
             if (op.Io!.WantsCrcs) { op.Io.CrcsOf(op.IoOffsetBytes, blocks).Fill(RequestScratch.ZeroBlockCrc); }
@@ -367,7 +412,7 @@ internal sealed partial class PgRequests
         {
             return false;
         }
-        foreach (uint index in list.Slice(2, (int)list[0])) { _image.Listed!.Add(index); }
+        foreach (uint index in list.Slice(2, (int)list[0])) { _image.Listed!.Add(index & ~ObjectId.MaskBit); }
         op.ObjectIndex = list[1];
         return true;
     }
@@ -375,10 +420,10 @@ internal sealed partial class PgRequests
     private static bool TryTakeMap(ObjectOp op, in DataReply reply)
     {
         int blocks = DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes);
-        if (reply.Map.Length != (blocks + 7) / 8) { return false; }
+        if (reply.Map.Length != MapBytesOf(op) && reply.Map.Length != 2 * MapBytesOf(op)) { return false; }
         if (op.Io!.Progress.OnlyAsks || op.Io.IsMapHole) { return true; } // the client already knew what is stored
         int first = (int)(op.IoOffsetBytes / Units.BlockBytes);
-        for (int i = 0; i < blocks; i++)
+        for (int i = 0; i < blocks && !op.Io.OnlyInherited; i++)
         {
             if ((reply.Map[i / 8] >> (i % 8) & 1) != 0) { op.Io!.SetMapped(first + i); }
         }

@@ -23,6 +23,10 @@ internal sealed partial class PgRequests : TimerEntry
     private readonly OpenImage _image;
     private readonly ObjectOpList _queue = new();
     private readonly ObjectOpList _sent = new();
+    private readonly ObjectOpList _parked = new();
+
+    /// <summary>Time at which the requests that wait for room are sent again.</summary>
+    private long _unparkNanos = long.MaxValue;
     private PgInfo? _info;
     private OsdId _target;
     private OsdLink? _link;
@@ -76,7 +80,7 @@ internal sealed partial class PgRequests : TimerEntry
     public void Pump()
     {
         long now = _router.Reactor.NowNanos;
-        while (_queue.First is { } op && MaySend(op) && EnsureLink(now))
+        while (NextToSend() is { } op && EnsureLink(now))
         {
             if ((op.Op == DataOp.ListObjects && (_link!.Features & HelloFeatures.ObjectLists) == 0)
                 || (op.IsSignOfLife && (_link!.Features & HelloFeatures.HalfFailures) == 0))
@@ -152,13 +156,13 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Ends all requests with an error and sends nothing more.</summary>
     public void FailAll(Errno status)
     {
-        while ((_queue.First ?? _sent.First) is { } op) { Finish(op, status); }
+        while ((_queue.First ?? _sent.First ?? _parked.First) is { } op) { Finish(op, status); }
     }
 
     /// <summary>Ends all requests but reads, which stay.</summary>
     public void EndAllButReads(Errno status)
     {
-        while ((FirstButReads(_queue) ?? FirstButReads(_sent)) is { } op) { Finish(op, status); }
+        while ((FirstButReads(_queue) ?? FirstButReads(_sent) ?? _parked.First) is { } op) { Finish(op, status); }
     }
 
     private static ObjectOp? FirstButReads(ObjectOpList list)
@@ -181,6 +185,7 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Called when a sign of life, an answer, a pause or a connection is due.</summary>
     public override void OnTimer(long nowNanos)
     {
+        if (nowNanos >= _unparkNanos) { AskForRoomAgain(); }
         RepeatOverdue(nowNanos);
         LogLongWait(nowNanos);
         while (_queue.First is { Io.Source.IsLost: true } lost) { Finish(lost, Errno.Io); }
@@ -190,7 +195,56 @@ internal sealed partial class PgRequests : TimerEntry
     private bool MaySend(ObjectOp op)
     {
         if (op.IsSessionOp) { return true; }
-        return IsOpen && (!op.NeedsSequence || op.Sequence != 0 || Window.HasRoom);
+        return IsOpen && (!op.NeedsSequence || op.Sequence != 0
+            || Window.HasRoomFor(op.Op == DataOp.CompareAndWrite ? 2 : 1));
+    }
+
+    /// <summary>Requests go in order. A parked one, also of another core, may keep the window full for long: requests
+    /// that need no sequence then pass those that wait for one.</summary>
+    private ObjectOp? NextToSend()
+    {
+        ObjectOp? op = _queue.First;
+        if (op is null || MaySend(op)) { return op; }
+        bool isStuck = _parked.Count > 0 || _router.Reactor.NowNanos - op.QueuedNanos > _router.Options.FullRetryNanos;
+        if (!IsOpen || !isStuck) { return null; }
+        while (op is not null && !MaySend(op)) { op = op.Next; }
+        return op;
+    }
+
+    /// <summary>Sends a parked request again, or ends it with an error.</summary>
+    public void Unpark(ObjectOp op, Errno status)
+    {
+        if (status == Errno.None) { Requeue(op); } else { Finish(op, status); }
+        Pump();
+    }
+
+    private void Park(ObjectOp op, bool forRoom)
+    {
+        OnAnswered(op);
+        Unlink(op);
+        op.Bounce?.Release();
+        (op.State, op.WaitsForRoom, op.Bounce) = (ObjectOpState.Parked, forRoom, null);
+        _parked.AddLast(op);
+        _router.Requests.Parked++;
+        long retry = _router.Reactor.NowNanos + _router.Options.FullRetryNanos;
+        if (forRoom) { _unparkNanos = Math.Min(_unparkNanos, retry); }
+        _router.Listener.OnParked(op);
+    }
+
+    private void AskForRoomAgain()
+    {
+        _unparkNanos = long.MaxValue;
+        for (ObjectOp? op = _parked.Last, previous; op is not null; op = previous)
+        {
+            previous = op.Previous;
+            if (op.WaitsForRoom) { Requeue(op); }
+        }
+    }
+
+    private void Unlink(ObjectOp op)
+    {
+        if (op.State == ObjectOpState.Parked) { _router.Requests.Parked--; }
+        (op.State == ObjectOpState.Sent ? _sent : op.State == ObjectOpState.Queued ? _queue : _parked).Remove(op);
     }
 
     /// <summary>Finds a connection that is up, or arms the timer to try again.</summary>
@@ -301,7 +355,7 @@ internal sealed partial class PgRequests : TimerEntry
     private void Requeue(ObjectOp op)
     {
         if (op.Link == _near && op.Link != _link) { _nearPausedUntilNanos = _router.Reactor.NowNanos + NearPauseNanos; }
-        _sent.Remove(op);
+        Unlink(op);
         op.State = ObjectOpState.Queued;
         op.Flags |= DataFlags.Resent;
         op.Link = null;
@@ -311,7 +365,7 @@ internal sealed partial class PgRequests : TimerEntry
 
     private void Finish(ObjectOp op, Errno status)
     {
-        if (op.State == ObjectOpState.Queued) { _queue.Remove(op); } else { _sent.Remove(op); }
+        Unlink(op);
         if (op.Sequence != 0)
         {
             Window.Finish(op.Sequence);
@@ -324,9 +378,9 @@ internal sealed partial class PgRequests : TimerEntry
     /// too early does no harm.</summary>
     private void Rearm()
     {
-        long due = long.MaxValue;
-        if (_sent.First is { } oldest) { due = NextLookNanos(oldest); }
-        if (_queue.First is { } op && MaySend(op) && _info is not null)
+        long due = _unparkNanos;
+        if (_sent.First is { } oldest) { due = Math.Min(due, NextLookNanos(oldest)); }
+        if (NextToSend() is not null && _info is not null)
         {
             long retry = _waitsForLink ? _link!.ConnectDeadlineNanos : _pausedUntilNanos;
             due = Math.Min(due, Math.Max(retry, _pausedUntilNanos));

@@ -18,7 +18,7 @@ internal class SequenceWindow
     /// <summary>The lowest number without an answer.</summary>
     public virtual ulong LowestUnfinished => _lowestUnfinished;
 
-    public virtual bool HasRoom => _next - _lowestUnfinished < Size;
+    public virtual bool HasRoomFor(int numbers) => _next - _lowestUnfinished <= (ulong)(Size - numbers);
 
     /// <returns>The next number; 0 = there is no room.</returns>
     public virtual ulong TryTake() => _next - _lowestUnfinished < Size ? _next++ : 0;

@@ -13,9 +13,9 @@ internal sealed class SharedSequenceWindow : SequenceWindow
         get { lock (_gate) { return base.LowestUnfinished; } }
     }
 
-    public override bool HasRoom
+    public override bool HasRoomFor(int numbers)
     {
-        get { lock (_gate) { return base.HasRoom; } }
+        lock (_gate) { return base.HasRoomFor(numbers); }
     }
 
     public override ulong TryTake()
