@@ -85,8 +85,8 @@ internal sealed class NbdService : IImageFaultListener
         {
             await server.QuiesceAsync();
             await server.EndAsync();
-            string option = opened.Status == Errno.Busy && Mode == ImageOpenMode.Write
-                ? "; --take-over fences it off and continues" : "";
+            string option = opened.Status == Errno.Busy && Mode == ImageOpenMode.Shared
+                && image.First.Info.Writers.Open.Length == 0 ? "; --take-over fences it off and continues" : "";
             throw new OperatorException(OperatorException.CodeOf(opened.Status),
                 $"image '{_options.Image}' cannot be opened: {opened.Text}{option}");
         }
@@ -159,7 +159,7 @@ internal sealed class NbdService : IImageFaultListener
     }
 
     private ImageOpenMode Mode => _options.ReadOnly ? ImageOpenMode.ReadOnly
-        : _options.TakeOver ? ImageOpenMode.TakeOver : ImageOpenMode.Write;
+        : _options.TakeOver ? ImageOpenMode.TakeOver : ImageOpenMode.Shared;
 
     private async ReactorTask<StreamAddress[]> ListenAsync(NbdServer server)
     {

@@ -156,7 +156,8 @@ internal sealed class PathKeeper : IRunnable, IMapListener
         Guid preferred = isMember && fabrics.PreferredFor(image) is { } best ? best.Instance : Guid.Empty;
         if (!_mon.Map.TryGetImage(image, out ImageInfo? info) || !info.Owned)
         {
-            return new PathPlace(PathOwnerKind.None, Guid.Empty, info?.OwnerGeneration ?? 0, false, preferred);
+            PathOwnerKind kind = info is { HasWriters: true } ? PathOwnerKind.Client : PathOwnerKind.None;
+            return new PathPlace(kind, Guid.Empty, info?.OwnerGeneration ?? 0, false, preferred);
         }
         bool isSelf = info.OwnerInstance == _instance;
         bool isGateway = fabrics.TryGetGatewayOf(info.OwnerInstance, out GatewayInfo? gateway);

@@ -7,6 +7,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -99,7 +100,9 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         foreach (VhostVolume other in _volumes.Values)
         {
             // The monitors see one owner for the whole process, so only this check keeps the two volumes apart.
-            if (other.Spec.Image == spec.Image && !other.Spec.IsReadOnly && !spec.IsReadOnly)
+            if (other.Spec.Image == spec.Image && !other.Spec.IsReadOnly && !spec.IsReadOnly
+                && !(session.Mon.Map.TryGetImage(new ImageId(other.Spec.ImageId), out ImageInfo? info)
+                    && info is { Owned: false, Writers.Most: > 1 }))
             {
                 throw new OperatorException(ExitCode.Exists,
                     $"volume '{other.Spec.Name}' writes to image '{spec.Image}' already");

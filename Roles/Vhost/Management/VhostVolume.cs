@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -57,6 +58,8 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     /// <summary>Socket that leads to the volume, if there is one.</summary>
     public VhostController? Controller { get; set; }
 
+    private string ClientName => $"vhost '{Spec.Name}'";
+
     /// <summary>Returns the counters over all cores, at most a moment old; from any thread.</summary>
     public DiskStats Stats()
     {
@@ -96,12 +99,12 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     /// <summary>Latencies that programs read.</summary>
     public DiskHistogram Histogram { get; set; } = new();
 
-    /// <summary>Opens the image. This process becomes its owner, unless the volume is read-only or its guest
-    /// is still on another host.</summary>
+    /// <summary>Opens the image. This process becomes its owner or one of its writers, unless the volume is
+    /// read-only or its guest is still on another host.</summary>
     /// <returns>Null, or the reason for the failure.</returns>
     public async ReactorTask<string?> OpenAsync(long timeoutNanos)
     {
-        if (await TryOpenAsync(Spec.IsReadOnly || Spec.IsIncoming ? ImageOpenMode.ReadOnly : ImageOpenMode.Write,
+        if (await TryOpenAsync(Spec.IsReadOnly || Spec.IsIncoming ? ImageOpenMode.ReadOnly : ImageOpenMode.Shared,
             timeoutNanos) is not { } image)
         {
             return Problem;
@@ -174,13 +177,21 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
 
     /// <summary>Takes the image for a guest that migrates here, once the other host has given it back. A host that owns
     /// the image never loses it this way, even if it has died: only an operator can know what the guest's last requests
-    /// there were.</summary>
+    /// there were. An image with several writers needs only a free place.</summary>
     /// <returns>Null, or the reason why this process does not own the image yet.</returns>
     private async ReactorTask<string?> TakeAsync()
     {
         if (Spec.IsLost) { return "another client has taken it over"; }
-        if (OwnerNow() is { } image && !IsOurs(image)) { return $"it is open at {image.OwnerDescription}"; }
-        if (await TryOpenAsync(ImageOpenMode.Write, TakeNanos) is not { } owner) { return Problem; }
+        if (InfoNow() is { } image)
+        {
+            WriterRecord[] others = Array.FindAll(image.ListWriters(), one => !IsOurs(image, one));
+            if (others.Length >= (image.Owned ? 1 : image.Writers.Most))
+            {
+                return $"it is open at {string.Join(" and ", others.Select(one => one.Description))}";
+            }
+            if (!image.Owned && OursNow() is { } ours) { await LetGoAsync(ours); } // it may take the last place
+        }
+        if (await TryOpenAsync(ImageOpenMode.Shared, TakeNanos) is not { } owner) { return Problem; }
         await CloseImageAsync();
         Use(owner);
         Spec = Spec with { IsIncoming = false };
@@ -192,14 +203,14 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     /// <summary>Reads the image's size while the guest is on another host, because the guest may come back.</summary>
     private async ReactorTask ReadAsync()
     {
-        while (!_isClosed && Spec.IsIncoming && (_image is null || (OwnerNow() is { } image && IsOurs(image))))
+        while (!_isClosed && Spec.IsIncoming && (_image is null || OursNow() is not null))
         {
             if (!_isBusy)
             {
                 _isBusy = true;
                 // The monitors may not know that the image was given back, and the guest waits
                 // for it on the other host.
-                if (OwnerNow() is { } owned && IsOurs(owned)) { await LetGoAsync(owned); }
+                if (OursNow() is { } ours) { await LetGoAsync(ours); }
                 if (_image is null && await TryOpenAsync(ImageOpenMode.ReadOnly, TakeNanos) is { } reader)
                 {
                     Use(reader);
@@ -210,29 +221,35 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         }
     }
 
-    private async ReactorTask LetGoAsync(ImageInfo owned)
+    private async ReactorTask LetGoAsync(WriterRecord ours)
     {
-        if (owned.OwnerInstance == Core.ImageOptions.Instance)
+        if (ours.Instance == UuidBytes.ToBytes(Core.ImageOptions.Instance))
         {
-            _ = await Core.Authority.ReleaseAsync(owned.Id, owned.OwnerGeneration, allClosed: false,
+            _ = await Core.Authority.ReleaseAsync(new ImageId(Spec.ImageId), ours.Generation, allClosed: false,
                 Core.Reactor.NowNanos + TakeNanos);
         }
         // owned by an earlier process: only an owner can give the image back
-        else if (await TryOpenAsync(ImageOpenMode.Write, TakeNanos) is { } owner) { await owner.CloseAsync(); }
+        else if (await TryOpenAsync(ImageOpenMode.Shared, TakeNanos) is { } owner) { await owner.CloseAsync(); }
     }
 
-    private ImageInfo? OwnerNow() =>
-        Core.Authority.Map.TryGetImage(new ImageId(Spec.ImageId), out ImageInfo? image) && image.Owned ? image : null;
+    private ImageInfo? InfoNow() =>
+        Core.Authority.Map.TryGetImage(new ImageId(Spec.ImageId), out ImageInfo? image) ? image : null;
 
-    private bool IsOurs(ImageInfo image) => image.OwnerInstance == Core.ImageOptions.Instance
-        || (image.OwnerInstance == Spec.GivenBackBy && Spec.GivenBackBy != Guid.Empty);
+    /// <summary>Returns the owner or writer that the map lists for this volume.</summary>
+    private WriterRecord? OursNow() =>
+        InfoNow() is { } image ? Array.Find(image.ListWriters(), one => IsOurs(image, one)) : null;
+
+    /// <summary>Several volumes of this process may write to one image. Their descriptions tell them apart.</summary>
+    private bool IsOurs(ImageInfo image, WriterRecord writer) => UuidBytes.TryRead(writer.Instance, out Guid instance)
+        && (instance == Core.ImageOptions.Instance || (instance == Spec.GivenBackBy && instance != Guid.Empty))
+        && (image.Owned || writer.Description.StartsWith(ClientName, StringComparison.Ordinal));
 
     private async ReactorTask<MultiCoreImage?> TryOpenAsync(ImageOpenMode mode, long timeoutNanos)
     {
         MultiCoreImage image = new(_ports[0]!.Images, isShared: _cores.Count > 1);
         _opening = image;
         ImageOpenResult opened = await image.OpenAsync(Spec.Image.Pool, Spec.Image.NameInPool,
-            mode, ClientDescription.Of($"vhost '{Spec.Name}'"), timeoutNanos);
+            mode, ClientDescription.Of(ClientName), timeoutNanos);
         _opening = null;
         if (opened.IsOk && Spec.ImageId != 0
             && (image.First.ImageId.Value, image.First.Snapshot) != (Spec.ImageId, Spec.SnapshotId))
