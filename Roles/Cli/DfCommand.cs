@@ -55,12 +55,13 @@ internal static class DfCommand
     private static void WritePools(TextWriter output, DfResult df)
     {
         TextTable pools = new("POOL", ">ID", ">IMAGES", ">PROVISIONED", ">STORED", ">USED", ">MAX AVAIL",
-            ">SNAPSHOTS", ">IN SNAPSHOTS");
+            ">SNAPSHOTS", ">IN SNAPSHOTS", df.Pools.Any(pool => QuotasOf(pool).Length > 0) ? "QUOTAS" : "");
         foreach (PoolUsage pool in df.Pools)
         {
             pools.Add(pool.Name, Text(pool.Id), Text(pool.Images), SizeText.Format(pool.ProvisionedBytes),
                 SizeText.Format(pool.StoredBytes), SizeText.Format(pool.UsedBytes),
-                SizeText.Format(pool.AvailableBytes), Text(pool.Snapshots), SizeText.Format(pool.SnapshotBytes));
+                SizeText.Format(pool.AvailableBytes), Text(pool.Snapshots), SizeText.Format(pool.SnapshotBytes),
+                QuotasOf(pool));
         }
         pools.WriteTo(output);
     }
@@ -83,6 +84,8 @@ internal static class DfCommand
             json.WriteNumber("available_bytes", pool.AvailableBytes);
             json.WriteNumber("snapshots", pool.Snapshots);
             json.WriteNumber("snapshot_bytes", pool.SnapshotBytes);
+            json.WriteNumber("max_provisioned_bytes", pool.MaxProvisionedBytes);
+            json.WriteNumber("max_used_bytes", pool.MaxUsedBytes);
             json.WriteEndObject();
         }
         json.WriteEndArray();
@@ -100,6 +103,17 @@ internal static class DfCommand
         }
         json.WriteEndArray();
         json.WriteEndObject();
+    }
+
+    private static string QuotasOf(PoolUsage pool)
+    {
+        (long Bytes, long Most, string What)[] quotas =
+        [
+            (pool.ProvisionedBytes, pool.MaxProvisionedBytes, "provisioned"),
+            (pool.StoredBytes, pool.MaxUsedBytes, "stored"),
+        ];
+        return string.Join(", ", quotas.Where(one => one.Most > 0)
+            .Select(one => $"{Percent(one.Bytes, one.Most)} of {SizeText.Format(one.Most)} {one.What}"));
     }
 
     private static string Text(uint number) => number.ToString(CultureInfo.InvariantCulture);

@@ -4,6 +4,7 @@ using System.IO;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -12,7 +13,7 @@ using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock pool create|ls|set|rm</c>.</summary>
+/// <summary><c>fastblock pool create|ls|set|limit|rm</c>.</summary>
 internal static class PoolCommand
 {
     public static Command Create()
@@ -22,6 +23,7 @@ internal static class PoolCommand
         pool.Subcommands.Add(new ManualCommand("ls", "List the pools.",
             "fastblock pool ls").Does(parsed => ClusterSession.Run(parsed, ListAsync)));
         pool.Subcommands.Add(PoolSetCommand.Create());
+        pool.Subcommands.Add(LimitCommand.OfPool());
         pool.Subcommands.Add(CreateRemove());
         return pool;
     }
@@ -156,7 +158,7 @@ internal static class PoolCommand
     private static void WriteText(TextWriter output, ClusterMap map)
     {
         TextTable table = new("POOL", ">ID", ">REPLICAS", ">PGS", ">OBJECT SIZE", "FAILURE DOMAIN", ">IMAGES",
-            "CLASS", ">GRACE", ">MAX LOCK");
+            "CLASS", ">GRACE", ">MAX LOCK", ">MAX PROVISIONED", ">MAX USED");
         foreach (PoolInfo pool in map.Pools)
         {
             table.Add(pool.Name, pool.Id.Value.ToString(CultureInfo.InvariantCulture),
@@ -164,7 +166,8 @@ internal static class PoolCommand
                 pool.PgCount.ToString(CultureInfo.InvariantCulture), SizeText.Format(pool.ObjectBytes),
                 ConfigKey.Lower(pool.FailureDomain), ImagesOf(map, pool).ToString(CultureInfo.InvariantCulture),
                 pool.DeviceClass.Length > 0 ? pool.DeviceClass : "any", PeriodText.Format(pool.GraceMillis),
-                PeriodText.Format(pool.MaxLockMillis));
+                PeriodText.Format(pool.MaxLockMillis), LimitText.OfQuota(pool.MaxProvisionedBytes),
+                LimitText.OfQuota(pool.MaxUsedBytes) + (pool.IsFull ? ", full" : ""));
         }
         table.WriteTo(output);
     }
@@ -185,6 +188,9 @@ internal static class PoolCommand
             json.WriteNumber("images", ImagesOf(map, pool));
             json.WriteNumber("grace_ms", pool.GraceMillis);
             json.WriteNumber("max_lock_ms", pool.MaxLockMillis);
+            json.WriteNumber("max_provisioned_bytes", pool.MaxProvisionedBytes);
+            json.WriteNumber("max_used_bytes", pool.MaxUsedBytes);
+            json.WriteBoolean("full", pool.IsFull);
             json.WriteEndObject();
         }
         json.WriteEndArray();

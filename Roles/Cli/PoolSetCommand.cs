@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
@@ -7,8 +8,8 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock pool set</c>: changes the placement of a pool, its grace time or its longest lock.
-/// </summary>
+/// <summary><c>fastblock pool set</c>: changes the placement of a pool, its grace time, its longest lock or its
+/// quotas.</summary>
 internal static class PoolSetCommand
 {
     public static Command Create()
@@ -32,12 +33,13 @@ internal static class PoolSetCommand
             "Longest lock that a snapshot may get, such as 90d; 0 = none. Present locks stay.");
         ManualCommand set = new("set", "Change a pool while it is in use. Its data move as needed.",
             "fastblock pool set vol --replicas 3 --failure-domain host", "fastblock pool set vol --class nvme --check",
-            "fastblock pool set vol --grace 7d --max-lock 90d");
+            "fastblock pool set vol --grace 7d --max-lock 90d", "fastblock pool set vol --max-used 2T");
         set.Arguments.Add(name);
         foreach (Option option in (Option[])[replicas, domain, deviceClass, lessSafety, check, grace, maxLock])
         {
             set.Options.Add(option);
         }
+        QuotaOptions quotas = new(set);
         return set.Does(parsed =>
         {
             PoolSetRequest request = new()
@@ -55,10 +57,11 @@ internal static class PoolSetCommand
             if (PeriodText.Of(parsed, grace) is { } graceMillis) { keep.GraceMs = graceMillis; }
             if (PeriodText.Of(parsed, maxLock) is { } lockMillis) { keep.MaxLockMs = lockMillis; }
             bool moves = request is not { Replicas: 0, SetDomain: false, SetClass: false };
-            if (!moves && !keep.HasGraceMs && !keep.HasMaxLockMs)
+            PoolQuotaRequest? quota = quotas.Parse(parsed, request.Name);
+            if (!moves && quota is null && !keep.HasGraceMs && !keep.HasMaxLockMs)
             {
-                throw new OperatorException(ExitCode.Usage,
-                    "pool set: give --replicas, --failure-domain, --class, --grace or --max-lock");
+                throw new OperatorException(ExitCode.Usage, "pool set: give --replicas, --failure-domain, --class, "
+                    + "--grace, --max-lock, --max-provisioned or --max-used");
             }
             return ClusterSession.Run(parsed, async session =>
             {
@@ -69,6 +72,7 @@ internal static class PoolSetCommand
                     _ = await new SnapSession(session).AskAsync(new ControlRequest { PoolKeep = keep },
                         $"grace time and longest lock of pool '{request.Name}' were not changed");
                 }
+                if (quota is not null && !request.CheckOnly) { await QuotaOptions.SetAsync(session, quota); }
                 CommandOutput.Print(session.Json, json =>
                 {
                     json.WriteStartObject();

@@ -39,7 +39,8 @@ internal static class NbdCommand
         };
         Option<bool> takeOver = new("--take-over")
         {
-            Description = "Become the owner even if another client that is alive owns the image: that one is fenced.",
+            Description = "Become the owner even if another client that is alive owns the image: that one is fenced. "
+                + "Of an image with several writers, all are fenced.",
         };
         Option<string?> since = new("--changed-since")
         {

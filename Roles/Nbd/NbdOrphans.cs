@@ -4,9 +4,9 @@ using System.Threading;
 namespace Fastblock.Roles.Nbd;
 
 /// <summary>Writes whose client has gone, on all cores of a server. A client that waits too long for an answer closes
-/// the connection, sends everything again over another, and may then write newer data. A single core keeps both in
-/// order, but cores do not know of each other's writes. So a new write waits until the old ones that it may overlap
-/// have ended. Any thread.</summary>
+/// the connection, sends everything again over another, and may then write newer data. Cores do not know of each
+/// other's writes, and on one core a write may pass another that waits for room. So a new write waits until the old
+/// ones that it may overlap have ended. Any thread.</summary>
 internal sealed class NbdOrphans
 {
     private NbdLine[] _lines = [];

@@ -46,15 +46,14 @@ internal sealed class NbdService : IImageFaultListener
         Reactor reactor = _session.Reactor;
         Log log = _process.Log;
         _tls = NbdTls.TryCreate(_options, _session.Config.Nbd.TlsClients, log);
-        _options.Reload.Follow(log, _session.MonNames,
-            ("nbd.tls_clients", config => _tls?.Change(config.Nbd.TlsClients)));
+        _process.Follow(("nbd.tls_clients", config => _tls?.Change(config.Nbd.TlsClients)));
         _process.StartReports(_options.Image.ToString());
         NbdStrangers? strangers = _tls is null && _options.Tls != TlsMode.Off ? new(_options.Listen, log) : null;
         if (strangers is not null) { _session.Mon.AddListener(strangers); }
         using ClientCores cores = new(_session, _options);
         NbdServer server = new(reactor, log)
         {
-            Orphans = cores.HasOthers ? new NbdOrphans() : null,
+            Orphans = new NbdOrphans(),
             Tls = _tls,
             Strangers = strangers,
         };
@@ -153,6 +152,7 @@ internal sealed class NbdService : IImageFaultListener
 
     private static async ReactorTask StopAsync(NbdServer server, NbdCores others, MultiCoreImage? image)
     {
+        image?.First.EndWaits();
         await server.QuiesceAsync();
         await others.QuiesceAsync();
         if (image is not null) { await image.CloseAsync(); }

@@ -114,6 +114,7 @@ internal static class InitCommand
         servers.Spawn(Server.Mon, [.. mark, "--listen", address, "--metrics", "127.0.0.1:0"]);
         try
         {
+            host.Run("config", "set", "vhost", "client.when_full", "wait", "--mon", address, "--key", KeyPlaces.None);
             host.Run("auth", "require", "--out", key, "--mon", address, "--key", KeyPlaces.None);
         }
         catch (OperatorException)

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -24,6 +25,7 @@ internal static class ImageCommand
         image.Subcommands.Add(ImageKeySubcommands.Create());
         image.Subcommands.Add(CreateResize());
         image.Subcommands.Add(CreateRename());
+        image.Subcommands.Add(LimitCommand.OfImage());
         image.Subcommands.Add(CreateRemove());
         return image;
     }

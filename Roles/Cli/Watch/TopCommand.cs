@@ -2,6 +2,7 @@ using System;
 using System.CommandLine;
 using System.Globalization;
 using System.IO;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -97,7 +98,7 @@ internal static class TopCommand
         output.WriteLine();
         string[] figures = [">R IOPS", ">W IOPS", ">READ/S", ">WRITE/S", ">R LAT", ">W LAT"];
         TextTable table = isOsds ? new(["OSD", "STATE", .. figures, "HOST"])
-            : new(["IMAGE", .. figures, ">QUEUE", "HOST"]);
+            : new(["IMAGE", .. figures, ">QUEUE", "HOST", top.Images.Any(IsThrottled) ? "NOTE" : ""]);
         foreach (OsdLoad osd in top.Osds)
         {
             table.Add([$"osd.{osd.Id}", Loads.StateText(osd), .. Cells(osd.Load), osd.Host]);
@@ -105,12 +106,14 @@ internal static class TopCommand
         foreach (ImageLoad image in top.Images)
         {
             table.Add([image.Name, .. Cells(image.Load), image.Load.InFlight.ToString(CultureInfo.InvariantCulture),
-                Loads.ClientsText(image)]);
+                Loads.ClientsText(image), IsThrottled(image) ? "throttled" : ""]);
         }
         table.WriteTo(output);
         long left = top.Count - top.Osds.Count - top.Images.Count;
         if (left > 0) { output.WriteLine($"and {left} more"); }
     }
+
+    private static bool IsThrottled(ImageLoad image) => image.Load.Throttled > 0;
 
     private static string[] Cells(IoLoad? load) => load is null ? ["-", "-", "-", "-", "-", "-"] :
     [
@@ -149,6 +152,7 @@ internal static class TopCommand
             WriteFigures(json, image.Load);
             json.WriteNumber("in_flight", image.Load.InFlight);
             json.WriteBoolean("stalled", image.Load.Stalled);
+            json.WriteBoolean("throttled", IsThrottled(image));
             json.WriteEndObject();
         }
         json.WriteEndArray();

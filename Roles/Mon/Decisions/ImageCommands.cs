@@ -23,6 +23,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
         if (Map.TryGetImage(pool.Id, request.Name, out _)) { return ImageExists(pool.Id, request.Name); }
         if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
+        if (QuotaCommands.WhyNotProvision(Map, pool.Id, request.SizeBytes) is { } over) { return over; }
         if (Map.ImageCount >= ClusterLimits.MaxImages)
         {
             return Refuse(ControlStatus.StatusFailed,
@@ -56,6 +57,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     /// the data beyond that size, and expose them again.</summary>
     private MonVerdict Grow(ImageInfo image, ImageResizeRequest request)
     {
+        long more = request.SizeBytes - image.SizeBytes;
+        if (QuotaCommands.WhyNotProvision(Map, image.Pool, more) is { } over) { return over; }
         if (image.IsShrinking)
         {
             return Refuse(ControlStatus.StatusAgain,

@@ -58,8 +58,8 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             TrashChange.Move when WhyInUse(image, now.Nanos) is { } why => WrongState(why),
             TrashChange.Move => RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots)
                 ?? Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),
-            TrashChange.Restore => images.Rename(image with { Trash = null },
-                request.Name.Length > 0 ? request.Name : image.Name),
+            TrashChange.Restore => QuotaCommands.WhyNotProvision(Map, image.Pool, image.SizeBytes)
+                ?? images.Rename(image with { Trash = null }, request.Name.Length > 0 ? request.Name : image.Name),
             TrashChange.Remove when !request.Force && facts.Locks.IsInGrace(image.Trash!, now) => WrongState(
                 $"its grace time lasts until {WallTime.Format(image.Trash!.EndsMillis)}: --force removes it now"),
             TrashChange.Remove => Free(image, now),

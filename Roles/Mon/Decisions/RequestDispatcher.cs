@@ -41,6 +41,7 @@ internal sealed class RequestDispatcher
     private readonly WriterCommands _writers;
     private readonly CloneCommands _clones;
     private readonly LimitCommands _limits;
+    private readonly QuotaCommands _quotas;
     private readonly SnapshotCommands _snapshots;
     private readonly GroupCommands _groups;
     private readonly ScheduleCommands _schedules;
@@ -75,6 +76,7 @@ internal sealed class RequestDispatcher
         _owners = new OwnerCommands(facts, ids, _writers);
         _clones = new CloneCommands(facts, _images, _imageKeys);
         _limits = new LimitCommands(facts, _images);
+        _quotas = new QuotaCommands(facts, upkeep.FullPools);
         Removal = new ImageRemoval(facts, _images);
         _snapshots = new SnapshotCommands(facts, upkeep.Rounds);
         _groups = new GroupCommands(facts);
@@ -212,6 +214,7 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.PoolSet =>
                 await _poolChange.SetAsync(request.PoolSet, new(nowNanos, wallMillis)),
             ControlRequest.CommandOneofCase.PoolRemove => _pools.Remove(request.PoolRemove),
+            ControlRequest.CommandOneofCase.PoolQuota => await _quotas.SetAsync(request.PoolQuota),
             ControlRequest.CommandOneofCase.PgRecover =>
                 await _lostMajority.RecoverAsync(request.PgRecover, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ImageCreate => _images.Create(request.ImageCreate, wallMillis),

@@ -41,6 +41,8 @@ internal static class ClusterMetrics
             AddImage(gauges, image, "write", load.Writes, load.WriteBytes, load.WriteWait);
             gauges.Add("fastblock_mon_image_stalled", "1 while the image has I/O in flight, and none of it ends.",
                 load.Stalled ? 1 : 0, ("image", image.Name));
+            gauges.Add("fastblock_mon_image_throttled", "1 while I/O of the image waits for a limit.",
+                load.Throttled > 0 ? 1 : 0, ("image", image.Name));
         }
     }
 
@@ -72,8 +74,12 @@ internal static class ClusterMetrics
         gauges.Add("fastblock_mon_pool_snapshot_bytes", "The part of one copy that only snapshots need.",
             pool.SnapshotBytes, name);
         gauges.Add("fastblock_mon_pool_used_bytes", "All copies of the pool's data.", pool.UsedBytes, name);
-        gauges.Add("fastblock_mon_pool_available_bytes", "Room for one copy until the pool's fullest OSD is full.",
+        gauges.Add("fastblock_mon_pool_available_bytes", "Room for one copy until an OSD or the pool's quota is full.",
             pool.AvailableBytes, name);
+        gauges.Add("fastblock_mon_pool_max_provisioned_bytes", "Quota for the sizes of the pool's images; 0 = none.",
+            pool.MaxProvisionedBytes, name);
+        gauges.Add("fastblock_mon_pool_max_used_bytes", "Quota for one copy of the pool's data; 0 = none.",
+            pool.MaxUsedBytes, name);
     }
 
     private static void AddImage(GaugeSet gauges, ImageLoad image, string op, float iops, float bytes, float wait)

@@ -201,6 +201,11 @@ internal sealed class HealthCode
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
         "{0} OSDs are nearly full", "remove snapshots or images, trim file systems, or add OSDs");
 
+    public static readonly HealthCode PoolQuota = new("POOL_QUOTA", HealthLevel.HealthWarn,
+        "{0} pools have used 85 % of their quota or more; a full one takes no new data",
+        "remove snapshots or images, empty the trash, trim file systems, or raise it: 'fastblock pool set POOL "
+            + "--max-used SIZE'");
+
     public static readonly HealthCode NoRoomForLoss = new("NO_ROOM_FOR_LOSS", HealthLevel.HealthWarn,
         "{0} hosts hold data that would not fit on the others",
         "after the loss of such a host some PGs would stay degraded: add OSDs, remove images or trim file systems");

@@ -45,6 +45,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         await CheckDamageAsync(result);
         CheckRecovered(result);
         await CheckSpaceAsync(result, nowNanos);
+        AddItem(result, HealthCode.PoolQuota, await upkeep.FullPools.ListNearAsync(view));
         await CheckImagesAsync(result, view, nowNanos);
         await CheckGatewaysAsync(result, view, nowNanos);
         AddItem(result, HealthCode.VolumeUnavailable, await _unopened.ListAsync(view, nowNanos, of => of.Unavailable));

@@ -64,7 +64,10 @@ internal sealed class UsageReport(MonFacts facts)
         SharedRoom living = SharedRoom.OfLiving(facts);
         foreach (PoolInfo pool in Map.Pools)
         {
-            pools[pool.Id.Value].AvailableBytes = Available(pool, living, onShards);
+            PoolUsage usage = pools[pool.Id.Value];
+            (usage.MaxProvisionedBytes, usage.MaxUsedBytes) = (pool.MaxProvisionedBytes, pool.MaxUsedBytes);
+            usage.AvailableBytes = Math.Min(Available(pool, living, onShards),
+                pool.MaxUsedBytes > 0 ? Math.Max(0, pool.MaxUsedBytes - usage.StoredBytes) : long.MaxValue);
         }
         result.Osds.AddRange(osds.Values);
         result.Pools.AddRange(pools.Values);

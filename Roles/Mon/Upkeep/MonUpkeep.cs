@@ -21,6 +21,7 @@ internal sealed class MonUpkeep(MonFacts facts)
     public OsdStates Osds { get; } = new(facts);
     public LeaderlessPgs Leaderless { get; } = new(facts);
     public ImagesToFree Images { get; } = new(facts);
+    public FullPools FullPools { get; } = new(facts);
     public SnapshotRounds Rounds { get; } = new(facts);
 
     public SnapshotSchedules Schedules => field ??= new(facts, Rounds);
@@ -32,6 +33,8 @@ internal sealed class MonUpkeep(MonFacts facts)
     public async ReactorTask<MonChanges?> TickAsync(long nowNanos)
     {
         MonChanges changes = new(facts.Store);
+        await FullPools.MarkAsync(changes);
+        if (!changes.IsEmpty) { return changes; } // the steps below may write the records of pools, too
         (int inCount, int known) = Osds.Count();
         SortedDictionary<uint, string> unreachable = await Votes.FindUnreachableAsync(nowNanos, known);
         Osds.Check(changes, unreachable, nowNanos, inCount, known);

@@ -58,14 +58,15 @@ internal sealed class ClusterVolume(IReadOnlyList<ImageCore> cores) : IVolume
 
     public VolumePulse TakePulse()
     {
-        long answered = 0;
+        long answered = 0, throttled = 0;
         for (int i = 0; i < cores.Count; i++)
         {
             ImageClientStats stats = _image.Clients[i].Stats; // other threads count: a value may be a moment old
-            answered += stats.ReadStages.Wire.Count + stats.WriteStages.Wire.Count;
+            answered += stats.ReadStages.Wire.Count + stats.WriteStages.Wire.Count + stats.WaitsForRoom;
+            throttled += _image.Clients[i].Throttled;
         }
         bool isServed = answered != _answered;
         _answered = answered;
-        return isServed ? VolumePulse.Served : _image.Outstanding > 0 ? VolumePulse.Stuck : VolumePulse.Idle;
+        return isServed ? VolumePulse.Served : _image.Outstanding > throttled ? VolumePulse.Stuck : VolumePulse.Idle;
     }
 }

@@ -73,6 +73,9 @@ internal sealed class PathKeeper : IRunnable, IMapListener
         await volume.CloseAsync();
     }
 
+    /// <inheritdoc cref="IImage.EndWaits"/>
+    public void EndWaits() => _volumes.ForEach(static one => one.Volume.ImageOn(0).EndWaits());
+
     /// <summary>Decides nothing any more. The caller removes the volumes.</summary>
     public void Stop()
     {

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Roles.Nvmf.Target;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Nvmf.Service;
@@ -74,5 +75,6 @@ internal sealed class NvmfMetrics(MetricsRegistry metrics, Gateway gateway)
         Count("fastblock_nvmf_flushes", "Flush commands of hosts.", stats => stats.Flushes);
         Count("fastblock_nvmf_discards", "Commands that free blocks or fill them with zeros.", stats => stats.Discards);
         Count("fastblock_nvmf_errors", "Commands of hosts that ended with an error.", stats => stats.Errors);
+        ClientMetrics.RegisterWaits(metrics, volume.ClientStats, labels);
     }
 }

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Net;
 using Fastblock.Native.Base;
@@ -59,7 +60,7 @@ internal sealed class NvmfService
         SubsystemInfo? only = _options.Image is { } spec ? await OfferAsync(await SubsystemForAsync(map, spec)) : null;
         using ClientCores clients = new(_session, _options);
         List<NvmfCore> cores = clients.StartAll(core => new NvmfCore(core, _process, _options.RdmaListen.Count > 0));
-        _options.Reload.Follow(log, _session.MonNames, ("nvmf.poll", config => clients.SetStrategy(config.Nvmf.Poll)));
+        _process.Follow(("nvmf.poll", config => clients.SetStrategy(config.Nvmf.Poll)));
         _process.WatchRefusals();
         _process.StartReports(_options.Name, AddUnavailable);
         MapBackend backend = new(_session.Mon, _session.Instance, cores.ConvertAll(core => core.Volumes),
@@ -165,10 +166,10 @@ internal sealed class NvmfService
 
     private void WarnIfInUse(ClusterMap map, SubsystemInfo only, Log log)
     {
-        if (!_options.ReadOnly && map.TryGetImage(only.Namespaces[0].Image, out ImageInfo? image) && image.Owned
-            && !OwnerProcesses.Instance.HasSurelyEnded(image.OwnerProcess))
+        if (!_options.ReadOnly && map.TryGetImage(only.Namespaces[0].Image, out ImageInfo? image)
+            && Array.Find(image.ListWriters(), one => !OwnerProcesses.Instance.HasSurelyEnded(one.Process)) is { } user)
         {
-            log.Warn($"{image.OwnerDescription} has {_options.Image} open: hosts can only read it until that one is "
+            log.Warn($"{user.Description} has {_options.Image} open: hosts can only read it until that one is "
                 + "stopped");
         }
     }

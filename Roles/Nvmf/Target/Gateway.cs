@@ -65,9 +65,10 @@ internal sealed partial class Gateway
     {
         _isStopping = true;
         foreach (NvmfController controller in (NvmfController[])[.. _controllers.Values]) { End(controller); }
+        foreach (TargetCore core in _cores) { await RunOnAsync(core, () => core.AbortQueuesOf(null)); }
+        Keeper.EndWaits(); // no host gets the errors of writes that have waited for room
         foreach (TargetCore core in _cores)
         {
-            await RunOnAsync(core, () => core.AbortQueuesOf(null));
             while (await CountAsync(core, () => core.Queues.Count + core.Exchanges.Count) > 0)
             {
                 await First.Reactor.Delay(Units.NanosPerMilli);

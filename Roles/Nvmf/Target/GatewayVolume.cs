@@ -88,5 +88,14 @@ internal sealed class GatewayVolume
         return sum;
     }
 
+    /// <summary>Any thread: returns the counters of the image's clients.</summary>
+    public IEnumerable<ImageClientStats> ClientStats()
+    {
+        foreach (CoreVolume core in _cores)
+        {
+            if (core.Image is ImageClient client) { yield return client.Stats; }
+        }
+    }
+
     public CoreVolume On(TargetCore core) => _cores[core.Index];
 }

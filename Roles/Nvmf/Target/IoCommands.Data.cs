@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.FrontEnd;
 
 namespace Fastblock.Roles.Nvmf.Target;
 
@@ -43,6 +44,7 @@ internal sealed partial class IoCommands
             queue.Complete(request, status);
             return;
         }
+        request.IsSlow = request.Buffer is null && request.View!.Volume.On(Core).Image is { MayDelayWrites: true };
         if (request.Buffer is null) { WaitForPiece(request); }
         else if (request.DataAt == request.OffsetBytes % Units.BlockBytes) { WritePiece(request); }
         else { queue.Complete(request, NvmeStatus.InvalidNamespace); } // the data was placed for another volume
@@ -111,11 +113,13 @@ internal sealed partial class IoCommands
         WaitForRoom(request, Math.Min(all - request.Started, NvmfLimits.PieceBytes - at % NvmfLimits.PieceBytes));
     }
 
+    private BudgetShare ShareOf(NvmeRequest request) => request.IsSlow ? queue.SlowShare : queue.Share;
+
     private void WaitForRoom(NvmeRequest request, long bytes)
     {
         request.BudgetBytes = bytes;
         request.IsWaitingForRoom = true;
-        Core.Budget.Start(queue.Share, request);
+        Core.Budget.Start(ShareOf(request), request);
     }
 
     /// <summary>Asks the host for the data for which there is room now.</summary>
@@ -171,7 +175,7 @@ internal sealed partial class IoCommands
         request.Buffer?.Release();
         request.Buffer = null;
         request.AwaitedBytes = 0;
-        if (request.BudgetBytes > 0) { Core.Budget.Give(queue.Share, request.BudgetBytes); }
+        if (request.BudgetBytes > 0) { Core.Budget.Give(ShareOf(request), request.BudgetBytes); }
         request.BudgetBytes = 0;
     }
 

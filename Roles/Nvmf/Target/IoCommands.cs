@@ -124,7 +124,9 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
             }
             CoreVolume? volume = request.View?.Volume.On(Core);
             EndIfDone(request);
-            if (volume != last) { volume?.Resume(); } // ends what it holds for this host
+            if (volume == last) { continue; }
+            volume?.Resume(); // ends what it holds for this host
+            volume?.Image?.Withdraw(io => io.Listener == this);
             last = volume;
         }
     }
@@ -265,7 +267,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         {
             foreach (ref readonly PayloadPart part in io.Data) { part.Buffer.Release(); }
             if (status == NvmeStatus.Success) { stats.WrittenBytes += io.LengthBytes; }
-            if (request.CapsuleBytes == 0) { Core.Budget.Give(queue.Share, io.LengthBytes); }
+            if (request.CapsuleBytes == 0) { Core.Budget.Give(ShareOf(request), io.LengthBytes); }
         }
         if (io.Op == ImageOp.Discard && !request.IsStarted && !queue.IsGone)
         {

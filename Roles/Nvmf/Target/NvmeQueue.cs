@@ -38,7 +38,7 @@ internal abstract class NvmeQueue : TimerEntry
     {
         (Gateway, Core) = (gateway, core);
         _capsules = new BudgetShare(core.Capsules);
-        Share = new BudgetShare(core.Budget);
+        (Share, SlowShare) = (new BudgetShare(core.Budget), new BudgetShare(core.Budget));
         _wish = new CapsuleWish(this);
     }
 
@@ -58,6 +58,9 @@ internal abstract class NvmeQueue : TimerEntry
 
     /// <summary>Share in the core's buffers, for the data of reads and of large writes.</summary>
     public BudgetShare Share { get; }
+
+    /// <summary>Share of the writes that may wait for a limit or for room. They must not hold up other I/O.</summary>
+    public BudgetShare SlowShare { get; }
 
     /// <summary>True if the host gets no further answer.</summary>
     public bool IsGone { get; private set; }
@@ -196,6 +199,7 @@ internal abstract class NvmeQueue : TimerEntry
         bool wasIdle = InFlight == 0 && !isBroken;
         Core.Reactor.Disarm(this);
         Core.Budget.GiveUp(Share);
+        Core.Budget.GiveUp(SlowShare);
         Core.Capsules.GiveUp(_capsules);
         if (_wish.IsGranted) { Core.Capsules.Give(_capsules, _wish.BudgetBytes); }
         _wish.IsGranted = false;
@@ -248,7 +252,7 @@ internal abstract class NvmeQueue : TimerEntry
         Core.Lingering--;
         Core.Reactor.Disarm(this);
         GiveSent();
-        Invariant.Require(Share.UnderWayBytes == 0 && _capsules.UnderWayBytes == 0);
+        Invariant.Require(Share.UnderWayBytes == 0 && SlowShare.UnderWayBytes == 0 && _capsules.UnderWayBytes == 0);
         Core.Remove(this);
     }
 

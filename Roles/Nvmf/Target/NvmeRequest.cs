@@ -82,6 +82,9 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
     /// <summary>Room that the request waits for, or has taken and not passed on to an I/O.</summary>
     public long BudgetBytes { get; set; }
 
+    /// <summary>True for a write whose budget is in <see cref="NvmeQueue.SlowShare"/>.</summary>
+    public bool IsSlow { get; set; }
+
     /// <summary>Room that a read in flight has taken; 0 = given back, because its host has gone.</summary>
     public int ReadBytes { get; set; }
 
@@ -129,5 +132,6 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
         (Status, View, Gate, Partner) = (NvmeStatus.Success, null, null, null);
         (DataAt, DataBytes, CapsuleBytes, AwaitedBytes, AwaitedAt) = (0, 0, 0, 0, 0);
         (IosInFlight, Started, IsStarted, IsInUse, BudgetBytes, ReadBytes) = (0, 0, false, false, 0, 0);
+        IsSlow = false;
     }
 }

@@ -67,8 +67,9 @@ internal sealed partial class PgReplica
         }
         ulong members = 0;
         for (int i = 0; i < count; i++) { members = unchecked((members * 31) + seen[i].Value + 1); }
-        // While members change, progress figures for people are reported, too.
-        long used = IsMoving ? _shard.Objects.UsedBytesOf(Id) : 0;
+        // While members change, progress figures for people are reported, too. A quota needs them at once.
+        bool hasQuota = Group.IsLeader && _shard.Map.TryGetPool(Id.Pool, out PoolInfo? pool) && pool.MaxUsedBytes > 0;
+        long used = IsMoving || hasQuota ? _shard.Objects.UsedBytesOf(Id) : 0;
         bool repeats = Group.IsLeader && (Known is null || (IsFromOneReplica && (Images.IsRepeating || !IsServing)));
         bool isStalled = IsStalled();
         (PgRole, ulong, bool, ulong, int, ulong, long, bool, long, bool) now =

@@ -16,6 +16,7 @@ internal sealed class ClusterMap
     private SortedDictionary<uint, PoolPgs> _pools = [];
     private SortedDictionary<ulong, ImageInfo> _images = [];
     private SortedDictionary<ulong, ImageInfo> _freeing = [];
+    private SortedDictionary<uint, long> _provisioned = [];
     private Dictionary<(uint Pool, string Name), ImageInfo> _imagesByName = []; // looked up, never iterated
     private int _pgCount;
 
@@ -102,6 +103,16 @@ internal sealed class ClusterMap
     /// <summary>Returns the PGs of a pool by number; a missing one is null. Empty if there is no such pool.</summary>
     public ReadOnlySpan<PgInfo?> PgsOf(PoolId pool) =>
         _pools.TryGetValue(pool.Value, out PoolPgs? entry) ? entry.Pgs : default(ReadOnlySpan<PgInfo?>);
+
+    /// <summary>Returns the sum of the sizes of a pool's images, without the trash.</summary>
+    public long ProvisionedBytesOf(PoolId pool) => _provisioned.GetValueOrDefault(pool.Value);
+
+    private void Provision(ImageInfo? image, int sign)
+    {
+        if (image is not { IsNamed: true }) { return; }
+        long sum = unchecked(ProvisionedBytesOf(image.Pool) + (sign * image.SizeBytes));
+        if (sum == 0) { _ = _provisioned.Remove(image.Pool.Value); } else { _provisioned[image.Pool.Value] = sum; }
+    }
 
     public bool TryGetPg(PgId id, [NotNullWhen(true)] out PgInfo? pg)
     {
@@ -246,6 +257,7 @@ internal sealed class ClusterMap
         _pools = other._pools;
         _images = other._images;
         _freeing = other._freeing;
+        _provisioned = other._provisioned;
         _imagesByName = other._imagesByName;
         _pgCount = other._pgCount;
         Fabrics = other.Fabrics;
@@ -288,6 +300,8 @@ internal sealed class ClusterMap
             if (_imagesByName.TryGetValue(name, out ImageInfo? named) && named.Id == id) { _imagesByName.Remove(name); }
         }
         Clones.Replace(old, image);
+        Provision(old, -1);
+        Provision(image, 1);
         if (image is null) { return; }
         _images[id.Value] = image;
         if (image.IsFreeing) { _freeing[id.Value] = image; }

@@ -24,6 +24,9 @@ internal static class ClientMetrics
         Count("fastblock_client_redirects", "Answers of OSDs that do not lead the PG.", client => client.Redirected);
         Count("fastblock_client_checksum_errors", "Payloads that were damaged on the way.",
             client => client.ReadChecksumErrors + client.WriteChecksumErrors);
+        Count("fastblock_client_inherited_bytes", "Bytes that a clone has read from its ancestors.",
+            client => client.InheritedBytes);
+        RegisterWaits(metrics, cores, label);
         AddStages("read", client => client.ReadStages);
         AddStages("write", client => client.WriteStages);
         metrics.AddGauge("fastblock_client_io_in_flight", "I/Os submitted and not completed.", () => inFlight(), label);
@@ -41,6 +44,18 @@ internal static class ClientMetrics
                     label, new("op", op), new("stage", stage));
             }
         }
+    }
+
+    /// <summary>Registers the waits for limits and for room.</summary>
+    public static void RegisterWaits(MetricsRegistry metrics, Func<IEnumerable<ImageClientStats>> cores,
+        params KeyValuePair<string, object?>[] labels)
+    {
+        metrics.AddCounter("fastblock_client_throttled", "I/Os that have had to wait for a limit.",
+            () => cores().Sum(client => client.Throttled), labels);
+        metrics.AddCounter("fastblock_client_throttled_seconds", "Sum of the waits of I/Os for a limit.",
+            () => cores().Sum(client => client.ThrottledMicros) / 1_000_000, labels);
+        metrics.AddCounter("fastblock_client_waits_for_room", "Times that a write found no room, and waited a second.",
+            () => cores().Sum(client => client.WaitsForRoom), labels);
     }
 
     /// <summary>Returns a single histogram without copying it: a histogram takes 18 KB, and most images have only one

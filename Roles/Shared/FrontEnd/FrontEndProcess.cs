@@ -34,6 +34,7 @@ internal sealed class FrontEndProcess : IRunnable, IDisposable
         (Session, _options) = (session, options);
         Log = new Log(options.Role, session.Reactor.Clock, new StderrLogOutput(), session.Config.Log.Level);
         _wait = new ClusterWait(session, Log);
+        session.WhenFull = session.Config.Client.WhenFull;
     }
 
     public ClusterSession Session { get; }
@@ -71,6 +72,10 @@ internal sealed class FrontEndProcess : IRunnable, IDisposable
         _endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, Metrics, _wait.Before(Health), keys, Log);
         _signals = new EndSignals(OnSignal);
     }
+
+    /// <summary>Applies changes of the settings from now on: those of all front ends, and one of this role.</summary>
+    public void Follow((string Name, Action<FastblockConfig> Apply) own) => _options.Reload.Follow(Log,
+        Session.MonNames, own, ("client.when_full", config => Session.WhenFull = config.Client.WhenFull));
 
     /// <inheritdoc cref="ClusterWait.RunAsync"/>
     public ReactorTask<bool> WaitForClusterAsync() => _wait.RunAsync(_ended);

@@ -15,6 +15,9 @@ internal sealed class IoCounts
     /// <summary>Operations that have had to wait for a limit.</summary>
     public long Throttled;
 
+    /// <summary>Operations that wait for a limit now. They are not stalled.</summary>
+    public long Waiting;
+
     public long Reads;
     public long ReadBytes;
     public long ReadNanos;
@@ -33,7 +36,7 @@ internal sealed class IoCounts
         unchecked
         {
             (Ended, Begun) = (Ended + other.Ended, Begun + other.Begun);
-            Throttled += other.Throttled;
+            (Throttled, Waiting) = (Throttled + other.Throttled, Waiting + other.Waiting);
             (Reads, Writes) = (Reads + other.Reads, Writes + other.Writes);
             (ReadBytes, WriteBytes) = (ReadBytes + other.ReadBytes, WriteBytes + other.WriteBytes);
             (ReadNanos, WriteNanos) = (ReadNanos + other.ReadNanos, WriteNanos + other.WriteNanos);
@@ -54,9 +57,9 @@ internal sealed class IoCounts
             WriteBytes = PerSecond(WriteBytes, before.WriteBytes),
             ReadWait = PerSecond(ReadNanos, before.ReadNanos) / Units.NanosPerSecond,
             WriteWait = PerSecond(WriteNanos, before.WriteNanos) / Units.NanosPerSecond,
-            Throttled = PerSecond(Throttled, before.Throttled),
+            Throttled = PerSecond(Throttled + before.Waiting, before.Throttled),
             InFlight = (uint)System.Math.Clamp(Begun - Ended, 0, int.MaxValue),
-            Stalled = before.Begun > before.Ended && Ended == before.Ended,
+            Stalled = before.Begun > before.Ended + before.Waiting && Ended == before.Ended,
         };
     }
 }

@@ -5,6 +5,8 @@ internal sealed record ClientConfig
 {
     public ReadPolicy ReadPolicy { get; init; }
 
+    public FullPolicy WhenFull { get; init; }
+
     /// <summary>Name of this machine as its OSDs report it; empty = the system's host name.</summary>
     public string Host { get; init; } = "";
 

@@ -28,7 +28,7 @@ internal static class RunTimeSettings
     ];
 
     private static readonly string[] All =
-        ["log.level", .. OfMonitors, "osd.poll", .. OfOsds, "vhost.poll", "nvmf.poll"];
+        ["log.level", .. OfMonitors, "osd.poll", .. OfOsds, "vhost.poll", "nvmf.poll", "client.when_full"];
 
     /// <summary>True if the monitors can keep a setting such as "osd.poll".</summary>
     public static bool Has(string name) => Array.IndexOf(All, name) >= 0;

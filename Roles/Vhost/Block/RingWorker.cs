@@ -107,11 +107,18 @@ internal sealed class RingWorker : IPoller, IIterationHook, IRunnable
 
     /// <summary>Takes no more requests, and waits for those in flight. The wait has a limit, because the
     /// cluster may be unreachable.</summary>
+    /// <param name="hurries">True if they need not wait for the image's limits. Not for a stop that the guest can
+    /// cause itself.</param>
     /// <returns>Requests that have not ended.</returns>
-    public async ReactorTask<int> DrainAsync(long endNanos)
+    public async ReactorTask<int> DrainAsync(long endNanos, bool hurries = false)
     {
         _isPaused = true;
-        while (Left > 0 && !_isBroken && NowNanos < endNanos) { await _reactor.Delay(100 * Units.NanosPerMicro); }
+        while (Left > 0 && !_isBroken)
+        {
+            if (hurries) { _port?.Image.Hurry(); }
+            if (NowNanos >= endNanos) { break; }
+            await _reactor.Delay(100 * Units.NanosPerMicro);
+        }
         OnIterationEnd();
         return Left;
     }
@@ -146,6 +153,7 @@ internal sealed class RingWorker : IPoller, IIterationHook, IRunnable
         _reactor.Disarm(_look);
         _port.Reads.Budget.GiveUp(_port.Reads);
         _port.Writes.Budget.GiveUp(_port.Writes);
+        _port.Image.Withdraw(static io => io.Listener is BlkRequest { IsOrphan: true });
         _reactor.RemovePoller(this);
         _reactor.RemoveIterationHook(this);
     }

@@ -39,7 +39,8 @@ internal sealed class VhostController(string name, string path, VhostVolume volu
         return null;
     }
 
-    public async ReactorTask CloseAsync()
+    /// <param name="isLast">True if the volume is closed next.</param>
+    public async ReactorTask CloseAsync(bool isLast = false)
     {
         _listener?.Close();
         _listener = null;
@@ -48,6 +49,7 @@ internal sealed class VhostController(string name, string path, VhostVolume volu
         long end = reactor.NowNanos + EndNanos;
         while ((_session is not null || volume.Device.Orphans > 0) && reactor.NowNanos < end)
         {
+            if (isLast && _session is null) { volume.EndWaits(); } // the guest repeats those writes, and sees no error
             await reactor.Delay(Units.NanosPerMilli);
         }
     }

@@ -41,6 +41,7 @@ internal sealed class VhostRpc : IRpcMethods
             ["bdev_get_bdevs"] = GetBdevsAsync,
             ["bdev_get_histogram"] = GetHistogramAsync,
             ["bdev_get_iostat"] = GetIostatAsync,
+            ["bdev_set_qos_limit"] = SetLimitsAsync,
             ["framework_get_reactors"] = GetReactorsAsync,
             ["rpc_get_methods"] = GetMethodsAsync,
             ["vhost_create_blk_controller"] = CreateControllerAsync,
@@ -91,6 +92,16 @@ internal sealed class VhostRpc : IRpcMethods
         string name = given.RequiredText("name");
         given.End();
         await _server.DeleteVolumeAsync(name);
+        return True;
+    }
+
+    private async ReactorTask<Action<Utf8JsonWriter>> SetLimitsAsync(RpcParameters given)
+    {
+        VhostVolume volume = _server.VolumeOf(given.RequiredText("name"));
+        IoLimits changed = RateLimits.Read(given.Number);
+        given.End();
+        if (changed == IoLimits.None) { throw Refused($"give at least one of {RateLimits.Names}"); }
+        await _server.LimitAsync(volume, changed);
         return True;
     }
 

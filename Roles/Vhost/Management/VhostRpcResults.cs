@@ -19,10 +19,6 @@ internal static class VhostRpcResults
         "compare", "compare_and_write", "abort", "seek_hole", "seek_data", "copy", "nvme_iov_md",
     ];
 
-    /// <summary>Limits that SPDK can set; 0 = none.</summary>
-    private static readonly string[] Limits = ["rw_ios_per_sec", "rw_mbytes_per_sec", "r_mbytes_per_sec",
-        "w_mbytes_per_sec"];
-
     public static void Controllers(Utf8JsonWriter json, IReadOnlyCollection<(VhostController, SessionInfo?)> rows,
         IReadOnlyList<VhostCore> cores) => List(json, rows, row =>
     {
@@ -64,9 +60,7 @@ internal static class VhostRpcResults
         json.WriteNumber("block_size", spec.BlockBytes);
         json.WriteNumber("num_blocks", volume.Device.SizeBytes / spec.BlockBytes);
         json.WriteString("uuid", uuid);
-        json.WriteStartObject("assigned_rate_limits");
-        foreach (string limit in Limits) { json.WriteNumber(limit, 0); }
-        json.WriteEndObject();
+        RateLimits.Write(json, "assigned_rate_limits", spec.Limits);
         json.WriteBoolean("claimed", volume.Controller is not null);
         json.WriteBoolean("zoned", false);
         json.WriteStartObject("supported_io_types");

@@ -119,6 +119,18 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         await SaveAsync();
     }
 
+    /// <inheritdoc cref="VhostVolume.Limit"/>
+    public async ReactorTask LimitAsync(VhostVolume volume, IoLimits changed)
+    {
+        using Change change = Begin(volume.Spec.Name);
+        _ = await ReactorCall.RunAsync(session.Reactor, volume.Core.Reactor, () =>
+        {
+            volume.Limit(changed);
+            return null;
+        });
+        await SaveAsync();
+    }
+
     /// <summary>Deletes the volume. The image stays.</summary>
     public async ReactorTask DeleteVolumeAsync(string name)
     {
@@ -229,7 +241,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         {
             _ = await OnCoreAsync(volume.Core, async () =>
             {
-                if (volume.Controller is { } controller) { await controller.CloseAsync(); }
+                if (volume.Controller is { } controller) { await controller.CloseAsync(isLast: true); }
                 await volume.CloseAsync();
                 return null;
             });

@@ -25,8 +25,7 @@ internal static class VhostService
         _ = Directory.CreateDirectory(options.Folder);
         using ClientCores clients = new(session, options);
         List<VhostCore> cores = clients.StartAll(core => new VhostCore(core));
-        options.Reload.Follow(process.Log, session.MonNames,
-            ("vhost.poll", config => clients.SetStrategy(config.Vhost.Poll)));
+        process.Follow(("vhost.poll", config => clients.SetStrategy(config.Vhost.Poll)));
         process.WatchRefusals();
         process.StartReports(HostName.Full);
         session.ImageKeys.ServesManyImages = true;

@@ -39,6 +39,8 @@ internal static class VhostState
                     IsIncoming = volume.TryGetProperty("incoming", out JsonElement incoming) && incoming.GetBoolean(),
                     GivenBackBy = volume.TryGetProperty("given_back_by", out JsonElement owner) ? owner.GetGuid()
                         : Guid.Empty,
+                    Limits = volume.TryGetProperty("limits", out JsonElement limits)
+                        ? RateLimits.Read(name => limits.GetProperty(name).GetInt64()) : IoLimits.None,
                 });
             }
             foreach (JsonElement controller in document.RootElement.GetProperty("controllers").EnumerateArray())
@@ -106,6 +108,7 @@ internal static class VhostState
         json.WriteBoolean("lost", spec.IsLost);
         json.WriteBoolean("incoming", spec.IsIncoming);
         json.WriteString("given_back_by", spec.GivenBackBy);
+        if (spec.Limits.HasRates) { RateLimits.Write(json, "limits", spec.Limits); }
         json.WriteEndObject();
     }
 

@@ -126,6 +126,16 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         Problem = "it was closed";
     }
 
+    /// <summary>Changes the limits that are set in <paramref name="changed"/>, and keeps the others.</summary>
+    public void Limit(IoLimits changed)
+    {
+        Spec = Spec with { Limits = changed.Over(Spec.Limits) };
+        _image?.First.Limiter.Local = Spec.Limits;
+    }
+
+    /// <inheritdoc cref="IImage.EndWaits"/>
+    public void EndWaits() => _image?.First.EndWaits();
+
     BlkChannel IVhostDisk.PortOf(int queue)
     {
         int index = queue % _cores.Count;
@@ -267,6 +277,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     {
         ImageClient client = image.First;
         Spec = Spec with { ImageId = client.ImageId.Value, SnapshotId = client.Snapshot };
+        client.Limiter.Local = Spec.Limits;
         client.FaultListener = this; // of this client only: the others would report the same fault again
         (_image, _ports[0]!.Port.Image) = (image, client);
         Device.SizeBytes = client.SizeBytes;

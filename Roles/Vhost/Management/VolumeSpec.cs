@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Vhost.Management;
@@ -29,4 +30,7 @@ internal sealed record VolumeSpec(string Name, ImageSpec Image, bool IsReadOnly)
     /// <summary>True if another client has taken the image over. The guest may still run, and must never
     /// write to the image again.</summary>
     public bool IsLost { get; init; }
+
+    /// <summary>Limits of this volume alone. Those of the image hold, too.</summary>
+    public IoLimits Limits { get; init; } = IoLimits.None;
 }

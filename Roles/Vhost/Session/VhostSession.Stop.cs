@@ -76,7 +76,7 @@ internal sealed partial class VhostSession
         int left = 0;
         _ = await ReactorCall.RunAsync(_reactor, queue.View.Reactor, async () =>
         {
-            left = queue.Worker is { } worker ? await worker.DrainAsync(endNanos) : 0;
+            left = queue.Worker is { } worker ? await worker.DrainAsync(endNanos, hurries: IsMoving) : 0;
             return null;
         });
         return left;

@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images;
@@ -23,4 +24,17 @@ internal interface IImage
     /// <summary>Starts an I/O of any alignment down to 512 bytes. Never fails and never completes from within the call:
     /// the listener gets every outcome. Until then the I/O and its buffers belong to the image.</summary>
     void Submit(ImageIo io);
+
+    /// <summary>True if writes may wait for a limit or for room.</summary>
+    bool MayDelayWrites => false;
+
+    /// <summary>Starts the I/Os that wait for a limit now.</summary>
+    void Hurry() { }
+
+    /// <summary>Ends some of the I/Os that wait for a limit with ShutDown, from within the call.</summary>
+    void Withdraw(Predicate<ImageIo> isUnwanted) { }
+
+    /// <summary>Lifts the limits for good, on all cores, for a front end that stops. Writes that wait for room end with
+    /// ShutDown after their next attempt.</summary>
+    void EndWaits() { }
 }

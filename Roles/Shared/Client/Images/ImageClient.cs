@@ -120,8 +120,16 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         }
     }
 
-    /// <summary>Starts the I/Os that wait for a limit now, for a front end that has to stop.</summary>
+    /// <summary>The part of <see cref="Outstanding"/> that waits for a limit.</summary>
+    public long Throttled => _counts.Waiting;
+
+    public bool MayDelayWrites => Limiter.IsActive || _options.WaitsWhenFull?.Invoke() is true;
+
     public void Hurry() => _throttled.Release(Errno.None);
+
+    public void Withdraw(Predicate<ImageIo> isUnwanted) => _throttled.Withdraw(isUnwanted);
+
+    public void EndWaits() => Limiter.Lift();
 
     private void Start(ImageIo io)
     {
@@ -137,7 +145,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     void IRequestListener.OnParked(ObjectOp op)
     {
         for (int i = _router.Requests.Parked == 1 ? _stalled.Count : 0; i > 0; i--) { Stall(_stalled.PopFront()); }
-        if (op.WaitsForRoom)
+        if (op.WaitsForRoom && Limiter.IsLifted) { op.Pg.Unpark(op, Errno.ShutDown); }
+        else if (op.WaitsForRoom)
         {
             Stats.WaitsForRoom++;
             if (Reactor.NowNanos >= _nextFullLineNanos)

@@ -84,7 +84,11 @@ internal sealed class ClusterSession
             : null,
         Keys = ImageKeys,
         Log = _log,
+        WaitsWhenFull = () => WhenFull is FullPolicy.Wait,
     };
+
+    /// <summary>Front ends set it, from any thread. Other commands never wait for room.</summary>
+    public FullPolicy WhenFull { get; set; }
 
     /// <summary>Time left of --timeout, at least 0.</summary>
     public long LeftNanos => Math.Max(0, _deadlineNanos - Reactor.Clock.NowNanos);

@@ -45,6 +45,18 @@ internal sealed class IoLimiter
         set => Set(ref _local, value);
     }
 
+    /// <summary>True once the front end stops: no I/O waits for a limit or for room any more.</summary>
+    public bool IsLifted { get; private set; }
+
+    public void Lift()
+    {
+        lock (_lock)
+        {
+            IsLifted = true;
+            Rebuild();
+        }
+    }
+
     /// <summary>Sets this writer's part of <see cref="OfMap"/>. A value outside (0, 1] stands for all.</summary>
     public void SetShare(float share) => Volatile.Write(ref _share, share is > 0 and <= 1 ? share : 1);
 
@@ -77,9 +89,14 @@ internal sealed class IoLimiter
         lock (_lock)
         {
             limits = value;
-            _buckets = [.. BucketsOf(_ofMap, isShared: true), .. BucketsOf(_local, isShared: false)];
-            _ = Interlocked.Increment(ref _version);
+            Rebuild();
         }
+    }
+
+    private void Rebuild()
+    {
+        _buckets = IsLifted ? [] : [.. BucketsOf(_ofMap, isShared: true), .. BucketsOf(_local, isShared: false)];
+        _ = Interlocked.Increment(ref _version);
     }
 
     /// <summary>A burst adds credit to the bucket of its rate, and has a bucket of its own for the peak.</summary>

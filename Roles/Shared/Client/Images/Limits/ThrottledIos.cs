@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -26,6 +27,7 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
         if (line.Ios.IsEmpty && IsDue(line, io, reactor.NowNanos)) { return true; }
         line.Ios.PushBack(io);
         counts.Throttled++;
+        counts.Waiting++;
         image.Stats.Throttled++;
         if (line.Ios.Count == 1) { Rearm(); }
         return false;
@@ -37,6 +39,14 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
     {
         Release(_changes, status);
         if (withReads) { Release(_reads, status); }
+        Rearm();
+    }
+
+    /// <inheritdoc cref="IImage.Withdraw"/>
+    public void Withdraw(Predicate<ImageIo> isUnwanted)
+    {
+        Withdraw(_changes, isUnwanted);
+        Withdraw(_reads, isUnwanted);
         Rearm();
     }
 
@@ -52,16 +62,38 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
         {
             (line.Bookings, line.DueNanos) = (0, 0);
             io.Fail(status);
-            resume(io);
+            Resume(io);
         }
+    }
+
+    private void Withdraw(Line line, Predicate<ImageIo> isUnwanted)
+    {
+        List<ImageIo>? unwanted = null;
+        for (int i = 0, count = line.Ios.Count; i < count; i++)
+        {
+            ImageIo io = line.Ios.PopFront();
+            if (isUnwanted(io)) { (unwanted ??= []).Add(io); } else { line.Ios.PushBack(io); }
+            if (i == 0 && unwanted is not null) { (line.Bookings, line.DueNanos) = (0, 0); }
+        }
+        if (unwanted is null) { return; }
+        foreach (ImageIo io in unwanted) // their listeners may submit more, so the line is in order first
+        {
+            io.Fail(Errno.ShutDown);
+            Resume(io);
+        }
+    }
+
+    private void Resume(ImageIo io)
+    {
+        counts.Waiting--;
+        image.Stats.ThrottledMicros += (reactor.NowNanos - io.SubmittedNanos) / Units.NanosPerMicro;
+        resume(io);
     }
 
     private bool TryResume(Line line, long nowNanos)
     {
         if (line.Ios.IsEmpty || !IsDue(line, line.Ios[0], nowNanos)) { return false; }
-        ImageIo io = line.Ios.PopFront();
-        image.Stats.ThrottledMicros += (nowNanos - io.SubmittedNanos) / 1000;
-        resume(io);
+        Resume(line.Ios.PopFront());
         return true;
     }
 

@@ -1,0 +1,65 @@
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Mon.Upkeep;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides the quotas of pools, and checks the sizes of images against them.</summary>
+internal sealed class QuotaCommands(MonFacts facts, FullPools full)
+{
+    public async ReactorTask<MonVerdict> SetAsync(PoolQuotaRequest request)
+    {
+        if (!facts.Map.TryGetPool(request.Name, out PoolInfo? pool)) { return MonVerdict.NoSuchPool(request.Name); }
+        if (request.MaxProvisionedBytes < 0 || request.MaxUsedBytes < 0)
+        {
+            return MonVerdict.Invalid("a quota must not be negative");
+        }
+        if (WhyIgnored(request) is { } refusal) { return refusal; }
+        if (request.HasMaxProvisionedBytes) { pool = pool with { MaxProvisionedBytes = request.MaxProvisionedBytes }; }
+        string note = "";
+        if (request.HasMaxUsedBytes)
+        {
+            long most = request.MaxUsedBytes, stored = (await full.MeasureAsync(pool)).Bytes;
+            pool = pool with { MaxUsedBytes = most, IsFull = most > 0 && stored >= most };
+            if (pool.IsFull) { note = $"it stores {SizeText.Format(stored)} already, and takes no new data"; }
+        }
+        MonChanges changes = new(facts.Store);
+        changes.Put(pool);
+        return MonVerdict.Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, note));
+    }
+
+    /// <returns>Null if the images of a pool may grow by these bytes, otherwise the refusal.</returns>
+    public static MonVerdict? WhyNotProvision(ClusterMap map, PoolId id, long bytes) =>
+        map.TryGetPool(id, out PoolInfo? pool) && pool.MaxProvisionedBytes > 0
+        && bytes > pool.MaxProvisionedBytes - map.ProvisionedBytesOf(id)
+            ? MonVerdict.WrongState($"{SizeText.Format(bytes)} more exceed the quota of pool {pool.Name}: its images "
+                + $"have {SizeText.Format(map.ProvisionedBytesOf(id))} of {SizeText.Format(pool.MaxProvisionedBytes)}; "
+                + $"remove some, or raise it with 'fastblock pool set {pool.Name} --max-provisioned SIZE'") : null;
+
+    /// <summary>Every version with snapshots knows quotas. Removing one is always possible.</summary>
+    private MonVerdict? WhyIgnored(PoolQuotaRequest request)
+    {
+        if (request is { MaxProvisionedBytes: 0, MaxUsedBytes: 0 }) { return null; }
+        if (RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots) is { } refusal) { return refusal; }
+        if (request.MaxUsedBytes == 0 || facts.Map.Cluster!.Has(ClusterFlag.Snapshots)) { return null; }
+        foreach (OsdInfo osd in facts.Map.Osds)
+        {
+            _ = facts.TryGetReport(osd.Id, out OsdReport? report);
+            if (osd.Boots == 0 || osd.KeepsSnapshots || report?.Features.HasFlag(HelloFeatures.Snapshots) is true)
+            {
+                continue;
+            }
+            bool isUnheard = osd.Up && report is not { HasStats: true };
+            return MonVerdict.Refuse(isUnheard ? ControlStatus.StatusAgain : ControlStatus.StatusWrongState,
+                $"osd.{osd.Id.Value} is not known to have a version with quotas: start all OSDs, upgraded");
+        }
+        return null;
+    }
+}

@@ -1,0 +1,66 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+
+namespace Fastblock.Roles.Mon.Upkeep;
+
+/// <summary>Compares the bytes that PGs report with the quotas of their pools. OSDs learn from the map that a pool is
+/// full.</summary>
+internal sealed class FullPools(MonFacts facts)
+{
+    private const int NearPercent = 85;
+
+    /// <summary>Marks the pools that have become full, or have room again. A PG without a leader may hold any amount,
+    /// so its pool stays full.</summary>
+    public async ReactorTask MarkAsync(MonChanges changes)
+    {
+        foreach (PoolInfo pool in facts.Map.Pools)
+        {
+            if (pool.MaxUsedBytes == 0) { continue; }
+            (long stored, bool isAll) = await MeasureAsync(pool);
+            bool isFull = stored >= pool.MaxUsedBytes || (pool.IsFull && !isAll);
+            if (isFull != pool.IsFull) { changes.Put(pool with { IsFull = isFull }); }
+        }
+    }
+
+    /// <summary>Describes the pools that are full or nearly so.</summary>
+    public async ReactorTask<List<string>> ListNearAsync(MapView view)
+    {
+        List<string> texts = [];
+        foreach (PoolInfo pool in facts.Map.Pools)
+        {
+            if (pool.MaxUsedBytes == 0) { continue; }
+            long stored = (await MeasureAsync(pool)).Bytes;
+            if (!pool.IsFull && (Int128)stored * 100 < (Int128)pool.MaxUsedBytes * NearPercent) { continue; }
+            texts.Add((view.Sees(pool.Id) ? $"pool {pool.Name}" : $"pool {pool.Id.Value}")
+                + $"{(pool.IsFull ? " is full" : "")}: {SizeText.Format(stored)} of "
+                + SizeText.Format(pool.MaxUsedBytes));
+        }
+        return texts;
+    }
+
+    /// <returns>The bytes of one copy, as 'df' counts them, and whether every leader has reported.</returns>
+    public async ReactorTask<(long Bytes, bool IsAll)> MeasureAsync(PoolInfo pool)
+    {
+        (long bytes, bool isAll) = (0, true);
+        for (int i = 0; i < pool.PgCount; i++)
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (facts.Map.PgsOf(pool.Id)[i] is not { } pg) { continue; }
+            PgStat? leader = facts.LeaderStat(pg);
+            long largest = leader?.UsedBytes ?? 0;
+            for (int at = 0; leader is null && at < pg.Holders.Count; at++)
+            {
+                largest = Math.Max(largest, facts.StatOf(pg, pg.Holders[at])?.UsedBytes ?? 0);
+            }
+            (bytes, isAll) = (Units.SaturatingAdd(bytes, largest), isAll && leader is not null);
+        }
+        return (bytes, isAll);
+    }
+}

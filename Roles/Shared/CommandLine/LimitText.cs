@@ -1,0 +1,28 @@
+using System.Globalization;
+using System.Linq;
+using Fastblock.Net.Proto;
+
+namespace Fastblock.Roles.Shared.CommandLine;
+
+/// <summary>Names and values of limits and quotas, for people.</summary>
+internal static class LimitText
+{
+    /// <summary>In the order of <see cref="LimitKind"/>.</summary>
+    private static readonly string[] Names =
+    [
+        "iops", "read-iops", "write-iops", "bytes", "read-bytes", "write-bytes", "burst-iops", "burst-read-iops",
+        "burst-write-iops", "burst-bytes", "burst-read-bytes", "burst-write-bytes", "burst-seconds", "weight",
+    ];
+
+    public static LimitKind[] Kinds { get; } = [.. Names.Select((_, i) => LimitKind.Iops + i)];
+
+    public static string NameOf(LimitKind kind) => Names[kind - LimitKind.Iops];
+
+    public static bool CountsBytes(LimitKind kind) => kind is (>= LimitKind.Bytes and <= LimitKind.WriteBytes)
+        or (>= LimitKind.BurstBytes and <= LimitKind.BurstWriteBytes);
+
+    public static string Format(LimitKind kind, long value) => value == 0 ? "none"
+        : CountsBytes(kind) ? $"{SizeText.Format(value)}/s" : value.ToString(CultureInfo.InvariantCulture);
+
+    public static string OfQuota(long bytes) => bytes == 0 ? "none" : SizeText.Format(bytes);
+}
