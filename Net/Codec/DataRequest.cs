@@ -178,6 +178,7 @@ internal ref struct DataRequest
             return false;
         }
         if (BlockCrcs.Length != PayloadBlocks || (Stamp != 0 && Since > Stamp)) { return false; }
+        if ((Flags & DataFlags.Flat) != 0 && Op is not (DataOp.Discard or DataOp.WriteZeroes)) { return false; }
         if (payloadBytes != BlockCrcs.Length * Units.BlockBytes) { return false; }
         if (IsMutation ? Sequence == 0 || LowestUnfinished == 0 || LowestUnfinished > Sequence || OwnerGeneration == 0
             : Sequence != 0)

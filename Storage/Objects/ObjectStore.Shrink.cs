@@ -32,7 +32,8 @@ internal sealed unsafe partial class ObjectStore
     public uint BeginOfStep(PgId group, ImageId image, uint firstObject, int atMost, bool withEmpty)
     {
         SortedLeaves<ObjectKey, Onode>.Place place = _onodes.InOrder.LowerBound(
-            new ObjectKey(group.Value, image.Value, withEmpty ? uint.MaxValue : ObjectId.MaskBit - 1), out bool isThere);
+            new ObjectKey(group.Value, image.Value, withEmpty ? uint.MaxValue : ObjectId.MaskBit - 1),
+            out bool isThere);
         if (isThere) { place = place.Next; }
         uint begin = firstObject;
         for (int count = 0; ;)

@@ -82,9 +82,9 @@ public sealed class DataRequestTests
         unalignedOffset.OffsetBytes++;
         Assert.False(Reads(unalignedOffset, 2 * Units.BlockBytes));
 
-        DataRequest unknownFlag = Sample();
-        unknownFlag.Flags = (DataFlags)0x80;
-        Assert.False(Reads(unknownFlag, 2 * Units.BlockBytes));
+        DataRequest misplacedFlag = Sample();
+        misplacedFlag.Flags = DataFlags.Flat;
+        Assert.False(Reads(misplacedFlag, 2 * Units.BlockBytes));
 
         DataRequest noSequence = Sample();
         noSequence.Sequence = 0;
