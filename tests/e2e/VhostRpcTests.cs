@@ -21,8 +21,8 @@ public sealed class VhostRpcTests
     [
         "bdev_enable_histogram", "bdev_fastblock_create", "bdev_fastblock_delete", "bdev_fastblock_resize",
         "bdev_get_bdevs", "bdev_get_histogram", "bdev_get_iostat",
-        "framework_get_reactors", "rpc_get_methods", "vhost_create_blk_controller", "vhost_delete_controller",
-        "vhost_get_controllers",
+        "bdev_set_qos_limit", "framework_get_reactors", "rpc_get_methods", "vhost_create_blk_controller",
+        "vhost_delete_controller", "vhost_get_controllers",
     ];
 
     [Fact]

@@ -25,6 +25,8 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
 
     public bool FailsWrites { get; set; }
 
+    public bool MayDelayWrites { get; set; }
+
     public int Pending => _pending.Count;
 
     /// <summary>Most I/O at a time.</summary>
