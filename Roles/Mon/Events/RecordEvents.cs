@@ -162,11 +162,29 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
                     + $"{ConfigKey.Lower(set.FailureDomain)} and "
                     + (set.DeviceClass.Length > 0 ? $"the class {set.DeviceClass}" : "no class"));
             }
+            else if (PoolInfo.TryRead(value, default, out PoolInfo limited)) { OfLimits(old, limited); }
         }
         else if (value is not null && PoolInfo.TryRead(value, default, out PoolInfo now))
         {
             Add("POOL_CREATED", $"pool {now.Name} was made, with {now.Replicas} replicas and {now.PgCount} PGs");
         }
+    }
+
+    private void OfLimits(PoolInfo old, PoolInfo now)
+    {
+        string name = $"pool {now.Name}", used = LimitText.OfQuota(now.MaxUsedBytes);
+        if (request?.PoolLimit is not null)
+        {
+            Add("POOL_CHANGED", $"{name} gives its images {LimitText.Describe([.. now.Limits.Records])}");
+        }
+        if (request?.PoolQuota is not null)
+        {
+            Add("POOL_CHANGED",
+                $"{name} has the quotas max-provisioned {LimitText.OfQuota(now.MaxProvisionedBytes)}, max-used {used}");
+        }
+        if (old.IsFull == now.IsFull) { return; }
+        if (now.IsFull) { AddOfServer(name, "POOL_FULL", $"{name} has reached its quota of {used}", HealthWarn); }
+        else { AddOfServer(name, "POOL_NOT_FULL", $"{name} has room again"); }
     }
 
     private void OfImage(ImageId id, byte[]? value)
@@ -187,6 +205,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             Say("IMAGE_REWRITTEN", $"{(now.Unfinished is null ? "was" : "is being")} written by '{command}'");
         }
         else if (old.Name != now.Name) { Say("IMAGE_RENAMED", $"is now called {now.Name}"); }
+        else if (request?.ImageLimit is not null)
+        {
+            Say("IMAGE_LIMITED", $"has {LimitText.Describe([.. now.Limits.Records])} of its own");
+        }
         else if (old.SizeBytes != now.SizeBytes)
         {
             Say("IMAGE_RESIZED", $"was resized from {SizeText.Format(old.SizeBytes)} to {size}");

@@ -24,5 +24,9 @@ internal static class LimitText
     public static string Format(LimitKind kind, long value) => value == 0 ? "none"
         : CountsBytes(kind) ? $"{SizeText.Format(value)}/s" : value.ToString(CultureInfo.InvariantCulture);
 
+    /// <summary>Returns "the limits iops 2000, weight 3", or "no limits".</summary>
+    public static string Describe(LimitRecord[] limits) => limits.Length == 0 ? "no limits"
+        : "the limits " + string.Join(", ", limits.Select(one => $"{NameOf(one.Kind)} {Format(one.Kind, one.Value)}"));
+
     public static string OfQuota(long bytes) => bytes == 0 ? "none" : SizeText.Format(bytes);
 }
