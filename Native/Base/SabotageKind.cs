@@ -364,6 +364,15 @@ internal enum SabotageKind
     /// <summary>A client repeats all its requests to a stalled PG after each pause.</summary>
     StalledPgFlooded,
 
+    /// <summary>Requests that wait for their turn may take all buffers, so that their link pauses.</summary>
+    SharedLinkPaused,
+
+    /// <summary>Requests to a stalled PG keep taking the room of other images.</summary>
+    StalledImageTakesTurns,
+
+    /// <summary>A client keeps its depth at a crowded shard, as older versions do.</summary>
+    CrowdedShardFlooded,
+
     /// <summary>Answers that a guest does not read keep their buffers, however few are left.</summary>
     ScarceBuffersQueued,
 

@@ -24,4 +24,8 @@ internal enum DataReplyFlags : byte
 
     /// <summary>With Again: the PG makes no progress. The client sends one request at a time until it does.</summary>
     Stalled = 16,
+
+    /// <summary>With Again: too many requests of the image wait for their turn. The client sends the shard fewer at a
+    /// time.</summary>
+    Crowded = 32,
 }

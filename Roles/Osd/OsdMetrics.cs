@@ -70,6 +70,13 @@ internal static class OsdMetrics
                 () => counters.ReadsByFollower, labels);
             registry.AddCounter("fastblock_osd_forwarded_requests",
                 "Requests passed on to a leader that their client does not reach.", () => counters.Forwarded, labels);
+            registry.AddHistogram("fastblock_osd_share_wait",
+                "Waits of requests for their image's turn; not part of the latencies.", counters.ShareWait, labels);
+            registry.AddCounter("fastblock_osd_share_refusals",
+                "Requests sent back because too many of their image waited.", () => counters.ShareRefusals, labels);
+            registry.AddGauge("fastblock_osd_share_bound",
+                "Unanswered work that busy images may have, in requests of 4 KiB; 0 = no bound.",
+                () => shard.Shares.Bound, labels);
             registry.AddGauge("fastblock_osd_shunned", "1 while the shard leads only where no other OSD can.",
                 () => shard.Host.IsShunned ? 1 : 0, labels);
             registry.AddGauge("fastblock_osd_device_read_seconds", "Recent time of the device for a read.",

@@ -85,6 +85,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
             shard.BeginReadsLater(this);
         }
         _waiting.PushBack(op);
+        op.ReleaseShare(); // it waits for its client, not for the shard
         return true;
     }
 

@@ -9,6 +9,7 @@ using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Clones;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Scrub;
+using Fastblock.Roles.Osd.Pg.Shares;
 using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Reports;
@@ -42,6 +43,7 @@ internal abstract class PgShard
         WriteOps = new OpPool<WriteOp>(options.MaxOps, () => new WriteOp(this));
         ReadOps = new OpPool<ReadOp>(options.MaxOps, () => new ReadOp(this));
         Stalls = new StallWatch(this);
+        Shares = new FairGate(this, options.ShareDelayNanos);
         Snapshots = new SnapshotLists(this);
         Gates = new LeaderGates(this, owner);
         Repairs = new BlockRepair(this, log);
@@ -73,6 +75,7 @@ internal abstract class PgShard
     public OpPool<WriteOp> WriteOps { get; }
     public OpPool<ReadOp> ReadOps { get; }
     public StallWatch Stalls { get; }
+    public FairGate Shares { get; }
 
     public SnapshotLists Snapshots { get; }
 
@@ -120,7 +123,7 @@ internal abstract class PgShard
 
     public bool TryGetPg(PgId id, [NotNullWhen(true)] out PgReplica? pg) => Replicas.TryGetValue(id, out pg);
 
-    /// <summary>Passes a client's operation to its PG.</summary>
+    /// <summary>Passes a client's operation to its PG, when its image has its turn.</summary>
     public void OnDataRequest(ClientLink link, in DataRequest request, PooledBuffer? payload)
     {
         // The client's rights were checked for the PG's pool.
@@ -129,6 +132,12 @@ internal abstract class PgShard
         {
             OnOwnerSign(request.Image, request.OwnerGeneration);
         }
+        Shares.OnRequest(link, in request, payload);
+    }
+
+    /// <summary>Passes an operation to its PG now.</summary>
+    public void Dispatch(ClientLink link, in DataRequest request, PooledBuffer? payload)
+    {
         if (!Replicas.TryGetValue(request.Pg, out PgReplica? pg))
         {
             link.Answer(

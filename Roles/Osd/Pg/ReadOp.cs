@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Shares;
 using Fastblock.Storage.Objects;
 
 namespace Fastblock.Roles.Osd.Pg;
@@ -77,6 +78,7 @@ internal sealed class ReadOp : ObjectRead
     public bool IsGivenUp { get; private set; }
 
     private int _reservedBytes;
+    private ShareCharge _charge;
 
     public void Begin(PgReads queue, ClientLink link, in DataRequest request)
     {
@@ -84,6 +86,7 @@ internal sealed class ReadOp : ObjectRead
         Link = link;
         Tag = request.Tag;
         ArrivedNanos = _shard.Reactor.NowNanos;
+        _charge = _shard.Shares.Charge();
         Op = request.Op;
         IsByFollower = false;
         IsGivenUp = false;
@@ -102,6 +105,9 @@ internal sealed class ReadOp : ObjectRead
     /// <returns>Number of reserved bytes.</returns>
     public int Reserve() => _reservedBytes = AnswerBytes;
 
+    /// <summary>Stops counting as work of the shard.</summary>
+    public void ReleaseShare() => _shard.Shares.Release(ref _charge);
+
     /// <summary>Stops waiting for the confirmation.</summary>
     public void LeaveTicket()
     {
@@ -118,6 +124,8 @@ internal sealed class ReadOp : ObjectRead
 
     public void End()
     {
+        if (Data is not null) { _shard.Shares.OnServed(in _charge, isRead: true, ArrivedNanos); }
+        ReleaseShare();
         Link!.OnReadEnded(_reservedBytes);
         (_reservedBytes, IsUnconfirmed) = (0, false);
         Data?.Release();

@@ -4,6 +4,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
+using Fastblock.Roles.Osd.Pg.Shares;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Objects;
@@ -36,6 +37,7 @@ internal sealed class WriteOp
     private readonly uint[] _crcs = new uint[DataLimits.MaxBlocks];
 
     private readonly PgShard _shard;
+    private ShareCharge _charge;
 
     public WriteOp(PgShard shard)
     {
@@ -147,6 +149,7 @@ internal sealed class WriteOp
         Tag = tag;
         ArrivedNanos = _shard.Reactor.NowNanos;
         DurableNanos = 0;
+        if (link is not null) { _charge = _shard.Shares.Charge(); }
         StartBytes = startBytes;
         EndBytes = endBytes;
         Stage = OpStage.Waiting;
@@ -167,6 +170,8 @@ internal sealed class WriteOp
     public void End()
     {
         Invariant.Require(Stage != OpStage.Free);
+        if (Stage == OpStage.Proposed) { _shard.Shares.OnServed(in _charge, isRead: false, ArrivedNanos); }
+        _shard.Shares.Release(ref _charge);
         Payload?.Release();
         EdgeBuffer?.Release();
         (Payload, EdgeBuffer, Link, Queue, Rewrite) = (null, null, null, null, null);

@@ -27,6 +27,12 @@ internal sealed class OsdCounters
     public readonly LatencyHistogram WriteStorage = new();
     public readonly LatencyHistogram WriteMajority = new();
 
+    /// <summary>Time that requests have waited for their image's turn; not part of the latencies above.</summary>
+    public readonly LatencyHistogram ShareWait = new();
+
+    /// <summary>Requests sent back because too many of their image were waiting.</summary>
+    public long ShareRefusals;
+
     /// <summary>Writes whose data did not match the client's checksum on arrival.</summary>
     public long ChecksumMismatches;
 

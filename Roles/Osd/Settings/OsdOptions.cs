@@ -89,6 +89,10 @@ internal sealed record OsdOptions
     /// that takes seconds is one.</summary>
     public long OutlierNanos { get; init; } = 20 * Units.NanosPerMilli;
 
+    /// <summary>Time that busy images may add to the requests of others, before they have to take turns; 0 = no fair
+    /// shares.</summary>
+    public long ShareDelayNanos { get; init; } = 500 * Units.NanosPerMicro;
+
     public long ElectionTimeoutNanos { get; init; } = 500 * Units.NanosPerMilli;
     public long RaftHeartbeatNanos { get; init; } = 100 * Units.NanosPerMilli;
 
@@ -144,6 +148,7 @@ internal sealed record OsdOptions
         ScrubBytesPerSecond = osd.ScrubMibPerSecond * Units.MiB,
         SlowOpNanos = osd.SlowOpMillis * Units.NanosPerMilli,
         OutlierNanos = osd.OutlierMillis * Units.NanosPerMilli,
+        ShareDelayNanos = osd.ShareDelayMicros * Units.NanosPerMicro,
         MaxRecoveries = osd.MaxRecoveries,
         WriteOnce = osd.WriteOnce,
         RecoveryFloorBytesPerSecond = osd.RecoveryMinMibPerSecond * Units.MiB,

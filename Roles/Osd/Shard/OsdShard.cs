@@ -78,6 +78,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         Reactor.RemoveIterationHook(this);
         Reactor.Buffers.RemoveReclaimer(Stalls.OnShortage);
         Reactor.Disarm(Stalls);
+        Reactor.Disarm(Shares);
         _mover?.Dispose();
         SharedLog?.FreeMemory();
         Objects?.Dispose();
@@ -207,6 +208,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         _options = options;
         Scrubs.Tune(options);
         Recovery.Tune(options);
+        Shares.Tune(options.ShareDelayNanos);
         Outliers.FloorNanos = options.OutlierNanos;
     }
 
@@ -241,6 +243,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         Repairs.Stop();
         Scrubs.Stop();
         Outliers.Stop();
+        Shares.Stop();
         Host.Stop();
         for (int i = _clients.Count - 1; i >= 0; i--) { _clients[i].Close(); }
     }

@@ -111,6 +111,10 @@ internal static class ConfigSchema
                 + "milliseconds and eight times as long as those of its peers, or if it flaps; 0 = only if its device "
                 + "takes seconds.", 0, 60_000,
             c => c.Osd.OutlierMillis, (c, v) => c with { Osd = c.Osd with { OutlierMillis = (int)v } }),
+        ConfigKey.Integer("osd", "share_delay_us",
+            "Busy images take turns by weight once they delay the requests of others by this many microseconds. More "
+                + "favours throughput, less favours latency; 0 = no fair shares.", 0, 1_000_000,
+            c => c.Osd.ShareDelayMicros, (c, v) => c with { Osd = c.Osd with { ShareDelayMicros = (int)v } }),
         ConfigKey.Text("osd", "metrics_address", "HTTP endpoint for /metrics and /health; empty = none, port 0 = any.",
             c => c.Osd.MetricsAddress, (c, v) => c with { Osd = c.Osd with { MetricsAddress = v } }, PlaceOrNone),
         MetricsToken("osd", c => c.Osd.MetricsKeys,

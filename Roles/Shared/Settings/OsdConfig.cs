@@ -53,6 +53,9 @@ internal sealed record OsdConfig
     /// <summary>Time below which no device and no OSD is an outlier; 0 = only a device that takes seconds.</summary>
     public int OutlierMillis { get; init; } = 20;
 
+    /// <summary>Time that busy images may add to the requests of others; 0 = no fair shares.</summary>
+    public int ShareDelayMicros { get; init; } = 500;
+
     /// <summary>HTTP endpoint for /metrics and /health; empty = none.</summary>
     public string MetricsAddress { get; init; } = "";
 

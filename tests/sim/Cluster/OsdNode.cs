@@ -101,6 +101,9 @@ internal sealed class OsdNode : ISimNode
     /// <summary>Why it ended by itself when it last did.</summary>
     public string FailureText { get; private set; } = "";
 
+    /// <summary>Pool of each shard from its next start on; null = a small one.</summary>
+    public (int Bytes, int Count)[]? Buffers { get; set; }
+
     public SimDisk Disk => _disk;
 
     public long DiskBytes { get; }
@@ -124,7 +127,7 @@ internal sealed class OsdNode : ISimNode
 
     public void Start()
     {
-        SimProcess process = Host.Start(_scenario.Draw.Shards);
+        SimProcess process = Host.Start(_scenario.Draw.Shards, Buffers);
         Server = null;
         process.Seats[0].Do(() => StartAsync(process).Forget());
     }

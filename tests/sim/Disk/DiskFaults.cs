@@ -25,6 +25,9 @@ internal sealed record DiskFaults
     /// <summary>Time of each request at a disk that serves one at a time; 0 = it serves all at once.</summary>
     public long ServiceNanos { get; set; }
 
+    /// <summary>Time that each block adds to <see cref="ServiceNanos"/>.</summary>
+    public long BlockServiceNanos { get; set; }
+
     /// <summary>True while the disk finishes nothing.</summary>
     public bool IsHung { get; set; }
 

@@ -66,7 +66,8 @@ internal sealed class SimDiskPort : IBlockDevice
         _underWay.Add(operation);
         latency = (latency * faults.SlowFactor)
             + (request.Kind is IoKind.Read ? faults.ReadDelayNanos : faults.WriteDelayNanos);
-        _busyUntil = long.Max(_busyUntil, world.TimeNow) + faults.ServiceNanos;
+        _busyUntil = long.Max(_busyUntil, world.TimeNow) + faults.ServiceNanos
+            + (request.LengthBytes / Units.BlockBytes * faults.BlockServiceNanos);
         world.ScheduleAt((faults.ServiceNanos > 0 ? _busyUntil : world.TimeNow) + latency, operation);
     }
 

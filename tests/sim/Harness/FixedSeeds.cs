@@ -9,6 +9,7 @@ using Fastblock.Tests.Sim.Links;
 using Fastblock.Tests.Sim.Nvmf;
 using Fastblock.Tests.Sim.Protocol;
 using Fastblock.Tests.Sim.Restores;
+using Fastblock.Tests.Sim.Shares;
 using Fastblock.Tests.Sim.Snapshots;
 using Fastblock.Tests.Sim.World;
 
@@ -42,6 +43,7 @@ internal static class FixedSeeds
         ["halves"] = new Entry(28, world => new HalvesScenario(world)),
         ["links"] = new Entry(12, world => new LinksScenario(world)),
         ["stalls"] = new Entry(6, world => new StallScenario(world), TakesShortRoom: false),
+        ["shares"] = new Entry(4, world => new SharesScenario(world)),
         ["busy"] = new Entry(4, world => new BusyPgScenario(world)),
         ["starved"] = new Entry(4, world => new StarvedStateTransferScenario(world)),
         ["small"] = new Entry(6, world => new SmallOsdScenario(world)),

@@ -16,6 +16,7 @@ internal sealed class ImageRouter
     private readonly OsdLinks _links;
     private readonly List<OsdLink> _used = [];
     private readonly Dictionary<(uint Osd, int Shard), OsdLink> _usedIndex = []; // looked up, never iterated
+    private readonly Dictionary<OsdLink, LinkDepth> _depths = []; // the same
 
     /// <summary>Epoch that a PG waits for before it sends again.</summary>
     private Epoch _awaitedEpoch;
@@ -79,6 +80,7 @@ internal sealed class ImageRouter
     public void Stop()
     {
         foreach (PgRequests pg in Pgs) { Reactor.Disarm(pg); }
+        foreach (OsdLink link in _used) { _depths.GetValueOrDefault(link)?.Stop(); }
         _links.Leave(this, _used);
     }
 
@@ -119,6 +121,9 @@ internal sealed class ImageRouter
         }
         return link;
     }
+
+    public LinkDepth DepthOf(OsdLink link) =>
+        _depths.TryGetValue(link, out LinkDepth? depth) ? depth : _depths[link] = new LinkDepth(Reactor);
 
     public void OnLinkUp(OsdLink link)
     {

@@ -51,6 +51,9 @@ internal sealed class ObjectOp(int slot)
 
     public OsdLink? Link { get; set; }
 
+    /// <summary>Counts the request while it is sent to its PG's target.</summary>
+    public LinkDepth? Depth { get; set; }
+
     /// <summary>A private copy of the data, made after its checksum did not match on arrival.</summary>
     public PooledBuffer? Bounce { get; set; }
 

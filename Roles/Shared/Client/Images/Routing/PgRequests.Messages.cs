@@ -300,6 +300,11 @@ internal sealed partial class PgRequests
                 _stall ??= new StallPace(op, _router.Reactor.NowNanos, _router.Options);
                 PauseAbout(_stall.PauseAfter(op, _router.Reactor.NowNanos));
                 break;
+            case DataStatus.Again when (reply.Flags & DataReplyFlags.Crowded) != 0
+                && !Sabotage.Is(SabotageKind.CrowdedShardFlooded):
+                if (fromTarget) { _depth?.OnCrowded(); }
+                PauseAbout(_router.Options.BackOffMinNanos); // other cores of the image may fill its room
+                break;
             case DataStatus.Again when _avoided is not null || _isLeaderUnknown:
                 PauseAbout(_router.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
                 break;

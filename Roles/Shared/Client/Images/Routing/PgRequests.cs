@@ -30,6 +30,8 @@ internal sealed partial class PgRequests : TimerEntry
     private PgInfo? _info;
     private OsdId _target;
     private OsdLink? _link;
+    private LinkDepth? _depth;
+    private bool _waitsForTurn;
 
     /// <summary>Link to the presumed leader while it is cut off. A follower then passes requests on.</summary>
     private OsdLink? _avoided;
@@ -94,9 +96,16 @@ internal sealed partial class PgRequests : TimerEntry
                 Finish(op, op.Sequence == 0 ? Errno.NotSupported : Errno.Io);
                 continue;
             }
+            OsdLink link = LinkFor(op, now);
+            LinkDepth? depth = link == _link && !op.IsSessionOp ? _depth ??= _router.DepthOf(link) : null;
+            if (depth is not null && (_waitsForTurn || !depth.TryPass(this)))
+            {
+                _waitsForTurn = true;
+                break;
+            }
             _queue.Remove(op);
             op.State = ObjectOpState.Queued;
-            Errno sent = Send(op, LinkFor(op, now), now);
+            Errno sent = Send(op, link, now);
             if (sent != Errno.None)
             {
                 _queue.AddFirst(op);
@@ -105,9 +114,18 @@ internal sealed partial class PgRequests : TimerEntry
             }
             op.State = ObjectOpState.Sent;
             _sent.AddLast(op);
+            op.Depth = depth;
+            depth?.OnSent();
             if (_stall is not null && _stall.Covers(op)) { PauseAbout(_stall.PauseAfter(op, now)); }
         }
         Rearm();
+    }
+
+    /// <summary>Called when the <see cref="LinkDepth"/> has room for a request of this PG.</summary>
+    public void OnTurn()
+    {
+        _waitsForTurn = false;
+        Pump();
     }
 
     public void OnLinkUp(OsdLink link)
@@ -243,6 +261,8 @@ internal sealed partial class PgRequests : TimerEntry
 
     private void Unlink(ObjectOp op)
     {
+        op.Depth?.OnEnded();
+        op.Depth = null;
         if (op.State == ObjectOpState.Parked) { _router.Requests.Parked--; }
         (op.State == ObjectOpState.Sent ? _sent : op.State == ObjectOpState.Queued ? _queue : _parked).Remove(op);
     }
@@ -343,6 +363,8 @@ internal sealed partial class PgRequests : TimerEntry
         _target = target;
         _stall = null;
         _link = null;
+        if (_waitsForTurn) { _depth!.Leave(this); }
+        (_depth, _waitsForTurn) = (null, false);
         _waitsForLink = false;
         _targetDistance = _router.DistanceTo(target);
     }
@@ -383,7 +405,7 @@ internal sealed partial class PgRequests : TimerEntry
         if (NextToSend() is not null && _info is not null)
         {
             long retry = _waitsForLink ? _link!.ConnectDeadlineNanos : _pausedUntilNanos;
-            due = Math.Min(due, Math.Max(retry, _pausedUntilNanos));
+            if (!_waitsForTurn) { due = Math.Min(due, Math.Max(retry, _pausedUntilNanos)); }
         }
         else if (_queue.First is not null && IsOpen && _router.IsShared)
         {

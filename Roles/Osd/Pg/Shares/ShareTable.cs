@@ -1,0 +1,83 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Osd.Pg.Shares;
+
+/// <summary>The accounts of a shard's active images, at most one for each image of the map.</summary>
+internal sealed class ShareTable(ClusterMap map)
+{
+    /// <summary>Time for which an image counts as active after a request.</summary>
+    public const long ActiveNanos = Units.NanosPerSecond;
+
+    private readonly List<ImageShare> _all = [];
+    private readonly Dictionary<ulong, ImageShare> _index = []; // looked up, never iterated
+    private readonly Stack<ImageShare> _free = new();
+    private Epoch _weighedAt;
+
+    /// <summary>The image with the highest use at the end of the last period.</summary>
+    public ImageShare? Busiest { get; private set; }
+
+    /// <returns>Null if the map lacks the image.</returns>
+    public ImageShare? Find(ImageId image)
+    {
+        if (_index.TryGetValue(image.Value, out ImageShare? share)) { return share; }
+        if (!map.TryGetImage(image, out ImageInfo? info)) { return null; }
+        if (!_free.TryPop(out share)) { share = new ImageShare(); }
+        share.Open(image, WeightOf(info));
+        _index.Add(image.Value, share);
+        _all.Add(share);
+        return share;
+    }
+
+    /// <summary>Forgets idle images, and compares the others with the busiest.</summary>
+    /// <returns>The load of the images that take turns from now on.</returns>
+    public long EndPeriod(long nowNanos)
+    {
+        Busiest = null;
+        for (int i = _all.Count - 1; i >= 0; i--)
+        {
+            ImageShare share = _all[i];
+            if (share.IsIdle && nowNanos - share.AskedNanos >= ActiveNanos)
+            {
+                Forget(i);
+                continue;
+            }
+            if (_weighedAt != map.Epoch && map.TryGetImage(share.Image, out ImageInfo? info))
+            {
+                share.Weight = WeightOf(info);
+            }
+            share.EndPeriod();
+            if (Busiest is null || share.Use > Busiest.Use) { Busiest = share; }
+        }
+        _weighedAt = map.Epoch;
+        long load = 0;
+        foreach (ImageShare share in _all)
+        {
+            // Equal images differ by chance, and a bound would only cost them throughput. A weight is an order.
+            bool isModest = share.Use < Busiest!.Use / 2;
+            share.IsBehind = isModest || (share.Weight > Busiest.Weight && share.Use < Busiest.Use * 0.97);
+            share.IsApart = isModest || (share.Overdue > 0 && !Sabotage.Is(SabotageKind.StalledImageTakesTurns));
+            load += share.IsApart ? 0 : share.Load;
+        }
+        return load;
+    }
+
+    /// <summary>Returns the multiple of the common bound that an image has while it is apart.</summary>
+    public double ScaleOf(ImageShare share) => Math.Max(1, (double)share.Weight / (Busiest ?? share).Weight);
+
+    /// <summary>Same as the weight of <see cref="IoLimits.Of"/>, which may allocate.</summary>
+    private int WeightOf(ImageInfo image) =>
+        image.Limits[LimitKind.Weight] is null && map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Limits.Weight
+            : image.Limits.Weight;
+
+    private void Forget(int place)
+    {
+        _ = _index.Remove(_all[place].Image.Value);
+        _free.Push(_all[place]);
+        _all[place] = _all[^1];
+        _all.RemoveAt(_all.Count - 1);
+    }
+}

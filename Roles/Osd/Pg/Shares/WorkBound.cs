@@ -1,0 +1,76 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
+
+namespace Fastblock.Roles.Osd.Pg.Shares;
+
+/// <summary>The amount of unanswered work that a shard allows its busy images. Late answers lower it. Prompt answers
+/// and time raise it. No I/O, no clock. docs/decisions/fair-shares.md.</summary>
+internal sealed class WorkBound
+{
+    /// <summary>Cost of a request for one block. Each further block costs 1.</summary>
+    public const int SmallCost = 4;
+
+    /// <summary>Lowest bound: eight small requests, or one of 128 KiB.</summary>
+    public const int Least = 8 * SmallCost;
+
+    /// <summary>Time that each further block may add to a prompt answer.</summary>
+    private const long NanosPerBlock = 8 * Units.NanosPerMicro;
+
+    /// <summary>Time without a wait or a late answer after which the bound ends.</summary>
+    private const long UnusedNanos = Units.NanosPerSecond;
+
+    private const double Growth = 1 + (1.0 / 32);
+
+    private long _bestReadNanos;
+    private long _bestWriteNanos;
+    private long _loweredNanos;
+    private long _raisedNanos;
+    private long _reachedNanos;
+
+    /// <summary>Infinite while the shard keeps up.</summary>
+    public double Value { get; private set; } = double.PositiveInfinity;
+
+    public bool IsSet => double.IsFinite(Value);
+
+    /// <inheritdoc cref="Settings.OsdOptions.ShareDelayNanos"/>
+    public long DelayNanos { get; set; }
+
+    public static int CostOf(in DataRequest request) =>
+        SmallCost + Math.Max(0, (request.Op == DataOp.Read ? request.Blocks : request.PayloadBlocks) - 1);
+
+    /// <summary>Notes that requests wait.</summary>
+    public void OnReached(long nowNanos) => _reachedNanos = nowNanos;
+
+    /// <summary>Judges the latency of one request. The bound moves once in a round trip.</summary>
+    /// <param name="load">Unanswered work of the busy images.</param>
+    public void OnSample(bool isRead, int cost, long begunNanos, long nowNanos, long load)
+    {
+        ref long best = ref isRead ? ref _bestReadNanos : ref _bestWriteNanos;
+        long took = nowNanos - begunNanos;
+        if (took < best) { best -= (best - took) / 4; }
+        long allowed = best + (best / 2) + DelayNanos + ((cost - SmallCost) * NanosPerBlock);
+        if (took <= allowed)
+        {
+            if (begunNanos >= _raisedNanos && _reachedNanos >= begunNanos) { Raise(nowNanos); }
+        }
+        else if (begunNanos >= _loweredNanos && (IsSet || load > Least))
+        {
+            // The queue cannot get shorter, so the devices or the network take this long.
+            if (Value < Least + SmallCost) { best += Math.Min(took - allowed, allowed) / 8; }
+            Value = Math.Max(Least, (IsSet ? Value : load) * Math.Clamp((double)allowed / took, 0.5, 0.875));
+            _loweredNanos = nowNanos;
+        }
+    }
+
+    /// <summary>Lets the bound grow by itself, so that an image with few requests costs the others little.</summary>
+    public void EndPeriod(long begunNanos, long nowNanos)
+    {
+        if (_reachedNanos >= begunNanos) { Raise(nowNanos); }
+        else if (nowNanos - Math.Max(_reachedNanos, _loweredNanos) >= UnusedNanos) { Lift(); }
+    }
+
+    public void Lift() => Value = double.PositiveInfinity;
+
+    private void Raise(long nowNanos) => (Value, _raisedNanos) = (Value * Growth, nowNanos);
+}
