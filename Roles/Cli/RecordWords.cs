@@ -54,8 +54,8 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         }
         if (OnodeRecord.TryReadKey(key, out ObjectKey obj))
         {
-            _ = row.With("record", "object").With("pg", new PgId(obj.Group).ToString()).With("image", obj.Image)
-                .With("object", obj.Index);
+            _ = row.With("record", "object").With("pg", new PgId(obj.Group).ToString()).With("image", obj.Image);
+            AddObject(row, obj.Index);
             return false; // inspect --objects shows the value
         }
         return false;
@@ -73,6 +73,8 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
             && PgOpHeader.TryRead(header, int.MaxValue, out PgOpHeader op))
         {
             AddOp(row, in op);
+            ReadOnlySpan<ulong> fellows = PgOpHeader.FellowsOf(header);
+            if (!fellows.IsEmpty) { _ = row.With("fellows", string.Join(',', fellows.ToArray())); }
         }
     }
 
@@ -155,10 +157,7 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
                     .With("last", NumberAt(value, (value.Length / sizeof(ulong)) - 1));
                 return true;
             case (9, 'i') when value.Length >= (SessionNumbers - 1) * sizeof(ulong):
-                _ = row.With("record", "session").With("image", NumberAt(value, 0))
-                    .With("owner_generation", NumberAt(value, 1))
-                    .With("size_bytes", NumberAt(value, 2)).With("lowest_unfinished", NumberAt(value, 3))
-                    .With("open", NumberAt(value, 4) == 1 ? "yes" : "no").With("as_of", NumberAt(value, 5));
+                AddSession(row, value);
                 return true;
             case (1, 'x') when AsideRecord.TryRead(value, out AsideRecord aside):
                 _ = row.With("record", "aside").With("reason", aside.Reason.ToString())
@@ -172,6 +171,22 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         }
     }
 
+    private static void AddSession(InspectRow row, ReadOnlySpan<byte> value)
+    {
+        ulong state = NumberAt(value, 4); // flags in its first byte, then the number of fellows
+        _ = row.With("record", "session").With("image", NumberAt(value, 0)).With("owner_generation", NumberAt(value, 1))
+            .With("size_bytes", NumberAt(value, 2)).With("lowest_unfinished", NumberAt(value, 3))
+            .With("open", (state & 1) != 0 ? "yes" : "no").With("as_of", NumberAt(value, 5));
+        if ((state & 2) != 0) { _ = row.With("flat", "yes"); }
+        if (state >> 8 != 0) { _ = row.With("fellow_count", state >> 8); }
+    }
+
+    private static void AddObject(InspectRow row, uint index)
+    {
+        _ = row.With("object", index);
+        if (index >= ObjectId.MaskBit) { _ = row.With("mask_of", index - ObjectId.MaskBit); }
+    }
+
     private static void AddOp(InspectRow row, in PgOpHeader op)
     {
         _ = row.With("entry", op.Kind.ToString());
@@ -179,13 +194,16 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         _ = row.With("image", op.Image);
         if (op.Blocks > 0)
         {
-            _ = row.With("object", op.ObjectIndex).With("first_block", op.FirstBlock).With("blocks", op.Blocks);
+            AddObject(row, op.ObjectIndex);
+            _ = row.With("first_block", op.FirstBlock).With("blocks", op.Blocks);
         }
         if (op.OwnerGeneration > 0)
         {
             _ = row.With("owner_generation", op.OwnerGeneration).With("sequence", op.Sequence);
         }
         if (op.ImageBytes > 0) { _ = row.With("image_bytes", op.ImageBytes); }
+        if (op.IsFill) { _ = row.With("fill", "yes"); }
+        if ((op.Flags & PgOpHeader.Flat) != 0) { _ = row.With("flat", "yes"); }
     }
 
     /// <summary>Returns the number (u64) at index <paramref name="place"/>, counted in steps of 8 bytes.</summary>

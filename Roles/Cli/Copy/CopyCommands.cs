@@ -7,6 +7,7 @@ internal static class CopyCommands
 {
     public static Command[] OfImage() =>
     [
+        FlattenCommand.Create(),
         ImportCommands.CreateImport(), ExportCommands.CreateExport(), ImportCommands.CreateCopy(),
         DiffCommand.Create(), ExportCommands.CreateExportDiff(), ImportDiffCommand.Create(), MergeDiffCommand.Create(),
     ];

@@ -24,7 +24,7 @@ internal sealed class DiffCommand(CopyRun run)
         Option<string?> offset = new("--offset") { Description = "Begin at this byte.", HelpName = "SIZE" };
         ManualCommand diff = new("diff", "List the ranges that have changed since a snapshot, or that hold data.",
             "fastblock image diff --from-snap monday vol/vm1@tuesday");
-        return diff.With([image], CopyOptions.FromSnap, offset).Does(parsed =>
+        return diff.With([image], CopyOptions.FromSnap, offset, CommonOptions.ImageKey).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             long from = SizeText.Parse(parsed.GetValue(offset) ?? "0", offset.Name);
@@ -35,7 +35,8 @@ internal sealed class DiffCommand(CopyRun run)
     private async ReactorTask<ExitCode> ListAsync(ImageSpec spec, long from)
     {
         string? fromSnap = CopyOptions.FromSnapOf(run.Parsed);
-        SourceImage source = await SourceImage.OpenAsync(run, spec, await run.FindAsync(spec), keys: null, fromSnap);
+        SourceImage source =
+            await SourceImage.OpenAsync(run, spec, await run.FindAsync(spec), keys: null, fromSnap, onlyMaps: true);
         ImageSource extents = source.Extents(from);
         _text.Append(run.Json ? "[" : $"{"OFFSET",14}  {"LENGTH",14}  TYPE");
         for (CopyExtent extent = await extents.NextAsync(from); extent.Length > 0;)

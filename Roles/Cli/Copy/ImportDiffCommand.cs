@@ -132,6 +132,11 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
             throw new OperatorException(ExitCode.WrongState,
                 $"a recovery may have changed '{spec}@{from}': import a full backup into a new image");
         }
+        if (target.Image.Client.Info.AncestorsOf(0) is [{ } parent, ..] && source.SizeBytes < parent.SizeBytes)
+        {
+            throw new OperatorException(ExitCode.WrongState, $"{source.Name} would make the clone '{spec}' smaller "
+                + $"than its parent: first 'fastblock image flatten {spec}'");
+        }
         if (target.Mark is null)
         {
             await target.RequireSameAsync(_base, new OperatorException(ExitCode.WrongState, _base is null

@@ -7,6 +7,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -16,7 +17,7 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Cli.Copy;
 
 /// <summary><c>fastblock snap rollback</c> and <c>group snap rollback</c>. All images are marked before the first is
-/// changed, and until the last is done. Ciphertext is copied as it is, so no key is needed.</summary>
+/// changed, and until the last is done. Ciphertext is copied as it is, so only a clone needs its key.</summary>
 internal static class RollbackCommands
 {
     private static readonly Option<bool> NoUndo = new("--no-undo")
@@ -42,7 +43,8 @@ internal static class RollbackCommands
     {
         Argument<string> snapshot = CopyOptions.Named(name, "The snapshot. No client may be writing.");
         command.Aliases.Add("revert");
-        return command.With([snapshot], NoUndo, Force, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+        return command.With([snapshot], NoUndo, Force, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress)
+            .Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(snapshot));
             return CopyRun.Run(parsed, async run =>
@@ -93,9 +95,11 @@ internal static class RollbackCommands
         List<TargetImage> targets = [];
         foreach (ulong id in parts.ConvertAll(part => part.Record.Image))
         {
-            targets.Add(await TargetImage.OwnAsync(run, SpecOf(map, id), new ImageId(id), keys: null));
+            bool needsKey = map.TryGetImage(new ImageId(id), out ImageInfo? image) && image.Encryption is not null
+                && image.AncestorsOf(parts[0].Record.Id).Length > 0;
+            targets.Add(await TargetImage.OwnAsync(run, SpecOf(map, id), new ImageId(id), needsKey ? run.Keys : null));
         }
-        if (parts.Exists(part => part.UnsafeBase)) { SourceImage.WarnOfRecovery(spec); }
+        if (parts.Exists(part => part.UnsafeBase)) { SnapshotText.WarnOfRecovery(spec); }
         bool hasUndo = !run.Parsed.GetValue(NoUndo);
         if (!run.Parsed.GetValue(Force)) { await RollbackRoom.RequireAsync(run, targets, parts, hasUndo); }
         ulong undoGroup = targets.TrueForAll(target => target.Mark is null) ? group : 0;

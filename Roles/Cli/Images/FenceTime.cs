@@ -39,12 +39,13 @@ internal sealed record FenceTime(long? Millis, string Host, bool OnlyClient)
     {
         if (Millis is not { } millis) { return new ImageBan { Keep = true }; }
         ImageBan ban = new() { ForMs = millis };
-        if (millis == 0) { return ban; }
+        if (millis == 0 && (before.Writers.Most == 1 || Host.Length == 0)) { return ban; }
         if (Host.Length > 0) { ban.Host = Host; }
         else if (!before.Owned)
         {
             throw new OperatorException(ExitCode.WrongState,
-                $"image '{spec}' has no owner: say with --host which host is to be kept away");
+                $"image '{spec}' has {(before.Writers.Most > 1 ? "several writers" : "no owner")}: say with --host "
+                    + "which host is to be kept away");
         }
         else if (OnlyClient) { ban.Instance = UuidBytes.ToBytes(before.OwnerInstance); }
         else
@@ -62,9 +63,11 @@ internal sealed record FenceTime(long? Millis, string Host, bool OnlyClient)
 
     /// <param name="after">The image as the monitors know it now.</param>
     /// <returns>Text about the fence in force; empty = none was requested.</returns>
-    public string Tell(ImageInfo after)
+    public string Tell(ImageInfo after, ImageBan asked)
     {
         if (Millis is null) { return ""; }
+        if (asked.Keep) { return "--for had no effect, since that writer is no longer listed: name its host"; }
+        if (Millis == 0 && asked.Host.Length > 0) { return $"host {asked.Host} is not kept away any more"; }
         if (Millis == 0) { return "no client is kept away any more"; }
         if (after.BannedUntilMillis == 0)
         {

@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Client.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -16,13 +17,23 @@ namespace Fastblock.Roles.Cli.Images;
 /// only show them.</summary>
 internal static class ImageCommand
 {
+    internal static readonly Option<int?> Writers = new("--writers")
+    {
+        Description = $"Clients that may write at the same time, 1 to {ClusterLimits.MaxWriters}. More than one ruin "
+            + "any file system that is not made for clusters.",
+        HelpName = "N",
+    };
+
     public static ManualCommand Create()
     {
-        ManualCommand image = new("image", "Make, list, copy, resize, rename, fence and remove images.");
+        ManualCommand image = new("image", "Make, list, clone, copy, resize, rename, fence and remove images.");
         image.Subcommands.Add(CreateCreate());
         foreach (Command show in ImageShowCommands.Create()) { image.Subcommands.Add(show); }
         foreach (Command owner in ImageOwnerCommands.Create()) { image.Subcommands.Add(owner); }
         image.Subcommands.Add(ImageKeySubcommands.Create());
+        image.Subcommands.Add(CloneCommand.Create());
+        image.Subcommands.Add(ChildrenCommand.Create());
+        image.Subcommands.Add(CreateSet());
         image.Subcommands.Add(CreateResize());
         image.Subcommands.Add(CreateRename());
         image.Subcommands.Add(LimitCommand.OfImage());
@@ -46,6 +57,18 @@ internal static class ImageCommand
         });
     }
 
+    /// <returns>0 without --writers.</returns>
+    internal static uint WritersOf(ParseResult parsed) => parsed.GetValue(Writers) is < 1 or > ClusterLimits.MaxWriters
+        ? throw new OperatorException(ExitCode.Usage, $"--writers: must be 1 to {ClusterLimits.MaxWriters}")
+        : (uint)(parsed.GetValue(Writers) ?? 0);
+
+    /// <summary>Sends the oldest kind of request that can make the image.</summary>
+    internal static ReactorTask<ControlReply> AskToCreateAsync(ClusterSession session, ImageCreateRequest create) =>
+        create.Parent is not null || create.Writers > 1
+            ? new SnapshotCalls(session.Mon, session.LeftNanos).AskAsync(new() { ImageCreateShared = create })
+            : session.Mon.RequestAsync(create.Cipher != 0 ? new ControlRequest { ImageCreateEncrypted = create }
+                : new ControlRequest { ImageCreate = create }, session.LeftNanos);
+
     private static Option<string> SizeOption() => new("--size", "-s")
     {
         Description = "Size with K, M, G or T; a multiple of 512 bytes.",
@@ -63,20 +86,47 @@ internal static class ImageCommand
         };
         ManualCommand create = new("create", "Make an image. It is thin: room is taken when it is written.",
             "fastblock image create vol/demo --size 10G",
-            "fastblock image create vol/secret --size 10G --encrypt --image-key secret.key");
-        create.Arguments.Add(spec);
-        foreach (Option option in (Option[])[size, encrypt, CommonOptions.ImageKey]) { create.Options.Add(option); }
+            "fastblock image create vol/secret --size 10G --encrypt --image-key secret.key")
+        {
+            spec, size, encrypt, CommonOptions.ImageKey, Writers,
+        };
         return create.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
-            long bytes = ParseImageSize(parsed.GetRequiredValue(size));
+            ImageCreateRequest asked = new() { Pool = image.Pool, Name = image.Image, Writers = WritersOf(parsed) };
+            asked.SizeBytes = ParseImageSize(parsed.GetRequiredValue(size));
             if (!parsed.GetValue(encrypt) && parsed.GetValue(CommonOptions.ImageKey) is not null)
             {
                 throw new OperatorException(ExitCode.Usage, "--image-key is for images made with --encrypt");
             }
             return ClusterSession.Run(parsed, session => parsed.GetValue(encrypt)
-                ? ImageKeySubcommands.CreateImageAsync(session, image, bytes) : CreateAsync(session, image, bytes));
+                ? ImageKeySubcommands.CreateImageAsync(session, image, asked) : CreateAsync(session, image, asked));
         });
+    }
+
+    private static ManualCommand CreateSet()
+    {
+        Argument<string> spec = SpecArgument();
+        return new ManualCommand("set", "Change the number of an image's writers. To or from 1, it must be closed.",
+            "fastblock image set vol/shared --writers 4") { spec, Writers }.Does(parsed =>
+        {
+            (ImageSpec image, uint writers) = (ImageSpec.Parse(parsed.GetRequiredValue(spec)), WritersOf(parsed));
+            return writers > 0 ? ClusterSession.Run(parsed, session => SetAsync(session, image, writers))
+                : throw new OperatorException(ExitCode.Usage, "image set: give --writers N");
+        });
+    }
+
+    private static async ReactorTask<ExitCode> SetAsync(ClusterSession session, ImageSpec spec, uint writers)
+    {
+        ImageId id = ImageShowCommands.Find(session, await session.MapAsync(), spec, "--manage").Image.Id;
+        ClusterSession.Require(await new SnapshotCalls(session.Mon, session.LeftNanos).AskAsync(
+            new() { ImageWriters = new() { Image = id.Value, Writers = writers } }), $"image '{spec}' was not changed");
+        CommandOutput.PrintObject(session.Json, json =>
+        {
+            json.WriteString("image", spec.ToString());
+            json.WriteNumber("max_writers", writers);
+        }, $"image '{spec}' allows {(writers == 1 ? "one writer" : $"{writers} writers")}");
+        return ExitCode.Ok;
     }
 
     private static ManualCommand CreateResize()
@@ -169,12 +219,11 @@ internal static class ImageCommand
         return whyNot is null ? bytes : throw new OperatorException(ExitCode.Usage, $"--size {text}: {whyNot}");
     }
 
-    private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, ImageSpec image, long bytes)
+    private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, ImageSpec image,
+        ImageCreateRequest create)
     {
-        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest
-        {
-            ImageCreate = new ImageCreateRequest { Pool = image.Pool, Name = image.Image, SizeBytes = bytes },
-        }, session.LeftNanos);
+        long bytes = create.SizeBytes;
+        ControlReply reply = await AskToCreateAsync(session, create);
         ClusterSession.Require(reply, reply.Status is ControlStatus.StatusTimeout
             ? $"it is unknown whether image '{image}' was made" : $"image '{image}' was not made");
         CommandOutput.Print(session.Json, json =>

@@ -48,12 +48,12 @@ internal static class ImageKeySubcommands
     }
 
     /// <summary>Makes an encrypted image, whose data key nobody but this process sees.</summary>
-    public static async ReactorTask<ExitCode> CreateImageAsync(ClusterSession session, ImageSpec image, long bytes)
+    public static async ReactorTask<ExitCode> CreateImageAsync(ClusterSession session, ImageSpec image,
+        ImageCreateRequest create)
     {
-        ImageCreateRequest create = new() { Pool = image.Pool, Name = image.Image, SizeBytes = bytes };
+        long bytes = create.SizeBytes;
         (_, NewImageKey first) = await AddFirstKeyAsync(session, image, create);
-        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest { ImageCreateEncrypted = create },
-            session.LeftNanos);
+        ControlReply reply = await ImageCommand.AskToCreateAsync(session, create);
         first.RequireTaken(reply, $"image '{image}' was not made",
             $"it is unknown whether image '{image}' was made: keep its key, and see 'fastblock image ls'");
         CommandOutput.Print(session.Json, json =>
@@ -72,10 +72,11 @@ internal static class ImageKeySubcommands
     }
 
     /// <summary>Makes the data key of a new image, and puts it into the request, wrapped with --image-key.</summary>
+    /// <param name="place">That of --image-key, for a command that reads it more than once.</param>
     internal static async ReactorTask<(DataKey Key, NewImageKey First)> AddFirstKeyAsync(ClusterSession session,
-        ImageSpec image, ImageCreateRequest create)
+        ImageSpec image, ImageCreateRequest create, SecretPlace? place = null)
     {
-        SecretPlace place = new(session.Config.Client.ImageKeys);
+        place ??= new(session.Config.Client.ImageKeys);
         if (place.IsNowhere)
         {
             throw new OperatorException(ExitCode.Usage, "--encrypt needs --image-key FILE (made if there is none), - "
@@ -88,6 +89,19 @@ internal static class ImageKeySubcommands
         create.Key = await BlockingWork.RunAsync(session.Reactor, () => first.Wrap(key));
         (create.Cipher, create.KeyCheck) = (ImageCipherInfo.AesXts, key.Check);
         return (key, first);
+    }
+
+    /// <summary>Returns the data key of an encrypted image.</summary>
+    /// <param name="advice">Ends the message if the secret does not open it.</param>
+    internal static async ReactorTask<DataKey> UnlockAsync(ClusterSession session, ImageSpec spec, ImageInfo image,
+        SecretPlace place, string advice)
+    {
+        (_, ImageKeyRecord record) = await SlotsAsync(session, spec);
+        ImageKeyring keys = new(place, isGiven: true, session.Reactor.Clock, session.ImageOptions.Log!);
+        OpenedSlot opened = await BlockingWork.RunAsync(session.Reactor,
+            () => keys.Unlock(spec.ToString(), image.Encryption!.Check, record, out _));
+        return opened.Key
+            ?? throw new OperatorException(ExitCode.Permission, $"image '{spec}': {opened.WhyNot}{advice}");
     }
 
     /// <summary>Finds the usual refusals before a key is made. A program that stores keys by the image's name would

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images;
@@ -13,13 +14,19 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Cli.Images;
 
 /// <summary><c>fastblock image watchers|fence</c>: shows the clients that have an image open, and takes the
-/// image away from its owner.</summary>
+/// image away from its writers.</summary>
 internal static class ImageOwnerCommands
 {
+    private static readonly Option<string?> Writer = new("--writer")
+    {
+        Description = "Of several writers, end only this one, or those of this host. The others go on.",
+        HelpName = "HOST|GENERATION|UUID",
+    };
+
     public static IEnumerable<Command> Create()
     {
         yield return ImageCommand.OnImage(new ManualCommand("watchers",
-            "Show who has an image open: its owner, and those who read it.", "fastblock image watchers vol/demo"),
+            "Show who has an image open: its writers, and those who read it.", "fastblock image watchers vol/demo"),
             WatchersAsync);
 
         Argument<string> fenced = ImageCommand.SpecArgument();
@@ -44,17 +51,19 @@ internal static class ImageOwnerCommands
             Description = "With --for: keep only the client away that owns it now, not its host.",
         };
         ManualCommand fence = new("fence",
-            "Take an image away from its owner: when this ends, nothing that it sends is carried out any more.",
+            "Take an image away from its writers: when this ends, nothing that they send is carried out any more.",
             "fastblock image fence vol/demo", "fastblock image fence vol/demo --for 10m",
+            "fastblock image fence vol/shared --writer host2 --for 10m",
             "fastblock image fence vol/demo --instance 6fa459ea-ee8a-4ca4-894e-db77e160355e");
         fence.Arguments.Add(fenced);
-        foreach (Option option in (Option[])[instance, time, host, client]) { fence.Options.Add(option); }
+        foreach (Option option in (Option[])[instance, Writer, time, host, client]) { fence.Options.Add(option); }
         yield return fence.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(fenced));
             FenceTime how = FenceTime.Parse(parsed.GetValue(time), parsed.GetValue(host), parsed.GetValue(client));
+            WriterChoice? only = parsed.GetValue(Writer) is { } text ? WriterChoice.Parse(text, how) : null;
             return ClusterSession.Run(parsed,
-                session => FenceAsync(session, image, parsed.GetValue(instance) ?? Guid.Empty, how));
+                session => FenceAsync(session, image, parsed.GetValue(instance) ?? Guid.Empty, how, only));
         });
     }
 
@@ -77,51 +86,70 @@ internal static class ImageOwnerCommands
         return sessions;
     }
 
-    /// <summary>Becomes the owner for a moment. The new sessions in every PG shut the previous owner out. This is also
-    /// done if the monitors know of no owner: an earlier attempt may not have reached every PG.</summary>
+    /// <summary>Becomes a writer for a moment. The new sessions in every PG shut the others out. This is also done if
+    /// the monitors know of none: an earlier attempt may not have reached every PG.</summary>
     private static async ReactorTask<ExitCode> FenceAsync(ClusterSession session, ImageSpec spec, Guid instance,
-        FenceTime how)
+        FenceTime how, WriterChoice? only)
     {
         (_, ImageInfo before) = ImageShowCommands.Find(session, await session.MapAsync(), spec, "--write");
-        if (before.OwnerGeneration == 0)
-        {
-            throw new OperatorException(ExitCode.WrongState, $"image '{spec}' has never had an owner");
-        }
+        bool isShared = before.Writers.Most > 1, onlyLifts = isShared && how.Millis == 0;
+        WriterRecord[] named = only?.FindIn(before, spec) ?? [];
+        string? wrong = isShared && instance != Guid.Empty ? "allows several writers: give --writer, not --instance"
+            : !isShared && before.OwnerGeneration == 0 ? "has never had an owner" : null;
+        if (wrong is not null) { throw new OperatorException(ExitCode.WrongState, $"image '{spec}' {wrong}"); }
         MonImageAuthority authority = new(session.Reactor, session.Mon, session.Instance)
         {
             OnlyFrom = instance,
-            Ban = how.BanFor(before, spec),
+            Ends = onlyLifts ? [] : Array.ConvertAll(named, one => one.Generation),
+            Ban = only?.BanFor(named, how) ?? how.BanFor(before, spec),
             Processes = OwnerProcesses.Instance,
         };
-        ImageClient image = new(session.Reactor, session.Transport, authority,
-            session.ImageOptions, session.Reactor.Prng);
-        string who = ClientDescription.Of("image fence");
-        ImageOpenResult opened = await image.OpenAsync(spec.Pool, spec.Image, ImageOpenMode.Fence, who,
-            session.LeftNanos);
-        if (!opened.IsOk)
+        ulong generation = await ReachAllPgsAsync(session, spec, authority, endsAll: only is null && !onlyLifts);
+        ImageInfo after = (await session.MapAsync()).TryGetImage(before.Id, out ImageInfo? now) ? now : before;
+        WriterRecord[] ended = Array.FindAll(before.ListWriters(), one => after.FindWriter(one.Generation) is null),
+            left = Array.FindAll(after.ListWriters(), one => one.Generation != generation);
+        string away = how.Tell(after, authority.Ban);
+        CommandOutput.PrintObject(session.Json, json =>
         {
-            bool isKnown = image.Generation > before.OwnerGeneration;
-            throw new OperatorException(OperatorException.CodeOf(opened.Status), isKnown
-                ? $"image '{spec}': the monitors have fenced its owner, but not every PG has: {opened.Text}; repeat "
-                    + $"'fastblock image fence {spec}'"
-                : $"image '{spec}': {opened.Text}");
-        }
-        ulong generation = image.Generation;
-        await image.CloseAsync();
-        string away = how.Tell((await session.MapAsync()).TryGetImage(before.Id, out ImageInfo? after)
-            ? after : before);
-        CommandOutput.Print(session.Json, json =>
-        {
-            json.WriteStartObject();
             json.WriteString("fenced", spec.ToString());
             json.WriteString("owner", before.Owned ? before.OwnerDescription : "");
             json.WriteNumber("generation", before.OwnerGeneration);
-            json.WriteNumber("refused_below", generation);
+            json.WriteNumber("refused_below", left.Select(one => one.Generation).Append(generation).Min());
             json.WriteString("kept_away", away);
-            json.WriteEndObject();
-        }, output => output.WriteLine(FencedText(spec, before) + (away.Length > 0 ? $"; {away}" : "")));
+            WriterText.WriteList(json, "ended", ended);
+            WriterText.WriteList(json, "writers", left);
+        }, onlyLifts && ended.Length == 0 ? $"image '{spec}': {away}"
+            : isShared ? SharedText(spec, ended, left, away)
+            : FencedText(spec, before) + (away.Length > 0 ? $"; {away}" : ""));
         return ExitCode.Ok;
     }
+
+    /// <returns>The generation of the fence.</returns>
+    private static async ReactorTask<ulong> ReachAllPgsAsync(ClusterSession session, ImageSpec spec,
+        MonImageAuthority authority, bool endsAll)
+    {
+        ImageClient image = new(session.Reactor, session.Transport, authority,
+            session.ImageOptions, session.Reactor.Prng);
+        ImageOpenResult opened = await image.OpenAsync(spec.Pool, spec.Image,
+            endsAll ? ImageOpenMode.Fence : ImageOpenMode.FenceSome, ClientDescription.Of("image fence"),
+            session.LeftNanos);
+        ulong generation = image.Generation;
+        if (!opened.IsOk)
+        {
+            throw new OperatorException(OperatorException.CodeOf(opened.Status), generation > 0
+                ? $"image '{spec}': the monitors have fenced {(endsAll ? "its owner" : "that writer")}, but not every "
+                    + $"PG has: {opened.Text}; repeat {(endsAll ? $"'fastblock image fence {spec}'" : "the command")}"
+                : $"image '{spec}': {opened.Text}");
+        }
+        await image.CloseAsync();
+        return generation;
+    }
+
+    private static string SharedText(ImageSpec spec, WriterRecord[] ended, WriterRecord[] left, string away) =>
+        $"image '{spec}': " + (ended.Length > 0 ? "every PG refuses the fenced writers from now on"
+            : "no such writer has it open; every PG refuses earlier ones") + (away.Length > 0 ? $"; {away}" : "")
+            + string.Concat(ended.Select(one => $"\n    fenced:      {one.Description} (generation {one.Generation})"))
+            + string.Concat(left.Select(one => $"\n    goes on:     {one.Description} (generation {one.Generation})"));
 
     internal static string FencedText(ImageSpec spec, ImageInfo before) => before.Owned
         ? $"image '{spec}': {before.OwnerDescription} (generation {before.OwnerGeneration}) is fenced; every PG "

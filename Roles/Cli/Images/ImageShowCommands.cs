@@ -23,7 +23,7 @@ internal static class ImageShowCommands
         Argument<string?> pool = new("POOL") { Description = "Only this pool.", Arity = ArgumentArity.ZeroOrOne };
         Option<bool> all = new("--all", "-a")
         {
-            Description = "Also images that are in the trash, or were removed and are still being freed.",
+            Description = "Also images that are in the trash, or were removed and still take room.",
         };
         ManualCommand list = new("ls", "List the images.", "fastblock image ls", "fastblock image ls vol --json");
         list.Arguments.Add(pool);
@@ -70,6 +70,19 @@ internal static class ImageShowCommands
         return (pool, image);
     }
 
+    /// <summary>As <see cref="Find"/>, but also finds an image that is retired or in the trash, by its former name or
+    /// its id.</summary>
+    internal static (PoolInfo Pool, ImageInfo Image) FindKept(ClusterSession session, ClusterMap map, ImageSpec spec)
+    {
+        List<ImageInfo> kept = !map.TryGetPool(spec.Pool, out PoolInfo? pool)
+            || map.TryGetImage(pool.Id, spec.Image, out _) ? []
+            : [.. map.Images.Where(one => one.Pool == pool.Id && (one.IsRetired || one.Trash is not null)
+                && (one.Name == spec.Image || $"{one.Id.Value}" == spec.Image.TrimStart('0')))];
+        return kept.Count == 0 ? Find(session, map, spec) : kept.Count == 1 ? (pool!, kept[0])
+            : throw new OperatorException(ExitCode.Usage, $"{kept.Count} removed images were called '{spec}': name one "
+                + $"by the id that 'fastblock image ls --all' shows, as in {spec.Pool}/{kept[^1].Id.Value}");
+    }
+
     /// <summary>Finds the pool in the map. Throws if it does not exist.</summary>
     internal static PoolInfo FindPool(ClusterSession session, ClusterMap map, string name, string right = "--read") =>
         FindPool(map, name, session.Mon.Unseen($"{right} {name}"));
@@ -97,20 +110,24 @@ internal static class ImageShowCommands
                 images.Add((image, owner));
             }
         }
+        ParentNames parents = await ParentNames.AskAsync(session, images.Select(one => one.Image));
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartArray();
-            foreach ((ImageInfo image, PoolInfo owner) in images) { WriteJson(json, image, owner); }
+            foreach ((ImageInfo image, PoolInfo owner) in images) { WriteJson(json, image, owner, parents); }
             json.WriteEndArray();
         }, output =>
         {
-            TextTable table = new("IMAGE", ">ID", ">SIZE", "STATE", "OWNER");
+            bool hasClones = images.Exists(one => one.Image.AncestorsOf(0).Length > 0);
+            TextTable table = new(["IMAGE", ">ID", ">SIZE", "STATE", "OWNER", .. IfClones("PARENT")]);
             foreach ((ImageInfo image, PoolInfo owner) in images)
             {
-                table.Add($"{owner.Name}/{image.Name}", image.Id.Value.ToString(CultureInfo.InvariantCulture),
-                    SizeText.Format(image.SizeBytes), StateOf(image), image.Owned ? image.OwnerDescription : "-");
+                table.Add([$"{owner.Name}/{image.Name}", $"{image.Id.Value}", SizeText.Format(image.SizeBytes),
+                    StateOf(image), WriterText.Summary(image), .. IfClones(parents.TextOf(image.AncestorsOf(0)))]);
             }
             table.WriteTo(output);
+
+            string[] IfClones(string cell) => hasClones ? [cell] : [];
         });
         return ExitCode.Ok;
     }
@@ -118,12 +135,13 @@ internal static class ImageShowCommands
     private static async ReactorTask<ExitCode> InfoAsync(ClusterSession session, ImageSpec spec)
     {
         (PoolInfo pool, ImageInfo image) = Find(session, await session.MapAsync(), spec);
-        CommandOutput.Print(session.Json, json => WriteJson(json, image, pool),
-            output => WriteText(output, image, pool));
+        ParentNames parents = await ParentNames.AskAsync(session, [image]);
+        CommandOutput.Print(session.Json, json => WriteJson(json, image, pool, parents),
+            output => WriteText(output, image, pool, parents));
         return ExitCode.Ok;
     }
 
-    private static void WriteText(TextWriter output, ImageInfo image, PoolInfo pool)
+    private static void WriteText(TextWriter output, ImageInfo image, PoolInfo pool, ParentNames parents)
     {
         long objects = (image.SizeBytes + pool.ObjectBytes - 1) / pool.ObjectBytes;
         output.WriteLine($"image '{pool.Name}/{image.Name}':");
@@ -142,30 +160,26 @@ internal static class ImageShowCommands
             output.WriteLine($"    state:       unfinished; '{UnfinishedText.CommandOf(mark.Kind)}' has done "
                 + $"{SizeText.Format(mark.DoneBytes)}, and goes on when it is repeated");
         }
-        if (image.Snapshots.Count > 0) { output.WriteLine($"    snapshots:   {image.Snapshots.Count}"); }
+        if (image.Ancestors.Length > 0)
+        {
+            output.WriteLine($"    parent:      {(image.FlattenedAt == 0 ? "" : "none; older snapshots have ")}"
+                + parents.TextOf(image.Ancestors));
+        }
+        if (image.Snapshots is { Count: > 0 } or { Hidden.Length: > 0 })
+        {
+            output.WriteLine($"    snapshots:   {image.Snapshots.Count}" + (image.Snapshots.Hidden.Length == 0 ? ""
+                : $", and {image.Snapshots.Hidden.Length} removed but kept for clones"));
+        }
         if (image.Encryption is not null)
         {
             output.WriteLine($"    encrypted:   yes; 'fastblock image key ls {pool.Name}/{image.Name}' lists its keys");
         }
         output.WriteLine($"    replicas:    {pool.Replicas}");
         output.WriteLine($"    created:     {Time(image.CreatedMillis)}");
-        output.WriteLine(image.Owned
-            ? $"    owner:       {image.OwnerDescription}, since {Time(image.AcquiredMillis)} (generation "
-                + $"{image.OwnerGeneration})"
-            : $"    owner:       none (generation {image.OwnerGeneration})");
-        if (KeptAway(image) is { } who)
-        {
-            output.WriteLine($"    fence:       keeps {who} away until {Time(image.BannedUntilMillis)}; "
-                + $"'fastblock image fence {pool.Name}/{image.Name} --for 0' ends that");
-        }
+        WriterText.WriteLines(output, image, $"{pool.Name}/{image.Name}");
     }
 
-    /// <returns>Null unless a fence is in force.</returns>
-    private static string? KeptAway(ImageInfo image) =>
-        image.BannedUntilMillis <= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() ? null
-        : image.BannedHost.Length > 0 ? $"host {image.BannedHost}" : $"client {image.BannedInstance}";
-
-    private static void WriteJson(Utf8JsonWriter json, ImageInfo image, PoolInfo pool)
+    private static void WriteJson(Utf8JsonWriter json, ImageInfo image, PoolInfo pool, ParentNames parents)
     {
         json.WriteStartObject();
         json.WriteNumber("id", image.Id.Value);
@@ -179,16 +193,15 @@ internal static class ImageShowCommands
         json.WriteBoolean("encrypted", image.Encryption is not null);
         json.WriteNumber("snapshots", image.Snapshots.Count);
         json.WriteString("unfinished", image.Unfinished is { } mark ? UnfinishedText.CommandOf(mark.Kind) : null);
-        json.WriteBoolean("owned", image.Owned);
-        json.WriteString("owner", image.Owned ? image.OwnerDescription : "");
-        json.WriteNumber("owner_generation", image.OwnerGeneration);
-        json.WriteString("kept_away", KeptAway(image));
+        json.WriteNumber("removed_snapshots", image.Snapshots.Hidden.Length);
+        parents.Write(json, image.AncestorsOf(0));
+        WriterText.WriteFields(json, image);
         json.WriteEndObject();
     }
 
     /// <summary>Returns "ready", or the work still in progress on the image.</summary>
-    private static string StateOf(ImageInfo image) =>
-        image.State is ImageState.Purging ? "removing" : image.Trash is not null ? "trash"
+    internal static string StateOf(ImageInfo image) => image.IsRetired ? "retired"
+        : image.State is ImageState.Purging ? "removing" : image.Trash is not null ? "trash"
             : image.Unfinished is not null ? "unfinished" : image.IsShrinking ? "shrinking" : "ready";
 
     /// <summary>Asks the leader of every PG of the pool.</summary>
@@ -215,7 +228,7 @@ internal static class ImageShowCommands
     private static async ReactorTask<ExitCode> UsageAsync(ClusterSession session, ImageSpec spec)
     {
         ClusterMap map = await session.MapAsync();
-        (PoolInfo pool, ImageInfo image) = Find(session, map, spec);
+        (PoolInfo pool, ImageInfo image) = FindKept(session, map, spec);
         long allocated = 0, kept = 0;
         int missing = await AskUsageAsync(session, pool, image.Id, usage =>
         {

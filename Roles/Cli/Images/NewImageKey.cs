@@ -39,7 +39,8 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
     private ImageSecret Secret => _secret ??= place.ReadOrMake(image, KernelSecrets.Instance, out _madeFile);
     private string Note => note ?? Path.GetFileName(Secret.Source);
 
-    private string LeftText => _madeFile is null ? ""
+    /// <summary>Ends the message of a refusal.</summary>
+    public string LeftText => _madeFile is null ? ""
         : $"; the new file {_madeFile} was left, since another command may use it";
 
     /// <summary>Throws unless the monitors have made a change. Without their answer it may still take effect.</summary>

@@ -1,3 +1,4 @@
+using System;
 using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
@@ -22,6 +23,7 @@ internal static class SnapshotText
         ClusterSession.Require(reply, "image info");
         SnapshotStatus status = reply.SnapshotListResult.Snapshots[0];
         SnapshotRecord one = status.Record;
+        ParentNames parents = await ParentNames.AskAsync(session, [image]);
         CommandOutput.PrintObject(session.Json, json =>
         {
             json.WriteString("image", spec.Live.ToString());
@@ -29,16 +31,21 @@ internal static class SnapshotText
             json.WriteNumber("size_bytes", one.SizeBytes);
             json.WriteBoolean("of_group", one.Group != 0);
             json.WriteBoolean("encrypted", image.Encryption is not null);
+            parents.Write(json, image.AncestorsOf(one.Id));
         }, $"""
             snapshot '{spec}':
                 id:          {one.Id}
                 size:        {SizeText.Format(one.SizeBytes)} ({one.SizeBytes} bytes)
                 encrypted:   {(image.Encryption is null ? "no" : "yes")}
+                parent:      {parents.TextOf(image.AncestorsOf(one.Id))}
                 taken:       {ImageShowCommands.Time(one.CreatedMs)}{(one.Creator is "" ? "" : $" by {one.Creator}")}
                 notes:       {Notes(status, one.Group != 0 ? "group" : null)}
             """);
         return ExitCode.Ok;
     }
+
+    public static void WarnOfRecovery(ImageSpec snapshot) =>
+        Console.Error.WriteLine($"fastblock: a recovery may have changed '{snapshot}': check the result");
 
     public static void WriteFields(Utf8JsonWriter json, SnapshotStatus status)
     {
@@ -53,11 +60,11 @@ internal static class SnapshotText
         json.WriteBoolean("before_recovery", status.UnsafeBase);
     }
 
-    public static string Notes(SnapshotStatus status, string? first)
+    public static string Notes(SnapshotStatus status, params string?[] first)
     {
         string?[] notes =
         [
-            first, status.Record.Schedule != 0 ? "scheduled" : null, status.Open ? "open" : null,
+            .. first, status.Record.Schedule != 0 ? "scheduled" : null, status.Open ? "open" : null,
             status.UnsafeBase ? "before a recovery" : null,
             status.Locked ? $"locked until {ImageShowCommands.Time(status.Record.LockedUntilMs)}" : null,
         ];

@@ -3,10 +3,12 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
@@ -46,9 +48,14 @@ internal static class SnapCommand
             {
                 SnapshotRemoveRequest request = new() { Name = spec.Snapshot, Force = parsed.GetValue(force) };
                 (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--backup");
+                SnapshotRecord[] parts = await FindAsync(session, request);
                 _ = await session.AskAsync(new() { SnapshotRemove = request }, $"snapshot '{spec}' was not removed");
-                CommandOutput.PrintObject(session.Json, json => json.WriteString("removed", spec.ToString()),
-                    $"snapshot '{spec}' removed");
+                string[] kept = await FindKeptAsync(session, parts);
+                CommandOutput.PrintObject(session.Json, json =>
+                {
+                    json.WriteString("removed", spec.ToString());
+                    json.WriteBoolean("kept_for_clones", kept.Length > 0);
+                }, $"snapshot '{spec}' removed{KeptText(kept)}");
             });
         });
     }
@@ -68,16 +75,40 @@ internal static class SnapCommand
             {
                 SnapshotRemoveRequest request = new() { All = !isGroup, Force = parsed.GetValue(force) };
                 (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--manage");
+                SnapshotRecord[] parts = await FindAsync(session, request);
                 ControlReply reply = isGroup ? await PurgeGroupAsync(session, request) : await session.AskAsync(
                     new() { SnapshotRemove = request }, $"the snapshots of '{spec}' were not removed");
                 uint count = reply.SnapshotListResult.Removed;
-                CommandOutput.PrintObject(session.Json, json => json.WriteNumber("removed", count),
-                    $"{count} snapshot{(count == 1 ? "" : "s")} of '{spec}' removed");
+                string[] kept = await FindKeptAsync(session, parts);
+                CommandOutput.PrintObject(session.Json, json =>
+                {
+                    json.WriteNumber("removed", count);
+                    json.WriteBoolean("kept_for_clones", kept.Length > 0);
+                }, $"{count} snapshot{(count == 1 ? "" : "s")} of '{spec}' removed{KeptText(kept)}");
                 if (reply.Text.Length == 0) { return; }
                 throw new OperatorException(ExitCode.WrongState, $"not all were removed: {reply.Text}");
             });
         });
     }
+
+    /// <summary>Returns the snapshots that a removal means. Refusals are left to the removal.</summary>
+    private static async ReactorTask<SnapshotRecord[]> FindAsync(SnapSession session, SnapshotRemoveRequest request)
+    {
+        ControlReply reply =
+            await session.Calls.ListAsync(new() { Image = request.Image, Group = request.Group, Name = request.Name });
+        return [.. reply.SnapshotListResult?.Snapshots.Select(one => one.Record) ?? []];
+    }
+
+    /// <summary>Names the images that keep one of these removed snapshots for clones.</summary>
+    private static async ReactorTask<string[]> FindKeptAsync(SnapSession session, SnapshotRecord[] removed)
+    {
+        _ = await session.Cluster.Mon.CatchUpAsync(session.Cluster.LeftNanos); // the removal holds in any case
+        return [.. removed.Where(one => session.Map.TryGetImage(new ImageId(one.Image), out ImageInfo? image)
+            && image.Snapshots.Hidden.Contains(one.Id)).Select(one => session.Map.FullName(new ImageId(one.Image)))];
+    }
+
+    private static string KeptText(string[] images) => images.Length == 0 ? ""
+        : $"; data stays for clones until they are flattened or removed: see 'fastblock image children {images[0]}'";
 
     /// <summary>Removes one snapshot at a time: all of a group's would not fit into one transaction.</summary>
     /// <returns>An answer like that to the purge of an image.</returns>

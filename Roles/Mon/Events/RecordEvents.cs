@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
@@ -194,8 +195,12 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         string size = SizeText.Format(now.SizeBytes);
         if (!map.TryGetImage(id, out ImageInfo? old))
         {
-            Say("IMAGE_CREATED", $"was made, with {size}{(now.Encryption is null ? "" : ", encrypted")}");
+            Say("IMAGE_CREATED", $"was made, with {size}{(now.Encryption is null ? "" : ", encrypted")}"
+                + (now.Writers.Most > 1 ? $", for {now.Writers.Most} writers" : "")
+                + (now.Ancestors is [{ } parent, ..] ? $", as a clone of snapshot {parent.Snapshot}" : ""));
         }
+        else if (old.IsRetired && !now.IsRetired) { Say("IMAGE_FREED", "has no clones any more, and is freed"); }
+        else if (now.IsRetired && !old.IsRetired) { Say("IMAGE_REMOVED", "was removed; its data stays for clones"); }
         else if (old.State != now.State) { Say("IMAGE_REMOVED", "was removed"); }
         else if (old.Trash is null && now.Trash is not null) { Say("IMAGE_TRASHED", "was moved to the trash"); }
         else if (old.Trash != now.Trash) { Say("IMAGE_RESTORED", $"is back from the trash, as {now.Name}"); }
@@ -213,20 +218,16 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         {
             Say("IMAGE_RESIZED", $"was resized from {SizeText.Format(old.SizeBytes)} to {size}");
         }
-        else if (request?.ImageAcquire?.Ban is not null)
+        else if (old.FlattenedAt != now.FlattenedAt) { Say("IMAGE_FLATTENED", "was flattened"); }
+        else if (old.Writers.Most != now.Writers.Most)
         {
-            string kept = now.BannedUntilMillis == old.BannedUntilMillis ? ""
-                : now.BannedUntilMillis == 0 ? "; no client is kept away any more"
-                : $"; {(now.BannedHost.Length > 0 ? $"host {now.BannedHost}" : "the client")} is kept away until "
-                    + WallTime.Format(now.BannedUntilMillis);
-            string against = old.Owned ? $" against {ImageUsers.OwnerOf(old)}" : "";
-            Say("IMAGE_FENCED", $"was fenced{against}{kept}", HealthWarn);
+            Say("IMAGE_WRITERS", $"allows {(now.Writers.Most == 1 ? "one writer" : $"{now.Writers.Most} writers")}");
         }
-        else if (old.Owned && (!now.Owned ? request?.ImageRelease is null : old.OwnerInstance != now.OwnerInstance))
+        else if (request?.ImageAcquire?.Ban is { } ban) { Say("IMAGE_FENCED", FenceText(old, now, ban), HealthWarn); }
+        else if (request?.ImageRelease is null && EndedWriters(old, now) is { Length: > 0 } ended)
         {
-            string taker = request?.ImageAcquire is null ? "" : $" by {ImageUsers.OwnerOf(now)}";
-            Say("IMAGE_TAKEN_OVER", $"was taken from {ImageUsers.OwnerOf(old)}{taker}", HealthWarn,
-                $"image {id.Value}");
+            string taker = request?.ImageAcquire is null ? "" : $" by {ImageUsers.NameOf(now.ListWriters()[^1])}";
+            Say("IMAGE_TAKEN_OVER", $"was taken from {ended}{taker}", HealthWarn, $"image {id.Value}");
         }
 
         void Say(string code, string text, HealthLevel level = HealthOk, string subject = "") => _events.Add(
@@ -235,6 +236,21 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
                 Image = now,
                 Subject = subject,
             });
+    }
+
+    /// <summary>Names the clients that had the image open for writing, and have it no longer.</summary>
+    private static string EndedWriters(ImageInfo old, ImageInfo now) => string.Join(" and ", old.ListWriters()
+        .Where(one => old.Owned && now.Owned ? old.OwnerInstance != now.OwnerInstance
+            : now.FindWriter(one.Generation) is null).Select(ImageUsers.NameOf));
+
+    private static string FenceText(ImageInfo old, ImageInfo now, ImageBan ban)
+    {
+        string kept = ban.Keep ? ""
+            : ban.ForMs > 0 ? $"; {(ban.Host.Length > 0 ? $"host {ban.Host}" : "the client")} is kept away until "
+                + WallTime.Format(now.BannedUntilMillis)
+            : ban.Host.Length > 0 ? $"; host {ban.Host} is not kept away any more"
+            : "; no client is kept away any more";
+        return $"was fenced{(EndedWriters(old, now) is { Length: > 0 } ended ? $" against {ended}" : "")}{kept}";
     }
 
     private void OfGateway(byte[]? value)

@@ -173,7 +173,7 @@ internal sealed class Completion
     /// <returns>The step that offers the others; null = there are none.</returns>
     private Action<ClusterNames>? OfferOwn(string kind)
     {
-        bool isNew = _command.Name == "create" && _parent?.Name is ("pool" or "image");
+        bool isNew = _command.Name is ("create" or "clone") && _parent?.Name is ("pool" or "image");
         switch (kind, _open is null ? _parent?.Name : null)
         {
             case ("PATH" or "FILE" or "PROGRAM" or "DIR" or "FOLDER" or "FIRST" or "SECOND", _):
@@ -202,6 +202,8 @@ internal sealed class Completion
                 return names => OfferMons(names, "");
             case ("SERVER", _):
                 return OfferServers;
+            case ("HOST", _) when _open?.Name == "--writer":
+                return names => OfferWriters(names.Map);
             case ("HOST", _):
                 return names => OfferAll(names.Hosts());
             case ("NAME", "auth") when _command.Name != "add":
@@ -229,6 +231,17 @@ internal sealed class Completion
     private void OfferMons(ClusterNames names, string role)
     {
         foreach (MonInfo mon in names.Mons) { Offer($"{_prefix}{role}{mon.Id.Value}", mon.Address.ToString()); }
+    }
+
+    /// <summary>Offers the hosts that write to the image in the line, or are kept away from it.</summary>
+    private void OfferWriters(ClusterMap map)
+    {
+        if (_arguments.Count > 0 && ImageSpec.TryParse(_arguments[0], out ImageSpec? spec)
+            && map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? image))
+        {
+            OfferAll(image.ListWriters().Select(one => one.Host).Union(image.ListBans(0).Select(one => one.Host))
+                .Where(host => host.Length > 0));
+        }
     }
 
     private void OfferServers(ClusterNames names)

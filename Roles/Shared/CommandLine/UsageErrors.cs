@@ -141,11 +141,11 @@ internal static class UsageErrors
     private static string? InsteadOf(string token, Command command) => (CommandText.PathOf(command), token) switch
     {
         ("fastblock snap" or "fastblock group snap", "protect") =>
-            "'lock' keeps a snapshot until a date, and cannot be undone",
+            "clones need no protection; 'lock' keeps a snapshot until a date, and cannot be undone",
         ("fastblock snap" or "fastblock group snap", "unprotect" or "unlock") =>
-            "no command ends a lock; 'ls' shows its date",
-        ("fastblock" or "fastblock image" or "fastblock snap", "clone") =>
-            "there are no clones; 'fastblock image cp' copies a snapshot",
+            "a parent can be removed at any time, and no command ends a lock; 'ls' shows its date",
+        ("fastblock" or "fastblock snap", "clone" or "flatten" or "children") => $"write 'fastblock image {token}'",
+        ("fastblock image create" or "fastblock image clone", "--image-shared") => "write --writers N",
         ("fastblock", "du" or "info" or "cp" or "diff" or "export" or "import" or "export-diff" or "import-diff"
             or "merge-diff") => $"write 'fastblock image {token}'",
         (_, "--snap") => "write POOL/IMAGE@SNAP",

@@ -100,7 +100,7 @@ public sealed class CommandTreeTests
     [InlineData("snap protect vol/a@s", "cannot be undone")]
     [InlineData("group snap unlock vol/g@s", "no command ends a lock")]
     [InlineData("du vol/a", "'fastblock image du'")]
-    [InlineData("clone vol/a@s vol/b", "'fastblock image cp'")]
+    [InlineData("clone vol/a@s vol/b", "'fastblock image clone'")]
     [InlineData("stats", "did you mean 'status'?")]
     [InlineData("pool crate x", "did you mean 'create'?")]
     [InlineData("image create vol/x --sise 1G", "did you mean '--size'?")]

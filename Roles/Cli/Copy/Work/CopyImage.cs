@@ -26,6 +26,9 @@ internal sealed class CopyImage
     public ImagePort Port { get; }
     public long SizeBytes => Client.SizeBytes;
 
+    /// <summary>Work under way that does not pass <see cref="Port"/>; null = none.</summary>
+    public Flattener? Flattener { get; set; }
+
     /// <summary>Returns the blocks that may differ from an earlier snapshot.</summary>
     public BlockRuns ChangesSince(SnapshotStatus snapshot) => snapshot.UnsafeBase ? BlockRuns.All(Port)
         : new BlockRuns(Port, snapshot.Record.Id, Math.Min(SizeBytes, snapshot.Record.SizeBytes));
@@ -34,8 +37,9 @@ internal sealed class CopyImage
     /// <param name="nanos">Time since the last call, without pauses of the process.</param>
     public void Watch(long nanos, long limitNanos)
     {
-        _stalledNanos = Client.Outstanding > 0 && Port.Ended == _ended ? _stalledNanos + nanos : 0;
-        _ended = Port.Ended;
+        long ended = Flattener?.ReachedBytes ?? Port.Ended;
+        bool isBusy = Client.Outstanding > 0 || Client.Parent?.Client.Outstanding > 0;
+        (_stalledNanos, _ended) = (isBusy && ended == _ended ? _stalledNanos + nanos : 0, ended);
         if (_stalledNanos <= limitNanos) { return; }
         Port.OnImageFault(Errno.TimedOut, "its OSDs gave no answer within --timeout: see 'fastblock health'");
         BeginClose();

@@ -147,6 +147,24 @@ internal sealed class CopyRun
         return copier.DataBytes;
     }
 
+    /// <summary>Copies the inherited data into a clone, with the same rate and progress.</summary>
+    /// <returns>Bytes of data.</returns>
+    public async ReactorTask<long> FlattenAsync(CopyImage clone)
+    {
+        ImageSource todo = new(clone.Port, new BlockRuns(clone.Port, 0, clone.SizeBytes) { OnlyInherited = true });
+        using ProgressLine? line = ProgressLine.IsWanted(Parsed) ? new(Reactor.Clock, await todo.CountAsync()) : null;
+        (CopyPace pace, long bytes) = (new(Reactor), 0);
+        clone.Flattener = new Flattener(clone.Client, async (_, length) =>
+        {
+            await pace.PayAsync(length, _bytesPerSecond);
+            bytes += length;
+        });
+        _showProgress = () => line?.Show(bytes);
+        Errno status = await clone.Flattener.RunAsync();
+        _showProgress = null;
+        return clone.Port.FailureOf(status, clone.Flattener.ReachedBytes) is { } failure ? throw failure : bytes;
+    }
+
     /// <summary>Does work on files on another thread. The reactor must go on, or it would lose its images.</summary>
     public ReactorTask<T> BlockAsync<T>(Func<T> work) => BlockingWork.RunAsync(Reactor, () =>
     {

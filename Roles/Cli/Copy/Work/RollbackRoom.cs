@@ -50,12 +50,14 @@ internal static class RollbackRoom
         return bytes;
     }
 
-    /// <summary>Counts the data that no snapshot keeps. The rollback overwrites or trims all of it.</summary>
+    /// <summary>Counts the data that no snapshot keeps. The rollback overwrites or trims all of it. A newer
+    /// snapshot that stays for clones may keep everything.</summary>
     private static async ReactorTask<long> FreedAsync(CopyRun run, TargetImage target)
     {
         ControlReply reply = await run.Snapshots.ListAsync(new SnapshotListRequest { Image = target.Id.Value });
         ClusterSession.Require(reply, "nothing was rolled back");
         return reply.SnapshotListResult.Snapshots is [.., { } newest]
+            && target.Image.Client.Info.Snapshots.Hidden.All(id => id < newest.Record.Id)
             ? await new ImageSource(target.Image.Port, target.Image.ChangesSince(newest)).CountAsync() : 0;
     }
 }

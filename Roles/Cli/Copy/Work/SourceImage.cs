@@ -1,6 +1,7 @@
-using System;
+using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Client.Copy;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
@@ -11,7 +12,7 @@ using Fastblock.Roles.Shared.ImageKeys;
 namespace Fastblock.Roles.Cli.Copy.Work;
 
 /// <summary>A snapshot or an image that is read, with the snapshot of --from-snap. An image has one moment only as long
-/// as no client owns it.</summary>
+/// as it has no writer.</summary>
 internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before, SnapshotStatus? snapshot,
     SnapshotStatus? since)
 {
@@ -22,8 +23,9 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
         + (snapshot is null ? VersionOf(before) : $"@{snapshot.Record.Id}") + $" {run.RecoveredAt(image.Spec.Pool)}";
 
     /// <param name="keys">Null = as it is stored.</param>
+    /// <param name="onlyMaps">True if no data is read. An encrypted clone needs its key even then.</param>
     public static async ReactorTask<SourceImage> OpenAsync(CopyRun run, ImageSpec spec, ImageInfo info,
-        IImageKeys? keys, string? fromSnap = null)
+        IImageKeys? keys, string? fromSnap = null, bool onlyMaps = false)
     {
         if (spec.Snapshot is null && info.Unfinished is not null)
         {
@@ -43,13 +45,16 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
             throw new OperatorException(ExitCode.WrongState, $"a recovery may have changed '{earlier}', so the changes "
                 + "since then are unknown: make a full backup of a new snapshot, without --from-snap");
         }
-        if (snapshot is { UnsafeBase: true }) { WarnOfRecovery(spec); }
+        if (snapshot is { UnsafeBase: true }) { SnapshotText.WarnOfRecovery(spec); }
+        if (keys is null && info.Encryption is not null && info.AncestorsOf(snapshot?.Record.Id ?? 0).Length > 0)
+        {
+            keys = onlyMaps ? run.Keys : throw new OperatorException(ExitCode.WrongState, $"'{spec}' inherits data "
+                + $"that its own key has not encrypted: give --plain, or run 'fastblock image flatten {spec.Live}' "
+                + "and take a new snapshot");
+        }
         CopyImage image = await run.OpenAsync(spec, info.Id, ImageOpenMode.ReadOnly, keys, snapshot?.Record.Id ?? 0);
         return new SourceImage(run, image, info, snapshot, since);
     }
-
-    public static void WarnOfRecovery(ImageSpec snapshot) =>
-        Console.Error.WriteLine($"fastblock: a recovery may have changed '{snapshot}': check the result");
 
     public ImageSource Extents(long from) => new(image.Port, since is null ? null : image.ChangesSince(since), from);
 
@@ -58,11 +63,12 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
     {
         if (snapshot is not null) { return; }
         ClusterMap map = await run.Step().MapAsync();
-        if (!map.TryGetImage(before.Id, out ImageInfo? now) || now.State == ImageState.Purging)
+        if (!map.TryGetImage(before.Id, out ImageInfo? now) || now.State == ImageState.Purging || now.IsRetired)
         {
             throw new OperatorException(ExitCode.NotFound, $"image '{image.Spec}' was removed");
         }
-        string? why = now.Owned || before.Owned ? $"is open for writing ({now.OwnerDescription})"
+        string? why = now.ListWriters().Concat(before.ListWriters()).FirstOrDefault() is { } writer
+            ? $"is open for writing ({writer.Description})"
             : VersionOf(now) != VersionOf(before) ? "was opened for writing, or resized, meanwhile" : null;
         if (why is null) { return; }
         throw new OperatorException(ExitCode.WrongState, $"image '{image.Spec}' {why}, so a copy would mix several "

@@ -14,6 +14,9 @@ internal sealed class BlockRuns(ImagePort port, ulong since, long mappedBytes)
     private (long End, bool IsSet) _run;
     private long _runStart;
 
+    /// <summary>True for a map of the data that a clone inherits.</summary>
+    public bool OnlyInherited { get; init; }
+
     /// <summary>Returns a map in which every block is set.</summary>
     public static BlockRuns All(ImagePort port) => new(port, 0, 0);
 
@@ -26,7 +29,7 @@ internal sealed class BlockRuns(ImagePort port, ulong since, long mappedBytes)
         {
             long from = at - (at % Units.BlockBytes);
             _map.Prepare(ImageOp.BlockMap, from, mappedBytes - from);
-            _map.ChangedSince = since;
+            (_map.ChangedSince, _map.OnlyInherited) = (since, OnlyInherited);
             await port.DoAsync(_map);
         }
         _runStart = at;

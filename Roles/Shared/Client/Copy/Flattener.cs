@@ -19,6 +19,9 @@ internal sealed class Flattener(ImageClient clone, Func<long, int, ReactorTask> 
     private readonly Queue<ReactorTask<Errno>> _fills = new();
     private Errno _status;
 
+    /// <summary>Offset up to which all copies have begun.</summary>
+    public long ReachedBytes { get; private set; }
+
     /// <returns>None, or the first error of an I/O.</returns>
     public async ReactorTask<Errno> RunAsync()
     {
@@ -35,6 +38,7 @@ internal sealed class Flattener(ImageClient clone, Func<long, int, ReactorTask> 
                 long to = Units.RoundUp(map.Io.FindRunEnd(at, out bool hasData), Units.BlockBytes);
                 if (hasData) { await FillAsync(parent, at, to); }
                 at = to;
+                if (!hasData) { ReachedBytes = at; }
             }
         }
         await DrainAsync(0);
@@ -49,7 +53,7 @@ internal sealed class Flattener(ImageClient clone, Func<long, int, ReactorTask> 
             await onStep(at, length);
             _fills.Enqueue(parent.FillAsync(at, length));
             await DrainAsync(Depth - 1);
-            at += length;
+            ReachedBytes = at += length;
         }
     }
 

@@ -11,16 +11,13 @@ internal sealed class ImageCopier(Reactor reactor, ICopySource source, Func<Copy
 {
     private const int Batches = 16;
 
-    /// <summary>Time for which an unused rate is saved up.</summary>
-    private const long BurstNanos = 100 * Units.NanosPerMilli;
-
     /// <summary>Twice the batches: a connection to a silent OSD may hold buffers whose writes have ended.</summary>
     public static readonly (int Bytes, int Count) BufferClass = (CopyBatch.MaxBytes, 2 * Batches);
 
     private readonly CopyBatch[] _ring = Array.ConvertAll(new int[Batches], _ => new CopyBatch());
     private readonly SavePace _saves = new(reactor.Clock);
+    private readonly CopyPace _pace = new(reactor);
     private long _filled, _written;
-    private long _paidNanos = reactor.NowNanos;
 
     /// <summary>Limit of the data, in bytes a second; 0 = none.</summary>
     public long BytesPerSecond { get; init; }
@@ -78,12 +75,7 @@ internal sealed class ImageCopier(Reactor reactor, ICopySource source, Func<Copy
     {
         CopyBatch batch = _ring[_written++ % Batches];
         await (batch.MayOverlap ? DrainAsync() : RequireDoneAsync(batch));
-        if (BytesPerSecond > 0)
-        {
-            _paidNanos = Math.Max(_paidNanos, reactor.NowNanos - BurstNanos)
-                + (batch.DataBytes * Units.NanosPerSecond / BytesPerSecond);
-            await reactor.Delay(Math.Max(0, _paidNanos - reactor.NowNanos));
-        }
+        await _pace.PayAsync(batch.DataBytes, BytesPerSecond);
         batch.FindZeros();
         await write(batch);
         DataBytes += batch.DataBytes;

@@ -98,19 +98,22 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
         }
     }
 
-    private OperatorException? FailureOf(ImageIo io)
+    private OperatorException? FailureOf(ImageIo io) => FailureOf(io.Status, io.OffsetBytes);
+
+    /// <returns>Null if the status is no error.</returns>
+    public OperatorException? FailureOf(Errno status, long offsetBytes)
     {
-        if (io.Status == Errno.None) { return null; }
-        string why = io.Status switch
+        if (status == Errno.None) { return null; }
+        string why = status switch
         {
             Errno.NoSpace => "its pool is full: remove snapshots or images, or add OSDs",
             Errno.Io => "the stored data is damaged: see 'fastblock health'",
             Errno.NotFound => "it, or a snapshot of it, was removed",
             Errno.Invalid => "it has become smaller",
-            _ => ErrnoText.Of(io.Status),
+            _ => ErrnoText.Of(status),
         };
-        ExitCode code = io.Status == Errno.Invalid ? ExitCode.WrongState : OperatorException.CodeOf(io.Status);
-        return _fault ?? new OperatorException(code, $"image '{image.Name}', at byte {io.OffsetBytes}: {why}");
+        ExitCode code = status == Errno.Invalid ? ExitCode.WrongState : OperatorException.CodeOf(status);
+        return _fault ?? new OperatorException(code, $"image '{image.Name}', at byte {offsetBytes}: {why}");
     }
 
     private sealed record Comparison(CopyBatch Batch, OperatorException Differs);
