@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Cli;
+using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication.Records;
 using Fastblock.Storage.Inspect;
@@ -70,6 +71,25 @@ public sealed class RecordWordsTests
         InspectRow row = new("record");
         new RecordWords(NodeKind.Mon).AddEntry(row, (byte)EntryKind.Data, header);
         Assert.Equal("record", row.ToString());
+    }
+
+    [Fact]
+    public void Masks_fills_and_fellows_are_named()
+    {
+        PgOpHeader mask = new() { Kind = PgOpKind.Write, Image = 3, ObjectIndex = ObjectId.MaskBit + 2, Blocks = 1 },
+            fill = mask with { ObjectIndex = 2, Flags = PgOpHeader.Fills },
+            open = new() { Kind = PgOpKind.OpenSession, Image = 3, OwnerGeneration = 9 };
+        Assert.Contains(" mask_of=2 ", Entry(EntryKind.Data, mask.Bytes.ToArray()), StringComparison.Ordinal);
+        Assert.EndsWith(" fill=yes", Entry(EntryKind.Data, fill.Bytes.ToArray()), StringComparison.Ordinal);
+        Assert.EndsWith(" fellows=4,7", Entry(EntryKind.Data, open.WithFellows([4, 7])), StringComparison.Ordinal);
+
+        ImageSession session = new(new ImageId(3)) { IsFlat = true };
+        _ = session.Open(9, 4096, fellows: [4, 7]);
+        byte[] key = new byte[PgKeys.ImageBytes], value = new byte[session.StoredBytes];
+        PgKeys.Prefix(Group, key);
+        key[PgKeys.PrefixBytes] = (byte)'i';
+        _ = session.Store(value, asOf: 5);
+        Assert.EndsWith(" open=yes as_of=5 flat=yes fellow_count=2", Pair(key, value), StringComparison.Ordinal);
     }
 
     [Fact]
