@@ -12,9 +12,9 @@ for program in qemu-system-x86_64 busybox cpio mkfs.ext4 apt-get dpkg-deb; do
     command -v $program > /dev/null || skip "$program is not installed"
 done
 
-# Folders and files of the kernel's modules that a guest may ask for.
+# Folders and files of the kernel's modules that a guest may ask for. With $more_modules, a script gets a copy of its own.
 kept="arch/x86/crypto block crypto lib virt fs/ext4 fs/jbd2 fs/mbcache.ko fs/configfs net/core net/ipv4 net/ipv6 drivers/block drivers/md drivers/nvme drivers/uio
-    drivers/vfio drivers/virtio drivers/infiniband/core drivers/infiniband/sw drivers/net/dummy.ko drivers/net/virtio_net.ko drivers/net/net_failover.ko"
+    drivers/vfio drivers/virtio drivers/infiniband/core drivers/infiniband/sw drivers/net/dummy.ko drivers/net/virtio_net.ko drivers/net/net_failover.ko${more_modules:+ $more_modules}"
 
 # ---------- the kernel ----------
 # The newest of Debian 12's; the smaller one for clouds has no soft-RoCE.
