@@ -32,6 +32,7 @@ public sealed class SharedMachineTests
         File.Delete($"{folder}/h2/var/log/fastblock/mon.pid"); // so the server is looked for
         _ = On("h2", "leave", "--force", "--yes", "--root", root).Ok();
         _ = On("h1", status).Ok();
+        Assert.Matches("when_full.*wait", On("h1", ["config", "ls", "vhost", .. status[2..]]).Ok().Output);
     }
 
     [Needs("chown")]
