@@ -36,7 +36,7 @@ class Rig:
     name: str
     shell: Callable[[str], str]
     target: str
-    ended: float = 0
+    began: float = 0  # of the last series, by this machine's clock
     misses: list[str] = field(default_factory=list)
 
     def cli(self, line: str) -> str:
@@ -53,10 +53,14 @@ class Rig:
 
     def series(self, options: str, seconds: int) -> Callable[[float, float], float]:
         """Runs a job. Returns its IOPS between two of its times."""
-        self.fio(f"--name=a --time_based --runtime={seconds} --write_iops_log=s --log_avg_msec=500 {options}")
-        self.ended = time.monotonic()
+        self.fio(f"--name=a --time_based --runtime={seconds} --write_iops_log=s --log_avg_msec=500 {options} "
+                 f"--log_alternate_epoch=1 --log_alternate_epoch_clock_id={time.CLOCK_BOOTTIME}")
         rows = [[int(cell) for cell in line.split(",")[:2]] for line in self.shell("cat s_iops.1.log").splitlines()]
-        spans = [(before[0] / 1000, row[0] / 1000, row[1]) for before, row in zip([[0]] + rows, rows)]
+        start = rows[0][0] / 1000 - 0.5
+        ahead = max(float(self.shell("cat /proc/uptime").split()[0]) - time.monotonic() for _ in range(5))
+        self.began = start - ahead
+        ends = [row[0] / 1000 - start for row in rows]
+        spans = list(zip([0.0] + ends, ends, (row[1] for row in rows)))
 
         def between(begin: float, end: float) -> float:
             inside = [span for span in spans if span[0] >= begin - 0.05 and span[1] <= end + 0.05]
@@ -105,14 +109,14 @@ def burst(rig: Rig) -> None:
 
 
 def change(rig: Rig) -> None:
-    for before, after in ((100, 2000), (2000, 200)):
+    for before, after in ((100, 1000), (1000, 200)):
         rig.limit(f"--iops {before}")
-        job = BACKGROUND.submit(rig.series, "--rw=randread --iodepth=16", 10)
+        job = BACKGROUND.submit(rig.series, "--rw=randread --iodepth=64", 10)
         time.sleep(6)
-        changed = time.monotonic()
         rig.limit(f"--iops {after}")
+        changed = time.monotonic()
         between = job.result()
-        at = 10 - (rig.ended - changed)  # too early by the time that fio takes to end, so no delay is hidden
+        at = changed - rig.began
         rig.compare(f"one second after a change from {before}", between(at + 1, at + 2.5), after)
 
 

@@ -1,13 +1,16 @@
 using System;
+using System.Collections.Generic;
 using System.Diagnostics;
 using System.Globalization;
 using System.Linq;
+using System.Net;
 using System.Net.Http;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Integration.Vhost;
+using Fastblock.Tests.Unit.Nvmf.Kit;
 using Fastblock.Tests.Unit.Vhost;
 using Xunit;
 
@@ -54,18 +57,14 @@ public sealed class LimitTests : IDisposable
     public void A_guest_waits_in_a_full_pool_until_there_is_room()
     {
         Cli("image create vol/vm --size 1M").Ok();
-        Cli("pool set vol --max-used 4M --max-provisioned 1M").Ok();
+        Cli("pool set vol --max-provisioned 1M").Ok();
         Cli("image create vol/more --size 1M").Refused((int)ExitCode.WrongState, "quota");
         Cli("config set vhost when_full wait").Ok();
         using VhostProcess vhost = new(_cluster, "--core-mask", "0x3");
         vhost.Disk("create", "vm", "vol/vm").Ok();
-        OnDemo("write 0 4M").Ok();
-        UntilSays("events", "POOL_FULL");
+        FillPool();
         Assert.Contains("POOL_QUOTA", Cli("health").Output, StringComparison.Ordinal);
         Assert.Contains("of 4 MiB stored", Cli("df").Output, StringComparison.Ordinal);
-        int mib = 4;
-        Shell.Until("a refusal",
-            () => OnDemo($"write {mib++}M 4k").Output.Contains("No space", StringComparison.Ordinal));
         OnDemo("write 0 1M").Ok();
 
         using GuestRig rig = new();
@@ -74,7 +73,8 @@ public sealed class LimitTests : IDisposable
         using GuestSession guest = new(vhost.SocketOf("vm"), rig, driver, driver.FirstBase, queue: 1);
         Fill(load, guest);
         Shell.Until("writes to wait", () => vhost.Log.Contains("wait for room", StringComparison.Ordinal));
-        OnDemo($"discard 0 {mib}M").Ok();
+        Cli("snap create vol/vm@full").Ok();
+        OnDemo("discard 0 16M").Ok();
         load.Drain(guest);
         UntilSays("events", "POOL_NOT_FULL");
     }
@@ -111,20 +111,57 @@ public sealed class LimitTests : IDisposable
 
         void UntilThrottled()
         {
-            long before = Throttled(vhost);
+            long before = Metric(vhost.Metrics, "throttled");
             Shell.Until("I/O to wait", () =>
             {
                 Fill(load, guest);
-                return Throttled(vhost) > before + 10;
+                return Metric(vhost.Metrics, "throttled") > before + 10;
             });
         }
     }
 
-    private static long Throttled(VhostProcess vhost)
+    [Needs("qemu-io")]
+    public void A_gateway_serves_reads_beside_writes_that_wait_and_gives_its_image_back()
+    {
+        const string Nqn = TargetBench.Nqn;
+        Cli("image create vol/vm --size 64M").Ok();
+        Cli("image limit vol/vm --write-bytes 4K").Ok();
+        Cli("config set nvmf when_full wait").Ok();
+        FillPool();
+        List<SocketWire> wires = [];
+        using (NvmfProcess gateway = new(_cluster, "a", "vol/vm", "--nqn", Nqn))
+        {
+            HostQueue queue = HostController.Connect(() =>
+            {
+                wires.Add(new SocketWire(new IPEndPoint(IPAddress.Loopback, gateway.Port)));
+                return wires[^1];
+            }, HostName.Number(1), Nqn, keepAliveMillis: 0).Queues[0];
+            byte[] data = Bytes.Random(1, 1 << 20);
+            for (int i = 0; i < 32; i++) { _ = queue.Submit(NvmeCommand.Write(1, i * 2048, 2048), data); }
+            Shell.Until("writes to wait", () => queue.Run(NvmeCommand.Read(1, 0, 8)).Ok().IsDone
+                && Metric(gateway.Metrics, "throttled") > 10 && Metric(gateway.Metrics, "waits_for_room") > 0);
+            Assert.Equal(32, queue.OpenCount);
+            _ = Assert.Single(Writers());
+        }
+        wires.ForEach(wire => wire.Dispose());
+        Assert.Empty(Writers());
+    }
+
+    private void FillPool()
+    {
+        Cli("pool set vol --max-used 4M").Ok();
+        OnDemo("write 0 4M").Ok();
+        UntilSays("events", "POOL_FULL");
+        int block = 1024;
+        Shell.Until("a refusal",
+            () => OnDemo($"write {4 * block++}k 4k").Output.Contains("No space", StringComparison.Ordinal));
+    }
+
+    private static long Metric(Uri address, string name)
     {
         using HttpClient http = new();
-        string page = http.GetStringAsync(vhost.Metrics).GetAwaiter().GetResult();
-        return Regex.Matches(page, @"^fastblock_client_throttled_total\S* (\d+)", RegexOptions.Multiline)
+        string page = http.GetStringAsync(address).GetAwaiter().GetResult();
+        return Regex.Matches(page, $@"^fastblock_client_{name}_total\S* (\d+)", RegexOptions.Multiline)
             .Sum(row => long.Parse(row.Groups[1].Value, CultureInfo.InvariantCulture));
     }
 
