@@ -8,6 +8,8 @@ Fails if a rate is more than 5 % off. A limit near or above the speed without li
   reads   reads at depth 1 beside limited writes
   quota   seconds of writes by which a pool overshoots
   wait    verified writes that wait in a full pool until an image is removed; vhost is restarted meanwhile
+
+'--over rings' has no rows: a program drives the rings of vhost at rates that an emulated guest does not reach.
 """
 
 import argparse
@@ -177,6 +179,31 @@ def nbd(cluster: Cluster) -> Iterator[Rig]:
 
 
 @contextlib.contextmanager
+def vhost(cluster: Cluster) -> Iterator[None]:
+    cluster.start("vhost", "vhost", "--socket-dir", cluster.folder, "--metrics", "127.0.0.1:0")
+    cluster.until(lambda: cluster.cli("vhost", "disk", "ls", "--json", "--socket-dir", cluster.folder, check=False)
+                  .startswith("["), "vhost")
+    cluster.cli("vhost", "disk", "create", "disk", "vol/a", "--socket-dir", cluster.folder)
+    yield
+    cluster.cli("vhost", "disk", "rm", "disk", "--force", "--socket-dir", cluster.folder)
+    cluster.stop("vhost")
+
+
+def rings(cluster: Cluster) -> int:
+    """Rates that an emulated guest does not reach, with vhostload.c in its place. Returns the number of misses."""
+    rig = Rig(cluster, "rings", lambda line: subprocess.check_output(line.split(), text=True), cluster.path("disk"))
+    program = cluster.path("vhostload")
+    cluster.run(["cc", "-O2", "-o", program, os.path.join(HERE, "vhostload.c"), "-lpthread"])
+    with vhost(cluster):
+        for mode in ("read", "write"):
+            for iops in (10_000, 50_000):
+                rig.limit(f"--{mode}-iops {iops}")
+                done = float(rig.shell(f"{program} {rig.target} {mode} 64 1 4").split()[0])
+                rig.compare(f"--{mode}-iops {iops}", done, iops)
+    return len(rig.misses)
+
+
+@contextlib.contextmanager
 def guest(cluster: Cluster) -> Iterator[Rig]:
     def shell(line: str) -> str:
         if line:
@@ -187,12 +214,10 @@ def guest(cluster: Cluster) -> Iterator[Rig]:
         if "<exit 0>" not in more:
             raise RuntimeError(f"{line}: {text}")
         return text
-    cluster.start("vhost", "vhost", "--socket-dir", cluster.folder, "--metrics", "127.0.0.1:0")
-    cluster.until(lambda: os.path.exists(cluster.path("rpc.sock")), "vhost")
-    cluster.cli("vhost", "disk", "create", "disk", "vol/a", "--socket-dir", cluster.folder)
     script = [os.path.join(HERE, "..", "e2e", "guest", "fio.sh"), *map(cluster.path, ("disk", "orders", "console"))]
     socket.setdefaulttimeout(240)
-    with socket.create_server(cluster.path("orders"), family=socket.AF_UNIX) as orders, subprocess.Popen(script) as vm:
+    orders = socket.create_server(cluster.path("orders"), family=socket.AF_UNIX)
+    with vhost(cluster), orders, subprocess.Popen(script) as vm:
         try:
             port = orders.accept()[0]
             answers = port.makefile()
@@ -200,7 +225,6 @@ def guest(cluster: Cluster) -> Iterator[Rig]:
             yield Rig(cluster, "guest", shell, "--ioengine=libaio --direct=1 --filename=/dev/vda")
         finally:
             vm.terminate()
-    cluster.stop("vhost")
 
 
 def main() -> int:
@@ -208,7 +232,7 @@ def main() -> int:
     ways = {"nbd": nbd, "guest": guest}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rows", nargs="+", choices=rows, default=list(rows))
-    parser.add_argument("--over", nargs="+", choices=ways, default=list(ways))
+    parser.add_argument("--over", nargs="+", choices=[*ways, "rings"], default=[*ways, "rings"])
     parser.add_argument("--files", action="store_true", help="three replicas on files, not one in memory")
     options = parser.parse_args()
     osds = 3 if options.files else 1
@@ -218,6 +242,9 @@ def main() -> int:
         cluster.cli("pool", "create", "vol", "--replicas", str(osds), "--pgs", "16", "--failure-domain", "osd")
         cluster.cli("image", "create", "vol/a", "--size", "1G")
         for way in options.over:
+            if way == "rings":
+                misses += rings(cluster)
+                continue
             with ways[way](cluster) as rig:
                 for row in options.rows:
                     rig.limit()
