@@ -267,7 +267,10 @@ internal sealed class Completion
     private void OfferChoices(ConfigKey? key)
     {
         string[] names =
-            [.. Enum.GetNames<LogLevel>(), .. Enum.GetNames<WaitStrategy>(), .. Enum.GetNames<WriteOnceMode>()];
+        [
+            .. Enum.GetNames<LogLevel>(), .. Enum.GetNames<WaitStrategy>(), .. Enum.GetNames<WriteOnceMode>(),
+            .. Enum.GetNames<FullPolicy>(),
+        ];
         foreach (string name in names)
         {
             string word = name.ToLowerInvariant();

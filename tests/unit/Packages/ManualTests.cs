@@ -66,7 +66,7 @@ public sealed class ManualTests
     [InlineData("fastblock mon rm ", "<cluster>")]
     [InlineData("fastblock auth add ", "")]
     [InlineData("fastblock config set ", "mon osd nbd vhost nvmf")]
-    [InlineData("fastblock config set vhost ", "log.level poll")]
+    [InlineData("fastblock config set vhost ", "log.level client.when_full poll")]
     [InlineData("fastblock config unset osd.3 scrub_m", "scrub_mib_per_s")]
     [InlineData("fastblock config set mon mon.o", "mon.out_after_s")]
     [InlineData("fastblock config set osd poll ", "adaptive busy sleep")]
@@ -131,7 +131,8 @@ public sealed class ManualTests
     {
         foreach (ConfigKey key in ConfigSchema.Keys.Where(key => RunTimeSettings.Has(key.FullName)))
         {
-            string role = key.Section == "log" ? "osd" : key.Section, value = key.Show(new FastblockConfig());
+            string role = key.Section is "log" or "client" ? "vhost" : key.Section;
+            string value = key.Show(new FastblockConfig());
             Completion completion = new(Root, $"fastblock config set {role} {key.FullName} ");
             completion.Find(_ => null);
             Assert.Equal(value.StartsWith('"'), completion.Words.Exists(one => one.Word == value.Trim('"')));
