@@ -91,7 +91,7 @@ internal sealed record OsdOptions
 
     /// <summary>Time that busy images may add to the requests of others, before they have to take turns; 0 = no fair
     /// shares.</summary>
-    public long ShareDelayNanos { get; init; } = 500 * Units.NanosPerMicro;
+    public long ShareDelayNanos { get; init; } = 250 * Units.NanosPerMicro;
 
     public long ElectionTimeoutNanos { get; init; } = 500 * Units.NanosPerMilli;
     public long RaftHeartbeatNanos { get; init; } = 100 * Units.NanosPerMilli;

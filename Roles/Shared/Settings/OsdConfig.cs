@@ -54,7 +54,7 @@ internal sealed record OsdConfig
     public int OutlierMillis { get; init; } = 20;
 
     /// <summary>Time that busy images may add to the requests of others; 0 = no fair shares.</summary>
-    public int ShareDelayMicros { get; init; } = 500;
+    public int ShareDelayMicros { get; init; } = 250;
 
     /// <summary>HTTP endpoint for /metrics and /health; empty = none.</summary>
     public string MetricsAddress { get; init; } = "";

@@ -10,11 +10,11 @@ using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Cluster;
 
-/// <summary>One PG on three OSDs, without leases. A <see cref="OneClient"/> has its image open at the leader.</summary>
+/// <summary>One PG on three OSDs. A <see cref="OneClient"/> has its image open at the leader.</summary>
 internal sealed class OnePg : ClusterScenario, IDisposable
 {
     /// <param name="writeOnce">Null = the seed decides.</param>
-    public OnePg(ulong seed, WriteOnceMode? writeOnce = null) : base(new SimWorld(seed), draw => draw with
+    public OnePg(ulong seed, WriteOnceMode? writeOnce = null, bool lease = false) : base(new(seed), draw => draw with
     {
         Mons = 1,
         Osds = 3,
@@ -24,7 +24,7 @@ internal sealed class OnePg : ClusterScenario, IDisposable
         Images = (int)OneClient.Image.Id.Value,
         ObjectBytes = OneClient.ObjectBytes,
         ImageBytes = OneClient.Image.SizeBytes,
-        Lease = false,
+        Lease = lease,
         DriftPpm = 0,
     })
     {

@@ -72,7 +72,7 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         }
         share.AskedNanos = now;
         if (now - _periodNanos >= PeriodNanos) { EndPeriod(now); }
-        if (share.Waiting.IsEmpty && HasRoom(share) && (share.IsApart || _turns.IsEmpty))
+        if (share.Waiting.IsEmpty && HasRoom(share, WorkBound.CostOf(in request)) && (share.IsApart || _turns.IsEmpty))
         {
             Pass(share, link, in request, payload);
         }
@@ -134,20 +134,27 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         _bound.OnReached(shard.Reactor.NowNanos);
         for (int left = _apart.Count; left > 0 && _apart.TryPopFront(out ImageShare? share); left--)
         {
-            while (!share.Waiting.IsEmpty && HasRoom(share)) { _ = PassFirst(share); }
+            while (!share.Waiting.IsEmpty && HasRoom(share, share.Waiting[0].Cost)) { PassFirst(share); }
             if (!share.Waiting.IsEmpty) { _apart.PushBack(share); }
         }
-        while (_load < _bound.Value && _turns.TryPopFront(out ImageShare? share))
+        while (!_turns.IsEmpty)
         {
-            if (share.Credit <= 0) { share.Credit += share.Weight * WorkBound.SmallCost; }
-            if (share.Credit > 0) { share.Credit -= PassFirst(share); }
-            if (share.Waiting.IsEmpty) { continue; }
-            if (share.Credit > 0) { _turns.PushFront(share); } else { _turns.PushBack(share); }
+            ImageShare share = _turns[0];
+            if (share.Credit <= 0)
+            {
+                share.Credit += share.Weight * WorkBound.SmallCost;
+                _turns.PushBack(_turns.PopFront());
+                continue;
+            }
+            if (!HasRoom(share, share.Waiting[0].Cost)) { return; }
+            share.Credit -= share.Waiting[0].Cost;
+            PassFirst(share);
+            if (share.Waiting.IsEmpty) { _ = _turns.PopFront(); }
         }
     }
 
-    private bool HasRoom(ImageShare share) =>
-        !_bound.IsSet || (share.IsApart ? share.Load < _bound.Value * _shares.ScaleOf(share) : _load < _bound.Value);
+    private bool HasRoom(ImageShare share, int cost) =>
+        share.IsApart ? _bound.Admits(share.Load, cost, _shares.ScaleOf(share)) : _bound.Admits(_load, cost);
 
     private void Pass(ImageShare share, ClientLink link, in DataRequest request, PooledBuffer? payload)
     {
@@ -192,8 +199,7 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         });
     }
 
-    /// <returns>The cost of the request.</returns>
-    private int PassFirst(ImageShare share)
+    private void PassFirst(ImageShare share)
     {
         WaitingRequest first = share.Waiting[0];
         DataRequest request = first.Read();
@@ -201,7 +207,6 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         // The repetition may have come over a new connection, and must keep the answer.
         if (!first.Link!.IsClosed) { Pass(share, first.Link, in request, first.Payload); }
         DropFirst(share);
-        return WorkBound.CostOf(in request);
     }
 
     private void DropFirst(ImageShare share)
@@ -221,7 +226,7 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
     {
         if (now < _sharedUntilNanos && now - _periodNanos < ShareTable.ActiveNanos)
         {
-            _bound.EndPeriod(_periodNanos, now);
+            _bound.EndPeriod(_periodNanos, now, _shares.IsAnyBehind);
         }
         else { _bound.Lift(); }
         (_period, _periodNanos) = (_period + 1, now);

@@ -23,7 +23,8 @@ internal sealed class ImageShare
     /// <summary>Work begun in the last few periods, for each unit of weight.</summary>
     public double Use => _served / Weight;
 
-    /// <summary>True if the image gets less than its share, so that its latency matters.</summary>
+    /// <summary>True if the image gets less than its share, or would without a bound. Its latency then
+    /// matters.</summary>
     public bool IsBehind { get; set; }
 
     /// <summary>True if the image takes no turns, and has a bound of its own.</summary>

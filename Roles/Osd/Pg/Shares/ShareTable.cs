@@ -16,9 +16,12 @@ internal sealed class ShareTable(ClusterMap map)
     private readonly Dictionary<ulong, ImageShare> _index = []; // looked up, never iterated
     private readonly Stack<ImageShare> _free = new();
     private Epoch _weighedAt;
+    private int _lightest = 1; // the lowest weight of a busy image
 
     /// <summary>The image with the highest use at the end of the last period.</summary>
     public ImageShare? Busiest { get; private set; }
+
+    public bool IsAnyBehind { get; private set; }
 
     /// <returns>Null if the map lacks the image.</returns>
     public ImageShare? Find(ImageId image)
@@ -32,11 +35,12 @@ internal sealed class ShareTable(ClusterMap map)
         return share;
     }
 
-    /// <summary>Forgets idle images, and compares the others with the busiest.</summary>
+    /// <summary>Forgets idle images, and compares the others.</summary>
     /// <returns>The load of the images that take turns from now on.</returns>
     public long EndPeriod(long nowNanos)
     {
-        Busiest = null;
+        (Busiest, IsAnyBehind) = (null, false);
+        double sum = 0, squares = 0;
         for (int i = _all.Count - 1; i >= 0; i--)
         {
             ImageShare share = _all[i];
@@ -50,15 +54,24 @@ internal sealed class ShareTable(ClusterMap map)
                 share.Weight = WeightOf(info);
             }
             share.EndPeriod();
+            (sum, squares) = (sum + share.Use, squares + (share.Use * share.Use));
             if (Busiest is null || share.Use > Busiest.Use) { Busiest = share; }
         }
         _weighedAt = map.Epoch;
+        // Idle images hardly lower this mean, and one lucky image hardly raises it. Equal images differ by chance,
+        // and a bound would only cost them throughput: hence the wide margin.
+        double modest = sum > 0 ? squares / sum / 3 : 0;
+        _lightest = IoLimits.MaxWeight;
+        foreach (ImageShare share in _all)
+        {
+            if (share.Use >= modest) { _lightest = Math.Min(_lightest, share.Weight); }
+        }
         long load = 0;
         foreach (ImageShare share in _all)
         {
-            // Equal images differ by chance, and a bound would only cost them throughput. A weight is an order.
-            bool isModest = share.Use < Busiest!.Use / 2;
-            share.IsBehind = isModest || (share.Weight > Busiest.Weight && share.Use < Busiest.Use * 0.97);
+            bool isModest = share.Use < modest;
+            share.IsBehind = isModest || share.Weight > _lightest;
+            IsAnyBehind |= share.IsBehind;
             share.IsApart = isModest || (share.Overdue > 0 && !Sabotage.Is(SabotageKind.StalledImageTakesTurns));
             load += share.IsApart ? 0 : share.Load;
         }
@@ -66,7 +79,7 @@ internal sealed class ShareTable(ClusterMap map)
     }
 
     /// <summary>Returns the multiple of the common bound that an image has while it is apart.</summary>
-    public double ScaleOf(ImageShare share) => Math.Max(1, (double)share.Weight / (Busiest ?? share).Weight);
+    public double ScaleOf(ImageShare share) => Math.Max(1, (double)share.Weight / _lightest);
 
     /// <summary>Same as the weight of <see cref="IoLimits.Of"/>, which may allocate.</summary>
     private int WeightOf(ImageInfo image) =>

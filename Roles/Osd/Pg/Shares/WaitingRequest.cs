@@ -18,6 +18,7 @@ internal sealed class WaitingRequest
     public PooledBuffer? Payload { get; private set; }
 
     public long SinceNanos { get; private set; }
+    public int Cost { get; private set; }
 
     /// <summary>Returns the room that a waiting request takes: its whole buffer, or one block without any.</summary>
     public static int BytesOf(PooledBuffer? payload) => payload?.Capacity ?? Units.BlockBytes;
@@ -25,7 +26,7 @@ internal sealed class WaitingRequest
     public void Keep(ClientLink link, in DataRequest request, PooledBuffer? payload, long nowNanos)
     {
         payload?.Retain();
-        (Link, Payload, SinceNanos) = (link, payload, nowNanos);
+        (Link, Payload, SinceNanos, Cost) = (link, payload, nowNanos, WorkBound.CostOf(in request));
         (_bodyBytes, _payloadBytes) = (request.Write(_body), request.PayloadBlocks * Units.BlockBytes);
     }
 

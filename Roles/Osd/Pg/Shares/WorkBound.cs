@@ -39,6 +39,9 @@ internal sealed class WorkBound
     public static int CostOf(in DataRequest request) =>
         SmallCost + Math.Max(0, (request.Op == DataOp.Read ? request.Blocks : request.PayloadBlocks) - 1);
 
+    /// <summary>True if a request may join a load. Any request may begin alone.</summary>
+    public bool Admits(long load, int cost, double scale = 1) => load == 0 || load + cost <= Value * scale;
+
     /// <summary>Notes that requests wait.</summary>
     public void OnReached(long nowNanos) => _reachedNanos = nowNanos;
 
@@ -49,28 +52,30 @@ internal sealed class WorkBound
         ref long best = ref isRead ? ref _bestReadNanos : ref _bestWriteNanos;
         long took = nowNanos - begunNanos;
         if (took < best) { best -= (best - took) / 4; }
-        long allowed = best + (best / 2) + DelayNanos + ((cost - SmallCost) * NanosPerBlock);
+        long allowed = best + (best / 4) + DelayNanos + ((cost - SmallCost) * NanosPerBlock);
         if (took <= allowed)
         {
-            if (begunNanos >= _raisedNanos && _reachedNanos >= begunNanos) { Raise(nowNanos); }
+            if (begunNanos >= _raisedNanos && _reachedNanos >= begunNanos)
+            {
+                (Value, _raisedNanos) = (Value * Growth, nowNanos);
+            }
         }
         else if (begunNanos >= _loweredNanos && (IsSet || load > Least))
         {
             // The queue cannot get shorter, so the devices or the network take this long.
-            if (Value < Least + SmallCost) { best += Math.Min(took - allowed, allowed) / 8; }
-            Value = Math.Max(Least, (IsSet ? Value : load) * Math.Clamp((double)allowed / took, 0.5, 0.875));
+            if (Value < Least + SmallCost) { best += Math.Min(took + (took / 8) - allowed, allowed) / 6; }
+            Value = Math.Max(Least, (IsSet ? Value : load) * Math.Clamp((double)allowed / took, 0.25, 0.875));
             _loweredNanos = nowNanos;
         }
     }
 
     /// <summary>Lets the bound grow by itself, so that an image with few requests costs the others little.</summary>
-    public void EndPeriod(long begunNanos, long nowNanos)
+    /// <param name="isNeeded">False if no image is behind.</param>
+    public void EndPeriod(long begunNanos, long nowNanos, bool isNeeded)
     {
-        if (_reachedNanos >= begunNanos) { Raise(nowNanos); }
+        if (_reachedNanos >= begunNanos) { Value *= isNeeded ? Growth : 2; }
         else if (nowNanos - Math.Max(_reachedNanos, _loweredNanos) >= UnusedNanos) { Lift(); }
     }
 
     public void Lift() => Value = double.PositiveInfinity;
-
-    private void Raise(long nowNanos) => (Value, _raisedNanos) = (Value * Growth, nowNanos);
 }
