@@ -28,14 +28,15 @@ class Guest:
 
     def __init__(self, stack: contextlib.ExitStack, cluster: Cluster, name: str, script: str, *more: str) -> None:
         orders, self.console = cluster.path(f"{name}.orders"), Path(cluster.path(f"{name}.console"))
+        log = Path(cluster.path(f"{name}.log"))
         self.process = subprocess.Popen(["bash", SCRIPTS / script, orders, self.console, *more],
-                                        stdin=subprocess.DEVNULL)
+                                        stdin=subprocess.DEVNULL, stderr=stack.enter_context(log.open("w")))
         stack.callback(self.process.wait)
         stack.callback(self.process.send_signal, signal.SIGTERM)  # the script ends its QEMU
         self.link = stack.enter_context(socket.socket(socket.AF_UNIX))
         cluster.until(lambda: self.has_ended() or self.link.connect_ex(orders) == 0, name, PATIENCE_SECONDS)
         if self.has_ended():
-            raise RuntimeError(f"{script}: exit code {self.process.returncode}")
+            raise RuntimeError(f"{script}: exit code {self.process.returncode}: {log.read_text()}")
         self.link.settimeout(PATIENCE_SECONDS)
         self.lines = stack.enter_context(self.link.makefile(errors="replace"))
 

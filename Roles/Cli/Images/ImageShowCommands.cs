@@ -174,6 +174,10 @@ internal static class ImageShowCommands
         {
             output.WriteLine($"    encrypted:   yes; 'fastblock image key ls {pool.Name}/{image.Name}' lists its keys");
         }
+        if (image.Limits.Over(pool.Limits).HasRates)
+        {
+            output.WriteLine($"    limited:     yes; 'fastblock image limit {pool.Name}/{image.Name}' shows how");
+        }
         output.WriteLine($"    replicas:    {pool.Replicas}");
         output.WriteLine($"    created:     {Time(image.CreatedMillis)}");
         WriterText.WriteLines(output, image, $"{pool.Name}/{image.Name}");

@@ -137,7 +137,7 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
             fastblock image clone vol/e1@s vol/e2 --image-key e2.key --parent-key e1.key
             fastblock image clone vol/e1@s vol/e3 vol/e4 --image-key - < e1.key
             fastblock snap create vol/e2@s
-            fastblock bench rw vol/e2 --fill --bs 1M --time 0.1 --image-key e2.key
+            fastblock bench rw vol/e2 --fill --bs 1M --qd 1 --time 0.1 --image-key e2.key
             fastblock snap rollback vol/e2@s --image-key e2.key
             """);
         rig.Same("vol/e2 --plain --image-key e2.key", "e.raw");

@@ -49,7 +49,7 @@ public sealed class SharedVolumeTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try("fastblock image set vol/b --writers 17").Refused(2, "1 to 16");
         rig.Run("fastblock image set vol/b --writers 2");
         using NbdServerProcess first = Start("vol/b");
-        rig.Try("fastblock image fence vol/b --writer 999999999").Refused(3, "never had");
+        rig.Try($"fastblock image fence vol/b --writer {ulong.MaxValue}").Refused(3, "never had");
         rig.Try("fastblock image fence vol/b --writer 1 --for 0").Refused(2, "--for 0");
         Assert.Equal((0, 1), Fence("vol/b --writer other --for 1h"));
         Assert.Equal("other\n", rig.Run("fastblock complete 'fastblock --timeout 60 image fence vol/b --writer oth'"));

@@ -1,7 +1,8 @@
 #!/bin/bash
 # ocfs2.sh SOCKET CONSOLE DISK NETWORK NUMBER - node 1 or 2 of an OCFS2 cluster, with the vhost-user-blk disk at DISK.
 # The nodes reach only each other, by unix sockets in the folder NETWORK. Each obeys at its SOCKET, as the guest of
-# nvmf.sh does. It has mkfs.ocfs2, mount.ocfs2 and fsck.ocfs2 of this machine (Debian's ocfs2-tools).
+# nvmf.sh does. It has mkfs.ocfs2, mount.ocfs2 and fsck.ocfs2 of this machine (Debian's ocfs2-tools, which may be
+# only unpacked, with PATH and LD_LIBRARY_PATH set).
 # Exit codes: 0 the guest was switched off, or has reset itself; 3 it was not within 30 minutes; 77 not possible here.
 # shellcheck disable=SC2034,SC2154 # variables of common.sh
 set -u
@@ -16,10 +17,10 @@ add_modules virtio_net ocfs2 ocfs2_stack_o2cb ocfs2_dlmfs
 mkdir -p "$root"/{dlm,etc/ocfs2}
 ln -s bin "$root/sbin"
 ln -s /proc/mounts "$root/etc/mtab"
-sed "s/NUMBER/$number/" > "$root/init" <<'INIT'
+sed "s/NUMBER/$number/; s|LIBRARIES|${LD_LIBRARY_PATH:-}|" > "$root/init" <<'INIT'
 #!/bin/busybox sh
 /bin/busybox --install -s /bin
-export PATH=/bin
+export PATH=/bin LD_LIBRARY_PATH="LIBRARIES"
 mount -t devtmpfs dev /dev
 exec < /dev/console > /dev/console 2>&1
 set -e

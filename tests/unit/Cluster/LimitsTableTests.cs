@@ -27,6 +27,8 @@ public sealed class LimitsTableTests
         ("size of an image", $"{Number(ClusterLimits.MaxImageBytes / Units.TiB)} TiB"),
         ("snapshots", Number(ClusterLimits.MaxSnapshots)),
         ("snapshots of an image", Number(ClusterLimits.MaxImageSnapshots)),
+        ("ancestors of a clone", Number(ClusterLimits.MaxAncestors)),
+        ("writers of an image", Number(ClusterLimits.MaxWriters)),
         ("groups", Number(ClusterLimits.MaxGroups)),
         ("images of a group, or of one moment", Number(ClusterLimits.MaxGroupImages)),
         ("schedules", Number(ClusterLimits.MaxSchedules)),
