@@ -20,7 +20,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
     /// <summary>Number of reads that were given up in a stall, and that the group has not decided yet.</summary>
     private int _givenUp;
 
-    /// <summary>Takes a Read, BlockMap or ListObjects request.</summary>
+    /// <summary>Takes a Read, BlockMap or ListObjects request. Of a change it only judges the session.</summary>
     public void OnReadRequest(ClientLink link, in DataRequest request)
     {
         if (_givenUp > 0 && _pg.Group is { IsLeader: true })
@@ -134,6 +134,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         }
         DataStatus refusal =
             _pg.Images.FindImage(op.Target.Image, op.Epoch, out ulong sizeBytes, out ulong sizeGeneration);
+        if (op.Op is not (DataOp.Read or DataOp.BlockMap or DataOp.ListObjects)) { refusal = DataStatus.Again; }
         if (refusal == DataStatus.Ok && op.NamesSnapshot) { refusal = _snapshots.Admit(op); }
         // A snapshot may be larger than its image is now.
         if (refusal == DataStatus.Ok && op.Op != DataOp.ListObjects && op.Stamp == 0)

@@ -69,9 +69,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         SessionVerdict verdict = _pg.Sessions.Judge(in header);
         if (verdict != SessionVerdict.Fresh)
         {
-            Reached.Mark(verdict == SessionVerdict.StaleOwner ? "osd: stale owner refused"
-                : "osd: repeated request recognised");
-            _pg.Answer(link, request.Tag, PgReplica.StatusOf(verdict), header.ImageId);
+            AnswerBySession(link, in request, verdict);
             return;
         }
         // No refusal may be final now: this may be the repetition of an entry that will still commit.
@@ -137,6 +135,20 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         if (!request.Fellows.IsEmpty) { op.Fellows = request.Fellows.ToArray(); }
         Append(op);
         TryStart(op);
+    }
+
+    /// <summary>Answers a request that is not new, or has no session. A deposed leader may have missed the opening, and
+    /// must not end that writer: it first has its leadership confirmed, as for a read.</summary>
+    private void AnswerBySession(ClientLink link, in DataRequest request, SessionVerdict verdict)
+    {
+        if (request.IsMutation && request.OwnerGeneration > (_pg.Sessions.Find(request.Image)?.OwnerGeneration ?? 0))
+        {
+            _pg.Reads.OnReadRequest(link, request with { LengthBytes = 0 });
+            return;
+        }
+        Reached.Mark(verdict == SessionVerdict.StaleOwner ? "osd: stale owner refused"
+            : "osd: repeated request recognised");
+        _pg.Answer(link, request.Tag, PgReplica.StatusOf(verdict), request.Image);
     }
 
     private DataStatus CheckEnd(in DataRequest request, in PgOpHeader header)
