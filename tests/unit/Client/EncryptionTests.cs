@@ -201,4 +201,14 @@ public sealed class EncryptionTests
             Assert.True(isRight, $"sector {at / Sector}");
         }
     }
+
+    /// <summary>The hole has the expected zeros, but a closing client takes no second look.</summary>
+    [Fact]
+    public void A_close_does_not_make_a_comparison_differ()
+    {
+        ClientBench bench = Open();
+        ImageIo comparison = bench.Start(ImageOp.CompareAndWrite, 0, 512, new byte[1024]);
+        bench.Close();
+        Assert.Equal(Errno.ShutDown, comparison.Status);
+    }
 }

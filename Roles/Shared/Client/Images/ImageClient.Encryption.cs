@@ -54,7 +54,7 @@ internal sealed partial class ImageClient
     /// <returns>False if the contents differ in any case.</returns>
     private bool TryCompareAgain(ImageIo io)
     {
-        if (_image.Cipher is null || !_image.IsUsable) { return false; }
+        if (_image.Cipher is null) { return false; }
         Span<byte> expected = stackalloc byte[(int)io.LengthBytes];
         io.CopyDataTo(expected);
         bool hasZeros = false;
@@ -86,7 +86,7 @@ internal sealed partial class ImageClient
             comparison.CopyDataTo(expected);
             if (read.Status == Errno.None) { read.CopyTo(found); }
             Errno status = read.Status != Errno.None ? read.Status
-                : client.Generation != _generation || client._image.IsClosing ? Errno.Stale
+                : client.Generation != _generation ? Errno.Stale : client._image.IsClosing ? Errno.ShutDown
                 : expected.SequenceEqual(found) ? Errno.None : Errno.Differs;
             comparison.Progress.Holes = read.IsHole ? ulong.MaxValue : read.Progress.Holes;
             read.Reset();
