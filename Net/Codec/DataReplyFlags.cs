@@ -28,4 +28,7 @@ internal enum DataReplyFlags : byte
     /// <summary>With Again: too many requests of the image wait for their turn. The client sends the shard fewer at a
     /// time.</summary>
     Crowded = 32,
+
+    /// <summary>BlockMap of a live image: the PG knows that the clone was flattened.</summary>
+    Flat = 128,
 }

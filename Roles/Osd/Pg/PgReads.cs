@@ -324,6 +324,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
             if ((words[block / 64] >> (block % 64) & 1) != 0) { map[i / 8] |= (byte)(1 << (i % 8)); }
         }
         DataReply reply = new() { Tag = op.Tag, Pg = _pg.Id, Epoch = _shard.Map.Epoch, Map = map };
+        if (!op.NamesSnapshot && _pg.Clones.IsFlat(op.Target.Image)) { reply.Flags = DataReplyFlags.Flat; }
         op.Link!.Answer(in reply);
         op.End();
     }

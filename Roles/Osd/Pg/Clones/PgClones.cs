@@ -21,9 +21,9 @@ internal sealed class PgClones(PgReplica pg, PgShard shard)
     /// <summary>True if the holes of the live image are zeros, even if a client has not heard of that.</summary>
     public bool IsFlat(ImageId image) => pg.Sessions.Find(image) is { IsFlat: true };
 
-    /// <summary>True if zeros must be stored as data, since a hole may inherit.</summary>
-    public bool KeepsZeros(ImageId id) =>
-        shard.Map.TryGetImage(id, out ImageInfo? image) && image.AncestorsOf(0).Length > 0;
+    /// <summary>True if zeros must be stored as data, since a hole may inherit. The map may know of a flatten before
+    /// the PG and its clients do.</summary>
+    public bool KeepsZeros(ImageId id) => shard.Map.TryGetImage(id, out ImageInfo? image) && image.WasCloned;
 
     /// <summary>Returns the blocks of the live object that are no holes.</summary>
     public BlockSet OwnBlocks(ObjectId obj)

@@ -25,9 +25,9 @@ internal sealed class Flattener(ImageClient clone, Func<long, int, ReactorTask> 
     /// <returns>None, or the first error of an I/O.</returns>
     public async ReactorTask<Errno> RunAsync()
     {
-        if (clone.Parent is not { } parent) { return Errno.None; }
+        if (clone.Parent is not { IsClosed: false } parent) { return Errno.None; }
         AwaitedIo map = new();
-        long at = 0, end = Math.Min(parent.Client.SizeBytes, clone.SizeBytes);
+        long at = 0, end = clone.Info.Ancestors[0].SizeBytes; // no cut goes below that
         while (at < end && _status == Errno.None && clone.Info.FlattenedAt == 0)
         {
             map.Io.Prepare(ImageOp.BlockMap, at, end - at);

@@ -173,7 +173,9 @@ internal sealed partial class ImageClient
     /// <summary>Takes over the role of the client that this one has joined, after that has changed.</summary>
     public void Follow(SharedImage open)
     {
-        if (_ownership.Follow(open)) { FollowMap(imagesOnly: true); } // this core may know of a newer owner
+        if (!_ownership.Follow(open)) { return; }
+        if (Info.FlattenedAt != 0) { open.Stored.Invalidate(); } // as in a join
+        FollowMap(imagesOnly: true); // this core may know of a newer owner
     }
 
     /// <summary>Waits for the I/O in flight, closes the sessions and gives the ownership back, each within a time

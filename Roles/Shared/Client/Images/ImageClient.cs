@@ -466,7 +466,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         {
             op.Op = DataOp.Mask;
         }
-        if (op.Op != DataOp.Read || !_holes.IsUntouched(op.ObjectIndex)) { return false; }
+        if (op.Op != DataOp.Read || _image.IsFlatAtOsds || !_holes.IsUntouched(op.ObjectIndex)) { return false; }
         Parent!.ReadInstead(op);
         Account(op);
         _router.Requests.Free(op);

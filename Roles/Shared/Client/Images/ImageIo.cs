@@ -231,6 +231,13 @@ internal sealed class ImageIo(IImageIoListener listener)
         _pieces[index] = piece;
     }
 
+    /// <summary>Image side: turns a piece into a hole.</summary>
+    internal void DropPiece(int index)
+    {
+        _pieces[index].Buffer?.Release();
+        _pieces[index] = new ReadPiece(null, 0, _pieces[index].Length);
+    }
+
     /// <summary>Image side: the checksums of the blocks that a part of the I/O touches.</summary>
     /// <param name="from">Start of the part within the I/O.</param>
     internal Span<uint> CrcsOf(long from, int blocks) =>

@@ -34,6 +34,10 @@ internal sealed class OpenImage
     /// <summary>The newest map by which an OSD has denied the image, the snapshot or the right to them.</summary>
     public Epoch DeniedAt { get; set; }
 
+    /// <summary>True once a PG has told of a flatten. A cut may then have freed objects that the owner has never
+    /// touched.</summary>
+    public bool IsFlatAtOsds { get; set; }
+
     /// <summary>The ancestors of what is open.</summary>
     public AncestorRecord[] Ancestors => Info.AncestorsOf(Snapshot?.Id ?? 0);
 

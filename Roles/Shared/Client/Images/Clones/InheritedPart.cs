@@ -34,6 +34,9 @@ internal sealed class InheritedPart : IImageIoListener
     /// <summary>Start of the part's first block in the image.</summary>
     private long Start => (_io!.OffsetBytes + _ioOffset) / Block * Block;
 
+    /// <summary>The part for which an ancestor reads this one; null in the clone itself.</summary>
+    private InheritedPart? Heir => _io!.Listener as InheritedPart;
+
     /// <summary>Number of the part's blocks before those that the parent is asked for.</summary>
     private int Skipped => (int)((_asked.OffsetBytes - Start) / Block);
 
@@ -57,6 +60,7 @@ internal sealed class InheritedPart : IImageIoListener
         (int first, int end) = (0, (int)Math.Clamp((_parent.Client.SizeBytes - Start) / Block, 0, _blocks));
         while (first < end && !IsInherited(first)) { first++; }
         while (first < end && !IsInherited(end - 1)) { end--; }
+        if (first < end && _io.Op == ImageOp.Read) { PassOwnBlocksOn(); }
         _io.Progress.PartsInFlight++;
         _awaited++;
         // A Flush asks nothing, and ends later like any I/O.
@@ -89,14 +93,16 @@ internal sealed class InheritedPart : IImageIoListener
         End(status);
     }
 
-    /// <summary>A client whose role has changed reads again, in its new one.</summary>
+    /// <summary>A client whose role has changed reads again, in its new one. So does one that has missed a
+    /// flatten.</summary>
     private void OnProved(Errno status)
     {
+        bool isProved = status == Errno.None && !_parent.IsFlatAtOsds;
         for (InheritedPart? part = this, next; part is not null; part = next)
         {
             (next, part._next) = (part._next, null);
             part.End(status == Errno.ShutDown ? status
-                : status == Errno.None && part._generation == _parent.Clone.Generation ? Errno.None : Errno.Again);
+                : isProved && part._generation == _parent.Clone.Generation ? Errno.None : Errno.Again);
         }
     }
 
@@ -109,6 +115,38 @@ internal sealed class InheritedPart : IImageIoListener
         _parent.Return(this);
         io.Progress.PartsInFlight--;
         if (!io.Progress.IsStalled) { _parent.Clone.IssueParts(io); }
+    }
+
+    /// <summary>Frees an ancestor's buffer before the next ancestor is asked, if an heir has one. Front ends count one
+    /// buffer for a part. With one for each ancestor, none might be left for the answers.</summary>
+    private void PassOwnBlocksOn()
+    {
+        InheritedPart? holder = Heir;
+        while (holder is not null && holder._io!.Pieces[holder._piece].IsHole) { holder = holder.Heir; }
+        if (holder is null || _io!.Pieces[_piece].Buffer is not { } own) { return; }
+        for (int i = 0; i < _blocks; i++)
+        {
+            if (IsInherited(i)) { continue; }
+            uint crc = _io.WantsCrcs ? _io.CrcsOf(_ioOffset, _blocks)[i] : 0;
+            Heir!.TakeBlock(Start + (i * Block), own.Span(i * Block, Block), crc);
+        }
+        _io.DropPiece(_piece);
+    }
+
+    /// <summary>Takes a block ahead of the parent's answer, which then has zeros there.</summary>
+    private void TakeBlock(long offset, ReadOnlySpan<byte> data, uint crc)
+    {
+        int block = (int)((offset - Start) / Block);
+        if (!IsInherited(block)) { return; }
+        _inherited[block / 8] ^= (byte)(1 << (block % 8));
+        _parent.Clone.Stats.InheritedBytes += Block;
+        if (_io!.Pieces[_piece].Buffer is not { } target)
+        {
+            Heir!.TakeBlock(offset, data, crc);
+            return;
+        }
+        data.CopyTo(target.Span(block * Block, Block));
+        if (_io.WantsCrcs) { _io.CrcsOf(_ioOffset, _blocks)[block] = crc; }
     }
 
     private void TakeMap()

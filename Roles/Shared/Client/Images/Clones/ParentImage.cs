@@ -34,6 +34,9 @@ internal sealed class ParentImage : TimerEntry, IRunnable
     /// <summary>True once the clone is flat or closed.</summary>
     public bool IsClosed { get; private set; }
 
+    /// <inheritdoc cref="OpenImage.IsFlatAtOsds"/>
+    public bool IsFlatAtOsds => _image.IsFlatAtOsds;
+
     /// <summary>Completes a read or a map with the parent's blocks.</summary>
     /// <param name="blocks">Bitmap of the inherited ones.</param>
     public void Complete(ObjectOp op, ReadOnlySpan<byte> blocks)
