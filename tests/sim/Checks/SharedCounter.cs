@@ -49,10 +49,15 @@ internal sealed class SharedCounter(ulong image, long firstSector, int sectors)
             }
             number = found;
         }
+        OnRead(number, known);
+        return number;
+    }
+
+    public void OnRead(long number, long known)
+    {
         if (number < known) { throw new SimFailure($"{this}: back from {known} to {number}"); }
         RequireMade(number);
         Known = Math.Max(Known, number);
-        return number;
     }
 
     public void OnBegun(long to)

@@ -20,6 +20,11 @@ internal sealed class AnswerRecorder(PeerIdentity? identity = null) : IConnectio
     /// <summary>By the request's tag.</summary>
     public SortedDictionary<ulong, DataStatus> Answers { get; } = [];
 
+    /// <summary>True if it counts <see cref="Successes"/> instead, which allocates nothing.</summary>
+    public bool OnlyCounts { get; init; }
+
+    public int Successes { get; private set; }
+
     /// <summary>Data of the last answer that had any.</summary>
     public byte[] LastData { get; private set; } = [];
 
@@ -44,7 +49,8 @@ internal sealed class AnswerRecorder(PeerIdentity? identity = null) : IConnectio
         }
         QueuedBytes += payloadBytes;
         QueuedMaxBytes = Math.Max(QueuedMaxBytes, QueuedBytes);
-        Answers.Add(reply.Tag, reply.Status);
+        if (OnlyCounts) { Successes += reply.Status == DataStatus.Ok ? 1 : 0; }
+        else { Answers.Add(reply.Tag, reply.Status); }
         return Errno.None;
     }
 

@@ -6,9 +6,10 @@ using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Client.Monitors;
-using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
+using Fastblock.Tests.Unit.Kit;
 
 namespace Fastblock.Tests.Sim.Snapshots;
 
@@ -17,11 +18,11 @@ internal sealed class ClientSeat
 {
     private const long OpenNanos = 30 * Units.NanosPerSecond;
 
-    private readonly SnapshotScenario _scenario;
+    private readonly VolumeScenario _scenario;
     private readonly OsdLinks _links;
 
     /// <param name="isOlder">True for a version without snapshots.</param>
-    public ClientSeat(SnapshotScenario scenario, SimSeat seat, MonClientOptions options, bool isOlder = false)
+    public ClientSeat(VolumeScenario scenario, SimSeat seat, MonClientOptions options, bool isOlder = false)
     {
         (_scenario, Seat) = (scenario, seat);
         Mon = new MonClient(seat.Reactor, seat.Transport, options, scenario.World.Prng.Fork());
@@ -31,27 +32,59 @@ internal sealed class ClientSeat
         };
         _links = new OsdLinks(seat.Reactor, seat.Transport, authority,
             new ImageClientOptions { Instance = options.Instance, MaxRequests = 64, IsShared = true });
+        scenario.Maps.Add(Mon.Map);
         seat.Do(Mon.Start);
     }
 
     public SimSeat Seat { get; }
     public MonClient Mon { get; }
+    public Guid Instance => _links.Options.Instance;
 
     /// <summary>Takes a volume from its owner, or opens a snapshot of it.</summary>
     /// <returns>Null after a failure.</returns>
-    public async ReactorTask<VolumePort?> OpenAsync(Volume volume, TakenSnapshot? snapshot = null)
+    public ReactorTask<VolumePort?> OpenAsync(Volume volume, TakenSnapshot? snapshot = null) =>
+        OpenAsync(NewPort(volume), snapshot is null ? ImageOpenMode.TakeOver : ImageOpenMode.ReadOnly, snapshot);
+
+    /// <returns>Null after a failure.</returns>
+    public async ReactorTask<VolumePort?> OpenAsync(Volume volume, ImageOpenMode mode)
     {
-        VolumePort port = NewPort(volume);
-        ImageOpenResult opened = await port.Client.OpenAsync(ClusterScenario.PoolName,
-            snapshot is null ? volume.Name : $"{volume.Name}@{snapshot.Name}",
-            snapshot is null ? ImageOpenMode.TakeOver : ImageOpenMode.ReadOnly, Seat.Process.Host.Name, OpenNanos);
+        bool isBanned = mode != ImageOpenMode.ReadOnly && volume.Banned.Contains(Instance);
+        VolumePort? port = await OpenAsync(NewPort(volume), mode, snapshot: null);
+        return port is not null && isBanned ? throw new SimFailure($"a banned client has opened {volume.Name}") : port;
+    }
+
+    /// <summary>Ends one writer, as 'image fence --writer' does.</summary>
+    /// <param name="banned">Its process, if that is to stay away.</param>
+    public async ReactorTask FenceAsync(Volume volume, ulong generation, Guid? banned)
+    {
+        MonImageAuthority authority = new(Seat.Reactor, Mon, Instance)
+        {
+            Ends = [generation],
+            Ban = banned is null ? new() { Keep = true }
+                : new() { Instance = UuidBytes.ToBytes(banned.Value), ForMs = ClusterLimits.MaxBanMillis },
+        };
+        ImageClient client = new(Seat.Reactor, Seat.Transport, authority, _links.Options, _scenario.World.Prng.Fork());
+        if (await OpenAsync(new(_scenario, volume, Seat, client), ImageOpenMode.FenceSome, null) is null) { return; }
+        if (!volume.Writers.Excludes(generation)) { throw new SimFailure($"a fence has spared {generation}"); }
+        if (banned is not null) { volume.Banned.Add(banned.Value); }
+        await client.CloseAsync();
+    }
+
+    private async ReactorTask<VolumePort?> OpenAsync(VolumePort port, ImageOpenMode mode, TakenSnapshot? snapshot)
+    {
+        Volume volume = port.Volume;
+        ImageOpenResult opened = await port.Client.OpenAsync(volume.Pool,
+            snapshot is null ? volume.Name : $"{volume.Name}@{snapshot.Name}", mode, Seat.Process.Host.Name, OpenNanos);
         _scenario.Note(Seat.Process.Host, $"open {port.Client.Name} as {port.Client.Generation}: {opened.Text}");
-        if (opened.Status == Errno.NotFound && snapshot is not { IsRemoved: true })
+        if (opened.Status is Errno.NotFound or Errno.NotPermitted && !(snapshot?.IsRemoved ?? volume.IsRemoved))
         {
             throw new SimFailure($"{port.Client.Name} is gone: {opened.Text}");
         }
         if (!opened.IsOk) { return null; }
-        volume.Owner = Math.Max(volume.Owner, port.Client.Generation);
+        if (port.Client.Generation > volume.Writers.Newest)
+        {
+            volume.Writers = new WriterList(port.Client.Generation, port.Client.Share().Fellows ?? []);
+        }
         return port;
     }
 
@@ -70,7 +103,9 @@ internal sealed class ClientSeat
     {
         Prng prng = _scenario.World.Prng;
         ClientLocation place = new(_scenario.Osds[prng.Below(_scenario.Osds.Count)].Host.Name, "");
-        ImageClient client = new(_links, _links.Options with { Place = place }, prng.Fork());
+        OneImageKey? keys = volume.Key is null ? null : new(volume.Key);
+        ImageClientOptions options = _scenario.Vary(_links.Options with { Place = place, Keys = keys });
+        ImageClient client = new(_links, options, prng.Fork());
         return new VolumePort(_scenario, volume, Seat, client);
     }
 }

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Client.Images;
@@ -8,10 +9,20 @@ using Fastblock.Tests.Sim.World;
 namespace Fastblock.Tests.Sim.Snapshots;
 
 /// <summary>A machine that opens volumes on two cores, offers them to the scenario's chains of I/O, and closes them
-/// again. In one life of four it has a version without snapshots.</summary>
-internal sealed class OwnerNode(SnapshotScenario scenario, string name, List<Volume> volumes) : ISimNode
+/// again.</summary>
+/// <param name="users">Each has one volume open at a time, and chooses the next; null = none for now.</param>
+internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<VolumeUse?>> users) : ISimNode
 {
+    private readonly bool _mayBeOlder;
     private int _working;
+
+    /// <summary>Makes an owner of given volumes. In one life of four it has a version without snapshots.</summary>
+    public OwnerNode(VolumeScenario scenario, string name, List<Volume> volumes) : this(scenario, name,
+        volumes.ConvertAll<Func<VolumeUse?>>(one => () => new(one, ImageOpenMode.TakeOver, 8000))) =>
+        _mayBeOlder = true;
+
+    /// <summary>A command that the machine keeps giving, and that dies with it.</summary>
+    public Func<ClientSeat, ReactorTask>? Chore { get; init; }
 
     public SimHost Host { get; } = scenario.World.AddHost(name);
 
@@ -24,20 +35,27 @@ internal sealed class OwnerNode(SnapshotScenario scenario, string name, List<Vol
     {
         SimProcess process = Host.Start(2);
         MonClientOptions options = scenario.ClientOptions();
-        bool isOlder = scenario.World.Prng.Below(4) == 0;
+        bool isOlder = _mayBeOlder && scenario.World.Prng.Below(4) == 0;
         ClientSeat first = new(scenario, process.Seats[0], options, isOlder);
         ClientSeat second = new(scenario, process.Seats[1], options, isOlder);
-        _working = volumes.Count;
-        foreach (Volume volume in volumes) { first.Seat.Do(() => OwnAsync(first, second, volume).Start()); }
+        _working = users.Count + (Chore is null ? 0 : 1);
+        foreach (Func<VolumeUse?> user in users) { first.Seat.Do(() => OwnAsync(first, second, user).Start()); }
+        if (Chore is not null) { second.Seat.Do(() => RepeatAsync().Start()); }
+
+        async ReactorTask RepeatAsync()
+        {
+            while (!scenario.IsOver) { await Chore(second); }
+            _working--;
+        }
     }
 
-    private async ReactorTask OwnAsync(ClientSeat first, ClientSeat second, Volume volume)
+    private async ReactorTask OwnAsync(ClientSeat first, ClientSeat second, Func<VolumeUse?> user)
     {
         while (!scenario.IsOver)
         {
             await first.PauseAsync(IsRival ? 10_000 : 1000);
-            if (await first.OpenAsync(volume) is not { } port) { continue; }
-            long until = scenario.World.Now + scenario.Pause(8000);
+            if (user() is not { } use || await first.OpenAsync(use.Volume, use.Mode) is not { } port) { continue; }
+            long until = scenario.World.Now + scenario.Pause(use.MaxMillis);
             SharedImage shared = port.Client.Share();
             bool isJoined = true;
             second.Seat.Do(() => JoinAsync().Start());
@@ -47,7 +65,7 @@ internal sealed class OwnerNode(SnapshotScenario scenario, string name, List<Vol
 
             async ReactorTask JoinAsync()
             {
-                if (await second.JoinAsync(volume, shared) is { } joined)
+                if (await second.JoinAsync(use.Volume, shared) is { } joined)
                 {
                     await OfferAsync(joined, until);
                     await joined.Client.CloseAsync();
@@ -62,7 +80,8 @@ internal sealed class OwnerNode(SnapshotScenario scenario, string name, List<Vol
     private async ReactorTask OfferAsync(VolumePort port, long until)
     {
         scenario.Ports.Add(port);
-        while (scenario.IsOver ? port.Client.Outstanding > 0 : scenario.World.Now < until && !port.IsFenced)
+        while (scenario.IsOver ? port.Client.Outstanding > 0
+            : scenario.World.Now < until && !port.IsFenced && !port.Volume.IsRemoved)
         {
             await port.Seat.Reactor.Delay(scenario.Pause(200));
         }

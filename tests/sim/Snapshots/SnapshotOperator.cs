@@ -6,14 +6,13 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
 
 namespace Fastblock.Tests.Sim.Snapshots;
 
 /// <summary>Takes, reads, compares and removes snapshots, and resizes volumes, all at the same time. Each command
 /// waits for its outcome, and no snapshot may be refused.</summary>
-internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat seat)
+internal sealed class SnapshotOperator(VolumeScenario scenario, ClientSeat seat)
 {
     private const long CommandNanos = 3600 * Units.NanosPerSecond;
 
@@ -30,11 +29,12 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
     public List<ControlRequest> Asked { get; } = [];
 
     /// <param name="keep">Number of snapshots beyond which some are removed.</param>
-    public void Begin(int keep, bool resizes)
+    /// <param name="pauseMillis">Longest pause of the most frequent commands.</param>
+    public void Begin(int keep, bool resizes, int pauseMillis = 600)
     {
-        Repeat(600, TakeSomeAsync);
-        Repeat(3000, TakeSomeAsync);
-        Repeat(600, () => Live.Count > 0 ? AuditAsync(Any(Live)) : ReactorTask.Completed);
+        Repeat(pauseMillis, TakeSomeAsync);
+        Repeat(5 * pauseMillis, TakeSomeAsync);
+        Repeat(pauseMillis, () => Live.Count > 0 ? AuditAsync(Any(Live)) : ReactorTask.Completed);
         Repeat(1500, async () =>
         {
             while (Live.Count > keep) { await RemoveAsync(Any(Live)); }
@@ -56,6 +56,7 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
 
     public async ReactorTask<List<TakenSnapshot>> TakeAsync(List<Volume> volumes)
     {
+        volumes = [.. volumes]; // more may be made meanwhile
         string name = $"s{++Commands}";
         SnapshotCreateRequest request = new();
         request.Snapshots.AddRange(volumes.Select(one => new SnapshotName { Image = one.Id.Value, Name = name }));
@@ -87,6 +88,8 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
             foreach (TakenSnapshot? since in bases)
             {
                 int damaged = scenario.MayBeDamaged ? (int)(scenario.Draw.ObjectBytes / Units.BlockBytes) : 0;
+                // A flatten stores what the damaged history of an ancestor has named.
+                if (scenario.HasDamage && snapshot.Volume.Parent is not null) { damaged = 1; }
                 if (await port.MapAsync(since?.Id ?? 0) is { } map) { snapshot.OnMapped(map, since, damaged); }
                 else if (since is null || !(since.IsRemoved || since.Id < scenario.RecoveredAt))
                 {
@@ -141,17 +144,26 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
         foreach (TakenSnapshot snapshot in taken) { await AuditAsync(snapshot); }
     }
 
-    private async ReactorTask ResizeAsync(Volume volume)
+    private ReactorTask ResizeAsync(Volume volume)
     {
         int most = volume.Sectors.Length, sectors = _prng.Below(2) == 0 ? most : 1 + _prng.Below(most);
+        if (volume.Parent is { } parent && _prng.Below(2) == 0)
+        {
+            sectors = Math.Min(most, parent.Contents!.Length + _prng.Below(12));
+        }
+        return ResizeAsync(volume, sectors);
+    }
+
+    public async ReactorTask ResizeAsync(Volume volume, int sectors)
+    {
         VolumeChange size = new((long)sectors * Units.SectorBytes, 0, scenario.Tick());
         int lost = (int)(volume.Sizes.FindLast(one => !one.IsVoid)!.Value / Units.SectorBytes) - sectors;
         VolumeChange cut = volume.Begin(new VolumeChange(0, 0, size.Begun), sectors, lost);
         volume.Sizes.Add(size);
-        ImageResizeRequest request = new() { Pool = ClusterScenario.PoolName, Name = volume.Name };
+        ImageResizeRequest request = new() { Pool = volume.Pool, Name = volume.Name };
         (request.SizeBytes, request.AllowShrink) = (size.Value, true);
         ControlReply reply = await AskAsync(new() { ImageResize = request }, ControlStatus.StatusWrongState);
-        size.IsVoid = cut.IsVoid = reply.Status != ControlStatus.StatusOk; // an owner lives
+        size.IsVoid = cut.IsVoid = reply.Status != ControlStatus.StatusOk; // a clone inherits more
         if (size.IsVoid) { return; }
         size.Answered = scenario.Tick();
         _ = await seat.Mon.WaitForEpochAsync(new Epoch(reply.Revision), CommandNanos);
@@ -166,18 +178,18 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
         cut.Answered = scenario.Tick();
     }
 
-    private async ReactorTask<ControlReply> AskAsync(ControlRequest request, ControlStatus alsoFine = default)
+    public async ReactorTask<ControlReply> AskAsync(ControlRequest request, ControlStatus alsoFine = default)
     {
         Asked.Add(request);
         scenario.Note(seat.Seat.Process.Host, $"asks {request}");
         ControlReply reply = await seat.Mon.RequestAsync(request, CommandNanos);
         scenario.Note(seat.Seat.Process.Host, $"{request.CommandCase}: {reply}");
-        _ = Asked.Remove(request);
+        _ = Asked.RemoveAll(one => ReferenceEquals(one, request));
         return reply.Status == ControlStatus.StatusOk || reply.Status == alsoFine ? reply
             : throw new SimFailure($"{request.CommandCase} is refused: {reply.Status} {reply.Text}");
     }
 
-    private void Repeat(int maxPauseMillis, Func<ReactorTask> work) => Start(async () =>
+    public void Repeat(int maxPauseMillis, Func<ReactorTask> work) => Start(async () =>
     {
         while (!scenario.IsOver)
         {
@@ -186,5 +198,5 @@ internal sealed class SnapshotOperator(SnapshotScenario scenario, ClientSeat sea
         }
     });
 
-    private T Any<T>(List<T> list) => list[_prng.Below(list.Count)];
+    public T Any<T>(List<T> list) => list[_prng.Below(list.Count)];
 }

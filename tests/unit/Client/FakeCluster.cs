@@ -130,6 +130,10 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     public IKeyRing? Keys { get; set; }
     public TransportCounters Counters { get; } = new();
 
+    /// <summary>Makes the next record that of a clone, and lists all data for its parent. Each read of the clone names
+    /// these blocks as inherited.</summary>
+    public byte[]? Inherited { get; set; }
+
     public void PutImage(long sizeBytes, Epoch at, ulong generation = 0, ImageCipherInfo? encryption = null,
         ImageSnapshots? snapshots = null) =>
         Put(MapKeys.Image(new ImageId(1)), new ImageInfo
@@ -140,6 +144,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
             SizeBytes = sizeBytes,
             OwnerGeneration = generation,
             Encryption = encryption,
+            Ancestors = Inherited is null ? [] : [new() { Pool = 1, Image = 2, Snapshot = 5, SizeBytes = sizeBytes }],
             Snapshots = snapshots ?? ImageSnapshots.None,
         }.ToBytes(), at);
 
@@ -352,6 +357,11 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
                 return DataStatus.Ok;
             }
         }
+        if (Inherited is not null && request.Heir == default)
+        {
+            reply.Map = Inherited;
+            if (request.Op == DataOp.BlockMap) { return DataStatus.Ok; }
+        }
         if (request.Op == DataOp.BlockMap)
         {
             reply.Map = MakeMap(at, request.Blocks); // an image may be larger than the memory: nothing is stored there
@@ -416,6 +426,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         {
             if (Placement.PgNumber(new ObjectId(request.Image, index), PgCount) != request.Pg.Number) { continue; }
             if (!Written.AsSpan((int)(index * (ObjectBytes / 4096L)), ObjectBytes / 4096).Contains(true)) { continue; }
+            if (Inherited is not null && request.Heir == default) { continue; }
             if (list.Count < ListPage + 2) { list.Add(index); } else { list[1] = index; }
         }
         list[0] = (uint)list.Count - 2;

@@ -1,5 +1,7 @@
+using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Tests.Unit.Native;
 using Fastblock.Roles.Shared.Client.Images;
 using Xunit;
@@ -31,6 +33,38 @@ public sealed class ImageClientAllocationTests : IImageIoListener
         }
         Rounds(bench, ios, buffers, 200);
         Assert.Equal(0, Allocations.LeastOf(() => Rounds(bench, ios, buffers, 5_000)));
+    }
+
+    /// <summary>With lists the owner asks the parent at once. Without them it mixes the blocks of both.</summary>
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 1)]
+    public void An_inherited_read_allocates_nothing_in_steady_state(bool hasLists, int inheritedBlocks)
+    {
+        FakeCluster cluster = new() { Inherited = [0b10], Features = hasLists ? HelloFeatures.ObjectLists : default };
+        cluster.PutImage(cluster.Data.Length, cluster.Map.Epoch);
+        Array.Fill(cluster.Written, true);
+        ClientBench bench = ClientBench.Opened(cluster);
+        ImageIo[] ios = [new(this), new(this), new(this), new(this)];
+        Read();
+        bench.Client.Stats.InheritedBytes = 0;
+        Read();
+        Assert.Equal(500 * ios.Length * inheritedBlocks * 4096, bench.Client.Stats.InheritedBytes);
+        Assert.Equal(0, Allocations.LeastOf(Read));
+
+        void Read()
+        {
+            for (int round = 0; round < 500; round++)
+            {
+                _completed = 0;
+                foreach (ImageIo io in ios)
+                {
+                    io.Prepare(ImageOp.Read, round * 8192, 8192);
+                    bench.Client.Submit(io);
+                }
+                while (_completed < ios.Length) { bench.Step(); }
+            }
+        }
     }
 
     void IImageIoListener.OnCompleted(ImageIo io)

@@ -24,7 +24,7 @@ internal partial class ClusterScenario
                 }
                 else { done++; }
             }
-            if (done == Draw.PgCount) { return; }
+            if (done == AllPgs) { return; }
             World.RunFor(Units.NanosPerSecond);
         }
         Require(false, "the scrubs do not come to an end:" + State());

@@ -14,6 +14,9 @@ internal partial class ClusterScenario
 {
     protected virtual int ReplicasAtEnd => (int)Draw.Replicas;
 
+    /// <summary>Number of PGs in all pools.</summary>
+    protected virtual uint AllPgs => Draw.PgCount;
+
     private bool _stopped;
 
     /// <summary>Nothing is broken any more: every I/O must end, everything acknowledged must be readable, and the
@@ -164,7 +167,7 @@ internal partial class ClusterScenario
         }
         int without = 0;
         foreach (OsdNode osd in _osds) { without += osd.WasEmptied || osd.IsDamaged ? 1 : 0; }
-        if (found.Count != Draw.PgCount) { return $"{found.Count} of {Draw.PgCount} PGs found"; }
+        if (found.Count != AllPgs) { return $"{found.Count} of {AllPgs} PGs found"; }
         foreach ((PgId pg, List<ReplicaContents> replicas) in found)
         {
             if (replicas.Count < ReplicasAtEnd - without) { return $"pg {pg} has {replicas.Count} replicas"; }

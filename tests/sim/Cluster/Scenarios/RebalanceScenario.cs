@@ -271,7 +271,7 @@ internal class RebalanceScenario : ClusterScenario
     // ---- the end ----
 
     private bool IsBalanced() =>
-        _status is { Recovery: { PgsMoving: 0, PgsWaiting: 0 } } && _status.PgsClean == Draw.PgCount;
+        _status is { Recovery: { PgsMoving: 0, PgsWaiting: 0 } } && _status.PgsClean == AllPgs;
 
     private async ReactorTask AskStatusAsync()
     {

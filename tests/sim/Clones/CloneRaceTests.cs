@@ -1,0 +1,155 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Client.Copy;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.Snapshots;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Clones;
+
+/// <summary>Goal: no late Fill, late map or late answer changes what a clone reads. Method: each test holds up one
+/// party.</summary>
+public sealed class CloneRaceTests : IDisposable
+{
+    private readonly FamilyRig _rig = new();
+
+    public void Dispose() => _rig.Dispose();
+
+    [Fact]
+    public void A_fill_spares_written_and_discarded_blocks()
+    {
+        VolumePort owner = _rig.Open(_rig.Clone());
+        _rig.Change(owner, ImageOp.Write, 8, 8);
+        _rig.Change(owner, ImageOp.Discard, 64, 8);
+        Fill(_rig.Open(owner.Volume, ImageOpenMode.ReadOnly));
+        _rig.Check(owner);
+        ObjectId obj = new(owner.Volume.Id, 0);
+        Assert.Equal(0xFEFFUL, _rig.LeaderOf(owner.Volume, obj).Pg.Clones.OwnBlocks(obj)[0]);
+    }
+
+    [Fact]
+    public void An_unconditional_fill_is_noticed() => Defect.MustBeNoticed(SabotageKind.FillUnconditional, "sector 8",
+        A_fill_spares_written_and_discarded_blocks);
+
+    /// <summary>The Fill's client has heard of the snapshot, and the owner has not.</summary>
+    [Fact]
+    public void A_fill_does_not_move_the_moment_of_a_snapshot()
+    {
+        VolumePort owner = _rig.Open(_rig.Clone()), filler = _rig.Open(owner.Volume, ImageOpenMode.ReadOnly);
+        _rig.World.Network.SlowDown(_rig.Mons[0].Host, owner.Seat.Process.Host, 500 * Units.NanosPerMilli);
+        Func<TakenSnapshot> taken = _rig.Begin(_rig.Seat.Seat, () => _rig.SnapshotAsync(owner.Volume));
+        _rig.World.RunFor(100 * Units.NanosPerMilli);
+        Assert.True(filler.Client.Info.Snapshots.IsRaising);
+        Fill(filler);
+        for (int first = 0; first < 1024; first += 128) { _rig.Change(owner, ImageOp.Write, first, 8); }
+        _ = taken();
+    }
+
+    [Fact]
+    public void A_stamped_fill_is_noticed() => Defect.MustBeNoticed(SabotageKind.FillStamped, "fits no moment",
+        A_fill_does_not_move_the_moment_of_a_snapshot);
+
+    [Fact]
+    public void A_read_begins_again_if_a_flatten_overtakes_its_answer()
+    {
+        VolumePort reader = _rig.Open(_rig.Clone(128), ImageOpenMode.ReadOnly);
+        _rig.Check(reader);
+        _rig.Delay(reader, answerMillis: 200);
+        Func<long[]> read = _rig.Begin(reader.Seat, () => reader.CheckLiveAsync(0, 8));
+        _rig.Flatten(reader.Volume);
+        Assert.NotEmpty(read());
+    }
+
+    [Fact]
+    public void Ancestors_of_a_newer_map_are_noticed() => Defect.MustBeNoticed(SabotageKind.AncestorsOfNewerMap,
+        "sector 0", A_read_begins_again_if_a_flatten_overtakes_its_answer);
+
+    [Fact]
+    public void A_client_that_missed_the_flatten_brings_no_data_back()
+    {
+        VolumePort late = _rig.Open(_rig.Clone(), ImageOpenMode.ReadOnly);
+        _rig.Deafen(late);
+        _rig.Flatten(late.Volume);
+        _rig.Change(_rig.Open(late.Volume), ImageOp.Discard, 8, 16);
+        _rig.RestartFromStores();
+        _rig.Check(late);
+        Fill(late);
+        _rig.Check(late);
+    }
+
+    [Fact]
+    public void A_forgotten_flatten_is_noticed() => Defect.MustBeNoticed(SabotageKind.FlatForgotten, "sector 8",
+        A_client_that_missed_the_flatten_brings_no_data_back);
+
+    [Fact]
+    public void An_owner_that_missed_the_flatten_sees_a_cut()
+    {
+        VolumePort owner = _rig.OpenListed(_rig.Clone());
+        _rig.Deafen(owner);
+        _rig.Flatten(owner.Volume);
+        _rig.Resize(owner.Volume, 128);
+        _rig.Resize(owner.Volume, 1024);
+        _rig.Check(owner);
+    }
+
+    [Fact]
+    public void A_read_of_a_freed_parent_waits_for_the_map()
+    {
+        VolumePort owner = _rig.OpenListed(_rig.Clone());
+        _rig.Deafen(owner);
+        _rig.Flatten(owner.Volume);
+        _rig.Do("the parent goes", () => _rig.RemoveAsync(owner.Volume.Parent!.Volume));
+        _rig.Until("the parent is freed", () => _rig.Seat.Mon.Map.ImageCount == 1);
+        Func<long[]> read = _rig.Begin(owner.Seat, () => owner.CheckLiveAsync(0, 256));
+        _rig.World.RunFor(Units.NanosPerSecond);
+        _rig.World.Network.HealAll();
+        Assert.NotEmpty(read());
+    }
+
+    [Fact]
+    public void A_former_owner_does_not_read_the_parent_instead()
+    {
+        VolumePort former = _rig.OpenListed(_rig.Clone());
+        _rig.Deafen(former);
+        _rig.Change(_rig.Open(former.Volume), ImageOp.Write, 0, 8);
+        Assert.Empty(_rig.Run(former.Seat, () => former.CheckLiveAsync(0, 8)));
+    }
+
+    [Fact]
+    public void An_unproved_read_is_noticed() => Defect.MustBeNoticed(SabotageKind.InheritedReadUnproved, "sector 0",
+        A_former_owner_does_not_read_the_parent_instead);
+
+    /// <summary>The parent ends inside a block.</summary>
+    [Fact]
+    public void A_flatten_outlives_a_cut_to_the_size_of_the_parent()
+    {
+        VolumePort filler = _rig.Open(_rig.Clone(259, more: 100), ImageOpenMode.ReadOnly);
+        _rig.Deafen(filler);
+        _rig.Resize(filler.Volume, 259);
+        Assert.Equal(Errno.None,
+            _rig.Run(filler.Seat, new Flattener(filler.Client, (_, _) => ReactorTask.Completed).RunAsync));
+    }
+
+    /// <summary>Front ends count one buffer for each part of a read. Here every ancestor has a block of each.</summary>
+    [Fact]
+    public void A_read_holds_no_buffer_for_each_ancestor()
+    {
+        Volume clone = _rig.Clone();
+        for (int depth = 1; depth < ClusterLimits.MaxAncestors; depth++)
+        {
+            VolumePort owner = _rig.Open(clone);
+            for (int first = 8 * depth; first < 1024; first += 128)
+            {
+                _rig.Change(owner, depth == 4 ? ImageOp.Discard : ImageOp.Write, first, 16);
+            }
+            clone = _rig.Make(1024, _rig.Snapshot(clone));
+        }
+        _rig.Check(_rig.Open(clone, ImageOpenMode.ReadOnly, _rig.NewSeat([(4096, 64), (64 << 10, 8 + 3)])));
+    }
+
+    private void Fill(VolumePort port) =>
+        Assert.Equal(Errno.None, _rig.Run(port.Seat, () => port.Client.Parent!.FillAsync(0, 64 << 10)));
+}
