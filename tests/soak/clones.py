@@ -46,7 +46,8 @@ def nbd_iops(cluster: Cluster, uri: str) -> float:
     report = Path(cluster.path("fio.json"))
     cluster.run(["fio", "--name=x", "--ioengine=nbd", f"--uri={uri}", "--rw=randread", "--iodepth=32", "--thread",
                  "--time_based", "--runtime=1", "--randrepeat=0", "--output-format=json", f"--output={report}"])
-    return float(json.loads(report.read_text())["jobs"][0]["read"]["iops"])
+    text = report.read_text()  # begins with a line of the engine
+    return float(json.loads(text[text.index("{"):])["jobs"][0]["read"]["iops"])
 
 
 def row_make(options: argparse.Namespace) -> None:
