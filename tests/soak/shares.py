@@ -3,8 +3,8 @@
 
 Runs with and without shares take turns on one cluster, and their medians count. Guests are vhostload.c. Rows:
   neighbour  p99 at depth 1 beside writes at depth 256, from two processes and from one, which has one set of links
-  wfours    IOPS of two busy volumes with wfours 3 and 1
-  equals     IOPS of eight equally busy volumes
+  weights    IOPS of two busy volumes with weights 3 and 1
+  equals     IOPS of four equally busy volumes
   single     IOPS of one volume; 'snapshot_costs.py --rows plain' compares with an older executable
 """
 
@@ -118,7 +118,7 @@ class Rows:
     def equals(self) -> None:
         jobs = [Job(f"equal{number}", 32) for number in range(4)]
         self.serve("one", *(job.image for job in jobs))
-        self.compare("eight volumes", lambda: {"IOPS of all": sum(result.iops for result in self.load(*jobs))})
+        self.compare("four volumes", lambda: {"IOPS of all": sum(result.iops for result in self.load(*jobs))})
 
     def single(self) -> None:
         make(self.cluster, "vol/single", self.options.mib)
