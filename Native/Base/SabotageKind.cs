@@ -1,5 +1,7 @@
 namespace Fastblock.Native.Base;
 
+// Length: one list, and an enum cannot be split.
+
 /// <summary>Deliberate defects, one for each protection whose loss the simulator must
 /// notice. See docs/internals/simulator.md.</summary>
 internal enum SabotageKind

@@ -4,7 +4,6 @@ using System.IO;
 using System.Text.Json;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.CommandLine;
 using Google.Protobuf;
 
 namespace Fastblock.Roles.Cli.Images;

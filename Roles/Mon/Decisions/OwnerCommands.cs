@@ -1,14 +1,12 @@
 using System;
 using System.Linq;
 using Fastblock.Native.Base;
-using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.CommandLine;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 using static Fastblock.Roles.Mon.Decisions.RequestChecks;
 

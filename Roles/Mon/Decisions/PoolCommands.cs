@@ -101,8 +101,8 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         }
         if (retired > 0)
         {
-            return Map.Clones.PoolLinks.FirstOrDefault(link => link.Ancestors == pool.Id.Value) is (> 0 and var id, _)
-                && Map.TryGetPool(new PoolId(id), out PoolInfo? other)
+            uint id = Map.Clones.PoolLinks.FirstOrDefault(link => link.Ancestors == pool.Id.Value).Pool;
+            return Map.TryGetPool(new PoolId(id), out PoolInfo? other)
                 ? WrongState($"clones in pool {other.Name} inherit from pool {pool.Name}: flatten or remove them first")
                 : Refuse(ControlStatus.StatusAgain, "the parents of removed clones are not freed yet");
         }

@@ -6,7 +6,6 @@ using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
-using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Cluster;
 

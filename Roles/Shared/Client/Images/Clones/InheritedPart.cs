@@ -1,6 +1,5 @@
 using System;
 using Fastblock.Native.Base;
-using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
