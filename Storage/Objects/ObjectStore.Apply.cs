@@ -50,6 +50,8 @@ internal sealed unsafe partial class ObjectStore
         if (number == ChunkedSlab.None) { number = _onodes.FindOrAdd(key); }
         PromiseSlots(number, firstBlock, blocks);
         _onodes[number]->Pending++;
+        // No room was asked for a write that keeps nothing. An overbooked shard would refuse the next overwrites.
+        if (kept == 0 && promised > 0) { promised = (int)long.Clamp(Budget.Free, 0, promised); }
         if (promised > 0) { History.Keeper.Promise(_onodes[number], promised); }
         _overlay.Prefetch(number, firstBlock);
         return Errno.None;

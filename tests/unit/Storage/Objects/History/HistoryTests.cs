@@ -42,6 +42,21 @@ public sealed class HistoryTests
     }
 
     [Fact]
+    public void Pending_overwrites_that_keep_nothing_do_not_overbook_the_store()
+    {
+        using HistoryWorld world = New(2, dataBytes: 1280 * 1024);
+        _ = world.Shard.Write(0, 0, 0, 8);
+        ulong stamp = world.Take();
+        _ = world.Shard.Write(0, 0, 0, 8);
+        world.MoveHome();
+        long free = world.Store.Budget.Free;
+        for (int i = 0; i < 99; i++) { Assert.Equal(Errno.None, world.Store.TryReserve(default, Obj(0), 0, 8, stamp)); }
+        Assert.False(world.Store.IsOverbooked);
+        for (int i = 0; i < 99; i++) { world.Store.Release(default, Obj(0)); }
+        Assert.Equal(free, world.Store.Budget.Free);
+    }
+
+    [Fact]
     public void A_removal_works_with_only_the_reserve_free()
     {
         using HistoryWorld world = New(2, dataBytes: 1280 * 1024);
