@@ -76,7 +76,8 @@ internal sealed record KnownKeys
         {
             HasMap = true,
             Cluster = cluster.Uuid,
-            TakesNewMonitors = false,
+            // A recovered map may name their keys a moment later. Without any, no monitor could ever send it.
+            TakesNewMonitors = TakesNewMonitors && mons.Count == 0 && cluster.Auth is AuthMode.AuthRequired,
             Mode = cluster.Auth,
             Authority = cluster.Authority,
             Encrypts = cluster.Has(ClusterFlag.Encrypt),

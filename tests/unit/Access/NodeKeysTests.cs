@@ -42,6 +42,20 @@ public sealed class NodeKeysTests
     }
 
     [Fact]
+    public void New_monitors_are_believed_until_a_map_names_their_keys()
+    {
+        (ClusterMap map, NodeKeys keys) = (new(), new(PeerRole.Osd, 3));
+        keys.TakeNewMonitors();
+        Put(AuthMode.AuthRequired, map, new Epoch(1));
+        Put(map, new Epoch(2), MapKeys.Cluster, (map.Cluster! with { Mons = [new(new MonId(0), At(100))] }).ToBytes());
+        keys.Follow(map);
+        Assert.Null(keys.Judge(Unsigned(OfMon0, "mon.0"), out _));
+        Put(AuthMode.AuthRequired, map, new Epoch(3));
+        keys.Follow(map);
+        Assert.NotNull(keys.Judge(Unsigned(Stranger, "mon.0"), out _));
+    }
+
+    [Fact]
     public void A_certificate_of_the_authority_does_not_help_with_another_key_than_in_the_map()
     {
         string? refusal = _keys.Judge(Signed(Stranger, "osd.3"), out PeerIdentity? identity);
