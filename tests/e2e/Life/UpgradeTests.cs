@@ -57,7 +57,15 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         using LoadRig rig = new(cluster, "vol/load", perSecond: 200);
         foreach (string server in cluster.Servers().Where(name => name != "nbd").Order(StringComparer.Ordinal))
         {
-            Snapshot(cluster).Refused(5, server.StartsWith("mon.", StringComparison.Ordinal) ? "upgrade" : server);
+            CommandResult refusal = Snapshot(cluster);
+            bool isMon = server.StartsWith("mon.", StringComparison.Ordinal);
+            Shell.Until("the leader to know the versions of all monitors", () =>
+            {
+                bool isKnown = isMon || !refusal.Error.Contains("not every monitor", StringComparison.Ordinal);
+                if (!isKnown) { refusal = Snapshot(cluster); }
+                return isKnown;
+            });
+            refusal.Refused(5, isMon ? "upgrade" : server);
             rig.Phase($"{server} upgraded");
             Faults.Dead dead = cluster.StopCleanly(server);
             cluster.Run(server, [Binary.Path, .. dead.Command[1..]]);
