@@ -66,6 +66,19 @@ class Rows:
             before = now
             time.sleep(0.5)
 
+    def warm(self, image: str) -> None:
+        """Writes until the OSDs touch no new page of their devices. Each takes milliseconds."""
+        def held() -> int:
+            pages = (Path(f"/proc/{self.cluster.processes[osd].pid}/statm").read_text() for osd in self.cluster.osds)
+            files = Path(self.cluster.folder).glob("osd*")
+            return sum(int(page.split()[1]) * 4096 for page in pages) + sum(one.stat().st_blocks * 512 for one in files)
+
+        before, end = 0, time.monotonic() + 120
+        while (now := held()) - before > 8 * MIB and time.monotonic() < end:
+            before = now
+            self.load(Job(image, 128))
+            self.load(Job(image, 6))  # small batches use other pages
+
     def load(self, *jobs: Job) -> list[Result]:
         def run(job: Job) -> Result:
             time.sleep(job.margin)
@@ -98,6 +111,7 @@ class Rows:
 
         self.serve("one", "noisy", "near", binary=self.options.older or BINARY)
         self.serve("other", "far")
+        self.warm("noisy")
         print(f"alone, p99 in us: {self.load(Job('far', 1, mode=self.options.quiet))[0].p99_us:,.0f}", flush=True)
         for kib in self.options.kib:
             for image in "far", "near":
@@ -113,11 +127,13 @@ class Rows:
         self.serve("a", "one", pool="fine")
         self.serve("b", "three", pool="fine")
         self.cluster.cli("image", "limit", "fine/three", "--weight", "3")
+        self.warm("one")
         self.compare("weights 3 and 1", run)
 
     def equals(self) -> None:
         jobs = [Job(f"equal{number}", 32) for number in range(4)]
         self.serve("one", *(job.image for job in jobs))
+        self.warm("equal0")
         self.compare("four volumes", lambda: {"IOPS of all": sum(result.iops for result in self.load(*jobs))})
 
     def single(self) -> None:

@@ -6,8 +6,8 @@ using Fastblock.Net.Codec;
 
 namespace Fastblock.Roles.Osd.Pg.Shares;
 
-/// <summary>Shares a shard among images. Requests beyond the <see cref="WorkBound"/> wait here, and their images take
-/// turns by cost and weight (deficit round robin). docs/decisions/fair-shares.md.</summary>
+/// <summary>Shares a shard among images. Requests beyond the <see cref="WorkBound"/> wait here. The image with the
+/// lowest <see cref="ImageShare.Use"/> has the next turn. docs/decisions/fair-shares.md.</summary>
 internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRunnable
 {
     /// <summary>Time between two comparisons of the images. Requests end a period; the timer does so only while some
@@ -23,7 +23,7 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
     private readonly Stack<WaitingRequest> _free = new();
 
     // Each image with waiting requests is in one of these.
-    private readonly RingQueue<ImageShare> _turns = new();
+    private readonly PriorityQueue<ImageShare, double> _turns = new();
     private readonly RingQueue<ImageShare> _apart = new();
 
     private ImageId _lastImage;
@@ -72,7 +72,8 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         }
         share.AskedNanos = now;
         if (now - _periodNanos >= PeriodNanos) { EndPeriod(now); }
-        if (share.Waiting.IsEmpty && HasRoom(share, WorkBound.CostOf(in request)) && (share.IsApart || _turns.IsEmpty))
+        if (share.Waiting.IsEmpty && HasRoom(share, WorkBound.CostOf(in request))
+            && (share.IsApart || _turns.Count == 0))
         {
             Pass(share, link, in request, payload);
         }
@@ -114,7 +115,7 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
     /// <summary>Drops the waiting requests of a shard that answers no more.</summary>
     public void Stop()
     {
-        while (_turns.TryPopFront(out ImageShare? share) || _apart.TryPopFront(out share))
+        while (_turns.TryDequeue(out ImageShare? share, out _) || _apart.TryPopFront(out share))
         {
             while (!share.Waiting.IsEmpty) { DropFirst(share); }
         }
@@ -137,24 +138,17 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
             while (!share.Waiting.IsEmpty && HasRoom(share, share.Waiting[0].Cost)) { PassFirst(share); }
             if (!share.Waiting.IsEmpty) { _apart.PushBack(share); }
         }
-        while (!_turns.IsEmpty)
+        while (_turns.TryPeek(out ImageShare? share, out _) && HasRoom(share, share.Waiting[0].Cost))
         {
-            ImageShare share = _turns[0];
-            if (share.Credit <= 0)
-            {
-                share.Credit += share.Weight * WorkBound.SmallCost;
-                _turns.PushBack(_turns.PopFront());
-                continue;
-            }
-            if (!HasRoom(share, share.Waiting[0].Cost)) { return; }
-            share.Credit -= share.Waiting[0].Cost;
+            _ = _turns.Dequeue();
             PassFirst(share);
-            if (share.Waiting.IsEmpty) { _ = _turns.PopFront(); }
+            if (!share.Waiting.IsEmpty) { Line(share); }
         }
     }
 
     private bool HasRoom(ImageShare share, int cost) =>
-        share.IsApart ? _bound.Admits(share.Load, cost, _shares.ScaleOf(share)) : _bound.Admits(_load, cost);
+        share.IsApart ? _bound.AdmitsApart(share.Load, cost, _shares.ScaleOf(share))
+            : _bound.Admits(_load, cost) && _bound.Admits(share.Load, cost, _shares.PartOf(share));
 
     private void Pass(ImageShare share, ClientLink link, in DataRequest request, PooledBuffer? payload)
     {
@@ -183,6 +177,7 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         share.WaitingBytes += bytes;
         _waitingBytes += bytes;
         Waiting++;
+        RunSoon(); // those before it may wait only for their own parts
         if (!IsArmed) { shard.Reactor.Arm(this, _periodNanos + PeriodNanos); }
     }
 
@@ -220,7 +215,10 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         _free.Push(first);
     }
 
-    private void Line(ImageShare share) => (share.IsApart ? _apart : _turns).PushBack(share);
+    private void Line(ImageShare share)
+    {
+        if (share.IsApart) { _apart.PushBack(share); } else { _turns.Enqueue(share, share.Use); }
+    }
 
     private void EndPeriod(long now)
     {
@@ -231,7 +229,8 @@ internal sealed class FairGate(PgShard shard, long delayNanos) : TimerEntry, IRu
         else { _bound.Lift(); }
         (_period, _periodNanos) = (_period + 1, now);
         _load = _shares.EndPeriod(now);
-        for (int left = _turns.Count; left > 0; left--) { Line(_turns.PopFront()); }
+        _bound.GuardsLatency = _shares.IsAnyModest;
+        while (_turns.TryDequeue(out ImageShare? share, out _)) { _apart.PushBack(share); } // their uses have changed
         for (int left = _apart.Count; left > 0; left--) { Line(_apart.PopFront()); }
         RunSoon();
     }

@@ -30,16 +30,13 @@ internal sealed class ImageShare
     /// <summary>True if the image takes no turns, and has a bound of its own.</summary>
     public bool IsApart { get; set; }
 
-    /// <summary>Work that the image may still begin in its turn; negative after a large request.</summary>
-    public int Credit { get; set; }
-
     public RingQueue<WaitingRequest> Waiting { get; } = new();
     public long WaitingBytes { get; set; }
 
     public bool IsIdle => Load + Overdue == 0 && Waiting.IsEmpty;
 
     public void Open(ImageId image, int weight) =>
-        (Image, Weight, IsApart, IsBehind, Credit, _served) = (image, weight, true, false, 0, 0);
+        (Image, Weight, IsApart, IsBehind, _served) = (image, weight, true, false, 0);
 
     public void OnBegun(int cost)
     {

@@ -17,11 +17,13 @@ internal sealed class ShareTable(ClusterMap map)
     private readonly Stack<ImageShare> _free = new();
     private Epoch _weighedAt;
     private int _lightest = 1; // the lowest weight of a busy image
+    private ImageShare? _neediest; // of the busy images with a higher weight, the one with the lowest use
 
     /// <summary>The image with the highest use at the end of the last period.</summary>
     public ImageShare? Busiest { get; private set; }
 
     public bool IsAnyBehind { get; private set; }
+    public bool IsAnyModest { get; private set; }
 
     /// <returns>Null if the map lacks the image.</returns>
     public ImageShare? Find(ImageId image)
@@ -39,7 +41,7 @@ internal sealed class ShareTable(ClusterMap map)
     /// <returns>The load of the images that take turns from now on.</returns>
     public long EndPeriod(long nowNanos)
     {
-        (Busiest, IsAnyBehind) = (null, false);
+        (Busiest, _neediest, IsAnyBehind, IsAnyModest) = (null, null, false, false);
         double sum = 0, squares = 0;
         for (int i = _all.Count - 1; i >= 0; i--)
         {
@@ -72,14 +74,22 @@ internal sealed class ShareTable(ClusterMap map)
             bool isModest = share.Use < modest;
             share.IsBehind = isModest || share.Weight > _lightest;
             IsAnyBehind |= share.IsBehind;
+            IsAnyModest |= isModest;
             share.IsApart = isModest || (share.Overdue > 0 && !Sabotage.Is(SabotageKind.StalledImageTakesTurns));
             load += share.IsApart ? 0 : share.Load;
+            if (share is { IsBehind: true, IsApart: false } && !(share.Use >= _neediest?.Use)) { _neediest = share; }
         }
         return load;
     }
 
     /// <summary>Returns the multiple of the common bound that an image has while it is apart.</summary>
     public double ScaleOf(ImageShare share) => Math.Max(1, (double)share.Weight / _lightest);
+
+    /// <summary>Returns the part of the common bound that an image may fill in its turns. The queue of a heavier image
+    /// drifts between shards, and a lighter one must not run ahead while it is away.</summary>
+    public double PartOf(ImageShare share) =>
+        _neediest is { } other && other.Weight > share.Weight && other.Use < share.Use
+            ? (double)share.Weight / (share.Weight + other.Weight) : 1;
 
     /// <summary>Same as the weight of <see cref="IoLimits.Of"/>, which may allocate.</summary>
     private int WeightOf(ImageInfo image) =>

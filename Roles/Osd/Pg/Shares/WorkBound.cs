@@ -11,8 +11,11 @@ internal sealed class WorkBound
     /// <summary>Cost of a request for one block. Each further block costs 1.</summary>
     public const int SmallCost = 4;
 
-    /// <summary>Lowest bound: eight small requests, or one of 128 KiB.</summary>
-    public const int Least = 8 * SmallCost;
+    /// <summary>Eight small requests, or one of 128 KiB. Slow devices need batches, and so do weights.</summary>
+    private const int Batch = 8 * SmallCost;
+
+    /// <summary>Part of the best time for which the floor has one small request.</summary>
+    private const double NanosPerRequest = 250 * Units.NanosPerMicro;
 
     /// <summary>Time that each further block may add to a prompt answer.</summary>
     private const long NanosPerBlock = 8 * Units.NanosPerMicro;
@@ -36,11 +39,21 @@ internal sealed class WorkBound
     /// <inheritdoc cref="Settings.OsdOptions.ShareDelayNanos"/>
     public long DelayNanos { get; set; }
 
+    /// <summary>True while a modest image is active. On fast devices even a batch doubles its latency.</summary>
+    public bool GuardsLatency { get; set; }
+
+    private double Floor => !GuardsLatency ? Batch
+        : Math.Clamp(Math.Max(_bestReadNanos, _bestWriteNanos) / NanosPerRequest * SmallCost, 2 * SmallCost, Batch);
+
     public static int CostOf(in DataRequest request) =>
         SmallCost + Math.Max(0, (request.Op == DataOp.Read ? request.Blocks : request.PayloadBlocks) - 1);
 
     /// <summary>True if a request may join a load. Any request may begin alone.</summary>
-    public bool Admits(long load, int cost, double scale = 1) => load == 0 || load + cost <= Value * scale;
+    public bool Admits(long load, int cost, double part = 1) => load == 0 || load + cost <= Value * part;
+
+    /// <summary>Same for an image with a bound of its own, which always has room for a batch.</summary>
+    public bool AdmitsApart(long load, int cost, double scale) =>
+        load == 0 || load + cost <= Math.Max(Value, Batch) * scale;
 
     /// <summary>Notes that requests wait.</summary>
     public void OnReached(long nowNanos) => _reachedNanos = nowNanos;
@@ -60,11 +73,11 @@ internal sealed class WorkBound
                 (Value, _raisedNanos) = (Value * Growth, nowNanos);
             }
         }
-        else if (begunNanos >= _loweredNanos && (IsSet || load > Least))
+        else if (begunNanos >= _loweredNanos && (IsSet || load > Batch))
         {
             // The queue cannot get shorter, so the devices or the network take this long.
-            if (Value < Least + SmallCost) { best += Math.Min(took + (took / 8) - allowed, allowed) / 6; }
-            Value = Math.Max(Least, (IsSet ? Value : load) * Math.Clamp((double)allowed / took, 0.25, 0.875));
+            if (Value < Floor + SmallCost) { best += Math.Min(took + (took / 8) - allowed, allowed) / 6; }
+            Value = Math.Max(Floor, (IsSet ? Value : load) * Math.Clamp((double)allowed / took, 0.25, 0.875));
             _loweredNanos = nowNanos;
         }
     }
