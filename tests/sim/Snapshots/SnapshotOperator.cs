@@ -82,7 +82,7 @@ internal sealed class SnapshotOperator(VolumeScenario scenario, ClientSeat seat)
         }
         if (values.Count == port.SectorCount)
         {
-            snapshot.OnRead([.. values]);
+            snapshot.OnRead([.. values], scenario.Tick());
             List<TakenSnapshot> earlier = Before(snapshot);
             TakenSnapshot?[] bases = earlier.Count == 0 ? [null] : [null, earlier[^1], Any(earlier)];
             foreach (TakenSnapshot? since in bases)

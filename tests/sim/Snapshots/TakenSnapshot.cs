@@ -21,7 +21,7 @@ internal sealed record TakenSnapshot(Volume Volume, string Name, ulong Id, Momen
     public override string ToString() => $"{Volume.Name}@{Name} (image {Volume.Id.Value}, id {Id})";
 
     /// <summary>Requires that the first whole read fits the moment, and that later ones equal it.</summary>
-    public void OnRead(long[] values)
+    public void OnRead(long[] values, long tick)
     {
         if (Contents is not null)
         {
@@ -29,7 +29,7 @@ internal sealed record TakenSnapshot(Volume Volume, string Name, ulong Id, Momen
             RequireSame(values, 0, "a client");
             return;
         }
-        Contents = values;
+        (Contents, Sealed) = (values, Volume.Parent is null ? Ended : tick);
         if (Moments.Narrow(Volume.Sizes, (long)values.Length * Units.SectorBytes) is { } size)
         {
             throw new SimFailure($"{this}: size {size}");
@@ -40,6 +40,10 @@ internal sealed record TakenSnapshot(Volume Volume, string Name, ulong Id, Momen
             throw new SimFailure($"{this} sector {i}: {why}");
         }
     }
+
+    /// <summary>Tick from which it gains no stored block. A Fill has no stamp and changes no contents, so a PG with an
+    /// old map may count it for a clone's snapshot until that is read.</summary>
+    public long Sealed { get; private set; }
 
     public void RequireSame(long[] values, int first, string reader)
     {
@@ -61,7 +65,7 @@ internal sealed record TakenSnapshot(Volume Volume, string Name, ulong Id, Momen
         for (int block = 0; block < Blocks; block++)
         {
             bool isSet = IsSet(block);
-            if (isSet ? Volume.MayHaveChanged(block, since?.Begun ?? 0, Ended) : !Differs(block, since)) { continue; }
+            if (isSet ? Volume.MayHaveChanged(block, since?.Begun ?? 0, Sealed) : !Differs(block, since)) { continue; }
             if (damagedBlocks > 0 && Enumerable.Range(block - (block % damagedBlocks), damagedBlocks).All(IsSet))
             {
                 continue;

@@ -111,5 +111,5 @@ internal sealed class Volume
     public bool MayHaveChanged(int block, long from, long to) =>
         Sectors.Skip(block * BlockSectors).Take(BlockSectors).Any(changes => changes.Exists(change =>
             (!change.IsVoid || change.Generation != 0) && change.Answered > from && change.Begun < to))
-        || ((from == 0 || FilledFrom < to) && Parent?.Volume.MayHaveChanged(block, 0, Parent.Ended) is true);
+        || ((from == 0 || FilledFrom < to) && Parent?.Volume.MayHaveChanged(block, 0, Parent.Sealed) is true);
 }
