@@ -29,4 +29,11 @@ internal static class HostName
         int dot = machine.IndexOf('.', StringComparison.Ordinal);
         return host == machine || (dot > 0 && host.AsSpan().SequenceEqual(machine.AsSpan(0, dot)));
     }
+
+    /// <summary>True if either name stands for the other, in any case of letters.</summary>
+    public static bool MayBeSame(string one, string other)
+    {
+        (one, other) = (one.ToUpperInvariant(), other.ToUpperInvariant());
+        return IsNameOf(one, other) || IsNameOf(other, one);
+    }
 }

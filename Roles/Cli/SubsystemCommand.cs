@@ -195,6 +195,10 @@ internal static class SubsystemCommand
         [
             $"'{spec}' is volume {reply.SubsystemResult.Nsid} of subsystem '{name}'; on Linux: /dev/disk/by-id/{link}",
         ];
+        if (snapshot == 0 && image.Writers.Open.Length > 0)
+        {
+            lines.Add("other writers have it open: hosts can only read it until they are stopped");
+        }
         if (snapshot == 0 && image.Owned && !map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out _)
             && !OwnerProcesses.Instance.HasSurelyEnded(image.OwnerProcess))
         {

@@ -249,7 +249,10 @@ internal sealed partial class MonServer
         Dictionary<Guid, string> owners = [];
         foreach (ImageInfo image in _store.Map.Images)
         {
-            if (image.Owned) { owners[image.OwnerInstance] = ImageUsers.OwnerOf(image); }
+            foreach (WriterRecord one in image.ListWriters())
+            {
+                if (UuidBytes.TryRead(one.Instance, out Guid instance)) { owners[instance] = ImageUsers.NameOf(one); }
+            }
         }
         return owners;
     }

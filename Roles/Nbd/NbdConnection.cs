@@ -38,6 +38,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private bool _isClosing;
     private bool _isStreamClosed;
     private bool _hasEnded;
+    private bool _hasHungUp; // true if the client has gone without NBD_CMD_DISC
     private bool _waitsForOrphans;
     private NbdLine? _line;     // state of this connection for the other cores
     private int _requestsInFlight;
@@ -202,23 +203,39 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         if (_phase == NbdPhase.Data) { _ = TryBeginPiece(); }
     }
 
-    void IByteStreamHandler.OnInputEnded() => Drain();
+    void IByteStreamHandler.OnInputEnded()
+    {
+        _hasHungUp |= _phase != NbdPhase.Ending;
+        Drain();
+        WithdrawIfHungUp();
+    }
 
     void IByteStreamHandler.OnClosed()
     {
         _line?.OnGone();
         _isStreamClosed = true;
+        _hasHungUp |= _phase != NbdPhase.Ending;
         _phase = NbdPhase.Ending;
         DropPartialWrite();
         FailPausedReads();
         EndIfIdle();
+        WithdrawIfHungUp();
+    }
+
+    /// <summary>A blocked connection reads nothing, and so hears of no end.</summary>
+    bool IImageIoListener.IsAbandoned(ImageIo io) =>
+        _hasHungUp || (_isBlocked && _phase != NbdPhase.Ending && _stream.IsPeerGone);
+
+    private void WithdrawIfHungUp()
+    {
+        if (_hasHungUp && _requestsInFlight > 0) { _server.Export.Image.Withdraw(); }
     }
 
     /// <summary>Ends the connection without answers: the client broke the protocol.</summary>
     private void Abort()
     {
         _server.Stats.ProtocolErrors++;
-        _phase = NbdPhase.Ending;
+        (_phase, _hasHungUp) = (NbdPhase.Ending, true);
         _stream.Abort();
     }
 
@@ -261,7 +278,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         _lookNanos = 0;
         _thereNanos = now;
         if (!_stream.IsPeerGone) { return true; }
-        _phase = NbdPhase.Ending;
+        (_phase, _hasHungUp) = (NbdPhase.Ending, true);
         _stream.Abort();
         return false;
     }

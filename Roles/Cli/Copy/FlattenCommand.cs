@@ -47,6 +47,8 @@ internal static class FlattenCommand
     private static async ReactorTask<long> FlattenAsync(CopyRun run, ImageSpec spec, ImageInfo image)
     {
         ImageFlattenRequest request = new() { Image = image.Id.Value, Began = run.Step().Mon.Map.Epoch.Value };
+        _ = await run.Step().AskAsync(new ControlRequest { ImageFlatten = new(request) { CheckOnly = true } },
+            $"image '{spec}' was not flattened");
         CopyImage clone = await run.OpenAsync(spec, image.Id, ImageOpenMode.ReadOnly, run.Keys);
         run.Aftermath = "the clone can be used, and a repeated command copies only the rest";
         try
@@ -59,7 +61,7 @@ internal static class FlattenCommand
         }
         catch (OperatorException error) when (error.Code is ExitCode.Permission or ExitCode.NotFound)
         {
-            run.Aftermath = error.Code is ExitCode.Permission ? "the whole command needs --manage" : "";
+            run.Aftermath = "";
             throw;
         }
     }

@@ -95,6 +95,7 @@ internal static class ImageOwnerCommands
         bool isShared = before.Writers.Most > 1, onlyLifts = isShared && how.Millis == 0;
         WriterRecord[] named = only?.FindIn(before, spec) ?? [];
         string? wrong = isShared && instance != Guid.Empty ? "allows several writers: give --writer, not --instance"
+            : isShared && how.Host.Length > 0 ? "allows several writers: give --writer, not --host"
             : !isShared && before.OwnerGeneration == 0 ? "has never had an owner" : null;
         if (wrong is not null) { throw new OperatorException(ExitCode.WrongState, $"image '{spec}' {wrong}"); }
         MonImageAuthority authority = new(session.Reactor, session.Mon, session.Instance)

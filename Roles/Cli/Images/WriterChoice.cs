@@ -42,7 +42,6 @@ internal sealed record WriterChoice(string Host = "", ulong Generation = 0, Guid
         return how.Millis is null || (ban.Host.Length == 0 && ban.Instance.IsEmpty) ? new() { Keep = true } : ban;
     }
 
-    private bool Matches(WriterRecord writer) => Host.Length > 0
-        ? HostName.IsNameOf(Host, WriterText.HostOf(writer)) || HostName.IsNameOf(WriterText.HostOf(writer), Host)
+    private bool Matches(WriterRecord writer) => Host.Length > 0 ? HostName.MayBeSame(Host, WriterText.HostOf(writer))
         : writer.Generation == Generation || writer.Instance == UuidBytes.ToBytes(Instance);
 }

@@ -30,7 +30,8 @@ internal static class WriterText
         foreach (WriterRecord one in image.ListWriters())
         {
             output.WriteLine($"    {(image.Owned ? "owner: " : "writer:")}      {one.Description}, since "
-                + $"{ImageShowCommands.Time(one.AcquiredMs)} (generation {one.Generation})");
+                + $"{ImageShowCommands.Time(one.AcquiredMs)} (generation {one.Generation}"
+                + (isShared ? $", host {HostOf(one)})" : ")"));
         }
         foreach (BanRecord ban in BansOf(image))
         {

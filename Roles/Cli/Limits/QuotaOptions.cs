@@ -1,10 +1,12 @@
 using System;
 using System.CommandLine;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Servers;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Limits;
 
@@ -33,10 +35,10 @@ internal sealed class QuotaOptions
     public PoolQuotaRequest? Parse(ParseResult parsed, string pool)
     {
         PoolQuotaRequest quota = new() { Name = pool };
-        if (parsed.GetValue(_used) is { } used) { quota.MaxUsedBytes = SizeText.Parse(used, _used.Name); }
+        if (parsed.GetValue(_used) is { } used) { quota.MaxUsedBytes = BytesOf(used, _used.Name); }
         if (parsed.GetValue(_provisioned) is { } sum)
         {
-            quota.MaxProvisionedBytes = SizeText.Parse(sum, _provisioned.Name);
+            quota.MaxProvisionedBytes = BytesOf(sum, _provisioned.Name);
         }
         return quota.HasMaxUsedBytes || quota.HasMaxProvisionedBytes ? quota : null;
     }
@@ -47,4 +49,9 @@ internal sealed class QuotaOptions
             $"the quotas of pool '{quota.Name}' were not changed");
         if (reply.Text.Length > 0) { Console.Error.WriteLine($"fastblock: pool '{quota.Name}': {reply.Text}"); }
     }
+
+    /// <summary>A forgotten unit would stop all guests of the pool.</summary>
+    private static long BytesOf(string text, string option) =>
+        SizeText.Parse(text, option) is var bytes and (0 or >= Units.MiB) ? bytes : throw new OperatorException(
+            ExitCode.Usage, $"{option} {text}: that is less than 1M; give a unit, as in 100G");
 }

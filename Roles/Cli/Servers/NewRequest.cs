@@ -7,7 +7,7 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Servers;
 
-/// <summary>Asks the monitors something that the first release does not know.</summary>
+/// <summary>Asks the monitors something that an older release does not know.</summary>
 internal static class NewRequest
 {
     /// <summary>As <see cref="ClusterSession.AskAsync"/>; an old leading monitor is named as such.</summary>
@@ -17,7 +17,7 @@ internal static class NewRequest
         if (UnknownRequest.Is(reply))
         {
             throw new OperatorException(ExitCode.Permission,
-                $"{doing}: the leading monitor runs {ProductVersion.Unreported}, this command {ThisAssembly.Version}: "
+                $"{doing}: the leading monitor is older than this command ({ThisAssembly.Version}): "
                     + "restart the monitors with the new version, one at a time, and wait for HEALTH_OK after each");
         }
         ClusterSession.Require(reply, doing);

@@ -40,8 +40,9 @@ internal sealed class CloneCommands(MonFacts facts, ImageCommands images, ImageK
         {
             return NoSuchImage(request.Image);
         }
-        if (image.AncestorsOf(0).Length == 0) { return Answer(new ControlReply()); }
-        if (Map.TryGetPool(image.Pool, out PoolInfo? pool) && pool.RecoveredAt > request.Began)
+        if (image.AncestorsOf(0).Length == 0 || request.CheckOnly) { return Answer(new ControlReply()); }
+        if (Array.Exists(image.PoolsOf(0),
+            id => Map.TryGetPool(id, out PoolInfo? pool) && pool.RecoveredAt > request.Began))
         {
             return WrongState("a recovery may have lost some of the copies: repeat the command");
         }

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
@@ -73,7 +74,9 @@ internal sealed class CommandAccess(MonFacts facts)
                 : Refuse(ControlStatus.StatusPermission, $"{client.Name} is a token: it serves 'fastblock join' alone");
         }
         if (HostAccess.Allows(Map, request, client)) { return null; }
-        CommandRight right = RequestRules.Of(request.CommandCase).Right;
+        // A weight takes from the images of all pools.
+        CommandRight right = request.ImageLimit?.Set.Any(one => one.Kind is LimitKind.Weight) is true
+            ? CommandRight.Admin : RequestRules.Of(request.CommandCase).Right;
         return right switch
         {
             CommandRight.None => null,

@@ -52,6 +52,13 @@ internal static class ImageBans
             : Array.Find(image.ListBans(wallMillis), one => Covers(one, host, client.Instance));
     }
 
+    /// <summary>True for a fence of single writers on another host. A banned host may send none: two nodes that lose
+    /// sight of each other both try, and one must survive.</summary>
+    public static bool StrikesOtherHost(ImageInfo image, ImageAcquireRequest request) => request.Shares
+        && ((request.Ban is { ForMs: > 0, Host.Length: > 0 } ban && !HostName.MayBeSame(ban.Host, request.Host))
+            || Array.Exists(image.Writers.Open,
+                one => request.Ends.Contains(one.Generation) && one.Host != request.Host));
+
     public static MonVerdict Refuse(ClusterMap map, ImageInfo image, BanRecord ban, long wallMillis)
     {
         string only = image.Writers.Most > 1 && ban.Host.Length > 0 ? $" --writer {ban.Host}" : "";
@@ -63,6 +70,6 @@ internal static class ImageBans
         return refused;
     }
 
-    private static bool Covers(BanRecord ban, string host, ByteString instance) => ban.Host.Length > 0
-        ? HostName.IsNameOf(ban.Host, host) || HostName.IsNameOf(host, ban.Host) : ban.Instance == instance;
+    private static bool Covers(BanRecord ban, string host, ByteString instance) =>
+        ban.Host.Length > 0 ? HostName.MayBeSame(ban.Host, host) : ban.Instance == instance;
 }

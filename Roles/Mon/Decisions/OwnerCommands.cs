@@ -52,7 +52,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
                 $"image {image.Name} is {(image.Owned ? $"owned by {ImageUsers.OwnerOf(image)}, instance {image.OwnerInstance}" : "owned by no client")}, not by {from}");
         }
         if (ImageBans.WhyNot(image, request.Ban, wallMillis) is { } wrong) { return Invalid(wrong); }
-        if (request.Ban is null && ImageBans.Find(image, WriterCommands.Of(request), wallMillis) is { } ban)
+        if ((request.Ban is null || ImageBans.StrikesOtherHost(image, request))
+            && ImageBans.Find(image, WriterCommands.Of(request), wallMillis) is { } ban)
         {
             return ImageBans.Refuse(Map, image, ban, wallMillis);
         }
@@ -180,8 +181,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             request.Version, nowNanos);
         facts.ImageLoads.Note(request, nowNanos, isShared: !image.Owned);
         if (image.Owned) { return Answer(new ControlReply()); }
-        IoLoad?[] loads = Array.ConvertAll(image.Writers.Open, one => facts.ImageLoads.Find(image.Id, one.Generation));
-        float share = LimitShares.Divide(IoLimits.Of(Map, image), loads)[image.Writers.IndexOf(request.Generation)];
+        float share = LimitShares.Grant(IoLimits.Of(Map, image), image.Writers.IndexOf(request.Generation),
+            Array.ConvertAll(image.Writers.Open, one => facts.ImageLoads.Find(image.Id, one.Generation)));
         return Answer(new ControlReply { ImageAcquireResult = new ImageAcquireResult { LimitShare = share } });
     }
 

@@ -279,7 +279,7 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.PoolKeep => _poolChange.Keep(request.PoolKeep),
             ControlRequest.CommandOneofCase.ImageCreateShared => _clones.Create(request.ImageCreateShared, now),
             ControlRequest.CommandOneofCase.ImageFlatten => _clones.Flatten(request.ImageFlatten),
-            ControlRequest.CommandOneofCase.ImageWriters => _writers.Allow(request.ImageWriters, now.Nanos),
+            ControlRequest.CommandOneofCase.ImageWriters => _writers.Allow(request.ImageWriters, now),
             ControlRequest.CommandOneofCase.ImageLimit => _limits.OfImage(request.ImageLimit),
             ControlRequest.CommandOneofCase.PoolLimit => _limits.OfPool(request.PoolLimit),
             _ => Answer(UnknownRequest.Reply()),

@@ -79,7 +79,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             {
                 Record = one,
                 Locked = facts.Locks.IsLocked(one, now),
-                UnsafeBase = one.Id < pool.RecoveredAt,
+                UnsafeBase = MayHaveChanged(one),
                 Open = open.IsOpen(one),
             });
         }
@@ -239,4 +239,8 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
 
     private static string? WhyNotName(string name) =>
         Names.IsValidSnapshot(name) ? null : $"that is not a snapshot name: {Names.SnapshotRule}";
+
+    private bool MayHaveChanged(SnapshotRecord snapshot) =>
+        Map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image) && Array.Exists(image.PoolsOf(snapshot.Id),
+            id => Map.TryGetPool(id, out PoolInfo? pool) && snapshot.Id < pool.RecoveredAt);
 }

@@ -24,14 +24,25 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
             ? Answer(refusal) : null;
 
     /// <summary>Sets the number of writers. An image that is shared already may be open.</summary>
-    public MonVerdict Allow(ImageWritersRequest request, long nowNanos)
+    public MonVerdict Allow(ImageWritersRequest request, LeaderTime now)
     {
+        long nowNanos = now.Nanos;
         if (!Map.TryGetImage(new ImageId(request.Image), out ImageInfo? image) || !image.IsNamed)
         {
             return NoSuchImage(request.Image);
         }
         if (request.Writers == image.Writers.Most) { return Answer(new ControlReply()); }
         if (WhyNotAllow(facts, request.Writers, nowNanos) is { } refusal) { return refusal; }
+        if (request.Writers == 1 && Array.Exists(image.Writers.EarlierBans, ban => ban.UntilMs > now.WallMillis))
+        {
+            return WrongState("its bans would end: lift them first, with 'fastblock image fence "
+                + $"{Map.FullName(image.Id)} --for 0'");
+        }
+        if (image.Writers.Most == 1
+            && facts.ImageUsers.Readers(nowNanos).FirstOrDefault(one => one.Image == image.Id) is { } reader)
+        {
+            return WrongState($"{Map.FullName(image.Id)} is in use by {reader.Description}: stop it first");
+        }
         bool doAllFit = !image.Owned && request.Writers >= Math.Max(2, image.Writers.Open.Length);
         if (!doAllFit && facts.ImageUsers.IsOwnerAlive(image, nowNanos))
         {
@@ -56,6 +67,13 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         {
             return WrongState($"image {image.Name} has {staying.Length} writers, and allows {image.Writers.Most}: "
                 + $"'fastblock image watchers {Map.FullName(image.Id)}' lists them");
+        }
+        // A container that was started again cannot see that its predecessor has ended, whose writes may still arrive.
+        if (request.Ban is null && Array.Find(staying, one => IsNamesake(one, request)) is { } earlier)
+        {
+            return WrongState($"image {image.Name} still has a writer of the same name, {earlier.Description}: wait "
+                + $"until it is silent, or run 'fastblock image fence {Map.FullName(image.Id)} --writer "
+                + $"{earlier.Generation}'");
         }
         bool leavesStrays = image.HasWriters ? image.Owned || staying.Length < image.Writers.Open.Length
             : image.ClosedGeneration != image.OwnerGeneration;
@@ -101,4 +119,7 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         Process = request.Process,
         Host = request.Host,
     };
+
+    private static bool IsNamesake(WriterRecord writer, ImageAcquireRequest request) =>
+        (writer.Host, writer.Description) == (request.Host, request.Description) && writer.Process != request.Process;
 }

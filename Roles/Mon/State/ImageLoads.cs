@@ -47,8 +47,7 @@ internal sealed class ImageLoads(long ttlNanos)
     }
 
     /// <summary>Returns the figures of one of several writers.</summary>
-    public IoLoad? Find(ImageId image, ulong generation) =>
-        _entries.GetValueOrDefault((image.Value, Owner, generation))?.Load;
+    public Entry? Find(ImageId image, ulong generation) => _entries.GetValueOrDefault((image.Value, Owner, generation));
 
     private void Remove((ulong Image, ulong Source, ulong Writer) key)
     {
@@ -69,5 +68,9 @@ internal sealed class ImageLoads(long ttlNanos)
     /// <summary>The figures of one client.</summary>
     /// <param name="Generation">Owner generation; 0 for a reader.</param>
     /// <param name="Description">Names a reader. The map names the owner.</param>
-    internal sealed record Entry(ImageId Image, ulong Generation, string Description, IoLoad Load, long HeardNanos);
+    internal sealed record Entry(ImageId Image, ulong Generation, string Description, IoLoad Load, long HeardNanos)
+    {
+        /// <summary>The part of the image's limits that a writer got for these figures.</summary>
+        public float Share { get; set; }
+    }
 }

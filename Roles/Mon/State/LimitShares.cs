@@ -14,6 +14,15 @@ internal static class LimitShares
     /// <summary>The part that all writers together keep while they are idle.</summary>
     private const float IdlePart = 0.04f;
 
+    /// <summary>Decides the part of a writer that renews. It gets more than an equal part only as far as the others
+    /// have given theirs up.</summary>
+    public static float Grant(IoLimits limits, int writer, ImageLoads.Entry?[] all)
+    {
+        float equal = 1f / all.Length, held = all.Where((_, i) => i != writer).Sum(one => one?.Share ?? equal);
+        float due = Divide(limits, Array.ConvertAll(all, one => one?.Load))[writer];
+        return all[writer] is { } own ? own.Share = Math.Min(due, Math.Max(equal, 1 - held)) : equal;
+    }
+
     /// <param name="loads">The last figures of each writer; null = it has sent none yet.</param>
     /// <returns>Their parts, which add up to 1.</returns>
     public static float[] Divide(IoLimits limits, IoLoad?[] loads)

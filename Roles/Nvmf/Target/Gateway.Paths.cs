@@ -98,6 +98,7 @@ internal sealed partial class Gateway : IPathTarget
             view.IsOpen = false;
             foreach (TargetCore core in _cores)
             {
+                core.Withdraw(view.Volume);
                 // Once the path is open again, nobody waits for the old writes, and new ones never pause.
                 while (!view.IsOpen && await CountAsync(core, () => core.WritesInFlight(view)) > 0)
                 {

@@ -57,6 +57,7 @@ internal sealed partial class Gateway
     {
         foreach (TargetCore core in _cores)
         {
+            core.Withdraw(volume);
             while (await CountAsync(core, () => core.ForbiddenWrites(volume)) > 0)
             {
                 await First.Reactor.Delay(Units.NanosPerMilli);

@@ -126,7 +126,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
             EndIfDone(request);
             if (volume == last) { continue; }
             volume?.Resume(); // ends what it holds for this host
-            volume?.Image?.Withdraw(io => io.Listener == this);
+            volume?.Image?.Withdraw();
             last = volume;
         }
     }
@@ -168,6 +168,9 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         return count;
     }
 
+    bool IImageIoListener.IsAbandoned(ImageIo io) =>
+        queue.IsGone || (io.IsChange && ((NvmeRequest)io.Owner!).View is not { MayWrite: true, IsOpen: true });
+
     void IImageIoListener.OnCompleted(ImageIo io)
     {
         NvmeRequest request = (NvmeRequest)io.Owner!;
@@ -186,9 +189,9 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         // host would hear that nothing was written.
         bool mayRepeat = io is not ({ Op: ImageOp.Read } or { Op: ImageOp.CompareAndWrite, Status: Errno.Stale });
         bool isLost = io.Status is Errno.Stale or Errno.ReadOnly && mayRepeat;
-        if (isLost && !queue.IsGone && !request.View!.Volume.IsReadOnly)
+        if ((isLost || io.Status == Errno.Canceled) && !queue.IsGone && !request.View!.Volume.IsReadOnly)
         {
-            Submit(Renew(io, request), mustAsk: true);
+            Submit(Renew(io, request), mustAsk: isLost);
             return;
         }
         if (io is { Op: ImageOp.Flush, Status: Errno.None })

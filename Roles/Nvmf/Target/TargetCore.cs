@@ -8,6 +8,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Net.Transport.Tls;
 using Fastblock.Roles.Nvmf.Pages;
+using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.FrontEnd;
@@ -168,6 +169,9 @@ internal sealed class TargetCore : IIterationHook
     /// <summary>Returns a number for the next challenge to a host, which is never 0.</summary>
     public uint NextChallenge() => _lastChallenge = _lastChallenge == uint.MaxValue ? 1 : _lastChallenge + 1;
 
+    /// <summary>Calls <see cref="IImage.Withdraw"/> on this core, from any.</summary>
+    public void Withdraw(GatewayVolume volume) => Reactor.Post(new Posted(() => volume.On(this).Image?.Withdraw()));
+
     /// <summary>Returns the number of writes that one path has given to the image.</summary>
     public int WritesInFlight(NamespaceView view)
     {
@@ -176,7 +180,8 @@ internal sealed class TargetCore : IIterationHook
         return count;
     }
 
-    /// <summary>Returns the number of writes to a volume in flight whose hosts may not write any more.</summary>
+    /// <summary>Returns the number of writes to a volume in flight whose hosts may not write any more. The view of a
+    /// host that has left follows no reservation, so it is not asked.</summary>
     public int ForbiddenWrites(GatewayVolume volume)
     {
         int count = 0;
@@ -184,7 +189,7 @@ internal sealed class TargetCore : IIterationHook
         {
             foreach (NamespaceView? view in queue.Commands is IoCommands ? queue.Seat.Controller.Views : [])
             {
-                if (view?.Volume != volume || view.MayWrite) { continue; }
+                if (view?.Volume != volume || volume.Reservation.MayWrite(view.Controller.Host.HostId)) { continue; }
                 count += ((IoCommands)queue.Commands!).WritesInFlight(view);
             }
         }

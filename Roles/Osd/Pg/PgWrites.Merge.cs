@@ -36,7 +36,11 @@ internal sealed partial class PgWrites
     {
         op.Stage = WriteOp.OpStage.Merging;
         (DataStatus status, BlockSet mask) = await _pg.Clones.ReadMaskAsync(op.Header.ObjectId, 0);
-        if (status == DataStatus.Ok) { OnMaskRead(op, mask); } else { Finish(op, status); }
+        // The discard of a whole object replaces a mask that is lost.
+        bool masksAll = op.IsMask && op.EndBytes - op.StartBytes == _pg.BlocksPerObject * Units.BlockBytes;
+        if (status == DataStatus.Ok) { OnMaskRead(op, mask); }
+        else if (status == DataStatus.Io && masksAll) { OnMaskRead(op, default); }
+        else { Finish(op, status); }
         if (op.Stage == WriteOp.OpStage.Ready) { _shard.PumpLater(_pg); }
     }
 

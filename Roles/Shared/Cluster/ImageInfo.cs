@@ -196,6 +196,10 @@ internal sealed record ImageInfo
     public AncestorRecord[] AncestorsOf(ulong snapshot) =>
         FlattenedAt == 0 || (snapshot != 0 && snapshot < FlattenedAt) ? Ancestors : [];
 
+    /// <summary>Returns the pools that hold the data of a snapshot; 0 = of the live image.</summary>
+    public PoolId[] PoolsOf(ulong snapshot) =>
+        [Pool, .. Array.ConvertAll(AncestorsOf(snapshot), one => new PoolId(one.Pool))];
+
     /// <summary>Returns the writers that share the image, or its owner in their form.</summary>
     public WriterRecord[] ListWriters() => !Owned ? Writers.Open :
     [

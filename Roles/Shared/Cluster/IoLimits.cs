@@ -70,9 +70,9 @@ internal sealed class IoLimits
         return Array.Exists(values, value => value is not null) ? new IoLimits(values) : None;
     }
 
-    /// <summary>Fills in the values that are not set.</summary>
-    public IoLimits Over(IoLimits defaults) =>
-        defaults == None ? this : this == None ? defaults : defaults.With(Records, []);
+    /// <summary>Fills in the values that are not set. A default burst holds only with the default rate.</summary>
+    public IoLimits Over(IoLimits defaults) => defaults == None ? this : this == None ? defaults
+        : defaults.With(Records, Records.Where(one => (int)one.Kind <= Rates).Select(one => BurstOf(one.Kind)));
 
     public bool IsSame(IoLimits other) => _values.AsSpan().SequenceEqual(other._values);
 }

@@ -50,9 +50,6 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter, IDataSource
     /// <summary>True from the moment the request is taken from a ring until it is given back.</summary>
     public bool IsUnderWay { get; set; }
 
-    /// <summary>True if its ring has stopped.</summary>
-    public bool IsOrphan => _worker.IsStopped;
-
     /// <summary>Budget of the piece that is in flight or waits for room.</summary>
     public long BudgetBytes => Units.RoundUp(_pieceBytes, Units.BlockBytes) + Units.BlockBytes;
 
@@ -131,6 +128,8 @@ internal sealed class BlkRequest : IImageIoListener, IBudgetWaiter, IDataSource
         }
         _port.Image.Submit(_io);
     }
+
+    bool IImageIoListener.IsAbandoned(ImageIo io) => _worker.IsStopped;
 
     void IImageIoListener.OnCompleted(ImageIo io)
     {

@@ -153,7 +153,7 @@ internal sealed class RingWorker : IPoller, IIterationHook, IRunnable
         _reactor.Disarm(_look);
         _port.Reads.Budget.GiveUp(_port.Reads);
         _port.Writes.Budget.GiveUp(_port.Writes);
-        _port.Image.Withdraw(static io => io.Listener is BlkRequest { IsOrphan: true });
+        _port.Image.Withdraw();
         _reactor.RemovePoller(this);
         _reactor.RemoveIterationHook(this);
     }

@@ -167,6 +167,8 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         return !_isClosed && isWanted();
     }
 
+    bool IVhostDisk.IsShared => InfoNow() is { Writers.Most: > 1 };
+
     async ReactorTask IVhostDisk.GiveBackAsync()
     {
         while (_isBusy) { await Core.Reactor.Delay(Units.NanosPerMilli); }

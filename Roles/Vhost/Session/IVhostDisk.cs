@@ -16,6 +16,9 @@ internal interface IVhostDisk
     /// guest sends a request here.</summary>
     bool IsAway { get; }
 
+    /// <summary>True if the image allows several writers.</summary>
+    bool IsShared { get; }
+
     /// <summary>Waits until the port's image can be used, for as long as it is wanted.</summary>
     /// <returns>False if it is no longer wanted, or the disk has been closed.</returns>
     ReactorTask<bool> OpenAsync(BlkChannel port, Func<bool> isWanted);

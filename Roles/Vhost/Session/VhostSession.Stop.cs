@@ -67,6 +67,11 @@ internal sealed partial class VhostSession
             queue.Stop();
             return null;
         });
+        // A paused guest can move, too, and no owner keeps the next host of a shared image waiting.
+        while (_disk.IsShared && _device.Orphans > 0 && !_socket.HasHungUp)
+        {
+            await _reactor.Delay(Units.NanosPerMilli);
+        }
         return true;
     }
 

@@ -120,6 +120,8 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Same("guests/k --key guest.key", "k.raw");
         Says("image ls --key guest.key", "vol/#");
         rig.Try("fastblock image export vol/k@v1 k.out --key guest.key").Refused(3, "--read vol/k");
+        rig.Try("fastblock image flatten guests/k --key guest.key").Refused(8, "was not flattened");
+        rig.Try("fastblock image limit guests/k --weight 9 --key tenant.key").Refused(8, "no administrator");
         rig.Run("fastblock image flatten guests/k --key tenant.key");
         rig.Same("guests/k --key guest.key", "k.raw");
     }

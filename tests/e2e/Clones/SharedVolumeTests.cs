@@ -47,10 +47,16 @@ public sealed class SharedVolumeTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Run("fastblock image create vol/b --size 8M");
         rig.Try("fastblock image fence vol/b --writer 1").Refused(5, "only one writer");
         rig.Try("fastblock image set vol/b --writers 17").Refused(2, "1 to 16");
+        using (NbdServerProcess.Start(rig.Cluster, "vol/b", "--read-only"))
+        {
+            Shell.Until("the reader to be known", () => Json("image watchers vol/b").GetArrayLength() > 0);
+            rig.Try("fastblock image set vol/b --writers 2").Refused(5, "is in use");
+        }
         rig.Run("fastblock image set vol/b --writers 2");
         using NbdServerProcess first = Start("vol/b");
         rig.Try($"fastblock image fence vol/b --writer {ulong.MaxValue}").Refused(3, "never had");
         rig.Try("fastblock image fence vol/b --writer 1 --for 0").Refused(2, "--for 0");
+        rig.Try("fastblock image fence vol/b --host other --for 1h").Refused(5, "give --writer");
         Assert.Equal((0, 1), Fence("vol/b --writer other --for 1h"));
         Assert.Equal("other\n", rig.Run("fastblock complete 'fastblock --timeout 60 image fence vol/b --writer oth'"));
         Assert.Equal((1, 0), Fence($"vol/b --writer {HostName.Full} --for 1h"));

@@ -35,6 +35,7 @@ public sealed class LimitTests : IDisposable
         {
             Cli("image limit vol/a --burst-iops 10").Refused((int)ExitCode.Usage, "needs a limit");
             Cli("image limit vol/a --bytes 100").Refused((int)ExitCode.Usage, "give a unit");
+            Cli("pool set vol --max-used 100").Refused((int)ExitCode.Usage, "give a unit");
             Cli("image limit vol/a --unset speed").Refused((int)ExitCode.Usage, "is none of");
             Cli("image limit vol/b").Refused((int)ExitCode.NotFound, "no image");
             Cli("pool limit vol --iops 5 --write-bytes 4K").Ok();

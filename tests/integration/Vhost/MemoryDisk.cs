@@ -28,6 +28,7 @@ internal sealed class MemoryDisk(BlkDevice device, params (Reactor Reactor, IIma
     }
 
     public bool IsAway => false;
+    public bool IsShared { get; set; }
 
     public async ReactorTask<bool> OpenAsync(BlkChannel port, Func<bool> isWanted)
     {

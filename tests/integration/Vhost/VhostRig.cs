@@ -126,6 +126,8 @@ internal sealed class VhostRig : IStreamListener, ILogOutput, IDisposable
         lock (_lines) { _lines.Add(line); }
     }
 
+    public void Share() => _disk.IsShared = true;
+
     public void Dispose()
     {
         if (_beside is not null)

@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Vhost.Memory;
@@ -411,6 +412,34 @@ public sealed unsafe class VhostSessionTests
         });
         device.Until(() => device.Device.Orphans == 0, "the write to end");
         Assert.Equal(-1, device.Image.Data.AsSpan(0, 4096).IndexOfAnyExcept((byte)0xAB));
+    }
+
+    /// <summary>The guest may go on at another host, which then repeats the request.</summary>
+    [Fact]
+    public void A_guest_of_a_shared_image_stops_only_after_its_requests()
+    {
+        using VhostRig device = new() { DrainNanos = Units.NanosPerMilli };
+        device.Share();
+        using GuestRig rig = new();
+        RingDriver driver = DriverOf(rig, isPacked: false);
+        using GuestSession guest = new(device.SocketPath, rig, driver, driver.FirstBase);
+        device.On(() => device.Image.IsStuck = true);
+        const int At = 2 << 20;
+        rig.Span(At, 16).Clear();
+        rig.Span(At, 1)[0] = 1;
+        Assert.True(driver.TryAdd(0, [(At, 16, false), (At + 4096, 4096, false), (At + 8192, 1, true)]));
+        guest.KickIfNeeded();
+        device.Until(() => device.Image.Pending == 1, "the write to be under way");
+        Thread cluster = new(() =>
+        {
+            Thread.Sleep(300);
+            device.On(() => device.Image.IsStuck = false);
+            device.On(device.Image.Kick);
+        });
+        _ = guest.StopRing(cluster.Start);
+        int left = device.Device.Orphans;
+        cluster.Join();
+        Assert.Equal(0, left);
     }
 
     /// <summary>A page fault in such a file could hold up all disks of the core.</summary>

@@ -157,6 +157,47 @@ public sealed class InheritedHoleTests : IDisposable
     }
 
     [Fact]
+    public void The_discard_of_a_whole_object_replaces_a_mask_that_all_replicas_have_lost()
+    {
+        VolumePort owner = _rig.Open(_rig.Clone());
+        _rig.Change(owner, ImageOp.Discard, 8, 16);
+        _rig.RestartFromStores();
+        ObjectId mask = new ObjectId(owner.Volume.Id, 0).ToMask();
+        PgReplica pg = _rig.LeaderOf(owner.Volume, mask).Pg;
+        foreach (OsdNode osd in _rig.Osds.Where(osd => OnePg.ShardOf(osd).TryGetPg(pg.Id, out _)))
+        {
+            OsdShard shard = OnePg.ShardOf(osd);
+            Assert.True(osd.Disk.TryRot(OsdNode.OffsetOf(shard, shard.Objects.Locate(pg.Id, mask, 0).Address), 1));
+        }
+        _rig.Change(owner, ImageOp.Discard, 0, pg.BlocksPerObject * 8);
+        _rig.Check(owner);
+    }
+
+    [Fact]
+    public void Discards_of_one_object_share_the_entries_of_its_mask()
+    {
+        VolumePort owner = _rig.Open(_rig.Clone());
+        PgReplica pg = _rig.LeaderOf(owner.Volume, new ObjectId(owner.Volume.Id, 0)).Pg;
+        ulong before = pg.Group!.LastIndex.Value;
+        Func<Errno>[] discards = [.. Enumerable.Range(0, 8).Select(i =>
+            _rig.Begin(owner.Seat, () => owner.ChangeAsync(ImageOp.Discard, i * 16, 8, noHole: false)))];
+        Assert.All(discards, ended => Assert.Equal(Errno.None, ended()));
+        Assert.InRange(pg.Group.LastIndex.Value - before, 8 + 1UL, 8 + 3UL);
+        _rig.Check(owner);
+    }
+
+    /// <summary>A gateway whose requests seem to get no answers believes that it is cut off.</summary>
+    [Fact]
+    public void Answers_of_the_parent_count_for_the_clone()
+    {
+        VolumePort owner = _rig.OpenListed(_rig.Clone());
+        ImageClientStats stats = owner.Client.Stats;
+        (long answers, long bytes) = (stats.ReadStages.Wire.Count, stats.ReadBytes);
+        _ = _rig.Run(owner.Seat, () => owner.CheckLiveAsync(128, 8));
+        Assert.Equal((answers + 1, bytes + 4096), (stats.ReadStages.Wire.Count, stats.ReadBytes));
+    }
+
+    [Fact]
     public void A_PG_names_inherited_blocks_without_an_allocation()
     {
         VolumePort owner = _rig.Open(_rig.Clone());

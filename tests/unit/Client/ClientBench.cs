@@ -120,6 +120,10 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
         return bytes;
     }
 
+    public Predicate<ImageIo> Abandons { get; set; } = _ => false;
+
+    bool IImageIoListener.IsAbandoned(ImageIo io) => Abandons(io);
+
     void IImageIoListener.OnCompleted(ImageIo io)
     {
         (io.Owner as PooledBuffer)?.Release();

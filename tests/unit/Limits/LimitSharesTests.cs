@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
 using Xunit;
@@ -30,6 +31,22 @@ public sealed class LimitSharesTests
     [Fact]
     public void No_writer_keeps_more_than_an_equal_part_from_one_that_waits() =>
         Assert.Equal([50, 50], Percents(new IoLoad { Reads = 900 }, Hungry));
+
+    [Theory]
+    [InlineData(16, 0.0625)]
+    [InlineData(1, 0.9625)]
+    public void Writers_that_begin_together_never_hold_more_than_all(int busy, double ofFirst)
+    {
+        ImageLoads.Entry?[] all = new ImageLoads.Entry?[16];
+        for (int renewal = 0; renewal < 5 * all.Length; renewal++)
+        {
+            int writer = renewal % all.Length;
+            all[writer] = new(default, 1, "", renewal >= 3 * all.Length && writer < busy ? Hungry : new IoLoad(), 0);
+            _ = LimitShares.Grant(ThrottleTests.Of((LimitKind.Iops, 1000)), writer, all);
+            Assert.InRange(all.Sum(one => one?.Share ?? 0), 0, 1.001);
+        }
+        Assert.Equal(ofFirst, all[0]!.Share, 3);
+    }
 
     private static int[] Percents(params IoLoad?[] loads) => Array.ConvertAll(
         LimitShares.Divide(ThrottleTests.Of((LimitKind.Iops, 1000), (LimitKind.WriteBytes, 1_000_000)), loads),

@@ -55,7 +55,7 @@ public sealed class ThrottleTests
             Near(burst * 3000, core.Writes);
             Run(2);
             Near(2000, core.Writes);
-            core.Ios.Withdraw(_ => true);
+            core.Ios.Release(Errno.ShutDown);
             core.Idle.Clear();
         }
     }
@@ -105,11 +105,44 @@ public sealed class ThrottleTests
     public void A_writer_has_its_part_of_the_images_limit_but_all_of_its_own(float share, int rate)
     {
         (_image.Limiter.OfMap, _image.Limiter.Local) = (Of((LimitKind.Iops, 1000)), Of((LimitKind.Iops, 500)));
-        _image.Limiter.SetShare(share);
+        _image.Limiter.SetShare(share, _bench.Clock.NowNanos);
         Core core = AddCore().Load(ImageOp.Write);
         Run(1);
         Run(1);
         Near(rate, core.Writes);
+    }
+
+    [Fact]
+    public void A_writer_that_was_idle_pays_its_debt_with_its_new_part()
+    {
+        _image.Limiter.OfMap = Of((LimitKind.Bytes, 10 * Units.MiB));
+        _image.Limiter.SetShare(0.01f, _bench.Clock.NowNanos);
+        Core core = AddCore().Load(ImageOp.Write, 1 << 20);
+        Run(1);
+        _image.Limiter.SetShare(1, _bench.Clock.NowNanos);
+        Run(1);
+        Assert.InRange(core.Writes, 8, 10);
+    }
+
+    [Fact]
+    public void Many_zeros_are_paid_for_in_turns_with_other_writes()
+    {
+        _image.Limiter.OfMap = Of((LimitKind.Iops, 100));
+        Core core = AddCore().Load(ImageOp.WriteZeroes, 100 * IoLimits.BytesPerOp, depth: 1);
+        ImageIo zeros = core.Idle.Peek();
+        zeros.NoHole = true;
+        _ = core.Load(ImageOp.Write, depth: 1);
+        Run(1);
+        Near(50, core.Writes, percent: 10);
+        Near(50, (int)(zeros.Progress.BookedBytes / IoLimits.BytesPerOp), percent: 10);
+    }
+
+    [Fact]
+    public void An_image_with_its_own_rate_does_not_get_the_burst_of_its_pool()
+    {
+        IoLimits pool = Of((LimitKind.Iops, 500), (LimitKind.BurstIops, 1000));
+        Assert.Null(Of((LimitKind.Iops, 50)).Over(pool)[LimitKind.BurstIops]);
+        Assert.Equal(1000, Of((LimitKind.ReadIops, 50)).Over(pool)[LimitKind.BurstIops]);
     }
 
     [Fact]

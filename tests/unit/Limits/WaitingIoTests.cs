@@ -24,9 +24,9 @@ public sealed class WaitingIoTests
         _bench = ClientBench.Opened(options: new ImageClientOptions { MaxRequests = 4, WaitsWhenFull = () => _waits });
 
     [Fact]
-    public void Writes_wait_for_room_with_their_sequences_while_reads_pass()
+    public void Writes_that_were_repeated_wait_for_room_with_their_sequences_while_reads_pass()
     {
-        ImageIo[] writes = Park();
+        ImageIo[] writes = Park(firstAnswer: DataStatus.Again);
         Assert.Equal(Block, _bench.Read(0, Block.Length));
         Assert.Equal(4, _refused.Count);
         Assert.InRange(_bench.Client.Stats.WaitsForRoom, 4 * 10, 4 * 12);
@@ -40,12 +40,32 @@ public sealed class WaitingIoTests
     {
         ClientBench bench = ClientBench.Opened(options: new ImageClientOptions { WaitsWhenFull = () => true });
         Assert.Equal(Errno.None, bench.Write(0, Block));
-        bench.Cluster.Script = (_, op, _) => op == DataOp.Discard ? DataStatus.NoSpace : null;
+        bench.Cluster.Script = (_, op, sequence) =>
+            op != DataOp.Discard ? null : _refused.Add(sequence) ? DataStatus.Again : DataStatus.NoSpace;
         ImageIo[] changes = [.. Enumerable.Range(0, 2000).Select(_ => bench.Start(ImageOp.Discard, 4096, 4096))];
         Assert.Equal(Block, bench.Read(0, Block.Length));
         Assert.Equal(changes.Length, bench.Client.Outstanding);
         bench.Cluster.Script = null;
         bench.Finish(changes[^1]);
+    }
+
+    [Fact]
+    public void More_overwrites_than_a_window_pass_a_change_that_waits()
+    {
+        Assert.Equal(Errno.None, _bench.Write(0, Block));
+        _bench.Cluster.Script = (_, op, _) => op == DataOp.Discard ? DataStatus.NoSpace : null;
+        _ = _bench.Start(ImageOp.Discard, 4096, 4096);
+        for (int i = 0; i < 600; i++) { Assert.Equal(Errno.None, _bench.Write(0, Block)); }
+        Assert.Equal(1, _bench.Client.Outstanding);
+    }
+
+    [Fact]
+    public void Abandoned_writes_stop_waiting_for_room()
+    {
+        ImageIo[] writes = Park();
+        _bench.Abandons = _ => true;
+        Wait(1);
+        EndWith(Errno.Canceled, writes);
     }
 
     [Fact]
@@ -99,8 +119,9 @@ public sealed class WaitingIoTests
     public void Withdrawn_writes_are_never_sent_and_the_others_go_on_waiting()
     {
         ImageIo[] writes = Throttle();
-        _bench.Client.Withdraw(io => io != writes[3]);
-        EndWith(Errno.ShutDown, [.. writes.Where(io => io != writes[3])]);
+        _bench.Abandons = io => io != writes[3];
+        _bench.Client.Withdraw();
+        EndWith(Errno.Canceled, [.. writes.Where(io => io != writes[3])]);
         Assert.Equal((1, 1), (_bench.Client.Throttled, _bench.Cluster.Applied.Count));
     }
 
@@ -113,14 +134,13 @@ public sealed class WaitingIoTests
         EndWith(Errno.Stale, writes);
     }
 
-    private ImageIo[] Park()
+    private ImageIo[] Park(DataStatus firstAnswer = DataStatus.NoSpace)
     {
         Assert.Equal(Errno.None, _bench.Write(0, Block));
         _bench.Cluster.Script = (link, op, sequence) =>
         {
             if (op != DataOp.Write) { return null; }
-            _ = _refused.Add(sequence);
-            return DataStatus.NoSpace;
+            return _refused.Add(sequence) ? firstAnswer : DataStatus.NoSpace;
         };
         return StartAndWait(10);
     }

@@ -35,7 +35,7 @@ internal sealed class NbdBench : INbdServer
     public ManualClock Clock { get; } = new();
     public Reactor Reactor { get; }
     public MemoryImage Image { get; }
-    public NbdExport Export { get; }
+    public NbdExport Export { get; init; }
     public ByteBudget Budget { get; }
     public NbdShare Share { get; }
     public NbdStats Stats { get; } = new();

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -77,11 +78,17 @@ internal sealed class CopyRun
     /// <summary>Returns the last recovery that may have lost data of a pool, as of the command's start.</summary>
     public ulong RecoveredAt(string pool) => _recoveredAt.GetValueOrDefault(pool);
 
+    /// <summary>Same, for the pools of an image and of its ancestors.</summary>
+    public ulong RecoveredAt(CopyImage image) => PoolsOf(image).Max(RecoveredAt);
+
+    private IEnumerable<string> PoolsOf(CopyImage image) => image.Client.Info.PoolsOf(image.Client.Snapshot)
+        .Select(id => _session.Mon.Map.TryGetPool(id, out PoolInfo? pool) ? pool.Name : image.Spec.Pool);
+
     /// <summary>Throws if a recovery since the start may have changed data that was read or written.</summary>
     public async ReactorTask RequireNoRecoveryAsync()
     {
         ClusterMap map = await Step().MapAsync();
-        foreach (string name in _images.ConvertAll(image => image.Spec.Pool))
+        foreach (string name in _images.SelectMany(PoolsOf))
         {
             if (!map.TryGetPool(name, out PoolInfo? pool) || pool.RecoveredAt == RecoveredAt(name)) { continue; }
             throw new OperatorException(ExitCode.WrongState, $"a recovery may have changed pool '{name}' meanwhile");

@@ -20,7 +20,7 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
 
     /// <summary>Differs whenever the extents may differ.</summary>
     public string Version => $"{run.Step().Mon.Map.Cluster?.Uuid:N} {before.Id.Value} {since?.Record.Id} "
-        + (snapshot is null ? VersionOf(before) : $"@{snapshot.Record.Id}") + $" {run.RecoveredAt(image.Spec.Pool)}";
+        + (snapshot is null ? VersionOf(before) : $"@{snapshot.Record.Id}") + $" {run.RecoveredAt(image)}";
 
     /// <param name="keys">Null = as it is stored.</param>
     /// <param name="onlyMaps">True if no data is read. An encrypted clone needs its key even then.</param>

@@ -84,8 +84,8 @@ internal sealed class PgClones(PgReplica pg, PgShard shard)
         bool IsInherited(int block) => !own.Has(block) && !mask.Has(block);
     }
 
-    /// <summary>Makes the payload of a mask with more bits. One that has them all needs no entry.</summary>
-    private DataStatus? Extend(WriteOp op, BlockSet mask)
+    /// <returns>False if the mask has all the bits of the operation already.</returns>
+    private static bool AddBits(WriteOp op, ref BlockSet mask)
     {
         bool isNew = false;
         for (int block = (int)Units.BlocksRoundedUp(op.StartBytes); block < op.EndBytes / Units.BlockBytes; block++)
@@ -93,7 +93,22 @@ internal sealed class PgClones(PgReplica pg, PgShard shard)
             isNew |= !mask.Has(block);
             mask.Add(block);
         }
-        if (!isNew) { return DataStatus.Ok; }
+        return isNew;
+    }
+
+    /// <summary>Makes the payload of a mask with more bits. One that has them all needs no entry, so those that wait
+    /// behind this one get theirs now.</summary>
+    private DataStatus? Extend(WriteOp op, BlockSet mask)
+    {
+        if (!AddBits(op, ref mask)) { return DataStatus.Ok; }
+        for (WriteOp? next = op.Next; next is not null; next = next.Next)
+        {
+            if (next.IsMask && (next.Header.ObjectId, next.Header.OwnerGeneration, next.Header.Stamp)
+                == (op.Header.ObjectId, op.Header.OwnerGeneration, op.Header.Stamp))
+            {
+                _ = AddBits(next, ref mask);
+            }
+        }
         op.Payload = shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.Client);
         if (op.Payload is null) { return DataStatus.Again; }
         Span<byte> bytes = op.Payload.Span(0, Units.BlockBytes);

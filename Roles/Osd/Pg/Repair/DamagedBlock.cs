@@ -20,6 +20,7 @@ internal readonly record struct DamagedBlock(PgId Pg, ObjectId Object, int Block
         return order != 0 ? order : Block.CompareTo(other.Block);
     }
 
-    public override string ToString() => $"pg {Pg} image {Object.Image.Value} object {Object.Index} "
+    public override string ToString() => $"pg {Pg} image {Object.Image.Value} "
+        + (Object.IsMask ? $"mask of object {Object.Index & ~ObjectId.MaskBit} " : $"object {Object.Index} ")
         + Block switch { Tables => "checksums or places", History => "snapshots", _ => $"block {Block}" };
 }

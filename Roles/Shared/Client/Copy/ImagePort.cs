@@ -106,7 +106,7 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
         if (status == Errno.None) { return null; }
         string why = status switch
         {
-            Errno.NoSpace => "its pool is full: remove snapshots or images, or add OSDs",
+            Errno.NoSpace => "its pool is full: remove snapshots or images, raise its quota, or add OSDs",
             Errno.Io => "the stored data is damaged: see 'fastblock health'",
             Errno.NotFound => "it, or a snapshot of it, was removed",
             Errno.Invalid => "it has become smaller",

@@ -59,7 +59,7 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     public bool IsUntouched(uint index)
     {
         if (DataLists is { } listed) { return listed.FindFrom(index, index + 1L) > index; }
-        _askedForNothing = Math.Min(_askedForNothing + 1, router.Pgs.Length);
+        if (!router.IsMapOverdue) { _askedForNothing = Math.Min(_askedForNothing + 1, router.Pgs.Length); }
         return false;
     }
 

@@ -1,4 +1,3 @@
-using System;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images;
@@ -31,8 +30,9 @@ internal interface IImage
     /// <summary>Starts the I/Os that wait for a limit now.</summary>
     void Hurry() { }
 
-    /// <summary>Ends some of the I/Os that wait for a limit with ShutDown, from within the call.</summary>
-    void Withdraw(Predicate<ImageIo> isUnwanted) { }
+    /// <summary>Ends the abandoned I/Os that wait for a limit with Canceled, from within the call. Those that wait for
+    /// room end by themselves, instead of their next attempt.</summary>
+    void Withdraw() { }
 
     /// <summary>Lifts the limits for good, on all cores, for a front end that stops. Writes that wait for room end with
     /// ShutDown after their next attempt.</summary>

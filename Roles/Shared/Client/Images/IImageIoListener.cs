@@ -7,4 +7,8 @@ internal interface IImageIoListener
     /// again. The call comes from the reactor's loop, never from within the Submit that started the I/O. New
     /// I/O may be submitted from here.</summary>
     void OnCompleted(ImageIo io);
+
+    /// <summary>True if an I/O must not wait for a limit or for room any longer, since its sender has gone or lost its
+    /// right. Done late, it could overwrite the data of a successor.</summary>
+    bool IsAbandoned(ImageIo io) => false;
 }

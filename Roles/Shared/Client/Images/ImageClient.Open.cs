@@ -236,7 +236,11 @@ internal sealed partial class ImageClient
         ImageOpenResult result = new(Errno.None, "");
         if (_image.Ancestors is not [{ } first, .. { } older]) { return result; }
         DataKey? key = _key is null ? null : ParentKey.Unwrap(first.WrappedKey.Span, _key);
-        ImageClient parent = new(_router.Links, _options with { IsShared = false }, _router.Prng) { _key = key };
+        ImageClient parent = new(_router.Links, _options with { IsShared = false }, _router.Prng)
+        {
+            _key = key,
+            Stats = Stats,
+        };
         result = _options.KeepsCiphertext && Info.Encryption is not null
                 ? new(Errno.NotSupported, "a clone and its parent have different keys: flatten it first")
             : key is null && !first.WrappedKey.IsEmpty ? new(Errno.NotPermitted, "its key does not open its parent")

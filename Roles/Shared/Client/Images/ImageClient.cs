@@ -127,7 +127,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     public void Hurry() => _throttled.Release(Errno.None);
 
-    public void Withdraw(Predicate<ImageIo> isUnwanted) => _throttled.Withdraw(isUnwanted);
+    public void Withdraw() => _throttled.Withdraw();
 
     public void EndWaits() => Limiter.Lift();
 
@@ -476,7 +476,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     private void Account(ObjectOp op)
     {
-        if (op.Op == DataOp.Read) { Stats.ReadBytes += op.LengthBytes; }
+        if (op.Op == DataOp.Read && _image.Heir == default) { Stats.ReadBytes += op.LengthBytes; }
         if (op.Op is DataOp.Write or DataOp.CompareAndWrite) { Stats.WrittenBytes += op.LengthBytes; }
     }
 

@@ -6,6 +6,9 @@ internal struct ImageIoProgress
     /// <summary>Bytes from the start that have been cut into parts.</summary>
     public long IssuedBytes;
 
+    /// <summary>Bytes of zeros that have had their turns at the image's limits.</summary>
+    public long BookedBytes;
+
     /// <summary>Id of the newest snapshot that a change follows.</summary>
     public ulong Stamp;
 

@@ -135,6 +135,24 @@ public sealed class CloneDecisionTests : SnapFixture
             StatusWrongState, "vol/x@kept");
     }
 
+    [Fact]
+    public void A_recovery_of_the_parents_pool_casts_doubt_on_the_snapshots_of_a_clone()
+    {
+        _ = Mon.WithPool("guests");
+        ulong x = Ok(Mon.Do(new()
+        {
+            ImageCreateShared = new() { Pool = "guests", Name = "x", Parent = new() { Image = A, Snapshot = _gold } },
+        })).ImageCreateResult.Id;
+        _ = Take("inherits", x);
+        Ok(Flatten(x));
+        _ = Take("flat", x);
+        MonChanges changes = new(Mon.Store);
+        changes.DoubtSnapshots(Image(A).Pool, allMonsKnow: true);
+        Mon.Apply(changes);
+        Assert.Equal([true, false], Ok(Mon.Do(new() { SnapshotList = new() { Image = x } })).SnapshotListResult
+            .Snapshots.Select(one => one.UnsafeBase));
+    }
+
     private ControlReply Clone(string name, ulong image, ulong snapshot) => Mon.Do(new()
     {
         ImageCreateShared = new() { Pool = "vol", Name = name, Parent = new() { Image = image, Snapshot = snapshot } },

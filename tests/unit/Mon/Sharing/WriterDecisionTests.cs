@@ -48,6 +48,35 @@ public sealed class WriterDecisionTests : SnapFixture
     }
 
     [Fact]
+    public void A_banned_host_cannot_fence_the_survivor()
+    {
+        _ = (Ok(Join(1)), Ok(Join(2)));
+        Fence("H2", Hour);
+        Refused(Join(2, new ImageBan { Host = "h1", ForMs = Hour }), StatusWrongState, "keeps host H2 away");
+        Assert.Equal("h1", Hosts);
+        Ok(Join(2, new ImageBan { Host = "h2" }));
+    }
+
+    [Fact]
+    public void An_image_with_several_bans_stays_shared()
+    {
+        Fence("h1", Hour);
+        Fence("h2", Hour);
+        Refused(Allow(1), StatusWrongState, "bans would end");
+        Pass(2 * Hour);
+        Ok(Allow(1));
+    }
+
+    [Fact]
+    public void A_restarted_container_joins_only_in_place_of_its_predecessor()
+    {
+        Ok(Join(1, process: "first"));
+        Refused(Join(1, process: "second"), StatusWrongState, "same name");
+        Pass(Hour);
+        Assert.Empty(Ok(Join(1, process: "second")).ImageAcquireResult.Fellows);
+    }
+
+    [Fact]
     public void A_fence_that_lifts_other_bans_is_caught() =>
         Catches(SabotageKind.OnlyOneBan, Bans_end_their_writers_add_up_and_are_lifted_one_by_one);
 
@@ -91,7 +120,7 @@ public sealed class WriterDecisionTests : SnapFixture
 
     private ControlReply Allow(uint writers) => Mon.Do(new() { ImageWriters = new() { Image = A, Writers = writers } });
 
-    private ControlReply Join(ulong host, ImageBan? ban = null) => Mon.Do(new()
+    private ControlReply Join(ulong host, ImageBan? ban = null, string process = "") => Mon.Do(new()
     {
         ImageAcquire = new()
         {
@@ -102,6 +131,7 @@ public sealed class WriterDecisionTests : SnapFixture
             MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
             Shares = true,
             Ban = ban,
+            Process = process,
         },
     });
 

@@ -23,6 +23,9 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
     /// <summary>Nothing completes while set.</summary>
     public bool IsStuck { get; set; }
 
+    /// <summary>No change completes while set.</summary>
+    public bool HoldsChanges { get; set; }
+
     public bool FailsWrites { get; set; }
 
     public bool MayDelayWrites { get; set; }
@@ -42,6 +45,17 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
         Kick();
     }
 
+    /// <summary>With <see cref="MayDelayWrites"/>, all pending I/O counts as throttled.</summary>
+    public void Withdraw()
+    {
+        foreach (ImageIo io in _pending.FindAll(io => MayDelayWrites && io.Listener.IsAbandoned(io)))
+        {
+            _ = _pending.Remove(io);
+            io.Fail(Errno.Canceled);
+            io.Complete();
+        }
+    }
+
     public void Kick()
     {
         if (_isQueued) { return; }
@@ -53,6 +67,13 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
     {
         _isQueued = false;
         if (IsStuck) { return; }
+        if (HoldsChanges)
+        {
+            List<ImageIo> others = _pending.FindAll(io => !io.IsChange);
+            _ = _pending.RemoveAll(others.Contains);
+            others.ForEach(End);
+            return;
+        }
         if (order is null)
         {
             int count = _pending.Count;

@@ -8,6 +8,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Target;
+using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
@@ -60,6 +61,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     public ImageOpenResult? OtherFailure { get; set; }
 
     public bool HasOtherGateway { get; set; }
+    public bool GrantsReservations { get; set; }
 
     /// <summary>Hosts of which the cluster knows that they have identified a volume.</summary>
     public HashSet<(string Path, NamespaceInfo Volume)> Identified { get; init; } = [];
@@ -89,6 +91,16 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         Pump(10);
         Clock.NowNanos += nanos;
         Pump(10);
+    }
+
+    /// <summary>Any change gives its host the only right to write.</summary>
+    public async ReactorTask<(ushort Status, ReservationInfo? Now)> ReserveAsync(ImageId image, Guid host,
+        ReservationChange change)
+    {
+        await ReactorTask.Completed;
+        return GrantsReservations
+            ? (NvmeStatus.Success, new() { Image = image, Kind = ReservationKind.WriteExclusive, Holder = host })
+            : (NvmeStatus.InvalidOpcode, null);
     }
 
     public MemoryWire Connect() => ConnectAt(null);

@@ -138,7 +138,7 @@ internal sealed class InheritedPart : IImageIoListener
         int block = (int)((offset - Start) / Block);
         if (!IsInherited(block)) { return; }
         _inherited[block / 8] ^= (byte)(1 << (block % 8));
-        _parent.Clone.Stats.InheritedBytes += Block;
+        CountInherited(1);
         if (_io!.Pieces[_piece].Buffer is not { } target)
         {
             Heir!.TakeBlock(offset, data, crc);
@@ -168,7 +168,7 @@ internal sealed class InheritedPart : IImageIoListener
             if (io.WantsCrcs) { io.CrcsOf(_ioOffset, _blocks)[skipped + i] = _asked.BlockCrcs[i]; }
             taken++;
         }
-        _parent.Clone.Stats.InheritedBytes += (long)taken * Block;
+        CountInherited(taken);
         (ReadPiece own, int lead) = (io.Pieces[_piece], (int)(io.OffsetBytes + _ioOffset - Start));
         if (own.IsHole && taken == _blocks && _asked.Pieces is [{ Buffer: { } whole } only])
         {
@@ -191,6 +191,12 @@ internal sealed class InheritedPart : IImageIoListener
             }
         }
         return true;
+    }
+
+    /// <summary>Ancestors share the clone's figures, and a block counts once.</summary>
+    private void CountInherited(long blocks)
+    {
+        if (!_parent.IsOfAncestor) { _parent.Clone.Stats.InheritedBytes += blocks * Block; }
     }
 
     private bool IsInherited(int block) => IsSet(_inherited, block);

@@ -31,6 +31,9 @@ internal sealed class ParentImage : TimerEntry, IRunnable
     /// <summary>Its size is rounded up to whole blocks.</summary>
     public ImageClient Client { get; }
 
+    /// <summary>True if <see cref="Clone"/> is itself open for an heir.</summary>
+    public bool IsOfAncestor => _image.Heir != default;
+
     /// <summary>True once the clone is flat or closed.</summary>
     public bool IsClosed { get; private set; }
 
@@ -89,7 +92,7 @@ internal sealed class ParentImage : TimerEntry, IRunnable
     {
         if (status == Errno.None || _image.Fault != Errno.None) { return _image.Fault; }
         if (IsClosed) { return Errno.Again; }
-        if (status is not (Errno.NotFound or Errno.NotPermitted) || _image.Heir != default) { return status; }
+        if (status is not (Errno.NotFound or Errno.NotPermitted) || IsOfAncestor) { return status; }
         if (Clone.Map.Epoch < Client.DeniedAt) { return Errno.Again; }
         if (status == Errno.NotPermitted) { return status; }
         if (!_hasLoggedLoss) { _log?.Error($"{_image.Name}: an ancestor is missing, so inherited blocks are lost"); }

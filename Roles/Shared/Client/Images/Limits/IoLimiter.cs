@@ -57,8 +57,22 @@ internal sealed class IoLimiter
         }
     }
 
-    /// <summary>Sets this writer's part of <see cref="OfMap"/>. A value outside (0, 1] stands for all.</summary>
-    public void SetShare(float share) => Volatile.Write(ref _share, share is > 0 and <= 1 ? share : 1);
+    /// <summary>Sets this writer's part of <see cref="OfMap"/>. A value outside (0, 1] stands for all. A part that more
+    /// than doubles also pays the present debt faster: that of an idle writer is fifty times too long.</summary>
+    public void SetShare(float share, long nowNanos)
+    {
+        lock (_lock)
+        {
+            (float before, _share) = (_share, share is > 0 and <= 1 ? share : 1);
+            if (_share <= 2 * before) { return; }
+            foreach (ref Bucket bucket in _buckets.AsSpan())
+            {
+                if (!bucket.IsShared || bucket.PaidNanos <= nowNanos) { continue; }
+                bucket.PaidNanos = nowNanos + (long)((double)(bucket.PaidNanos - nowNanos) * before / _share);
+            }
+            _ = Interlocked.Increment(ref _version);
+        }
+    }
 
     /// <summary>Books an I/O in the buckets of one scope.</summary>
     /// <param name="scope">Iops for all I/O, ReadIops or WriteIops. Each stands for its bytes, too.</param>

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Shared.Client.Images.Limits;
@@ -24,7 +25,7 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
     public bool TryPass(ImageIo io)
     {
         Line line = io.IsChange ? _changes : _reads;
-        if (line.Ios.IsEmpty && IsDue(line, io, reactor.NowNanos)) { return true; }
+        if (line.Ios.IsEmpty && !NeedsMoreTurns(io) && IsDue(line, io, reactor.NowNanos)) { return true; }
         line.Ios.PushBack(io);
         counts.Throttled++;
         counts.Waiting++;
@@ -43,10 +44,10 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
     }
 
     /// <inheritdoc cref="IImage.Withdraw"/>
-    public void Withdraw(Predicate<ImageIo> isUnwanted)
+    public void Withdraw()
     {
-        Withdraw(_changes, isUnwanted);
-        Withdraw(_reads, isUnwanted);
+        Withdraw(_changes);
+        Withdraw(_reads);
         Rearm();
     }
 
@@ -66,19 +67,19 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
         }
     }
 
-    private void Withdraw(Line line, Predicate<ImageIo> isUnwanted)
+    private void Withdraw(Line line)
     {
         List<ImageIo>? unwanted = null;
         for (int i = 0, count = line.Ios.Count; i < count; i++)
         {
             ImageIo io = line.Ios.PopFront();
-            if (isUnwanted(io)) { (unwanted ??= []).Add(io); } else { line.Ios.PushBack(io); }
+            if (io.Listener.IsAbandoned(io)) { (unwanted ??= []).Add(io); } else { line.Ios.PushBack(io); }
             if (i == 0 && unwanted is not null) { (line.Bookings, line.DueNanos) = (0, 0); }
         }
         if (unwanted is null) { return; }
         foreach (ImageIo io in unwanted) // their listeners may submit more, so the line is in order first
         {
-            io.Fail(Errno.ShutDown);
+            io.Fail(Errno.Canceled);
             Resume(io);
         }
     }
@@ -93,15 +94,27 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
     private bool TryResume(Line line, long nowNanos)
     {
         if (line.Ios.IsEmpty || !IsDue(line, line.Ios[0], nowNanos)) { return false; }
-        Resume(line.Ios.PopFront());
+        ImageIo io = line.Ios.PopFront();
+        if (NeedsMoreTurns(io))
+        {
+            io.Progress.BookedBytes += IoLimits.BytesPerOp;
+            line.Ios.PushBack(io);
+        }
+        else { Resume(io); }
         return true;
     }
+
+    /// <summary>One request can ask for gigabytes of zeros. Booked at once, they would stop all I/O for
+    /// minutes.</summary>
+    private static bool NeedsMoreTurns(ImageIo io) =>
+        io.IsZeroFill && io.LengthBytes - io.Progress.BookedBytes > IoLimits.BytesPerOp;
 
     private bool IsDue(Line line, ImageIo first, long nowNanos)
     {
         int version = image.Limiter.Version;
         if (line.Version != version) { (line.Version, line.Bookings, line.DueNanos) = (version, 0, 0); }
-        long bytes = first.Op is ImageOp.Discard or ImageOp.WriteZeroes && !first.IsZeroFill ? 0 : first.LengthBytes;
+        long bytes = first.IsZeroFill ? Math.Min(first.LengthBytes - first.Progress.BookedBytes, IoLimits.BytesPerOp)
+            : first.Op is ImageOp.Discard or ImageOp.WriteZeroes ? 0 : first.LengthBytes;
         while (line.DueNanos <= nowNanos && line.Bookings < 2)
         {
             line.DueNanos = image.Limiter.Book(line.Bookings++ == 0 ? line.Scope : LimitKind.Iops, bytes, nowNanos);

@@ -91,7 +91,7 @@ internal sealed class ImageOwnership
         {
             (_image.GrantedGeneration, _ttlNanos, _refusalText) = (grant.Generation, grant.TtlNanos, "");
             _image.Fellows = grant.Fellows;
-            _image.Limiter.SetShare(grant.LimitShare);
+            _image.Limiter.SetShare(grant.LimitShare, _reactor.NowNanos);
             if (_image.IsUsable) { ArmRenewal(); }
         }
         return new ImageOpenResult(grant.Status, grant.Text);
@@ -287,8 +287,12 @@ internal sealed class ImageOwnership
         _listener.EndChanges(Errno.Stale);
     }
 
-    private void ArmRenewal() =>
-        _reactor.Arm(_renewTimer, _reactor.NowNanos + Math.Max(_ttlNanos / 3, Units.NanosPerMilli));
+    /// <summary>Writers that divide a limit renew more often, since they get their parts that way.</summary>
+    private void ArmRenewal()
+    {
+        long pause = _ttlNanos / (_image.Fellows is not null && _image.Limiter.IsActive ? 10 : 3);
+        _reactor.Arm(_renewTimer, _reactor.NowNanos + Math.Max(pause, Units.NanosPerMilli));
+    }
 
     /// <summary>Renews the ownership. Unreachable monitors do no harm: data I/O does not depend on them.</summary>
     private async ReactorTask RenewAsync()
@@ -312,7 +316,7 @@ internal sealed class ImageOwnership
         if (status == Errno.None)
         {
             _reactor.Disarm(_signTimer);
-            _image.Limiter.SetShare(share);
+            _image.Limiter.SetShare(share, _reactor.NowNanos);
         }
         if (!_image.IsUsable) { return; }
         if (status == Errno.Stale && granted == _image.GrantedGeneration)

@@ -232,14 +232,28 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Sends a parked request again, or ends it with an error.</summary>
     public void Unpark(ObjectOp op, Errno status)
     {
-        if (status == Errno.None) { Requeue(op); } else { Finish(op, status); }
+        Resume(op, op.Io!.Listener.IsAbandoned(op.Io) ? Errno.Canceled : status);
         Pump();
+    }
+
+    private void Resume(ObjectOp op, Errno status)
+    {
+        if (status != Errno.None) { Finish(op, status); }
+        else if (op.Sequence != 0) { Requeue(op); }
+        else
+        {
+            Unlink(op);
+            (op.State, op.Link) = (ObjectOpState.Queued, null);
+            _queue.AddLast(op); // it may have to wait for the sequences of all others
+        }
     }
 
     private void Park(ObjectOp op, bool forRoom)
     {
         OnAnswered(op);
         Unlink(op);
+        // No copy of a request that was sent once can still arrive. Its sequence would soon hold up all changes.
+        if ((op.Flags & DataFlags.Resent) == 0) { EndSequence(op); }
         op.Bounce?.Release();
         (op.State, op.WaitsForRoom, op.Bounce) = (ObjectOpState.Parked, forRoom, null);
         _parked.AddLast(op);
@@ -252,10 +266,12 @@ internal sealed partial class PgRequests : TimerEntry
     private void AskForRoomAgain()
     {
         _unparkNanos = long.MaxValue;
-        for (ObjectOp? op = _parked.Last, previous; op is not null; op = previous)
+        for (int left = _parked.Count; left > 0 && _parked.First is { } op; left--)
         {
-            previous = op.Previous;
-            if (op.WaitsForRoom) { Requeue(op); }
+            _parked.Remove(op);
+            _parked.AddLast(op);
+            if (op.Io!.Listener.IsAbandoned(op.Io)) { Finish(op, Errno.Canceled); }
+            else if (op.WaitsForRoom) { Resume(op, Errno.None); }
         }
     }
 
@@ -388,12 +404,16 @@ internal sealed partial class PgRequests : TimerEntry
     private void Finish(ObjectOp op, Errno status)
     {
         Unlink(op);
-        if (op.Sequence != 0)
-        {
-            Window.Finish(op.Sequence);
-            if (op.Op == DataOp.CompareAndWrite) { Window.Finish(op.Sequence + 1); }
-        }
+        EndSequence(op);
         _router.Listener.OnFinished(op, status);
+    }
+
+    private void EndSequence(ObjectOp op)
+    {
+        if (op.Sequence == 0) { return; }
+        Window.Finish(op.Sequence);
+        if (op.Op == DataOp.CompareAndWrite) { Window.Finish(op.Sequence + 1); }
+        op.Sequence = 0;
     }
 
     /// <summary>Arms the timer for the next event that can come due. A timer that fires
