@@ -25,7 +25,7 @@ internal ref struct DataReply
     /// <summary>StaleEpoch: the oldest map that the client needs. Otherwise the sender's map.</summary>
     public Epoch Epoch;
 
-    /// <summary>StaleOwner: the generation that owns the image now.</summary>
+    /// <summary>StaleOwner and block maps: the image's newest generation in this PG.</summary>
     public ulong OwnerGeneration;
 
     /// <summary>Ok only: times that the OSD took.</summary>

@@ -91,6 +91,7 @@ def row_read(options: argparse.Namespace) -> None:
             Rows(options).compare(f"IOPS of the owner (fio over NBD), {what}, against plain",
                                   functools.partial(nbd_iops, cluster, uris[name]),
                                   functools.partial(nbd_iops, cluster, uris["template"]))
+            cluster.stop(name)
             Rows(options).compare(f"IOPS of a reader (bench rw), {what}, against plain",
                                   functools.partial(iops, cluster, f"vol/{name}", "randread", 1),
                                   functools.partial(iops, cluster, "vol/template", "randread", 1))

@@ -325,6 +325,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         }
         DataReply reply = new() { Tag = op.Tag, Pg = _pg.Id, Epoch = _shard.Map.Epoch, Map = map };
         if (!op.NamesSnapshot && _pg.Clones.IsFlat(op.Target.Image)) { reply.Flags = DataReplyFlags.Flat; }
+        reply.OwnerGeneration = _pg.Sessions.Find(op.Target.Image)?.OwnerGeneration ?? 0;
         op.Link!.Answer(in reply);
         op.End();
     }

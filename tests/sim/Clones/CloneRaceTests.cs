@@ -119,6 +119,24 @@ public sealed class CloneRaceTests : IDisposable
     }
 
     [Fact]
+    public void The_reader_of_a_closed_clone_asks_the_parent_at_once_until_a_writer_comes()
+    {
+        VolumePort reader = _rig.Open(_rig.Clone(), ImageOpenMode.ReadOnly);
+        _rig.Check(reader);
+        _rig.World.RunFor(Units.NanosPerSecond);
+        long reads = reader.Client.Stats.ReadStages.Wire.Count;
+        Assert.NotEmpty(_rig.Run(reader.Seat, () => reader.CheckLiveAsync(0, 8)));
+        Assert.Equal(reads + 1, reader.Client.Stats.ReadStages.Wire.Count);
+        _rig.Deafen(reader);
+        _rig.Change(_rig.Open(reader.Volume), ImageOp.Write, 0, 8);
+        Assert.NotEmpty(_rig.Run(reader.Seat, () => reader.CheckLiveAsync(0, 8)));
+    }
+
+    [Fact]
+    public void An_unproved_read_of_a_reader_is_noticed() => Defect.MustBeNoticed(SabotageKind.InheritedReadUnproved,
+        "sector 0", The_reader_of_a_closed_clone_asks_the_parent_at_once_until_a_writer_comes);
+
+    [Fact]
     public void An_unproved_read_is_noticed() => Defect.MustBeNoticed(SabotageKind.InheritedReadUnproved, "sector 0",
         A_former_owner_does_not_read_the_parent_instead);
 

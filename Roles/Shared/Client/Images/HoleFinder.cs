@@ -36,6 +36,9 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     private StoredObjects? _ofSnapshot;
     private (ulong Since, StoredObjects? Objects) _ofChanges;
 
+    // Those of a closed clone stay true until its next writer, or a recovery.
+    private (ulong Generation, int Era, StoredObjects? Objects) _ofClosed;
+
     /// <summary>That of a clone's parent; null = nothing is inherited.</summary>
     public HoleFinder? OfParent { get; set; }
 
@@ -54,11 +57,15 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
 
     private StoredObjects? DataLists => _image.IsSoleWriter ? (MayTrustLists ? _image.Stored : null) : _ofSnapshot;
 
-    /// <summary>True if a clone has neither data nor a mask for the object. An owner still has to prove that it is
-    /// one.</summary>
+    private StoredObjects? ClosedLists => _ofClosed.Objects is { IsComplete: true } objects && _image.ReadsClosedImage
+        && (_ofClosed.Generation, _ofClosed.Era) == (_image.Info.OwnerGeneration, _image.Stored.Era)
+        && !router.IsMapOverdue ? objects : null;
+
+    /// <summary>True if a clone has neither data nor a mask for the object. The client of a live image still has to
+    /// prove that no other writer has come.</summary>
     public bool IsUntouched(uint index)
     {
-        if (DataLists is { } listed) { return listed.FindFrom(index, index + 1L) > index; }
+        if ((DataLists ?? ClosedLists) is { } listed) { return listed.FindFrom(index, index + 1L) > index; }
         if (!router.IsMapOverdue) { _askedForNothing = Math.Min(_askedForNothing + 1, router.Pgs.Length); }
         return false;
     }
@@ -145,10 +152,13 @@ internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
     /// <summary>Starts new lists if they are due. The owner's I/O does not wait for them.</summary>
     public void ListIfDue()
     {
-        bool isOfUse = _image.IsSoleWriter || (_image.Snapshot is not null && _ofSnapshot is null);
-        if (!isOfUse || !AreListsDue(_askedForNothing)) { return; }
+        if (!AreListsDue(_askedForNothing)) { return; }
+        bool isClosed = OfParent is not null && _image.ReadsClosedImage && ClosedLists is null;
+        if (!_image.IsSoleWriter && !isClosed && (_image.Snapshot is null || _ofSnapshot is not null)) { return; }
         _askedForNothing = 0;
-        List(_image.IsSoleWriter ? _image.Stored : new StoredObjects(), from: 0, since: 0);
+        StoredObjects into = _image.IsSoleWriter ? _image.Stored : new StoredObjects();
+        if (isClosed) { _ofClosed = (_image.Info.OwnerGeneration, _image.Stored.Era, into); }
+        List(into, from: 0, since: 0);
     }
 
     private void List(StoredObjects into, uint from, ulong since)

@@ -47,6 +47,13 @@ internal sealed class OpenImage
     /// <summary>True if no other client can change the contents.</summary>
     public bool IsSoleWriter => Generation != 0 && Fellows is null;
 
+    /// <summary>The highest owner generation of which a PG has told.</summary>
+    public ulong GenerationAtOsds { get; set; }
+
+    /// <summary>True if this client reads a live image that, as far as it knows, no client can change.</summary>
+    public bool ReadsClosedImage => Snapshot is null && Generation == 0 && !Info.HasWriters
+        && Info.ClosedGeneration == Info.OwnerGeneration && GenerationAtOsds <= Info.OwnerGeneration;
+
     /// <summary>The newest record of the image that the map has shown.</summary>
     public ImageInfo Info { get; private set; } = new();
 

@@ -27,6 +27,7 @@ internal sealed class InheritedPart : IImageIoListener
     /// <summary>The next part that waits for the same proof.</summary>
     private InheritedPart? _next;
     private ulong _generation;
+    private ulong _lastWriter; // the newest generation that a reader's lists cover
 
     public InheritedPart(ParentImage parent) => (_parent, _asked, _proof) = (parent, new(this), new(this));
 
@@ -68,9 +69,13 @@ internal sealed class InheritedPart : IImageIoListener
         _parent.Client.Submit(_asked);
     }
 
-    public void AwaitProof(InheritedPart? next) => (_next, _generation, _awaited) = (next, _parent.Clone.Generation, 1);
+    public void AwaitProof(InheritedPart? next)
+    {
+        (_next, _generation, _awaited) = (next, _parent.Clone.Generation, 1);
+        _lastWriter = _parent.Clone.Info.OwnerGeneration;
+    }
 
-    /// <summary>Asks one PG whether the client still owns the clone, for this part and those behind it.</summary>
+    /// <summary>Asks one PG whether the clone has got a new writer, for this part and those behind it.</summary>
     public void SendProof()
     {
         _proof.Prepare(ImageOp.BlockMap, Start, Units.SectorBytes);
@@ -100,8 +105,9 @@ internal sealed class InheritedPart : IImageIoListener
         for (InheritedPart? part = this, next; part is not null; part = next)
         {
             (next, part._next) = (part._next, null);
-            part.End(status == Errno.ShutDown ? status
-                : isProved && part._generation == _parent.Clone.Generation ? Errno.None : Errno.Again);
+            bool isAsBefore = part._generation == _parent.Clone.Generation
+                && (part._generation != 0 || _parent.GenerationAtOsds <= part._lastWriter);
+            part.End(status == Errno.ShutDown ? status : isProved && isAsBefore ? Errno.None : Errno.Again);
         }
     }
 

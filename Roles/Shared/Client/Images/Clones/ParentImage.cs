@@ -40,6 +40,9 @@ internal sealed class ParentImage : TimerEntry, IRunnable
     /// <inheritdoc cref="OpenImage.IsFlatAtOsds"/>
     public bool IsFlatAtOsds => _image.IsFlatAtOsds;
 
+    /// <inheritdoc cref="OpenImage.GenerationAtOsds"/>
+    public ulong GenerationAtOsds => _image.GenerationAtOsds;
+
     /// <summary>Completes a read or a map with the parent's blocks.</summary>
     /// <param name="blocks">Bitmap of the inherited ones.</param>
     public void Complete(ObjectOp op, ReadOnlySpan<byte> blocks)
@@ -47,12 +50,12 @@ internal sealed class ParentImage : TimerEntry, IRunnable
         if (!(IsClosed && Sabotage.Is(SabotageKind.AncestorsOfNewerMap))) { Take().Begin(op, blocks); }
     }
 
-    /// <summary>Reads a part of an object that the clone has never touched, without asking for that. An owner sends one
-    /// request for all such reads of an iteration. Its answer proves that no other client could write.</summary>
+    /// <summary>Reads a part of an object that the clone has never touched, without asking for that. A live image gets
+    /// one request for all such reads of an iteration. Its answer proves that no other client could write.</summary>
     public void ReadInstead(ObjectOp op)
     {
         InheritedPart part = Take();
-        if (_image.Generation != 0 && !Sabotage.Is(SabotageKind.InheritedReadUnproved))
+        if (_image.Snapshot is null && !Sabotage.Is(SabotageKind.InheritedReadUnproved))
         {
             if (_unproved is null) { Clone.Reactor.Enqueue(this); }
             part.AwaitProof(next: _unproved);

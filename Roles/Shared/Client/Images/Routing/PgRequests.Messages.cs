@@ -337,6 +337,7 @@ internal sealed partial class PgRequests
             stages.Record(op.SentNanos - op.QueuedNanos, _router.Reactor.NowNanos - op.SentNanos, in reply.Times);
         }
         if ((reply.Flags & DataReplyFlags.Flat) != 0) { _image.IsFlatAtOsds = true; }
+        if (reply.OwnerGeneration > _image.GenerationAtOsds) { _image.GenerationAtOsds = reply.OwnerGeneration; }
         int ownBytes = op.Op == DataOp.BlockMap ? MapBytesOf(op) : 0;
         if (reply.Map.Length > ownBytes && op.Op is DataOp.Read or DataOp.BlockMap)
         {
