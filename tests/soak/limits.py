@@ -111,7 +111,7 @@ def burst(rig: Rig) -> None:
 
 
 def change(rig: Rig) -> None:
-    for before, after in ((100, 1000), (1000, 200)):
+    for before, after in ((100, 2000), (2000, 200)):
         rig.limit(f"--iops {before}")
         job = BACKGROUND.submit(rig.series, "--rw=randread --iodepth=64", 10)
         time.sleep(6)

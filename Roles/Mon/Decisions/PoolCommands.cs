@@ -101,9 +101,10 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         }
         if (retired > 0)
         {
-            uint id = Map.Clones.PoolLinks.FirstOrDefault(link => link.Ancestors == pool.Id.Value).Pool;
-            return Map.TryGetPool(new PoolId(id), out PoolInfo? other)
-                ? WrongState($"clones in pool {other.Name} inherit from pool {pool.Name}: flatten or remove them first")
+            string others = string.Join(" and ", Map.Clones.PoolLinks.Where(link => link.Ancestors == pool.Id.Value)
+                .Select(link => Map.TryGetPool(new PoolId(link.Pool), out PoolInfo? other) ? other.Name : "?"));
+            return others.Length > 0
+                ? WrongState($"clones in pool {others} inherit from pool {pool.Name}: flatten or remove them first")
                 : Refuse(ControlStatus.StatusAgain, "the parents of removed clones are not freed yet");
         }
         if (Map.Snapshots.Groups.Values.FirstOrDefault(one => one.Pool == pool.Id.Value) is { } group)

@@ -5,6 +5,7 @@ using Fastblock.Roles.Shared.Client.Copy;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.Network;
 using Fastblock.Tests.Sim.Snapshots;
 using Xunit;
 
@@ -135,6 +136,35 @@ public sealed class CloneRaceTests : IDisposable
     [Fact]
     public void An_unproved_read_of_a_reader_is_noticed() => Defect.MustBeNoticed(SabotageKind.InheritedReadUnproved,
         "sector 0", The_reader_of_a_closed_clone_asks_the_parent_at_once_until_a_writer_comes);
+
+    /// <summary>Copies of the first attempts arrive after the window has passed their sequences.</summary>
+    [Fact]
+    public void Overwrites_pass_writes_that_wait_for_room_or_for_a_fill()
+    {
+        VolumePort owner = _rig.Open(_rig.Clone());
+        _rig.Change(owner, ImageOp.Write, 0, 8);
+        _rig.Command(new() { PoolQuota = new() { Name = owner.Volume.Pool, MaxUsedBytes = 1 } });
+        _rig.World.RunFor(4 * Units.NanosPerSecond);
+        NetFaults faults = _rig.World.Network.Faults;
+        (faults.FrameDoublePerMillion, faults.LateMaxNanos, faults.LatePerMillion) =
+            (1_000_000, 30 * Units.NanosPerSecond, 0);
+        Func<Errno>[] waiting = [Begin(ImageOp.Write, 16, 8), Begin(ImageOp.Discard, 33, 1)];
+        _rig.World.RunFor(10 * Units.NanosPerMilli);
+        faults.FrameDoublePerMillion = 0;
+        for (int i = 0; i < 600; i++) { _rig.Change(owner, ImageOp.Write, 0, 8); }
+        _rig.World.RunFor(faults.LateMaxNanos);
+        _rig.Check(owner);
+        _rig.Command(new() { PoolQuota = new() { Name = owner.Volume.Pool, MaxUsedBytes = 0 } });
+        Assert.All(waiting, ended => Assert.Equal(Errno.None, ended()));
+        _rig.Check(owner);
+
+        Func<Errno> Begin(ImageOp op, int first, int count) =>
+            _rig.Begin(owner.Seat, () => owner.ChangeAsync(op, first, count));
+    }
+
+    [Fact]
+    public void An_answer_to_a_sequence_that_was_given_up_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.LateReplyTaken, "sector", Overwrites_pass_writes_that_wait_for_room_or_for_a_fill);
 
     [Fact]
     public void An_unproved_read_is_noticed() => Defect.MustBeNoticed(SabotageKind.InheritedReadUnproved, "sector 0",

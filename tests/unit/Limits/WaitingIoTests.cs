@@ -24,9 +24,9 @@ public sealed class WaitingIoTests
         _bench = ClientBench.Opened(options: new ImageClientOptions { MaxRequests = 4, WaitsWhenFull = () => _waits });
 
     [Fact]
-    public void Writes_that_were_repeated_wait_for_room_with_their_sequences_while_reads_pass()
+    public void Writes_wait_for_room_with_their_sequences_while_reads_pass()
     {
-        ImageIo[] writes = Park(firstAnswer: DataStatus.Again);
+        ImageIo[] writes = Park();
         Assert.Equal(Block, _bench.Read(0, Block.Length));
         Assert.Equal(4, _refused.Count);
         Assert.InRange(_bench.Client.Stats.WaitsForRoom, 4 * 10, 4 * 12);
@@ -40,8 +40,7 @@ public sealed class WaitingIoTests
     {
         ClientBench bench = ClientBench.Opened(options: new ImageClientOptions { WaitsWhenFull = () => true });
         Assert.Equal(Errno.None, bench.Write(0, Block));
-        bench.Cluster.Script = (_, op, sequence) =>
-            op != DataOp.Discard ? null : _refused.Add(sequence) ? DataStatus.Again : DataStatus.NoSpace;
+        bench.Cluster.Script = (_, op, _) => op == DataOp.Discard ? DataStatus.NoSpace : null;
         ImageIo[] changes = [.. Enumerable.Range(0, 2000).Select(_ => bench.Start(ImageOp.Discard, 4096, 4096))];
         Assert.Equal(Block, bench.Read(0, Block.Length));
         Assert.Equal(changes.Length, bench.Client.Outstanding);
@@ -134,13 +133,14 @@ public sealed class WaitingIoTests
         EndWith(Errno.Stale, writes);
     }
 
-    private ImageIo[] Park(DataStatus firstAnswer = DataStatus.NoSpace)
+    private ImageIo[] Park()
     {
         Assert.Equal(Errno.None, _bench.Write(0, Block));
         _bench.Cluster.Script = (link, op, sequence) =>
         {
             if (op != DataOp.Write) { return null; }
-            return _refused.Add(sequence) ? firstAnswer : DataStatus.NoSpace;
+            _ = _refused.Add(sequence);
+            return DataStatus.NoSpace;
         };
         return StartAndWait(10);
     }

@@ -81,12 +81,12 @@ internal sealed class ParentImage : TimerEntry, IRunnable
     public async ReactorTask FillEdgesAsync(ObjectOp op)
     {
         const int Block = Units.BlockBytes;
-        (ulong tag, long from) = (op.Tag, op.Io!.OffsetBytes + op.IoOffsetBytes);
+        (long wait, long from) = (op.TimesParked, op.Io!.OffsetBytes + op.IoOffsetBytes);
         (long first, long last) = (from / Block * Block, (from + op.LengthBytes - 1) / Block * Block);
         bool isLastCut = last > first && (from + op.LengthBytes) % Block != 0;
         Errno status = from > first || first == last ? await FillAsync(first, Block) : Errno.None;
         if (status == Errno.None && isLastCut) { status = await FillAsync(last, Block); }
-        if (op.Tag == tag && op.State == ObjectOpState.Parked) { op.Pg.Unpark(op, status); }
+        if (op.TimesParked == wait && op.State == ObjectOpState.Parked) { op.Pg.Unpark(op, status); }
     }
 
     /// <summary>Turns the outcome of the parent's I/O into that of the clone's.</summary>

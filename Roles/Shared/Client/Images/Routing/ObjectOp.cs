@@ -88,6 +88,9 @@ internal sealed class ObjectOp(int slot)
     /// <summary>Slot (24 bits), attempt (8), generation (32).</summary>
     public ulong Tag => (uint)Slot | ((ulong)Attempt << 24) | ((ulong)Generation << 32);
 
+    /// <summary>Counts over all uses of the slot, and so names one wait.</summary>
+    public long TimesParked { get; set; }
+
     public static int SlotOf(ulong tag) => (int)(tag & 0xFF_FFFF);
     public static byte AttemptOf(ulong tag) => (byte)(tag >> 24 & 0xFF);
     public static uint GenerationOf(ulong tag) => (uint)(tag >> 32);

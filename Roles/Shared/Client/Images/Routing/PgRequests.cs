@@ -82,6 +82,11 @@ internal sealed partial class PgRequests : TimerEntry
     public void Pump()
     {
         long now = _router.Reactor.NowNanos;
+        while (_parked.Count > 0 && !Window.HasRoomFor(2) && FindParkedLowest() is { } lowest)
+        {
+            EndSequence(lowest);
+            lowest.Generation = unchecked(lowest.Generation + 1); // the PG will answer a late copy as done
+        }
         while (NextToSend() is { } op && EnsureLink(now))
         {
             if ((op.Op == DataOp.ListObjects && (_link!.Features & HelloFeatures.ObjectLists) == 0)
@@ -229,6 +234,15 @@ internal sealed partial class PgRequests : TimerEntry
         return op;
     }
 
+    /// <summary>Finds a parked request that may give up its sequence, so that a full window moves on. Only the lowest
+    /// may: its next attempt then voids all copies of the earlier ones. docs/decisions/limits.md.</summary>
+    private ObjectOp? FindParkedLowest()
+    {
+        (ObjectOp? op, ulong lowest) = (_parked.First, Window.LowestUnfinished);
+        while (op is not null && op.Sequence != lowest) { op = op.Next; }
+        return op is { Op: not DataOp.CompareAndWrite } ? op : null;
+    }
+
     /// <summary>Sends a parked request again, or ends it with an error.</summary>
     public void Unpark(ObjectOp op, Errno status)
     {
@@ -252,12 +266,11 @@ internal sealed partial class PgRequests : TimerEntry
     {
         OnAnswered(op);
         Unlink(op);
-        // No copy of a request that was sent once can still arrive. Its sequence would soon hold up all changes.
-        if ((op.Flags & DataFlags.Resent) == 0) { EndSequence(op); }
         op.Bounce?.Release();
         (op.State, op.WaitsForRoom, op.Bounce) = (ObjectOpState.Parked, forRoom, null);
         _parked.AddLast(op);
         _router.Requests.Parked++;
+        op.TimesParked++;
         long retry = _router.Reactor.NowNanos + _router.Options.FullRetryNanos;
         if (forRoom) { _unparkNanos = Math.Min(_unparkNanos, retry); }
         _router.Listener.OnParked(op);
