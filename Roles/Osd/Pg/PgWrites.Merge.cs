@@ -36,13 +36,16 @@ internal sealed partial class PgWrites
     {
         op.Stage = WriteOp.OpStage.Merging;
         (DataStatus status, BlockSet mask) = await _pg.Clones.ReadMaskAsync(op.Header.ObjectId, 0);
-        // The discard of a whole object replaces a mask that is lost.
-        bool masksAll = op.IsMask && op.EndBytes - op.StartBytes == _pg.BlocksPerObject * Units.BlockBytes;
         if (status == DataStatus.Ok) { OnMaskRead(op, mask); }
-        else if (status == DataStatus.Io && masksAll) { OnMaskRead(op, default); }
+        else if (status == DataStatus.Io && MasksAll(op)) { OnMaskRead(op, default); }
         else { Finish(op, status); }
         if (op.Stage == WriteOp.OpStage.Ready) { _shard.PumpLater(_pg); }
     }
+
+    /// <summary>The discard of a whole object can replace a mask that is lost.</summary>
+    private bool MasksAll(WriteOp op) => op is { IsMask: true, StartBytes: 0 }
+        && (op.EndBytes == _pg.BlocksPerObject * Units.BlockBytes
+            || _pg.Images.EndOf(op.Header.ObjectIndex & ~ObjectId.MaskBit, (ulong)op.EndBytes) >= op.Header.ImageBytes);
 
     private void OnMaskRead(WriteOp op, in BlockSet mask)
     {

@@ -156,10 +156,12 @@ public sealed class InheritedHoleTests : IDisposable
         _rig.Check(owner);
     }
 
-    [Fact]
-    public void The_discard_of_a_whole_object_replaces_a_mask_that_all_replicas_have_lost()
+    [Theory]
+    [InlineData(FamilyScenario.SmallPool)]
+    [InlineData(ClusterScenario.PoolName)] // the image ends inside the object
+    public void The_discard_of_a_whole_object_replaces_a_mask_that_all_replicas_have_lost(string pool)
     {
-        VolumePort owner = _rig.Open(_rig.Clone());
+        VolumePort owner = _rig.Open(_rig.Clone(pool: pool));
         _rig.Change(owner, ImageOp.Discard, 8, 16);
         _rig.RestartFromStores();
         ObjectId mask = new ObjectId(owner.Volume.Id, 0).ToMask();
@@ -169,7 +171,7 @@ public sealed class InheritedHoleTests : IDisposable
             OsdShard shard = OnePg.ShardOf(osd);
             Assert.True(osd.Disk.TryRot(OsdNode.OffsetOf(shard, shard.Objects.Locate(pg.Id, mask, 0).Address), 1));
         }
-        _rig.Change(owner, ImageOp.Discard, 0, pg.BlocksPerObject * 8);
+        _rig.Change(owner, ImageOp.Discard, 0, Math.Min(pg.BlocksPerObject * 8, owner.SectorCount));
         _rig.Check(owner);
     }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -18,6 +19,27 @@ public sealed class WriterTests : IDisposable
     public WriterTests() => _volume = _rig.Make(1024, writers: 3);
 
     public void Dispose() => _rig.Dispose();
+
+    [Fact]
+    public void An_idle_writer_that_loses_the_monitors_gets_an_equal_part_of_the_limit()
+    {
+        Volume volume = _rig.Make(1024, writers: 2);
+        LimitRecord iops = new() { Kind = LimitKind.Iops, Value = 100 };
+        _rig.Command(new() { ImageLimit = new() { Pool = volume.Pool, Image = volume.Name, Set = { iops } } });
+        VolumePort busy = _rig.Open(volume, ImageOpenMode.Shared), idle = _rig.Open(volume, ImageOpenMode.Shared);
+        _ = IopsOf(busy, 500);
+        Assert.InRange(IopsOf(busy, 200), 90, 105);
+        _rig.Deafen(idle);
+        _rig.World.RunFor(3 * Units.NanosPerSecond);
+        Assert.InRange(IopsOf(idle, 100), 45, 55);
+
+        long IopsOf(VolumePort port, int writes) => _rig.Run<long>(port.Seat, async () =>
+        {
+            long began = _rig.World.Now;
+            for (int i = 0; i < writes; i++) { _ = await port.ChangeAsync(ImageOp.Write, 0, 8); }
+            return writes * Units.NanosPerSecond / (_rig.World.Now - began);
+        });
+    }
 
     [Fact]
     public void Writers_use_the_same_sequences()

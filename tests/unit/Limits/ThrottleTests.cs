@@ -127,14 +127,14 @@ public sealed class ThrottleTests
     [Fact]
     public void Many_zeros_are_paid_for_in_turns_with_other_writes()
     {
-        _image.Limiter.OfMap = Of((LimitKind.Iops, 100));
-        Core core = AddCore().Load(ImageOp.WriteZeroes, 100 * IoLimits.BytesPerOp, depth: 1);
+        _image.Limiter.OfMap = Of((LimitKind.Iops, 300));
+        Core core = AddCore().Load(ImageOp.WriteZeroes, 1 << 30, depth: 1);
         ImageIo zeros = core.Idle.Peek();
         zeros.NoHole = true;
-        _ = core.Load(ImageOp.Write, depth: 1);
+        _ = core.Load(ImageOp.Write, depth: 10);
         Run(1);
-        Near(50, core.Writes, percent: 10);
-        Near(50, (int)(zeros.Progress.BookedBytes / IoLimits.BytesPerOp), percent: 10);
+        Assert.Equal(20, core.Writes);
+        Near(280, (int)(zeros.Progress.BookedBytes / IoLimits.BytesPerOp), percent: 10);
     }
 
     [Fact]

@@ -59,11 +59,12 @@ public sealed class WaitingIoTests
     }
 
     [Fact]
-    public void Abandoned_writes_stop_waiting_for_room()
+    public void Abandoned_writes_are_not_done_when_room_comes()
     {
         ImageIo[] writes = Park();
+        _ = _bench.Read(0, Block.Length); // their last attempts are answered meanwhile
         _bench.Abandons = _ => true;
-        Wait(1);
+        _bench.Cluster.Script = null;
         EndWith(Errno.Canceled, writes);
     }
 

@@ -211,12 +211,15 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             io.Progress.IsStalled = false;
             IssueParts(io);
         }
-        while (_router.Requests.HasFree && _stalled.TryPopFront(out ImageIo? waiting))
-        {
-            waiting.Progress.IsStalled = false;
-            IssueParts(waiting);
-        }
+        while (_router.Requests.HasFree && _stalled.TryPopFront(out ImageIo? waiting)) { ResumeStalled(waiting); }
         ResumeZeroFills();
+    }
+
+    private void ResumeStalled(ImageIo io)
+    {
+        if (MayDelayWrites && io.IsTooLate(Reactor.NowNanos)) { io.Fail(Errno.Canceled); }
+        io.Progress.IsStalled = false;
+        IssueParts(io);
     }
 
     void IRequestListener.OnNotPermitted(bool isRead)
@@ -530,8 +533,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     {
         while (MayFillMore && _router.Requests.HasFree && _stalledZeroFills.TryPopFront(out ImageIo? waiting))
         {
-            waiting.Progress.IsStalled = false;
-            IssueParts(waiting);
+            ResumeStalled(waiting);
         }
     }
 }

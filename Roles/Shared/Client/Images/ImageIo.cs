@@ -297,4 +297,8 @@ internal sealed class ImageIo(IImageIoListener listener)
         Invariant.Require(length == 0);
         return count;
     }
+
+    /// <summary>True if it is abandoned, and has waited for longer than I/O usually takes.</summary>
+    internal bool IsTooLate(long nowNanos) =>
+        nowNanos - SubmittedNanos > Units.NanosPerSecond / 2 && Listener.IsAbandoned(this);
 }

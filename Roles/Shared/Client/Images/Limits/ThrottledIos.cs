@@ -18,6 +18,10 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
     /// <summary>Longest pause between looks at limits that another core may change.</summary>
     private const long LookNanos = 100 * Units.NanosPerMilli;
 
+    /// <summary>Bytes of zeros that book their turns before the next change does: as many as the largest
+    /// write.</summary>
+    private const long ZerosInARow = 32 * Units.MiB;
+
     private readonly Line _reads = new(LimitKind.ReadIops);
     private readonly Line _changes = new(LimitKind.WriteIops);
 
@@ -94,13 +98,12 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
     private bool TryResume(Line line, long nowNanos)
     {
         if (line.Ios.IsEmpty || !IsDue(line, line.Ios[0], nowNanos)) { return false; }
-        ImageIo io = line.Ios.PopFront();
-        if (NeedsMoreTurns(io))
+        ImageIo io = line.Ios[0];
+        if (!NeedsMoreTurns(io)) { Resume(line.Ios.PopFront()); }
+        else if ((io.Progress.BookedBytes += IoLimits.BytesPerOp) % ZerosInARow == 0)
         {
-            io.Progress.BookedBytes += IoLimits.BytesPerOp;
-            line.Ios.PushBack(io);
+            line.Ios.PushBack(line.Ios.PopFront());
         }
-        else { Resume(io); }
         return true;
     }
 

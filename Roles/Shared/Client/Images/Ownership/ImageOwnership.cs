@@ -331,6 +331,8 @@ internal sealed class ImageOwnership
     private void SendSignOfLife()
     {
         if (_image.GrantedGeneration == 0 || !_image.IsUsable) { return; }
+        // An idle writer's part of the limits would starve it, and a busy one's is given to others.
+        _image.Limiter.SetShare(1f / Math.Max(1, _image.Info.Writers.Open.Length), _reactor.NowNanos);
         _reactor.Arm(_signTimer, _reactor.NowNanos + Math.Max(_ttlNanos / 5, Units.NanosPerMilli));
         if (_image.Generation == 0 || _router.Pool is not { } pool || _signsUnderWay == MaxSignsUnderWay
             || !_router.Requests.TryTake(out ObjectOp? op))

@@ -246,7 +246,7 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Sends a parked request again, or ends it with an error.</summary>
     public void Unpark(ObjectOp op, Errno status)
     {
-        Resume(op, op.Io!.Listener.IsAbandoned(op.Io) ? Errno.Canceled : status);
+        Resume(op, op.Io!.IsTooLate(_router.Reactor.NowNanos) ? Errno.Canceled : status);
         Pump();
     }
 
