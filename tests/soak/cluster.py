@@ -20,7 +20,7 @@ BINARY = os.environ.get("FASTBLOCK_BINARY") or os.path.join(HERE, "..", "..", "o
 class Cluster:
     """Monitors mon.0.., OSDs osd.0.. and whatever else is started with start()."""
 
-    def __init__(self, mons, osds, size, extra=(), memory=False, network=True, settings=""):
+    def __init__(self, mons, osds, size, extra=(), memory=False, network=True, settings="", shards=2):
         """With memory the OSDs keep everything in memory; without network all of them are on loopback; settings are more TOML."""
         self.mons = [f"mon.{i}" for i in range(mons)]
         self.osds = [f"osd.{i}" for i in range(osds)]
@@ -28,7 +28,7 @@ class Cluster:
         self.folder = tempfile.mkdtemp(prefix="fbsoak")
         self.commands = {}
         self.processes = {}
-        self.memory, self.settings = memory, settings
+        self.memory, self.settings, self.shards = memory, settings, shards
         self.lab = None
         if network and os.geteuid() == 0 and shutil.which("nft") and shutil.which("ip"):
             self.lab = subprocess.run(["sh", NETLAB, "up", str(os.getpid()), *self.nodes], check=True,
@@ -47,7 +47,7 @@ class Cluster:
         cluster = subprocess.run(["cat", "/proc/sys/kernel/random/uuid"], capture_output=True, text=True).stdout.strip()
         for i, mon in enumerate(self.mons):
             self.cli("mon", "mkfs", "--device", self.path(mon + ".img"), "--id", str(i), "--mons", addresses,
-                     "--cluster", cluster)
+                     "--cluster", cluster, "--shards", str(self.shards))
             self.start(mon, "mon", "--device", self.path(mon + ".img"), "--metrics", f"{self.address(mon)}:0")
         for count, osd in enumerate(self.osds):
             self.add_osd(osd, size)

@@ -148,19 +148,20 @@ def main() -> None:
     parser.add_argument("--rows", nargs="+", choices=rows, default=rows)
     parser.add_argument("--device", choices=["file", "mem"], default="file")
     parser.add_argument("--mib", type=int, default=128, help="of an image")
+    parser.add_argument("--shards", type=int, default=1, help="on each OSD's one core; each has a bound of its own")
     parser.add_argument("--kib", nargs="+", type=int, default=[4, 128], help="of the neighbour's writes")
     parser.add_argument("--quiet", choices=["write", "read"], default="write", help="the load at depth 1")
     parser.add_argument("--delay", type=int, default=250, help="osd.share_delay_us of the runs with shares")
     parser.add_argument("--older", help="an older executable for the neighbour's process")
     parser.add_argument("--turns", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=5, help="of each load")
-    parser.add_argument("--short", action="store_true", help="two turns of 2 s: less than 4 minutes")
+    parser.add_argument("--short", action="store_true", help="two turns of 2 s")
     options = parser.parse_args()
     if options.short:
         options.turns, options.seconds = 2, 2
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     for row in options.rows:
-        with running(options.mib * 4, memory=options.device == "mem") as cluster:
+        with running(options.mib * 4, memory=options.device == "mem", shards=options.shards) as cluster:
             getattr(Rows(cluster, options), row)()
 
 

@@ -39,9 +39,10 @@ METRICS = [("fastblock_osd_memory_bytes", 'use="objects"'), ("fastblock_osd_snap
 
 
 @contextlib.contextmanager
-def running(mib: int, mons: int = 1, osds: int = 3, pgs: int = 16, memory: bool = False) -> Iterator[Cluster]:
+def running(mib: int, mons: int = 1, osds: int = 3, pgs: int = 16, memory: bool = False,
+            shards: int = 2) -> Iterator[Cluster]:
     """A cluster whose pool 'vol' has room for that many MiB."""
-    cluster = Cluster(mons=mons, osds=osds, size=f"{mib * 3 // 2 + 2048}M", memory=memory, network=False)
+    cluster = Cluster(mons=mons, osds=osds, size=f"{mib * 3 // 2 + 2048}M", memory=memory, network=False, shards=shards)
     keep = True
     try:
         cluster.cli("pool", "create", "vol", "--replicas", str(osds), "--pgs", str(pgs), "--failure-domain", "osd")

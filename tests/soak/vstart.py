@@ -193,10 +193,7 @@ class Servers(Cluster):
 
     def __init__(self, placed, memory, size):
         self.placed = placed
-        super().__init__(mons=1, osds=3, size=size, memory=memory, network=False)
-
-    def cli(self, *arguments, check=True):
-        return super().cli(*arguments, *(["--shards", "1"] if arguments[:2] == ("mon", "mkfs") else []), check=check)
+        super().__init__(mons=1, osds=3, size=size, memory=memory, network=False, shards=1)
 
     def add_osd(self, name, size):
         if self.memory:
