@@ -41,6 +41,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc")]
     public static partial int posix_spawnattr_setflags(void* attributes, short flags);
 
+    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int execv(string path, byte** argv);
+
     [LibraryImport("libc", SetLastError = true)]
     public static partial int waitpid(int pid, out int status, int options);
 

@@ -82,6 +82,8 @@ internal static class OsdCommand
 
     private static ExitCode Run(ParseResult parsed)
     {
+        _ = IoFlusher.TrySet(); // this host may map images
+        IoFlusher.RestartWithoutCapability();
         using ConfigReload reload = new(parsed, "osd");
         FastblockConfig config = reload.AtStart;
         OsdConfig osd = config.Osd;
