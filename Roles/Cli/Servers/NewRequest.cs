@@ -18,7 +18,8 @@ internal static class NewRequest
         {
             throw new OperatorException(ExitCode.Permission,
                 $"{doing}: the leading monitor is older than this command ({ThisAssembly.Version}): "
-                    + "restart the monitors with the new version, one at a time, and wait for HEALTH_OK after each");
+                    + "restart the monitors with the new version, one at a time, and wait for HEALTH_OK after each")
+            { Reason = ErrorCode.UpgradeNeeded };
         }
         ClusterSession.Require(reply, doing);
         return reply;

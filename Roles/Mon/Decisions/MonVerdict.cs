@@ -12,6 +12,13 @@ internal readonly record struct MonVerdict(ControlReply Reply, MonChanges? Chang
     /// <summary>A job whose end brings a better answer: the command should be decided again then.</summary>
     public SnapshotJob? Awaits { get; init; }
 
+    /// <summary>Gives a refusal the code by which programs know it.</summary>
+    public MonVerdict With(ErrorCode code)
+    {
+        Reply.Code = code;
+        return this;
+    }
+
     public static MonVerdict Answer(ControlReply reply) => new(reply, null);
 
     public static MonVerdict Do(MonChanges changes, ControlReply? reply = null) =>
@@ -23,7 +30,7 @@ internal readonly record struct MonVerdict(ControlReply Reply, MonChanges? Chang
     public static MonVerdict WrongState(string text) => Refuse(ControlStatus.StatusWrongState, text);
 
     public static MonVerdict NoSuchImage(ulong id) =>
-        Refuse(ControlStatus.StatusNotFound, $"there is no image with id {id} any more");
+        Refuse(ControlStatus.StatusNotFound, $"there is no image with id {id} any more").With(ErrorCode.NoImage);
 
     public static MonVerdict NoSuchGroup(string name) =>
         Refuse(ControlStatus.StatusNotFound, $"there is no group {name}: 'fastblock group ls' lists them");
@@ -32,5 +39,5 @@ internal readonly record struct MonVerdict(ControlReply Reply, MonChanges? Chang
         Refuse(ControlStatus.StatusNotFound, $"there is no osd.{id}: 'fastblock osd ls' lists them");
 
     public static MonVerdict NoSuchPool(string name) => Refuse(ControlStatus.StatusNotFound,
-        $"there is no pool '{name}': 'fastblock pool ls' lists them");
+        $"there is no pool '{name}': 'fastblock pool ls' lists them").With(ErrorCode.NoPool);
 }

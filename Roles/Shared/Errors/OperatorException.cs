@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 
 namespace Fastblock.Roles.Shared.Errors;
 
@@ -9,6 +10,15 @@ namespace Fastblock.Roles.Shared.Errors;
 internal sealed class OperatorException(ExitCode code, string text) : Exception(text)
 {
     public ExitCode Code { get; } = code;
+
+    /// <summary>The code for programs. Unless a finer one is set, it is the general one of the exit code.</summary>
+    public ErrorCode Reason { get => ErrorCodes.Of(Code, field); init; }
+
+    /// <summary>Returns the exception for a refusal. Its text begins with <paramref name="doing"/>.</summary>
+    public static OperatorException FromReply(ControlReply reply, string doing) =>
+        new(ErrorCodes.ExitOf(reply.Status),
+            $"{doing}: {(reply.Text.Length > 0 ? reply.Text : reply.Status.ToString())}")
+        { Reason = reply.Code };
 
     /// <summary>Returns the exception for an operation that a kernel, device or server
     /// refused with <paramref name="errno"/>.</summary>

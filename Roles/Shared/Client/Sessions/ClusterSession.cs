@@ -171,14 +171,11 @@ internal sealed class ClusterSession
     }
 
     /// <summary>Converts a status to the exit code, which has the same number.</summary>
-    public static ExitCode CodeOf(ControlStatus status) =>
-        Enum.IsDefined((ExitCode)status) ? (ExitCode)status : ExitCode.Failed;
+    public static ExitCode CodeOf(ControlStatus status) => ErrorCodes.ExitOf(status);
 
     /// <summary>Turns a refusal into an exception.</summary>
     public static void Require(ControlReply reply, string doing)
     {
-        if (reply.Status is ControlStatus.StatusOk) { return; }
-        throw new OperatorException(CodeOf(reply.Status),
-            $"{doing}: {(reply.Text.Length > 0 ? reply.Text : reply.Status.ToString())}");
+        if (reply.Status is not ControlStatus.StatusOk) { throw OperatorException.FromReply(reply, doing); }
     }
 }
