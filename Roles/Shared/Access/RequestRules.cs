@@ -93,6 +93,14 @@ internal static class RequestRules
         Case.PoolLimit => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolQuota => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
+        // The decision asks for Snapshots itself, before the first label of a cluster.
+        Case.LabelChange => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.LabelGet => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.Find => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageResizeById => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageRenameById => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.ImageRemoveById => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+
         Case.SubsystemCreate => new(Right.Manage, By.Leader, Needs.FabricsRecords, TakesId: false, ListsPeers: false),
         Case.SubsystemRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SubsystemHost => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
