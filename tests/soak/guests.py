@@ -1,4 +1,4 @@
-"""Emulated guests on disks of 'fastblock vhost' that obey shell commands; for clones.py and ocfs2.py."""
+"""Emulated guests that obey shell commands, and disks of 'fastblock vhost' for them."""
 
 import contextlib
 import os
@@ -26,10 +26,12 @@ def make_disk(cluster: Cluster, server: str, image: str) -> str:
 class Guest:
     """A guest of a script in tests/e2e/guest. It ends with the stack."""
 
-    def __init__(self, stack: contextlib.ExitStack, cluster: Cluster, name: str, script: str, *more: str) -> None:
+    def __init__(self, stack: contextlib.ExitStack, cluster: Cluster, name: str, script: str, *more: str,
+                 **environment: str) -> None:
         orders, self.console = cluster.path(f"{name}.orders"), Path(cluster.path(f"{name}.console"))
         log = Path(cluster.path(f"{name}.log"))
         self.process = subprocess.Popen(["bash", SCRIPTS / script, orders, self.console, *more],
+                                        env={**os.environ, **environment},
                                         stdin=subprocess.DEVNULL, stderr=stack.enter_context(log.open("w")))
         stack.callback(self.process.wait)
         stack.callback(self.process.send_signal, signal.SIGTERM)  # the script ends its QEMU

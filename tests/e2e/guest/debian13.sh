@@ -4,7 +4,7 @@
 # The log of tlshd is /tmp/tlshd there.
 #
 # The packages (60 MB) are downloaded once, and not installed. Parts are kept in $XDG_CACHE_HOME/fastblock-guest.
-# Without arguments, the script only downloads.
+# Without arguments, the script only downloads, and prints the folder with the kernel.
 #
 # Exit codes: 0 the guest was switched off; 3 it was not within 20 minutes; 77 not possible here, see stderr.
 set -u -o pipefail
@@ -68,7 +68,7 @@ fetch_parts() {
     mkdir "$work/parts"
     cp "$work"/debian/boot/vmlinuz-* "$work/parts/vmlinuz" || exit 1
     # shellcheck disable=SC2086
-    keep_modules $drivers
+    keep_modules $drivers virtio_blk # that one for systemd.sh
     keep_programs || skip "the programs of Debian 13 could not be gathered in $work"
     find "$cache" -maxdepth 1 -name "debian13-*" -mtime +1 -exec rm -r {} + # those of other versions of this script
     rm -rf "$parts.new"
@@ -79,7 +79,7 @@ exec 9> "$cache/debian13.lock"
 flock 9
 [ -e "$parts" ] || fetch_parts
 exec 9>&-
-[ $# -gt 0 ] || exit 0
+[ $# -gt 0 ] || { echo "$parts"; exit 0; }
 
 # These replace the kernel and the files that common.sh has chosen.
 # shellcheck disable=SC2034

@@ -11,6 +11,8 @@
 #   It sends "ready" after every boot. What the kernel says goes to the file CONSOLE. 'systemctl reboot' keeps all disks.
 # - NUMBER is 1 or 2: the guest is called hostNUMBER, and has the address 192.0.2.NUMBER/24. Guests 1 and 2 with the same folder NETWORK
 #   are connected by unix sockets in it. They reach nothing else.
+#   If NETWORK is an address such as 127.0.0.77, the guest reaches that address of this machine instead.
+# - It has Linux 6.1, or 6.12 if $GUEST_LINUX says so, and 2,048 MiB of memory, or $GUEST_MIB.
 # - It has DISKS empty disks of 1 GiB: /dev/vdb, /dev/vdc and so on. The FILEs are in /opt.
 # - Its programs: those of debian.sh (coreutils, util-linux, dpkg, nvme, mkfs.ext4, nbdinfo), busybox, and steady (steady.c), a light
 #   load of verified writes. The kernel has nvme-tcp.
@@ -35,7 +37,19 @@ put() { echo "cd $1"; for file in "${@:2}"; do echo "write \"$file\" \"$(basenam
 { put /opt "$@"; put /usr/bin "$work/steady"; put /etc "$work"/{hostname,machine-id}; put /etc/nvme "$work"/host{nqn,id}; } |
     debugfs -w -f - "$work/disk0" > /dev/null 2>&1 || exit 1
 
-add_modules virtio_net nvme-tcp
+if [ "${GUEST_LINUX:-}" = 6.12 ]; then
+    kernel=$(bash "$(dirname "$0")/debian13.sh") || exit
+    modules=
+    rm "$root"/modules/*
+fi
+add_modules virtio_blk virtio_net nvme-tcp
+link=dgram,local.type=unix,local.path=$network/net$number,remote.type=unix,remote.path=$network/net$((3 - number))
+route=
+if [[ $network = 127.* ]]; then
+    link=user,ipv6=off,net=192.0.2.0/24,host=192.0.2.254
+    route="busybox mount -t proc proc /proc; echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet; busybox umount /proc
+        busybox ip route add $network via 192.0.2.254 src 192.0.2.$number table 255"
+fi
 cat > "$root/init" <<INIT
 #!/bin/busybox sh
 busybox() { /bin/busybox "\$@"; }
@@ -43,6 +57,7 @@ busybox mount -t devtmpfs dev /dev
 for name in MODULES; do busybox insmod /modules/\$name.ko; done
 busybox ip address add 192.0.2.$number/24 dev eth0
 busybox ip link set eth0 up
+$route
 busybox mount -t ext4 -o noatime,noinit_itable /dev/vda /data
 busybox umount /dev
 exec /bin/busybox switch_root /data /lib/systemd/systemd
@@ -55,8 +70,8 @@ for disk in $(seq 0 "$disks"); do
     drives+=(-drive "if=none,id=disk$disk,file=$work/disk$disk,format=raw,cache=unsafe,discard=unmap" -device "virtio-blk-pci,drive=disk$disk,serial=disk$disk")
 done
 kernel_options="no5lvl nokaslr ipv6.disable=1 apparmor=0 init_on_alloc=0 nowatchdog reboot=t"
-boot "$console" -smp 1 -m 2048 "${drives[@]}" -chardev "socket,id=orders,path=$socket,server=on,wait=on" -serial chardev:orders \
-    -netdev "dgram,id=net,local.type=unix,local.path=$network/net$number,remote.type=unix,remote.path=$network/net$((3 - number))" \
+boot "$console" -smp 1 -m "${GUEST_MIB:-2048}" "${drives[@]}" -chardev "socket,id=orders,path=$socket,server=on,wait=on" -serial chardev:orders \
+    -netdev "$link,id=net" \
     -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$number"
 until_end $((SECONDS + 2400))
 [ -z "$late" ] || exit 3
