@@ -1,5 +1,6 @@
 using System;
 using System.Text.Json;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Shared.Management;
 
@@ -13,13 +14,22 @@ internal sealed record RpcAnswer(JsonElement? Id, bool IsError, Action<Utf8JsonW
     /// §4.1). Failures are always answered, as in SPDK.</summary>
     public bool IsWanted => IsError || Id is { ValueKind: not JsonValueKind.Null };
 
-    public static RpcAnswer Refuse(JsonElement? id, int code, string text) => new(id, IsError: true, json =>
-    {
-        json.WriteStartObject("error");
-        json.WriteNumber("code", code);
-        json.WriteString("message", text);
-        json.WriteEndObject();
-    });
+    /// <param name="cause">Gives the codes with which a command would fail.</param>
+    public static RpcAnswer Refuse(JsonElement? id, int code, string text, OperatorException? cause = null) =>
+        new(id, IsError: true, json =>
+        {
+            json.WriteStartObject("error");
+            json.WriteNumber("code", code);
+            json.WriteString("message", text);
+            if (cause is not null)
+            {
+                json.WriteStartObject("data");
+                json.WriteString("code", ErrorCodes.TextOf(cause.Reason));
+                json.WriteNumber("exit", (int)cause.Code);
+                json.WriteEndObject();
+            }
+            json.WriteEndObject();
+        });
 
     public void WriteTo(Utf8JsonWriter json)
     {

@@ -153,7 +153,7 @@ internal sealed class RpcServer(TcpStreams streams, IRpcMethods methods) : IStre
             }
             catch (OperatorException refused)
             {
-                return RpcAnswer.Refuse(id, CodeOf(refused.Code), refused.Message);
+                return RpcAnswer.Refuse(id, CodeOf(refused.Code), refused.Message, refused);
             }
             catch (Exception wrong) when (wrong is InvalidOperationException or FormatException // invalid text
                 or IOException or UnauthorizedAccessException) // a folder that is gone

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Management;
 
 namespace Fastblock.Roles.Vhost.Management;
 

@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Fastblock.Native.Linux;
+using Fastblock.Roles.Shared.Management;
 using Fastblock.Roles.Vhost.Management;
 using Xunit;
 

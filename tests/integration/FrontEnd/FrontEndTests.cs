@@ -16,6 +16,7 @@ using Fastblock.Roles.Nvmf.Service;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.FrontEnd;
+using Fastblock.Roles.Shared.Management;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Vhost.Block;
 using Fastblock.Roles.Vhost.Management;

@@ -2,23 +2,27 @@ using System;
 using System.Buffers;
 using System.Net.Sockets;
 using System.Text.Json;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Errors;
-using Fastblock.Roles.Shared.Management;
 
-namespace Fastblock.Roles.Vhost.Management;
+namespace Fastblock.Roles.Shared.Management;
 
-/// <summary>Calls a running `fastblock vhost` for a command. Blocks. A refusal becomes
+/// <summary>Calls an <see cref="RpcServer"/>. Blocks. A refusal becomes
 /// an <see cref="OperatorException"/> with the server's text.</summary>
 internal sealed class RpcClient : IDisposable
 {
+    private const int MaxAnswerBytes = 64 << 20;
+
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-    private readonly string _path;
+    private readonly string _peer;
     private int _id;
 
-    public RpcClient(string path, TimeSpan timeout)
+    /// <param name="server">The command that listens, for messages.</param>
+    /// <param name="option">Its option that sets the path.</param>
+    public RpcClient(string path, TimeSpan timeout, string server = "vhost", string option = "--socket-dir")
     {
-        _path = path;
-        _socket.ReceiveTimeout = (int)Math.Min(int.MaxValue, timeout.TotalMilliseconds);
+        _peer = $"'fastblock {server}' at {path}";
+        _socket.ReceiveTimeout = (int)Math.Clamp(timeout.TotalMilliseconds, 1, int.MaxValue);
         try
         {
             _socket.Connect(new UnixDomainSocketEndPoint(path));
@@ -29,11 +33,12 @@ internal sealed class RpcClient : IDisposable
             if (refused.SocketErrorCode == SocketError.AccessDenied)
             {
                 throw new OperatorException(ExitCode.Permission,
-                    $"{path} is not for this user: run the command as the user of 'fastblock vhost', or as root");
+                    $"{path} is not for this user: run the command as the user of 'fastblock {server}', or as root");
             }
             throw new OperatorException(ExitCode.NoConnection,
-                $"no server listens on {path} ({refused.SocketErrorCode}): is 'fastblock vhost' running, and with this "
-                    + $"--socket-dir?");
+                $"no server listens on {path} ({refused.SocketErrorCode}): is 'fastblock {server}' running, and with "
+                    + $"this {option}?")
+            { Reason = ErrorCode.NoService };
         }
     }
 
@@ -61,8 +66,7 @@ internal sealed class RpcClient : IDisposable
         {
             bool isLate = failure.SocketErrorCode is SocketError.TimedOut or SocketError.WouldBlock;
             throw new OperatorException(isLate ? ExitCode.Timeout : ExitCode.NoConnection,
-                $"'fastblock vhost' at {_path} did not answer ({failure.SocketErrorCode}); the change may have been "
-                    + $"made");
+                $"{_peer} did not answer ({failure.SocketErrorCode}); the change may have been made");
         }
     }
 
@@ -77,18 +81,21 @@ internal sealed class RpcClient : IDisposable
             int count = _socket.Receive(answer.GetSpan(4096));
             if (count == 0)
             {
-                throw new OperatorException(ExitCode.NoConnection,
-                    $"'fastblock vhost' at {_path} has closed the connection");
+                throw new OperatorException(ExitCode.NoConnection, $"{_peer} has closed the connection");
             }
             answer.Advance(count);
             Utf8JsonReader reader = new(answer.WrittenSpan, isFinalBlock: false, state: default);
             if (JsonDocument.TryParseValue(ref reader, out document)) { break; }
+            if (answer.WrittenCount > MaxAnswerBytes) { throw new JsonException("the answer has no end"); }
         }
         if (!document.RootElement.TryGetProperty("error", out JsonElement error)) { return document; }
         using (document)
         {
-            throw new OperatorException(RpcServer.CodeOf(error.GetProperty("code").GetInt32()),
-                error.GetProperty("message").GetString()!);
+            string text = error.GetProperty("message").GetString()!;
+            throw error.TryGetProperty("data", out JsonElement data)
+                ? new OperatorException((ExitCode)data.GetProperty("exit").GetInt32(), text)
+                { Reason = ErrorCodes.Parse(data.GetProperty("code").GetString()) }
+                : new OperatorException(RpcServer.CodeOf(error.GetProperty("code").GetInt32()), text);
         }
     }
 }
