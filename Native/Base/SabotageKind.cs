@@ -609,4 +609,19 @@ internal enum SabotageKind
 
     /// <summary>A fence of one writer lifts the bans of others.</summary>
     OnlyOneBan,
+
+    /// <summary>A detach ends with the monitors' record, and leaves the PGs alone.</summary>
+    DetachTellsNoPg,
+
+    /// <summary>A detach ends the writers of the moment, on whichever host.</summary>
+    DetachFencesOwner,
+
+    /// <summary>A server whose attachment has ended gets the image again.</summary>
+    EndedAttachmentReturns,
+
+    /// <summary>The first write of an incoming host leaves the older attachments.</summary>
+    SupersededHostStays,
+
+    /// <summary>A host without an attachment gets an attached image.</summary>
+    UnattachedHostWrites,
 }

@@ -191,6 +191,15 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_gateway_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("gateways", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
+    [Theory]
+    [InlineData(nameof(SabotageKind.DetachTellsNoPg))]
+    [InlineData(nameof(SabotageKind.DetachFencesOwner))]
+    [InlineData(nameof(SabotageKind.EndedAttachmentReturns))]
+    [InlineData(nameof(SabotageKind.SupersededHostStays))]
+    [InlineData(nameof(SabotageKind.UnattachedHostWrites))]
+    public void The_attachment_scenario_notices(string kind) =>
+        Expect(FixedSeeds.FindBug("attachments", System.Enum.Parse<SabotageKind>(kind), 1, 60), kind);
+
     private void Expect(SimResult? found, string kind)
     {
         Assert.True(found != null, $"{kind} was not noticed");

@@ -30,6 +30,8 @@ internal static class ImageCommand
         image.Subcommands.Add(CreateCreate());
         foreach (Command show in ImageShowCommands.Create()) { image.Subcommands.Add(show); }
         foreach (Command owner in ImageOwnerCommands.Create()) { image.Subcommands.Add(owner); }
+        image.Subcommands.Add(AttachCommands.CreateAttach());
+        image.Subcommands.Add(AttachCommands.CreateDetach());
         image.Subcommands.Add(ImageKeySubcommands.Create());
         image.Subcommands.Add(CloneCommand.Create());
         image.Subcommands.Add(ChildrenCommand.Create());

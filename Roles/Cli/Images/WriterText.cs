@@ -8,7 +8,7 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Cli.Images;
 
-/// <summary>Prints the writers of an image, and the clients that fences keep away.</summary>
+/// <summary>Prints the writers and attachments of an image, and the clients that fences keep away.</summary>
 internal static class WriterText
 {
     public static string HostOf(WriterRecord writer) =>
@@ -19,7 +19,8 @@ internal static class WriterText
 
     /// <summary>Returns the cell of a list of images.</summary>
     public static string Summary(ImageInfo image) => image.Owned ? image.OwnerDescription
-        : image.Writers.Most > 1 ? $"{image.Writers.Open.Length} of {image.Writers.Most} writers" : "-";
+        : image.Writers.Most > 1 ? $"{image.Writers.Open.Length} of {image.Writers.Most} writers"
+        : image.Attachments.Writing is [{ } first, ..] ? $"attached to {first.Host}" : "-";
 
     /// <param name="name">POOL/IMAGE.</param>
     public static void WriteLines(TextWriter output, ImageInfo image, string name)
@@ -32,6 +33,10 @@ internal static class WriterText
             output.WriteLine($"    {(image.Owned ? "owner: " : "writer:")}      {one.Description}, since "
                 + $"{ImageShowCommands.Time(one.AcquiredMs)} (generation {one.Generation}"
                 + (isShared ? $", host {HostOf(one)})" : ")"));
+        }
+        foreach (AttachmentRecord one in image.Attachments.All)
+        {
+            output.WriteLine($"    attached:    host {one.Host} ({ImageAttachments.NameOf(one.Mode)})");
         }
         foreach (BanRecord ban in BansOf(image))
         {
@@ -46,6 +51,8 @@ internal static class WriterText
         json.WriteBoolean("owned", image.Owned);
         json.WriteString("owner", image.Owned ? image.OwnerDescription : "");
         json.WriteNumber("owner_generation", image.OwnerGeneration);
+        json.WriteString("owner_host", image.Owned ? HostOf(image.ListWriters()[0]) : "");
+        WriteList(json, "attachments", image.Attachments.All);
         json.WriteNumber("max_writers", image.Writers.Most);
         WriteList(json, "writers", image.ListWriters());
         BanRecord[] bans = BansOf(image);
@@ -73,6 +80,26 @@ internal static class WriterText
             json.WriteString("host", HostOf(one));
             json.WriteString("description", one.Description);
             json.WriteNumber("acquired_ms", one.AcquiredMs);
+            json.WriteEndObject();
+        }
+        json.WriteEndArray();
+    }
+
+    public static void WriteFields(Utf8JsonWriter json, AttachmentRecord attachment)
+    {
+        json.WriteString("host", attachment.Host);
+        json.WriteNumber("number", attachment.Number);
+        json.WriteString("mode", ImageAttachments.NameOf(attachment.Mode));
+        json.WriteBoolean("by_map", attachment.ByMap);
+    }
+
+    public static void WriteList(Utf8JsonWriter json, string name, AttachmentRecord[] attachments)
+    {
+        json.WriteStartArray(name);
+        foreach (AttachmentRecord one in attachments)
+        {
+            json.WriteStartObject();
+            WriteFields(json, one);
             json.WriteEndObject();
         }
         json.WriteEndArray();

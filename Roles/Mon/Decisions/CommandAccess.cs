@@ -76,7 +76,8 @@ internal sealed class CommandAccess(MonFacts facts)
         if (HostAccess.Allows(Map, request, client)) { return null; }
         // A weight takes from the images of all pools.
         CommandRight right = request.ImageLimit?.Set.Any(one => one.Kind is LimitKind.Weight) is true
-            ? CommandRight.Admin : RequestRules.Of(request.CommandCase).Right;
+            ? CommandRight.Admin
+            : AttachmentCommands.RightFor(Map, request) ?? RequestRules.Of(request.CommandCase).Right;
         return right switch
         {
             CommandRight.None => null,

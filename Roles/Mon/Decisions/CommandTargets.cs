@@ -37,6 +37,8 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.ImageCreateShared => [Pool("make images in", request.ImageCreateShared.Pool)],
         CommandOneofCase.ImageFlatten => Image("flatten", request.ImageFlatten.Image),
         CommandOneofCase.ImageWriters => Image("share", request.ImageWriters.Image),
+        CommandOneofCase.ImageAttach => Image("attach", request.ImageAttach.Image),
+        CommandOneofCase.ImageDetach => Image("detach", request.ImageDetach.Image),
         CommandOneofCase.ImageLimit => [Image("limit", request.ImageLimit.Pool, request.ImageLimit.Image)],
         CommandOneofCase.ImageProgress => Image("replace the contents of", request.ImageProgress.Image),
         CommandOneofCase.Trash => Image("remove or restore", request.Trash.Image),

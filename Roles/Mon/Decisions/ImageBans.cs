@@ -47,7 +47,7 @@ internal static class ImageBans
     /// <summary>Finds a ban that keeps a client away now.</summary>
     public static BanRecord? Find(ImageInfo image, WriterRecord client, long wallMillis)
     {
-        string host = client.Host.Length > 0 ? client.Host : ClientDescription.HostIn(client.Description);
+        string host = AttachmentRules.HostOf(client);
         return Sabotage.Is(SabotageKind.FenceForgotten) ? null
             : Array.Find(image.ListBans(wallMillis), one => Covers(one, host, client.Instance));
     }

@@ -83,6 +83,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             return Refuse(ControlStatus.StatusWrongState, $"{request.Pool}/{request.Name} has {image.SizeBytes} bytes: "
                 + "what lies beyond a smaller size is lost; --allow-shrink says that this is meant");
         }
+        if (AttachmentRules.WhyNotChange(Map, image) is { } attached) { return attached; }
         if (image.MayHaveData && !image.IsShrinking && TooManyFreeing() is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
         changes.Put(image.CutTo(request.SizeBytes) with { IsShrinking = image.MayHaveData });

@@ -33,6 +33,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         {
             return missing;
         }
+        if (AttachmentRules.WhyNotChange(Map, image!) is { } attached) { return attached; }
         if (WhyInUse(image!, now.Nanos) is { } why) { return WrongState(why); }
         if (image!.Snapshots.Count > 0)
         {
@@ -55,6 +56,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         {
             TrashChange.Move when request.GraceMs is < 0 or > ClusterLimits.MaxKeepMillis =>
                 Invalid("a grace time is at most 100 years"),
+            TrashChange.Move when AttachmentRules.WhyNotChange(Map, image) is { } attached => attached,
             TrashChange.Move when WhyInUse(image, now.Nanos) is { } why => WrongState(why),
             TrashChange.Move => RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots)
                 ?? Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),

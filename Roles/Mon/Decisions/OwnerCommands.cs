@@ -51,6 +51,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             return Refuse(ControlStatus.StatusWrongState,
                 $"image {image.Name} is {(image.Owned ? $"owned by {ImageUsers.OwnerOf(image)}, instance {image.OwnerInstance}" : "owned by no client")}, not by {from}");
         }
+        if (AttachmentRules.WhyNotAcquire(Map, image, request) is { } attached) { return attached; }
+        (image, request) = AttachmentRules.Admit(image, request);
         if (ImageBans.WhyNot(image, request.Ban, wallMillis) is { } wrong) { return Invalid(wrong); }
         if ((request.Ban is null || ImageBans.StrikesOtherHost(image, request))
             && ImageBans.Find(image, WriterCommands.Of(request), wallMillis) is { } ban)
@@ -134,6 +136,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         {
             return Invalid("only a new image gets the mark of an import or a copy");
         }
+        if (mark is not null && AttachmentRules.WhyNotChange(Map, image) is { } attached) { return attached; }
         if (image.Unfinished is null && mark is not null && WhyInUse(image, nowNanos) is { } use)
         {
             return WrongState($"image {FullName(image)} {use}");

@@ -39,6 +39,7 @@ internal sealed class RequestDispatcher
     private readonly ImageKeyCommands _imageKeys;
     private readonly OwnerCommands _owners;
     private readonly WriterCommands _writers;
+    private readonly AttachmentCommands _attachments;
     private readonly CloneCommands _clones;
     private readonly LimitCommands _limits;
     private readonly QuotaCommands _quotas;
@@ -74,6 +75,7 @@ internal sealed class RequestDispatcher
         _imageKeys = new ImageKeyCommands(facts, _images);
         _writers = new WriterCommands(facts, ids);
         _owners = new OwnerCommands(facts, ids, _writers);
+        _attachments = new AttachmentCommands(facts);
         _clones = new CloneCommands(facts, _images, _imageKeys);
         _limits = new LimitCommands(facts, _images);
         _quotas = new QuotaCommands(facts, upkeep.FullPools);
@@ -280,6 +282,8 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.ImageCreateShared => _clones.Create(request.ImageCreateShared, now),
             ControlRequest.CommandOneofCase.ImageFlatten => _clones.Flatten(request.ImageFlatten),
             ControlRequest.CommandOneofCase.ImageWriters => _writers.Allow(request.ImageWriters, now),
+            ControlRequest.CommandOneofCase.ImageAttach => _attachments.Attach(request.ImageAttach, now),
+            ControlRequest.CommandOneofCase.ImageDetach => _attachments.Detach(request.ImageDetach),
             ControlRequest.CommandOneofCase.ImageLimit => _limits.OfImage(request.ImageLimit),
             ControlRequest.CommandOneofCase.PoolLimit => _limits.OfPool(request.PoolLimit),
             _ => Answer(UnknownRequest.Reply()),

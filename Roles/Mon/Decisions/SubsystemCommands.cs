@@ -95,6 +95,11 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             return Refuse(ControlStatus.StatusExists,
                 $"{request.Pool}/{request.Image} is volume {found.Nsid} of subsystem {NameOf(other.Nqn)} already");
         }
+        if (snapshot == 0 && facts.Map.TryGetImage(image, out ImageInfo? info)
+            && AttachmentRules.WhyNotChange(facts.Map, info, info.Attachments.Writing) is { } attached)
+        {
+            return attached;
+        }
         NamespaceInfo added = new(request.Nsid & ~NamespaceInfo.LargeBlocksAsked, image, snapshot,
             HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked);
         if (added.Nsid > ClusterLimits.MaxNamespaces)

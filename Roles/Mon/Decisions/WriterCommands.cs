@@ -33,6 +33,11 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         }
         if (request.Writers == image.Writers.Most) { return Answer(new ControlReply()); }
         if (WhyNotAllow(facts, request.Writers, nowNanos) is { } refusal) { return refusal; }
+        if (request.Writers < Math.Max(2, image.Attachments.Writing.Length)
+            && AttachmentRules.WhyNotChange(Map, image, image.Attachments.Writing) is { } attached)
+        {
+            return attached;
+        }
         if (request.Writers == 1 && Array.Exists(image.Writers.EarlierBans, ban => ban.UntilMs > now.WallMillis))
         {
             return WrongState("its bans would end: lift them first, with 'fastblock image fence "
@@ -61,7 +66,8 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
     public MonVerdict Join(ImageInfo image, ImageAcquireRequest request, string client, LeaderTime now)
     {
         WriterRecord[] staying = Array.FindAll(image.Writers.Open, one => !request.Ends.Contains(one.Generation)
-            && facts.ImageUsers.IsAlive(image, one.Generation, now.Nanos)
+            && (facts.ImageUsers.IsAlive(image, one.Generation, now.Nanos)
+                || image.Attachments.Find(one.Host) is { Mode: AttachMode.Shared, Machine.Length: > 0 })
             && (request.Ban is not { ForMs: > 0 } || ImageBans.Find(image, one, now.WallMillis) is null));
         if (staying.Length >= (request.Ban is null ? image.Writers.Most : DataLimits.MaxFellows))
         {
@@ -120,6 +126,6 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         Host = request.Host,
     };
 
-    private static bool IsNamesake(WriterRecord writer, ImageAcquireRequest request) =>
+    public static bool IsNamesake(WriterRecord writer, ImageAcquireRequest request) =>
         (writer.Host, writer.Description) == (request.Host, request.Description) && writer.Process != request.Process;
 }

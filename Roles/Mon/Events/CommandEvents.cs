@@ -41,7 +41,8 @@ internal static class CommandEvents
     {
         CommandOneofCase.OsdNew or CommandOneofCase.OsdBoot or CommandOneofCase.OsdStop or CommandOneofCase.NodeKey
             or CommandOneofCase.ImageAcquire or CommandOneofCase.ImageRelease or CommandOneofCase.GatewayAnnounce
-            or CommandOneofCase.ImageOffer or CommandOneofCase.HostView or CommandOneofCase.ImageProgress => null,
+            or CommandOneofCase.ImageOffer or CommandOneofCase.HostView or CommandOneofCase.ImageProgress
+            or CommandOneofCase.ImageAttach or CommandOneofCase.ImageDetach => null,
         CommandOneofCase.GroupChange => SnapshotEvents.Of(map, request.GroupChange),
         CommandOneofCase.ScheduleChange => SnapshotEvents.Of(map, request.ScheduleChange),
         CommandOneofCase.Reservation => request.Reservation.Action is ReservationAction.ReservationPreempt

@@ -223,6 +223,15 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         {
             Say("IMAGE_WRITERS", $"allows {(now.Writers.Most == 1 ? "one writer" : $"{now.Writers.Most} writers")}");
         }
+        else if (old.Attachments.Without(one => !now.Attachments.HasEnded(one.Number)).All is [_, ..] gone)
+        {
+            Say("IMAGE_DETACHED", $"was detached from {string.Join(", ", gone.Select(one => one.Host))}"
+                + (request?.ImageAcquire is null ? "" : $", and has moved to {now.ListWriters()[^1].Host}"));
+        }
+        else if (old.Attachments.Newest != now.Attachments.Newest && now.Attachments.All is [.., { } added])
+        {
+            Say("IMAGE_ATTACHED", $"was attached to {added.Host} ({ImageAttachments.NameOf(added.Mode)})");
+        }
         else if (request?.ImageAcquire?.Ban is { } ban) { Say("IMAGE_FENCED", FenceText(old, now, ban), HealthWarn); }
         else if (request?.ImageRelease is null && EndedWriters(old, now) is { Length: > 0 } ended)
         {

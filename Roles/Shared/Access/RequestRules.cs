@@ -89,6 +89,9 @@ internal static class RequestRules
         Case.ImageCreateShared => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
         Case.ImageFlatten => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ImageWriters => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
+        // A map service needs less for the next two: the right to its I/O.
+        Case.ImageAttach => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
+        Case.ImageDetach => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
         Case.ImageLimit => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolLimit => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolQuota => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

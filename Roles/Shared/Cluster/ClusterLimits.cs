@@ -74,6 +74,9 @@ internal static class ClusterLimits
     /// <summary>Maximum hosts and clients that fences keep away from an image with several writers.</summary>
     public const int MaxBans = 32;
 
+    /// <summary>Maximum hosts that attach one image for reading. Up to <see cref="MaxWriters"/> more write.</summary>
+    public const int MaxReadingHosts = 64;
+
     public const int MaxNameChars = 64;
 
     /// <summary>Longest text that a peer can have stored: hosts, racks, descriptions.</summary>

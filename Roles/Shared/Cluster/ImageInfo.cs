@@ -61,6 +61,8 @@ internal sealed record ImageInfo
 
     public ImageWriters Writers { get; init; } = ImageWriters.None;
 
+    public ImageAttachments Attachments { get; init; } = ImageAttachments.None;
+
     /// <summary>True if the image has an owner, or writers that share it. They may be dead.</summary>
     public bool HasWriters => Owned || Writers.Open.Length > 0;
 
@@ -153,6 +155,7 @@ internal sealed record ImageInfo
             FlattenedAt = record.FlattenedAt,
             IsRetired = record.Retired,
             Writers = ImageWriters.Read(record),
+            Attachments = ImageAttachments.Read(record),
             Unfinished = record.Unfinished,
             Trash = record.TrashedMs == 0 ? null : new(record.TrashedMs, record.TrashEndsMs, record.TrashEndsUptimeMs),
             ClosedGeneration = record.ClosedGeneration,
@@ -261,6 +264,7 @@ internal sealed record ImageInfo
         ImageRecord record = ToRecord();
         Snapshots.WriteTo(record);
         Writers.WriteTo(record);
+        Attachments.WriteTo(record);
         foreach (ImageCut cut in Cuts)
         {
             record.Cuts.Add(new ImageCutRecord { SizeGeneration = cut.SizeGeneration, SizeBytes = cut.SizeBytes });

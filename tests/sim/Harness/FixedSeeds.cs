@@ -2,6 +2,7 @@ using System;
 using System.Collections.Concurrent;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Tests.Sim.Attachments;
 using Fastblock.Tests.Sim.Clones;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Groups;
@@ -79,6 +80,7 @@ internal static class FixedSeeds
         ["killedsnapshots"] = WithSnapshots(2, SnapshotTrouble.Kills),
         ["clones"] = new Entry(16, world => new CloneScenario(world), TakesShortRoom: false),
         ["writers"] = new Entry(12, world => new WriterScenario(world), TakesShortRoom: false),
+        ["attachments"] = new Entry(8, world => new AttachmentScenario(world), TakesShortRoom: false),
     };
 
     /// <summary>Seeds beyond the ranges that reach rare cases.</summary>

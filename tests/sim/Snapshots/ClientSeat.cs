@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Client.Attachments;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
 using Fastblock.Roles.Shared.Client.Images.Routing;
@@ -39,6 +40,7 @@ internal sealed class ClientSeat
     public SimSeat Seat { get; }
     public MonClient Mon { get; }
     public Guid Instance => _links.Options.Instance;
+    public AttachmentCalls Attachments => new(Mon, _links, OpenNanos);
 
     /// <summary>Takes a volume from its owner, or opens a snapshot of it.</summary>
     /// <returns>Null after a failure.</returns>
@@ -46,10 +48,10 @@ internal sealed class ClientSeat
         OpenAsync(NewPort(volume), snapshot is null ? ImageOpenMode.TakeOver : ImageOpenMode.ReadOnly, snapshot);
 
     /// <returns>Null after a failure.</returns>
-    public async ReactorTask<VolumePort?> OpenAsync(Volume volume, ImageOpenMode mode)
+    public async ReactorTask<VolumePort?> OpenAsync(Volume volume, ImageOpenMode mode, ulong attachment = 0)
     {
         bool isBanned = mode != ImageOpenMode.ReadOnly && volume.Banned.Contains(Instance);
-        VolumePort? port = await OpenAsync(NewPort(volume), mode, snapshot: null);
+        VolumePort? port = await OpenAsync(NewPort(volume, attachment), mode, snapshot: null);
         return port is not null && isBanned ? throw new SimFailure($"a banned client has opened {volume.Name}") : port;
     }
 
@@ -83,7 +85,11 @@ internal sealed class ClientSeat
         if (!opened.IsOk) { return null; }
         if (port.Client.Generation > volume.Writers.Newest)
         {
-            volume.Writers = new WriterList(port.Client.Generation, port.Client.Share().Fellows ?? []);
+            volume.Writers = volume.Writers with
+            {
+                Newest = port.Client.Generation,
+                Fellows = port.Client.Share().Fellows ?? [],
+            };
         }
         return port;
     }
@@ -99,12 +105,13 @@ internal sealed class ClientSeat
     public async ReactorTask PauseAsync(int maxMillis) => await Seat.Reactor.Delay(_scenario.Pause(maxMillis));
 
     /// <summary>Each port stands beside another OSD, and reads from its replicas.</summary>
-    private VolumePort NewPort(Volume volume)
+    private VolumePort NewPort(Volume volume, ulong attachment = 0)
     {
         Prng prng = _scenario.World.Prng;
         ClientLocation place = new(_scenario.Osds[prng.Below(_scenario.Osds.Count)].Host.Name, "");
         OneImageKey? keys = volume.Key is null ? null : new(volume.Key);
         ImageClientOptions options = _scenario.Vary(_links.Options with { Place = place, Keys = keys });
+        options = options with { Attachment = attachment, ReadsAfterTakeover = attachment != 0 };
         ImageClient client = new(_links, options, prng.Fork());
         return new VolumePort(_scenario, volume, Seat, client);
     }

@@ -519,7 +519,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     }
 
     public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, ImageOpenMode mode,
-        Guid onlyFrom, bool finishes, long deadlineNanos)
+        Guid onlyFrom, ImageClientOptions options, long deadlineNanos)
     {
         await ReactorTask.Completed;
         OnlyFrom = onlyFrom;

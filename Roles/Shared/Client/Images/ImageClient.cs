@@ -271,6 +271,11 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             Fence(Errno.NotFound, "the snapshot was removed");
             return;
         }
+        if (image.Attachments.HasEnded(_options.Attachment) && !Sabotage.Is(SabotageKind.EndedAttachmentReturns))
+        {
+            Fence(Errno.Stale, ImageAttachments.EndedText);
+            return;
+        }
         if (_image.GrantedGeneration != 0 && image.OwnerGeneration > _image.GrantedGeneration
             && image.Writers.IndexOf(_image.GrantedGeneration) < 0)
         {

@@ -20,6 +20,10 @@ internal sealed record ImageClientOptions
     /// <summary>True if this client may own an unfinished image, in order to finish it.</summary>
     public bool Finishes { get; init; }
 
+    /// <summary>Number of the attachment for which this client acts; 0 = none. The client gets the image from any
+    /// owner, and ends with the attachment.</summary>
+    public ulong Attachment { get; init; }
+
     /// <summary>True if the image's limits do not bind this client, which has a pace of its own.</summary>
     public bool IgnoresLimits { get; init; }
 

@@ -44,6 +44,9 @@ internal sealed class OpenImage
     /// <summary>Generations of the other writers when this one began; null = it has the image alone.</summary>
     public ulong[]? Fellows { get; set; }
 
+    /// <summary>True if sessions are opened only to end older ones. A PG with a newer one has done that.</summary>
+    public bool OnlyFences { get; init; }
+
     /// <summary>True if no other client can change the contents.</summary>
     public bool IsSoleWriter => Generation != 0 && Fellows is null;
 

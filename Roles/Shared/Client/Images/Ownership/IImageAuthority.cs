@@ -47,9 +47,8 @@ internal interface IImageAuthority
 
     /// <summary>Asks to own the image.</summary>
     /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
-    /// <param name="finishes">See <see cref="ImageClientOptions.Finishes"/>.</param>
     ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, ImageOpenMode mode, Guid onlyFrom,
-        bool finishes, long deadlineNanos);
+        ImageClientOptions options, long deadlineNanos);
 
     /// <summary>Renews the ownership, and reports the recent I/O.</summary>
     /// <returns>None; Stale = another client owns the image now; anything else: the outcome is unknown, ask

@@ -86,7 +86,7 @@ internal sealed class ImageOwnership
     public async ReactorTask<ImageOpenResult> AcquireAsync(ImageOpenMode mode, Guid onlyFrom, long deadline)
     {
         OwnershipGrant grant = await _authority.AcquireAsync(_image.Id, Description, mode, onlyFrom,
-            _router.Options.Finishes, deadline);
+            _router.Options, deadline);
         if (grant.Status == Errno.None)
         {
             (_image.GrantedGeneration, _ttlNanos, _refusalText) = (grant.Generation, grant.TtlNanos, "");

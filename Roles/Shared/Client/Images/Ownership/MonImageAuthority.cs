@@ -104,9 +104,10 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         _mons.WaitForEpochAsync(new Epoch(reply.Revision), deadlineNanos - _reactor.NowNanos);
 
     public async ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, ImageOpenMode mode,
-        Guid onlyFrom, bool finishes, long deadlineNanos)
+        Guid onlyFrom, ImageClientOptions options, long deadlineNanos)
     {
-        ImageAcquireRequest request = RequestToOwn(image, description, mode, finishes);
+        ImageAcquireRequest request = RequestToOwn(image, description, mode, options.Finishes);
+        request.Attachment = options.Attachment;
         request.FromInstance = UuidBytes.ToBytes(onlyFrom == Guid.Empty ? OnlyFrom : onlyFrom);
         ControlReply reply =
             await _mons.RequestAsync(new ControlRequest { ImageAcquire = request }, deadlineNanos - _reactor.NowNanos);
@@ -120,7 +121,8 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             note = $"taken over from {dead.OwnerDescription}, which has ended without giving the image back";
         }
         Errno status = reply.Status != ControlStatus.StatusWrongState ? StatusOf(reply.Status)
-            : reply.ImageAcquireResult is { KeptAwayUntilMs: > 0 } ? Errno.Stale : Errno.Busy;
+            : reply.ImageAcquireResult is { KeptAwayUntilMs: > 0 } || reply.Code is ErrorCode.NotAttached
+                ? Errno.Stale : Errno.Busy;
         bool isSound = reply.ImageAcquireResult is { Generation: > 0, Fellows.Count: <= DataLimits.MaxFellows };
         if (status == Errno.None && !isSound) { status = Errno.Protocol; }
         // This monitor may lag behind the leader: wait for the map that names this client as

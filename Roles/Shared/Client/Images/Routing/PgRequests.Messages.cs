@@ -212,6 +212,9 @@ internal sealed partial class PgRequests
                 // The client has gained or lost the image since it sent the request, which is then a read.
                 if (isNewest) { Requeue(op); }
                 break;
+            case DataStatus.StaleOwner or DataStatus.UnknownSession when _image.OnlyFences:
+                Finish(op, Errno.None);
+                break;
             case DataStatus.StaleOwner or DataStatus.UnknownSession when op.Op == DataOp.ListObjects:
                 // closing does not wait for lists, and the next I/O finds out who owns the image
                 Finish(op, Errno.Stale);
