@@ -1,7 +1,4 @@
-using System;
-using System.Collections.Generic;
 using System.CommandLine;
-using System.IO;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Bench;
 using Fastblock.Roles.Cli;
@@ -27,8 +24,7 @@ using Fastblock.Roles.Vstart;
 
 namespace Fastblock;
 
-/// <summary>The root command. Every role contributes its own subcommand. Operators' mistakes are turned into one line
-/// on stderr and an exit code here, and only here.</summary>
+/// <summary>The root command. Every role contributes its own subcommand.</summary>
 internal static class Program
 {
     public static int Main(string[] args)
@@ -37,32 +33,7 @@ internal static class Program
         // Answered before the command tree is built: scripts ask for it often, and it must work on a broken host.
         if (VersionOutput.TryPrint(args)) { return (int)ExitCode.Ok; }
         ResourceLimits.RaiseOpenFiles();
-        try { return Run(args); }
-        catch (OperatorException mistake) { return Tell([mistake.Message], args, mistake.Code); }
-        catch (UnauthorizedAccessException denied) { return Tell([denied.Message], args, ExitCode.Permission); }
-        catch (Exception failure) when (failure is IOException or OutOfMemoryException) // a full disk, a closed pipe
-        {
-            return Tell([failure.Message], args, ExitCode.Failed);
-        }
-    }
-
-    private static int Tell(IReadOnlyList<string> errors, string[] args, ExitCode code)
-    {
-        foreach (string error in errors) { Console.Error.WriteLine($"fastblock: {SecretWords.Hide(error, args)}"); }
-        return (int)code;
-    }
-
-    private static int Run(string[] args)
-    {
-        RootCommand root = CreateRoot();
-        ParseResult parsed = root.Parse(args);
-        IReadOnlyList<string> mistakes = parsed.Action is ManualHelp ? [] : UsageErrors.Describe(parsed);
-        if (mistakes.Count > 0) { return Tell(mistakes, args, ExitCode.Usage); }
-        return parsed.Invoke(new InvocationConfiguration
-        {
-            EnableDefaultExceptionHandler = false,
-            ProcessTerminationTimeout = null, // roles install their own signal handling
-        });
+        return (int)new CommandRun(args).Run(CreateRoot());
     }
 
     /// <summary>Returns the tree of all commands.</summary>

@@ -37,5 +37,6 @@ internal static class ControlCodec
         && message.Id != 0 && message.BodyCase != ControlMessage.BodyOneofCase.None;
 
     /// <summary>Returns a reply without a result.</summary>
-    public static ControlReply Reply(ControlStatus status, string text = "") => new() { Status = status, Text = text };
+    public static ControlReply Reply(ControlStatus status, string text = "", ErrorCode code = ErrorCode.None) =>
+        new() { Status = status, Text = text, Code = code };
 }

@@ -72,7 +72,8 @@ internal static class RwBench
             throw new OperatorException(OperatorException.CodeOf(opened.Status),
                 $"image '{spec}' cannot be opened: {opened.Text}"
                 + (opened.Status == Errno.Busy && image.First.Info.Writers.Open.Length > 0
-                    ? "; 'bench' writes only to an image that it has alone" : ""));
+                    ? "; 'bench' writes only to an image that it has alone" : ""))
+            { Reason = opened.Code };
         }
         if (opened.Text.Length > 0) { Console.Error.WriteLine($"fastblock: image '{spec}': {opened.Text}"); }
         session.RenewTimeout(); // for the next image

@@ -63,7 +63,8 @@ internal static class PgCommand
         if (poolName is not null && !map.TryGetPool(poolName, out pool))
         {
             throw new OperatorException(ExitCode.NotFound,
-                $"there is no pool '{poolName}'{session.Mon.Unseen($"--read {poolName}")}");
+                $"there is no pool '{poolName}'{session.Mon.Unseen($"--read {poolName}")}")
+            { Reason = session.Mon.CodeOfMissing(poolName) };
         }
         ControlReply reply = await session.AskAsync(
             new ControlRequest { PgStats = new PgStatsRequest { Pool = pool?.Id.Value ?? 0 } }, "pg ls");

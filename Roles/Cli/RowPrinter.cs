@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Storage.Inspect;
 
 namespace Fastblock.Roles.Cli;
@@ -63,9 +64,8 @@ internal sealed class RowPrinter : IDisposable
     {
         _text?.Dispose();
         if (_json is null) { return; }
-        _json.WriteEndArray();
         _json.Flush();
+        JsonResult.HoldEndOfList(isEmpty: _json.BytesCommitted == 1);
         _json.Dispose();
-        _stdout.WriteByte((byte)'\n');
     }
 }

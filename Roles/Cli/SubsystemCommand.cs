@@ -69,7 +69,8 @@ internal static class SubsystemCommand
             : NearestName.Hint(name, names);
         throw new OperatorException(ExitCode.NotFound,
             $"there is no subsystem '{name}'{(hint.Length > 0 ? hint : ": 'fastblock subsystem ls' lists them")}"
-                + session.Mon.Unseen(right));
+                + session.Mon.Unseen(right))
+        { Reason = ErrorCode.NoSubsystem };
     }
 
     // ---- create, rm ----

@@ -134,9 +134,18 @@ internal sealed class MonMapCopy(uint? osd)
             {
                 records.Add((key, null));
             }
+            if (LabelsLostWith(key) is { } labels && store.TryGet(labels, out _)) { records.Add((labels, null)); }
         }
         return records;
     }
+
+    /// <summary>Returns the key of the labels of an image or snapshot that this map no longer has.</summary>
+    private string? LabelsLostWith(string key) =>
+        MapKeys.TryParseSnapshot(key, out ImageId image, out ulong id) && !_records.ContainsKey(key)
+            ? StoreKeys.Labels(image.Value, id)
+        : MapKeys.TryParseImage(key, out image)
+            && !(_map.TryGetImage(image, out ImageInfo? info) && info.State is ImageState.Ready)
+            ? StoreKeys.Labels(image.Value, 0) : null;
 
     /// <summary>False if the copy has no records of NVMe over Fabrics. OSDs of older versions do not keep
     /// any.</summary>

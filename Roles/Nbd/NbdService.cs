@@ -87,7 +87,8 @@ internal sealed class NbdService : IImageFaultListener
             string option = opened.Status == Errno.Busy && Mode == ImageOpenMode.Shared
                 && image.First.Info.Writers.Open.Length == 0 ? "; --take-over fences it off and continues" : "";
             throw new OperatorException(OperatorException.CodeOf(opened.Status),
-                $"image '{_options.Image}' cannot be opened: {opened.Text}{option}");
+                $"image '{_options.Image}' cannot be opened: {opened.Text}{option}")
+            { Reason = opened.Code };
         }
         if (opened.Text.Length > 0) { log.Info($"image {_options.Image}: {opened.Text}"); }
         image.FaultListener = this;

@@ -163,6 +163,7 @@ internal sealed class VstartCluster : IDisposable
         {
             (int code, string status) = VstartServers.Query(["status", "--json", .. Access]);
             report.PrintJson(code == 0 ? status : "null");
+            JsonResult.Print();
             return;
         }
         _ = VstartServers.CommandInForeground(["status", .. Access]);

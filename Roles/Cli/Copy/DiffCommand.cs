@@ -51,7 +51,7 @@ internal sealed class DiffCommand(CopyRun run)
             if (++_count % ExtentsPerWrite == 0 && !await run.BlockAsync(TryPrint)) { return ExitCode.Ok; }
             extent = next;
         }
-        _text.Append(run.Json ? "\n]\n" : "\n");
+        _text.Append(run.Json ? "" : "\n");
         _ = await run.BlockAsync(TryPrint);
         return ExitCode.Ok;
     }
@@ -66,6 +66,7 @@ internal sealed class DiffCommand(CopyRun run)
     {
         Console.Out.Write(_text.ToString());
         _text.Clear();
+        if (run.Json) { JsonResult.HoldEndOfList(isEmpty: _count == 0, isOnNewLine: true); }
         return StandardStreams.IsOutputRead();
     }
 }

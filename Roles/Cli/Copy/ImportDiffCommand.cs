@@ -89,7 +89,8 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, ImageSpe
         if (makes && from is not null) // no similar name is offered: the diff might fit that image, and ruin it
         {
             throw new OperatorException(ExitCode.NotFound, $"there is no image '{spec}', and {source.Name} begins at "
-                + $"snapshot '{from}': import the earlier diffs first{run.Step().Mon.Unseen($"--manage {spec}")}");
+                + $"snapshot '{from}': import the earlier diffs first{run.Step().Mon.Unseen($"--manage {spec}")}")
+            { Reason = run.Step().Mon.CodeOfMissing(spec.Pool) };
         }
         ImageInfo? info = makes ? null : await run.FindAsync(spec, "--manage");
         bool encrypts = run.Parsed.GetValue(CopyOptions.Encrypt);

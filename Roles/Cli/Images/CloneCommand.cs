@@ -46,7 +46,7 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
 
     private readonly SecretPlace _place = new(session.Config.Client.ImageKeys);
     private readonly Queue<(ImageSpec Spec, NewImageKey? Key, ReactorTask<ControlReply> Reply)> _asked = new();
-    private readonly List<(ImageSpec Spec, NewImageKey? Key, ulong Id)> _made = [];
+    private readonly List<(ImageSpec Spec, NewImageKey? Key, ImageCreateResult Result)> _made = [];
     private OperatorException? _failure;
     private DataKey? _parentKey;
 
@@ -64,6 +64,7 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
             "fastblock image clone vol/debian@v1 vol/vm1", "fastblock image clone vol/debian@v1 fast/web --count 100")
         {
             snapshot, names, Count, Size, ImageCommand.Writers, Encrypt, CommonOptions.ImageKey, ParentSecret,
+            LabelText.Option, RepeatOptions.IfMissing,
         }.Does(parsed =>
         {
             ImageSpec parent = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(snapshot));
@@ -72,6 +73,8 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
             {
                 SizeBytes = parsed.GetValue(Size) is { } size ? ImageCommand.ParseImageSize(size) : 0,
                 Writers = ImageCommand.WritersOf(parsed),
+                Labels = { LabelText.Of(parsed) },
+                IfMissing = parsed.GetValue(RepeatOptions.IfMissing),
             };
             return ClusterSession.Run(parsed,
                 session => new CloneCommand(session, parsed, parent).RunAsync(clones, model));
@@ -99,7 +102,7 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
         foreach (ImageSpec clone in clones)
         {
             PoolInfo pool = ImageShowCommands.FindPool(session, map, clone.Pool, "--manage");
-            if (!map.TryGetImage(pool.Id, clone.Image, out _)) { continue; }
+            if (model.IfMissing || !map.TryGetImage(pool.Id, clone.Image, out _)) { continue; }
             throw new OperatorException(ExitCode.Exists, $"no clone was made: there is an image {clone} already");
         }
         await OpenParentAsync(image);
@@ -114,7 +117,8 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
         await DrainAsync(0);
         if (_made.Count > 0) { Print(Math.Max(model.SizeBytes, snapshot.Record.SizeBytes)); }
         return _failure is null ? ExitCode.Ok : throw new OperatorException(_failure.Code,
-            _failure.Message + (clones.Length > 1 ? $"; {_made.Count} of {clones.Length} clones were made" : ""));
+            _failure.Message + (clones.Length > 1 ? $"; {_made.Count} of {clones.Length} clones were made" : ""))
+        { Reason = _failure.Reason };
     }
 
     private async ReactorTask OpenParentAsync(ImageInfo image)
@@ -135,14 +139,14 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
     private async ReactorTask AskAsync(ImageSpec clone, ImageCreateRequest create)
     {
         NewImageKey? first = null;
-        if (Encrypts)
+        session.RenewTimeout();
+        if (Encrypts && await ImageKeySubcommands.NeedsKeyAsync(session, create))
         {
-            session.RenewTimeout();
             (DataKey key, first) = await ImageKeySubcommands.AddFirstKeyAsync(session, clone, create, _place);
             if (_parentKey is { } old) { create.Parent.WrappedKey = ParentKey.Wrap(old, key, KernelSecrets.Instance); }
         }
         session.RenewTimeout();
-        _asked.Enqueue((clone, first, ImageCommand.AskToCreateAsync(session, create)));
+        _asked.Enqueue((clone, first, ImageCommand.Calls(session).CreateAsync(create)));
     }
 
     private async ReactorTask DrainAsync(int left)
@@ -156,7 +160,11 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
                 NewImageKey.Require(reply, $"image '{clone}' was not made",
                     $"it is unknown whether image '{clone}' was made: see 'fastblock image children {parent}'",
                     key?.LeftText ?? "");
-                _made.Add((clone, key, reply.ImageCreateResult.Id));
+                if (Encrypts && reply.ImageCreateResult.Existed)
+                {
+                    await ImageKeySubcommands.RequireOpensAsync(session, clone, _place);
+                }
+                _made.Add((clone, key, reply.ImageCreateResult));
             }
             catch (OperatorException error) { _failure ??= error; }
         }
@@ -168,15 +176,17 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
         json.WriteNumber("size_bytes", sizeBytes);
         json.WriteBoolean("encrypted", Encrypts);
         json.WriteStartArray("clones");
-        foreach ((ImageSpec clone, NewImageKey? key, ulong id) in _made)
+        foreach ((ImageSpec clone, NewImageKey? key, ImageCreateResult result) in _made)
         {
             json.WriteStartObject();
             json.WriteString("image", clone.ToString());
-            json.WriteNumber("id", id);
+            json.WriteNumber("id", result.Id);
+            if (parsed.GetValue(RepeatOptions.IfMissing)) { json.WriteBoolean("existed", result.Existed); }
             json.WriteString("key_file", key?.MadeFile);
             json.WriteEndObject();
         }
         json.WriteEndArray();
-    }, string.Join('\n', _made.Select(one => $"image '{one.Spec}' cloned from '{parent}', {SizeText.Format(sizeBytes)}"
+    }, string.Join('\n', _made.Select(one => one.Result.Existed ? $"image '{one.Spec}' exists already"
+        : $"image '{one.Spec}' cloned from '{parent}', {SizeText.Format(sizeBytes)}"
         + (one.Key is null ? "" : $", encrypted; its key is {one.Key.Text}"))));
 }

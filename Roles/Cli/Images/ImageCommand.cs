@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Limits;
+using Fastblock.Roles.Shared.Client.Labels;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Client.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
@@ -38,6 +39,7 @@ internal static class ImageCommand
         image.Subcommands.Add(CreateSet());
         image.Subcommands.Add(CreateResize());
         image.Subcommands.Add(CreateRename());
+        image.Subcommands.Add(LabelCommand.Create());
         image.Subcommands.Add(LimitCommand.OfImage());
         image.Subcommands.Add(CreateRemove());
         return image;
@@ -64,12 +66,7 @@ internal static class ImageCommand
         ? throw new OperatorException(ExitCode.Usage, $"--writers: must be 1 to {ClusterLimits.MaxWriters}")
         : (uint)(parsed.GetValue(Writers) ?? 0);
 
-    /// <summary>Sends the oldest kind of request that can make the image.</summary>
-    internal static ReactorTask<ControlReply> AskToCreateAsync(ClusterSession session, ImageCreateRequest create) =>
-        create.Parent is not null || create.Writers > 1
-            ? new SnapshotCalls(session.Mon, session.LeftNanos).AskAsync(new() { ImageCreateShared = create })
-            : session.Mon.RequestAsync(create.Cipher != 0 ? new ControlRequest { ImageCreateEncrypted = create }
-                : new ControlRequest { ImageCreate = create }, session.LeftNanos);
+    internal static LabelCalls Calls(ClusterSession session) => new(session.Mon, session.LeftNanos);
 
     private static Option<string> SizeOption() => new("--size", "-s")
     {
@@ -90,13 +87,15 @@ internal static class ImageCommand
             "fastblock image create vol/demo --size 10G",
             "fastblock image create vol/secret --size 10G --encrypt --image-key secret.key")
         {
-            spec, size, encrypt, CommonOptions.ImageKey, Writers,
+            spec, size, encrypt, CommonOptions.ImageKey, Writers, LabelText.Option, RepeatOptions.IfMissing,
         };
         return create.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
             ImageCreateRequest asked = new() { Pool = image.Pool, Name = image.Image, Writers = WritersOf(parsed) };
             asked.SizeBytes = ParseImageSize(parsed.GetRequiredValue(size));
+            asked.IfMissing = parsed.GetValue(RepeatOptions.IfMissing);
+            asked.Labels.Add(LabelText.Of(parsed));
             if (!parsed.GetValue(encrypt) && parsed.GetValue(CommonOptions.ImageKey) is not null)
             {
                 throw new OperatorException(ExitCode.Usage, "--image-key is for images made with --encrypt");
@@ -145,20 +144,22 @@ internal static class ImageCommand
         resize.Arguments.Add(spec);
         resize.Options.Add(size);
         resize.Options.Add(shrink);
+        resize.Options.Add(RepeatOptions.Id);
         return resize.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
             long bytes = ParseImageSize(parsed.GetRequiredValue(size));
-            return ClusterSession.Run(parsed, session => ChangeAsync(session, image, "resized", new ControlRequest
+            ImageResizeRequest request = new()
             {
-                ImageResize = new ImageResizeRequest
-                {
-                    Pool = image.Pool,
-                    Name = image.Image,
-                    SizeBytes = bytes,
-                    AllowShrink = parsed.GetValue(shrink),
-                },
-            }, json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}"));
+                Pool = image.Pool,
+                Name = image.Image,
+                SizeBytes = bytes,
+                AllowShrink = parsed.GetValue(shrink),
+                Id = RepeatOptions.IdOf(parsed),
+            };
+            return ClusterSession.Run(parsed, async session => PrintChange(session, image, "resized",
+                await Calls(session).ResizeAsync(request),
+                json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}"));
         });
     }
 
@@ -174,6 +175,7 @@ internal static class ImageCommand
         rename.Aliases.Add("mv");
         rename.Arguments.Add(spec);
         rename.Arguments.Add(target);
+        rename.Options.Add(RepeatOptions.Id);
         return rename.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
@@ -185,18 +187,19 @@ internal static class ImageCommand
                 throw new OperatorException(ExitCode.Usage,
                     $"an image cannot change its pool: '{image}' stays in '{image.Pool}'");
             }
-            return ClusterSession.Run(parsed, session => RenameAsync(session, image, renamed));
+            ulong id = RepeatOptions.IdOf(parsed);
+            return ClusterSession.Run(parsed, session => RenameAsync(session, image, renamed, id));
         });
     }
 
-    private static async ReactorTask<ExitCode> RenameAsync(ClusterSession session, ImageSpec image, ImageSpec renamed)
+    private static async ReactorTask<ExitCode> RenameAsync(ClusterSession session, ImageSpec image, ImageSpec renamed,
+        ulong id)
     {
         ClusterMap map = await session.MapAsync();
         bool isEncrypted = map.TryGetImage(image.Pool, image.Image, out ImageInfo? info) && info.Encryption is not null;
-        ExitCode code = await ChangeAsync(session, image, "renamed", new ControlRequest
-        {
-            ImageRename = new ImageRenameRequest { Pool = image.Pool, Name = image.Image, NewName = renamed.Image },
-        }, json => json.WriteString("image", renamed.ToString()), $"image '{image}' is now '{renamed}'");
+        ImageRenameRequest request = new() { Pool = image.Pool, Name = image.Image, NewName = renamed.Image, Id = id };
+        ExitCode code = PrintChange(session, image, "renamed", await Calls(session).RenameAsync(request),
+            json => json.WriteString("image", renamed.ToString()), $"image '{image}' is now '{renamed}'");
         if (isEncrypted)
         {
             Console.Error.WriteLine($"fastblock: the image is encrypted: in folders of keys, rename {image} to "
@@ -205,10 +208,18 @@ internal static class ImageCommand
         return code;
     }
 
-    private static ManualCommand CreateRemove() => OnImage(new ManualCommand("rm",
-        "Remove an image and everything in it. The name is free at once; the room is given back soon after, "
-            + "or after the grace time of the pool.",
-        "fastblock image rm vol/demo"), RemoveAsync);
+    private static ManualCommand CreateRemove()
+    {
+        Argument<string> spec = SpecArgument();
+        return new ManualCommand("rm",
+            "Remove an image and everything in it. The name is free at once; the room is given back soon after, "
+                + "or after the grace time of the pool.",
+            "fastblock image rm vol/demo") { spec, RepeatOptions.Id }.Does(parsed =>
+        {
+            (ImageSpec image, ulong id) = (ImageSpec.Parse(parsed.GetRequiredValue(spec)), RepeatOptions.IdOf(parsed));
+            return ClusterSession.Run(parsed, session => RemoveAsync(session, image, id));
+        });
+    }
 
     /// <summary>Parses the size of an image. Each mistake has its own message.</summary>
     internal static long ParseImageSize(string text)
@@ -225,7 +236,7 @@ internal static class ImageCommand
         ImageCreateRequest create)
     {
         long bytes = create.SizeBytes;
-        ControlReply reply = await AskToCreateAsync(session, create);
+        ControlReply reply = await Calls(session).CreateAsync(create);
         ClusterSession.Require(reply, reply.Status is ControlStatus.StatusTimeout
             ? $"it is unknown whether image '{image}' was made" : $"image '{image}' was not made");
         CommandOutput.Print(session.Json, json =>
@@ -234,16 +245,17 @@ internal static class ImageCommand
             json.WriteString("image", image.ToString());
             json.WriteNumber("id", reply.ImageCreateResult.Id);
             json.WriteNumber("size_bytes", bytes);
+            if (create.IfMissing) { json.WriteBoolean("existed", reply.ImageCreateResult.Existed); }
             json.WriteEndObject();
-        }, output => output.WriteLine($"image '{image}' made, {SizeText.Format(bytes)}"));
+        }, output => output.WriteLine(
+            $"image '{image}' {(reply.ImageCreateResult.Existed ? "exists already" : "made")}, {SizeText.Format(bytes)}"));
         return ExitCode.Ok;
     }
 
-    private static async ReactorTask<ExitCode> ChangeAsync(
-        ClusterSession session, ImageSpec image, string verb, ControlRequest request, Action<Utf8JsonWriter> now,
-        string done)
+    private static ExitCode PrintChange(ClusterSession session, ImageSpec image, string verb, ControlReply reply,
+        Action<Utf8JsonWriter> now, string done)
     {
-        ControlReply reply = await session.AskAsync(request, $"image '{image}' was not {verb}");
+        ClusterSession.Require(reply, $"image '{image}' was not {verb}");
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
@@ -255,12 +267,10 @@ internal static class ImageCommand
         return ExitCode.Ok;
     }
 
-    private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, ImageSpec image)
+    private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, ImageSpec image, ulong id)
     {
-        ControlReply reply = await session.AskAsync(new ControlRequest
-        {
-            ImageRemove = new ImageRemoveRequest { Pool = image.Pool, Name = image.Image },
-        }, $"image '{image}' was not removed");
+        ControlReply reply = await Calls(session).RemoveAsync(new() { Pool = image.Pool, Name = image.Image, Id = id });
+        ClusterSession.Require(reply, $"image '{image}' was not removed");
         bool isPending = reply.Text.Length > 0;
         CommandOutput.Print(session.Json, json =>
         {

@@ -52,10 +52,15 @@ internal static class ImageKeySubcommands
         ImageCreateRequest create)
     {
         long bytes = create.SizeBytes;
-        (_, NewImageKey first) = await AddFirstKeyAsync(session, image, create);
-        ControlReply reply = await ImageCommand.AskToCreateAsync(session, create);
-        first.RequireTaken(reply, $"image '{image}' was not made",
-            $"it is unknown whether image '{image}' was made: keep its key, and see 'fastblock image ls'");
+        SecretPlace place = new(session.Config.Client.ImageKeys);
+        NewImageKey? first = await NeedsKeyAsync(session, create)
+            ? (await AddFirstKeyAsync(session, image, create, place)).First : null;
+        ControlReply reply = await ImageCommand.Calls(session).CreateAsync(create);
+        NewImageKey.Require(reply, $"image '{image}' was not made",
+            $"it is unknown whether image '{image}' was made: keep its key, and see 'fastblock image ls'",
+            first?.LeftText ?? "");
+        bool existed = reply.ImageCreateResult.Existed;
+        if (existed) { await RequireOpensAsync(session, image, place); }
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
@@ -63,12 +68,31 @@ internal static class ImageKeySubcommands
             json.WriteNumber("id", reply.ImageCreateResult.Id);
             json.WriteNumber("size_bytes", bytes);
             json.WriteBoolean("encrypted", true);
-            json.WriteString("key_file", first.MadeFile);
-            json.WriteString("kind", NameOf(first.Kind));
+            json.WriteString("key_file", first?.MadeFile);
+            json.WriteString("kind", first is null ? null : NameOf(first.Kind));
+            if (create.IfMissing) { json.WriteBoolean("existed", existed); }
             json.WriteEndObject();
-        }, output => output.WriteLine($"image '{image}' made, {SizeText.Format(bytes)}, encrypted; its key is "
+        }, output => output.WriteLine(existed || first is null
+            ? $"image '{image}' exists already, {SizeText.Format(bytes)}, encrypted"
+            : $"image '{image}' made, {SizeText.Format(bytes)}, encrypted; its key is "
             + $"{first.Text}; without that nobody can read it{(first.MadeFile is null ? "" : ": keep a copy")}"));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Marks a request as encrypted. One that finds its image must make no key: a program that stores keys by
+    /// the image's name would replace the real one. Without a key the monitors only compare.</summary>
+    internal static async ReactorTask<bool> NeedsKeyAsync(ClusterSession session, ImageCreateRequest create)
+    {
+        create.Cipher = ImageCipherInfo.AesXts;
+        return !create.IfMissing || !(await session.MapAsync()).TryGetImage(create.Pool, create.Name, out _);
+    }
+
+    /// <summary>Throws unless the secret opens an image that --if-missing has found.</summary>
+    internal static async ReactorTask RequireOpensAsync(ClusterSession session, ImageSpec spec, SecretPlace place)
+    {
+        session.RenewTimeout();
+        ImageInfo image = ImageShowCommands.Find(session, await session.MapAsync(), spec).Image;
+        _ = await UnlockAsync(session, spec, image, place, "; the image exists already");
     }
 
     /// <summary>Makes the data key of a new image, and puts it into the request, wrapped with --image-key.</summary>
@@ -101,7 +125,8 @@ internal static class ImageKeySubcommands
         OpenedSlot opened = await BlockingWork.RunAsync(session.Reactor,
             () => keys.Unlock(spec.ToString(), image.Encryption!.Check, record, out _));
         return opened.Key
-            ?? throw new OperatorException(ExitCode.Permission, $"image '{spec}': {opened.WhyNot}{advice}");
+            ?? throw new OperatorException(ExitCode.Permission, $"image '{spec}': {opened.WhyNot}{advice}")
+            { Reason = ErrorCode.NoImageKey };
     }
 
     /// <summary>Finds the usual refusals before a key is made. A program that stores keys by the image's name would
@@ -323,7 +348,8 @@ internal static class ImageKeySubcommands
         OpenedSlot opened = await BlockingWork.RunAsync(session.Reactor,
             () => session.ImageKeys.Unlock(spec.ToString(), image.Encryption!.Check, record, out _));
         return opened.Key is not null ? opened
-            : throw new OperatorException(ExitCode.Permission, $"image '{spec}'{when}: {opened.WhyNot}");
+            : throw new OperatorException(ExitCode.Permission, $"image '{spec}'{when}: {opened.WhyNot}")
+            { Reason = ErrorCode.NoImageKey };
     }
 
     private static NewImageKey KeyAt(ClusterSession session, SecretPlace place, ImageSpec image, string? note) =>

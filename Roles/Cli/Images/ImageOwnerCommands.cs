@@ -140,7 +140,8 @@ internal static class ImageOwnerCommands
             throw new OperatorException(OperatorException.CodeOf(opened.Status), generation > 0
                 ? $"image '{spec}': the monitors have fenced {(endsAll ? "its owner" : "that writer")}, but not every "
                     + $"PG has: {opened.Text}; repeat {(endsAll ? $"'fastblock image fence {spec}'" : "the command")}"
-                : $"image '{spec}': {opened.Text}");
+                : $"image '{spec}': {opened.Text}")
+            { Reason = opened.Code };
         }
         await image.CloseAsync();
         return generation;

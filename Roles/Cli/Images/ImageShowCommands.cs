@@ -25,13 +25,16 @@ internal static class ImageShowCommands
         {
             Description = "Also images that are in the trash, or were removed and still take room.",
         };
-        ManualCommand list = new("ls", "List the images.", "fastblock image ls", "fastblock image ls vol --json");
-        list.Arguments.Add(pool);
-        list.Options.Add(all);
+        ManualCommand list = new("ls", "List the images.", "fastblock image ls", "fastblock image ls vol --json",
+            "fastblock image ls vol --label team=web --after demo --limit 100")
+        {
+            pool, all, ListOptions.Label, ListOptions.Prefix, ListOptions.After, ListOptions.Limit,
+        };
         yield return list.Does(parsed =>
         {
             string? wanted = parsed.GetValue(pool) is string name ? ImageSpec.ParseName(name, "pool") : null;
-            return ClusterSession.Run(parsed, session => ListAsync(session, wanted, parsed.GetValue(all)));
+            FindRequest search = ListOptions.Of(parsed, wanted is null ? "" : $"{wanted}/", parsed.GetValue(all));
+            return ClusterSession.Run(parsed, session => ListAsync(session, wanted, parsed.GetValue(all), search));
         });
 
         Argument<string> shown = new("POOL/IMAGE[@SNAP]") { Description = "An image, or a snapshot." };
@@ -53,7 +56,7 @@ internal static class ImageShowCommands
         string right = "--read")
     {
         string unseen = session.Mon.Unseen($"{right} {spec}");
-        PoolInfo pool = FindPool(map, spec.Pool, unseen);
+        PoolInfo pool = FindPool(map, spec.Pool, unseen, session.Mon.CodeOfMissing(spec.Pool));
         if (!map.TryGetImage(pool.Id, spec.Image, out ImageInfo? image))
         {
             List<string> names = [];
@@ -65,7 +68,8 @@ internal static class ImageShowCommands
                 ? $": 'fastblock trash restore {spec.Live}' brings it back" : NearestName.Hint(spec.Image, names);
             throw new OperatorException(ExitCode.NotFound,
                 $"there is no image '{spec}'{(hint.Length > 0 ? hint : $": 'fastblock image ls {spec.Pool}' lists them")}"
-                    + unseen);
+                    + unseen)
+            { Reason = session.Mon.CodeOfMissing(spec.Pool) };
         }
         return (pool, image);
     }
@@ -85,42 +89,47 @@ internal static class ImageShowCommands
 
     /// <summary>Finds the pool in the map. Throws if it does not exist.</summary>
     internal static PoolInfo FindPool(ClusterSession session, ClusterMap map, string name, string right = "--read") =>
-        FindPool(map, name, session.Mon.Unseen($"{right} {name}"));
+        FindPool(map, name, session.Mon.Unseen($"{right} {name}"), session.Mon.CodeOfMissing(name));
 
-    private static PoolInfo FindPool(ClusterMap map, string name, string unseen)
+    private static PoolInfo FindPool(ClusterMap map, string name, string unseen, ErrorCode code)
     {
         if (map.TryGetPool(name, out PoolInfo? pool)) { return pool; }
         List<string> names = [];
         foreach (PoolInfo known in map.Pools) { names.Add(known.Name); }
         string hint = NearestName.Hint(name, names);
         throw new OperatorException(ExitCode.NotFound,
-            $"there is no pool '{name}'{(hint.Length > 0 ? hint : ": 'fastblock pool ls' lists them")}{unseen}");
+            $"there is no pool '{name}'{(hint.Length > 0 ? hint : ": 'fastblock pool ls' lists them")}{unseen}")
+        { Reason = code };
     }
 
-    private static async ReactorTask<ExitCode> ListAsync(ClusterSession session, string? pool, bool all)
+    private static async ReactorTask<ExitCode> ListAsync(ClusterSession session, string? pool, bool all,
+        FindRequest search)
     {
         ClusterMap map = await session.MapAsync();
         if (pool is not null) { _ = FindPool(session, map, pool); }
-        List<(ImageInfo Image, PoolInfo Pool)> images = [];
+        List<(ImageInfo Image, PoolInfo Pool)> known = [];
         foreach (ImageInfo image in map.Images)
         {
             if ((all || image.IsNamed) && map.TryGetPool(image.Pool, out PoolInfo? owner)
                 && (pool is null || owner.Name == pool))
             {
-                images.Add((image, owner));
+                known.Add((image, owner));
             }
         }
+        List<LabelledImage> images = await LabelledImage.AskAsync(session,
+            ListOptions.ByName(search, known, one => one.Image.Name, one => $"{one.Pool.Name}/{one.Image.Name}"),
+            search);
         ParentNames parents = await ParentNames.AskAsync(session, images.Select(one => one.Image));
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartArray();
-            foreach ((ImageInfo image, PoolInfo owner) in images) { WriteJson(json, image, owner, parents); }
+            foreach (LabelledImage image in images) { WriteJson(json, image, parents); }
             json.WriteEndArray();
         }, output =>
         {
             bool hasClones = images.Exists(one => one.Image.AncestorsOf(0).Length > 0);
             TextTable table = new(["IMAGE", ">ID", ">SIZE", "STATE", "OWNER", .. IfClones("PARENT")]);
-            foreach ((ImageInfo image, PoolInfo owner) in images)
+            foreach ((ImageInfo image, PoolInfo owner, _) in images)
             {
                 table.Add([$"{owner.Name}/{image.Name}", $"{image.Id.Value}", SizeText.Format(image.SizeBytes),
                     StateOf(image), WriterText.Summary(image), .. IfClones(parents.TextOf(image.AncestorsOf(0)))]);
@@ -136,8 +145,12 @@ internal static class ImageShowCommands
     {
         (PoolInfo pool, ImageInfo image) = Find(session, await session.MapAsync(), spec);
         ParentNames parents = await ParentNames.AskAsync(session, [image]);
-        CommandOutput.Print(session.Json, json => WriteJson(json, image, pool, parents),
-            output => WriteText(output, image, pool, parents));
+        LabelledImage shown = (await LabelledImage.AskAsync(session, [(image, pool)], new FindRequest()))[0];
+        CommandOutput.Print(session.Json, json => WriteJson(json, shown, parents), output =>
+        {
+            WriteText(output, image, pool, parents);
+            foreach (string line in LabelText.Lines(shown.Labels, "    label:       ")) { output.WriteLine(line); }
+        });
         return ExitCode.Ok;
     }
 
@@ -183,8 +196,9 @@ internal static class ImageShowCommands
         WriterText.WriteLines(output, image, $"{pool.Name}/{image.Name}");
     }
 
-    private static void WriteJson(Utf8JsonWriter json, ImageInfo image, PoolInfo pool, ParentNames parents)
+    private static void WriteJson(Utf8JsonWriter json, LabelledImage shown, ParentNames parents)
     {
+        (ImageInfo image, PoolInfo pool, _) = shown;
         json.WriteStartObject();
         json.WriteNumber("id", image.Id.Value);
         json.WriteString("pool", pool.Name);
@@ -198,6 +212,7 @@ internal static class ImageShowCommands
         json.WriteNumber("snapshots", image.Snapshots.Count);
         json.WriteString("unfinished", image.Unfinished is { } mark ? UnfinishedText.CommandOf(mark.Kind) : null);
         json.WriteNumber("removed_snapshots", image.Snapshots.Hidden.Length);
+        LabelText.Write(json, shown.Labels);
         parents.Write(json, image.AncestorsOf(0));
         WriterText.WriteFields(json, image);
         json.WriteEndObject();

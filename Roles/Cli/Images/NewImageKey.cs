@@ -53,7 +53,7 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
         try { ClusterSession.Require(reply, isUnknown ? unknown : refused); }
         catch (OperatorException error) when (!isUnknown)
         {
-            throw new OperatorException(error.Code, error.Message + left);
+            throw new OperatorException(error.Code, error.Message + left) { Reason = error.Reason };
         }
     }
 
@@ -84,7 +84,8 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
         {
             uint had = isRotation && old is not null ? SlotAfterRotation(record, check, old) : 0;
             return had > 0 ? (null, had)
-                : throw new OperatorException(ExitCode.Permission, $"image '{image}': {opened.WhyNot}");
+                : throw new OperatorException(ExitCode.Permission, $"image '{image}': {opened.WhyNot}")
+                { Reason = ErrorCode.NoImageKey };
         }
         if (isRotation) { RequireReplaceable(old, opened.Number); }
         else if (record.Slots.Count >= ClusterLimits.MaxImageKeys && !place.Has(image))

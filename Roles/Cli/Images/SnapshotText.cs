@@ -40,7 +40,7 @@ internal static class SnapshotText
                 parent:      {parents.TextOf(image.AncestorsOf(one.Id))}
                 taken:       {ImageShowCommands.Time(one.CreatedMs)}{(one.Creator is "" ? "" : $" by {one.Creator}")}
                 notes:       {Notes(status, one.Group != 0 ? "group" : null)}
-            """);
+            """ + string.Concat(LabelText.Lines(status.Labels, "\n    label:       ")));
         return ExitCode.Ok;
     }
 
@@ -58,6 +58,7 @@ internal static class SnapshotText
         json.WriteNumber("locked_until_ms", status.Record.LockedUntilMs);
         json.WriteBoolean("open", status.Open);
         json.WriteBoolean("before_recovery", status.UnsafeBase);
+        LabelText.Write(json, status.Labels);
     }
 
     public static string Notes(SnapshotStatus status, params string?[] first)

@@ -66,7 +66,8 @@ internal static class LimitCommand
             || (!isPool && !map.TryGetImage(pool.Id, request.Image, out image)))
         {
             throw new OperatorException(ExitCode.NotFound,
-                $"there is no {subject}{session.Mon.Unseen($"--read {name}")}");
+                $"there is no {subject}{session.Mon.Unseen($"--read {name}")}")
+            { Reason = session.Mon.CodeOfMissing(request.Pool) };
         }
         IoLimits own = image?.Limits ?? IoLimits.None, all = own.Over(pool.Limits);
         CommandOutput.Print(session.Json, json => WriteJson(json, name, all, own),

@@ -30,7 +30,8 @@ internal static class GroupNames
     {
         if (IsImage(session, spec) || (await AskAsync(session, spec)).Status is not ControlStatus.StatusOk) { return; }
         throw new OperatorException(ExitCode.NotFound, $"'{spec.Live}' is a group, not an image: use 'fastblock group "
-            + "snap', --group for a schedule, or each image that 'fastblock group ls' lists");
+            + "snap', --group for a schedule, or each image that 'fastblock group ls' lists")
+        { Reason = session.Mon.CodeOfMissing(spec.Pool) };
     }
 
     private static bool IsImage(ClusterSession session, ImageSpec spec) =>

@@ -40,13 +40,15 @@ internal static class SnapCommand
         (Argument<string> name, Option<bool> force) = (SnapSession.SnapshotArgument(isGroup), ForceOption());
         ManualCommand remove = new("rm", "Remove a snapshot. Its room is given back soon after, also in a full pool.",
             isGroup ? "fastblock group snap rm vol/db@monday" : "fastblock snap rm vol/demo@monday") { name, force };
+        remove.Options.Add(RepeatOptions.Id);
         remove.Aliases.Add("remove");
         return remove.Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(name));
+            SnapshotRemoveRequest request =
+                new() { Name = spec.Snapshot, Force = parsed.GetValue(force), Id = RepeatOptions.IdOf(parsed) };
             return SnapSession.Run(parsed, async session =>
             {
-                SnapshotRemoveRequest request = new() { Name = spec.Snapshot, Force = parsed.GetValue(force) };
                 (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--backup");
                 SnapshotRecord[] parts = await FindAsync(session, request);
                 _ = await session.AskAsync(new() { SnapshotRemove = request }, $"snapshot '{spec}' was not removed");
@@ -139,7 +141,8 @@ internal static class SnapCommand
         Argument<string> name = SnapSession.SnapshotArgument(isGroup: false);
         Argument<string> target = new("NAME") { Description = "The new name, with or without POOL/IMAGE@." };
         return new ManualCommand("rename", "Rename a snapshot. A schedule no longer removes it then.",
-            "fastblock snap rename vol/demo@monday vol/demo@before-upgrade") { name, target }.Does(parsed =>
+            "fastblock snap rename vol/demo@monday vol/demo@before-upgrade")
+        { name, target, RepeatOptions.Id }.Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(name));
             string text = parsed.GetRequiredValue(target);
@@ -149,12 +152,12 @@ internal static class SnapCommand
             {
                 throw new OperatorException(ExitCode.Usage, $"a snapshot stays with its image, '{spec.Live}'");
             }
+            SnapshotRenameRequest request =
+                new() { Name = spec.Snapshot, NewName = renamed.Snapshot, Id = RepeatOptions.IdOf(parsed) };
             return SnapSession.Run(parsed, async session =>
             {
-                (ulong id, _) = await session.FindAsync(spec, isGroup: false, "--manage");
-                _ = await session.AskAsync(
-                    new() { SnapshotRename = new() { Image = id, Name = spec.Snapshot, NewName = renamed.Snapshot } },
-                    $"snapshot '{spec}' was not renamed");
+                (request.Image, _) = await session.FindAsync(spec, isGroup: false, "--manage");
+                _ = await session.AskAsync(new() { SnapshotRename = request }, $"snapshot '{spec}' was not renamed");
                 CommandOutput.PrintObject(session.Json, json =>
                 {
                     json.WriteString("renamed", spec.ToString());

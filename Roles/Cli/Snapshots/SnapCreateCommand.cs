@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -39,19 +40,23 @@ internal static class SnapCreateCommand
                 "fastblock snap create vol/demo@monday", "fastblock snap create vol/data@monday vol/log@monday",
                 "fastblock snap create vol/demo@clean --before \"fsfreeze -f /mnt\" --after \"fsfreeze -u /mnt\"")
             { names, before, after };
+        create.Options.Add(LabelText.Option);
+        create.Options.Add(RepeatOptions.IfMissing);
         return create.Does(parsed =>
         {
             ImageSpec[] specs = Array.ConvertAll(
                 isGroup ? [parsed.GetRequiredValue(group)] : parsed.GetRequiredValue(names), ImageSpec.ParseSnapshot);
+            SnapshotCreateRequest request =
+                new() { Labels = { LabelText.Of(parsed) }, IfMissing = parsed.GetValue(RepeatOptions.IfMissing) };
             using FreezeHooks? hooks = (parsed.GetValue(before) ?? parsed.GetValue(after)) is null ? null
                 : new FreezeHooks(parsed.GetValue(before), parsed.GetValue(after));
-            return SnapSession.Run(parsed, session => RunAsync(session, specs, isGroup, hooks));
+            return SnapSession.Run(parsed, session => RunAsync(session, specs, isGroup, hooks, request));
         });
     }
 
-    private static async ReactorTask RunAsync(SnapSession session, ImageSpec[] specs, bool isGroup, FreezeHooks? hooks)
+    private static async ReactorTask RunAsync(SnapSession session, ImageSpec[] specs, bool isGroup, FreezeHooks? hooks,
+        SnapshotCreateRequest request)
     {
-        SnapshotCreateRequest request = new();
         foreach (ImageSpec spec in specs)
         {
             (ulong image, request.Group) = await session.FindAsync(spec, isGroup, "--backup");
@@ -63,8 +68,13 @@ internal static class SnapCreateCommand
         if (hooks is not null)
         {
             // Nothing is frozen for a request that would be refused.
-            _ = await session.AskAsync(new ControlRequest { SnapshotCreate = new(request) { CheckOnly = true } },
-                $"{what} was not taken");
+            ControlReply trial = await session.AskAsync(
+                new ControlRequest { SnapshotCreate = new(request) { CheckOnly = true } }, $"{what} was not taken");
+            if (trial.SnapshotListResult is { Existed: true } found)
+            {
+                Print(found);
+                return;
+            }
             notFrozen = await BlockingWork.RunAsync(session.Cluster.Reactor, hooks.Freeze);
             session.Cluster.RenewTimeout();
         }
@@ -74,11 +84,14 @@ internal static class SnapCreateCommand
         if (notThawed is not null) { reply.Text += $"; {notThawed}"; }
         ClusterSession.Require(reply, reply.Status is ControlStatus.StatusTimeout
             ? $"it is unknown whether {what} was taken" : $"{what} was not taken");
-        CommandOutput.PrintObject(session.Json, json =>
-        {
-            json.WriteNumber("id", reply.SnapshotListResult.Id);
-            CommandOutput.WriteStrings(json, "snapshots", specs.Select(spec => spec.ToString()));
-        }, $"{what} taken");
+        Print(reply.SnapshotListResult);
         if (notThawed is not null) { throw new OperatorException(ExitCode.Failed, $"{what} exists, but {notThawed}"); }
+
+        void Print(SnapshotListResult result) => CommandOutput.PrintObject(session.Json, json =>
+        {
+            json.WriteNumber("id", result.Id);
+            CommandOutput.WriteStrings(json, "snapshots", specs.Select(spec => spec.ToString()));
+            if (request.IfMissing) { json.WriteBoolean("existed", result.Existed); }
+        }, $"{what} {(result.Existed ? "exists already" : "taken")}");
     }
 }

@@ -6,8 +6,10 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
 using static Fastblock.Roles.Cli.Images.SnapshotText;
 
 namespace Fastblock.Roles.Cli.Snapshots;
@@ -23,14 +25,43 @@ internal static class SnapListCommand
         Description = "Also removed snapshots that stay for clones.",
     };
 
-    public static Command OfImage() => Create(new ManualCommand("ls",
-        "List the snapshots of an image, with the room that each holds (one copy).", "fastblock snap ls vol/demo")
-    { Aliases = { "du" }, Options = { All } }, ImageCommand.SpecArgument(), ImageSpec.Parse,
-        (session, spec, parsed) => ListImageAsync(session, spec, parsed.GetValue(All)));
+    public static Command OfImage()
+    {
+        Argument<string> name = new("POOL[/IMAGE]") { Description = "An image, or all images of a pool." };
+        ManualCommand list = new("ls",
+            "List the snapshots of a pool, or those of an image with the room that each holds (one copy).",
+            "fastblock snap ls vol/demo", "fastblock snap ls vol --label team=web --limit 100")
+        {
+            Aliases = { "du", "list" },
+            Arguments = { name },
+            Options = { All, ListOptions.Label, ListOptions.Prefix, ListOptions.After, ListOptions.Limit },
+        };
+        return list.Does(parsed =>
+        {
+            (string text, bool withRemoved) = (parsed.GetRequiredValue(name), parsed.GetValue(All));
+            ImageSpec? spec = Names.IsValid(text) && !withRemoved ? null : ImageSpec.Parse(text);
+            FindRequest search = ListOptions.Of(parsed, spec is null ? $"{text}/" : $"{spec}@", withRemoved);
+            if (search.After.Length > 0 && !search.After.Contains('@', StringComparison.Ordinal))
+            {
+                throw new OperatorException(ExitCode.Usage, "--after: write IMAGE@SNAP");
+            }
+            return SnapSession.Run(parsed, session => spec is null
+                ? ListPoolAsync(session, new(search) { Pool = text, Snapshots = true })
+                : ListImageAsync(session, spec, withRemoved, search));
+        });
+    }
 
-    public static Command OfGroup() => Create(new ManualCommand("ls", "List the snapshots of a group.",
-        "fastblock group snap ls vol/db"), SnapSession.GroupArgument(), SnapSession.ParseGroup,
-        (session, spec, _) => ListGroupAsync(session, spec));
+    public static Command OfGroup()
+    {
+        Argument<string> name = SnapSession.GroupArgument();
+        ManualCommand list = new("ls", "List the snapshots of a group.", "fastblock group snap ls vol/db") { name };
+        list.Aliases.Add("list");
+        return list.Does(parsed =>
+        {
+            ImageSpec spec = SnapSession.ParseGroup(parsed.GetRequiredValue(name));
+            return SnapSession.Run(parsed, session => ListGroupAsync(session, spec));
+        });
+    }
 
     /// <summary>Adds the bytes under each stamp to the newest snapshot up to it.</summary>
     /// <param name="ids">Ascending.</param>
@@ -43,19 +74,30 @@ internal static class SnapListCommand
         }
     }
 
-    private static ManualCommand Create(ManualCommand list, Argument<string> name, Func<string, ImageSpec> parse,
-        Func<SnapSession, ImageSpec, ParseResult, ReactorTask> run)
+    /// <summary>Asks no OSD, so the list lacks the used room.</summary>
+    private static async ReactorTask ListPoolAsync(SnapSession session, FindRequest search)
     {
-        list.Aliases.Add("list");
-        list.Arguments.Add(name);
-        return list.Does(parsed =>
+        _ = session.PoolOf(search.Pool);
+        ControlReply reply = await ImageCommand.Calls(session.Cluster).FindAsync(search);
+        ClusterSession.Require(reply, "snapshots");
+        CommandOutput.PrintList(session.Json, reply.FindResult.Items, (json, one) =>
         {
-            ImageSpec spec = parse(parsed.GetRequiredValue(name));
-            return SnapSession.Run(parsed, session => run(session, spec, parsed));
-        });
+            json.WriteString("image", one.Name.Split('@')[0]);
+            json.WriteNumber("image_id", one.Image);
+            WriteFields(json, new(one.Snapshot) { Labels = { one.Labels } });
+            json.WriteNumber("size_bytes", one.Snapshot.Record.SizeBytes);
+            json.WriteBoolean("of_group", one.Snapshot.Record.Group != 0);
+            json.WriteNumber("clones", session.Map.Clones.CountChildren(new(one.Image), one.Snapshot.Record.Id));
+        }, new TextTable("SNAPSHOT", ">ID", ">SIZE", "TAKEN", "NOTES"), one =>
+        [
+            one.Name, $"{one.Snapshot.Record.Id}", SizeText.Format(one.Snapshot.Record.SizeBytes),
+            ImageShowCommands.Time(one.Snapshot.Record.CreatedMs),
+            Notes(one.Snapshot, one.Snapshot.Record.Group != 0 ? "group" : null),
+        ]);
     }
 
-    private static async ReactorTask ListImageAsync(SnapSession session, ImageSpec spec, bool withRemoved)
+    private static async ReactorTask ListImageAsync(SnapSession session, ImageSpec spec, bool withRemoved,
+        FindRequest search)
     {
         await GroupNames.RefuseAsImageAsync(session.Cluster, spec);
         (PoolInfo pool, ImageInfo image) = ImageShowCommands.Find(session.Cluster, session.Map, spec);
@@ -69,9 +111,14 @@ internal static class SnapListCommand
             _ = await ImageShowCommands.AskUsageAsync(session.Cluster, pool, image.Id,
                 usage => AddUsage(ids, bytes, usage), UsageNanos);
         }
-        IEnumerable<int> shown = Enumerable.Range(0, ids.Length).Where(i => withRemoved || !IsRemoved(i));
+        IEnumerable<int> shown = Enumerable.Range(0, ids.Length)
+            .Where(i => (withRemoved || !IsRemoved(i)) && LabelRules.Match(all[i].Labels, search));
+        shown = ListOptions.ByName(search, shown, i => all[i].Record.Name, i => $"{spec}@{all[i].Record.Name}")
+            .Take(ListOptions.LimitOf(search));
         CommandOutput.PrintList(session.Json, shown, (json, i) =>
         {
+            json.WriteString("image", spec.ToString());
+            json.WriteNumber("image_id", image.Id.Value);
             WriteFields(json, all[i]);
             json.WriteNumber("size_bytes", all[i].Record.SizeBytes);
             json.WriteNumber("used_bytes", bytes[i]);
@@ -114,6 +161,7 @@ internal static class SnapListCommand
     private static SnapshotStatus Join(SnapshotStatus[] parts) => new()
     {
         Record = parts.MaxBy(one => one.Record.LockedUntilMs)!.Record,
+        Labels = { parts[0].Labels },
         Locked = parts.Any(one => one.Locked),
         Open = parts.Any(one => one.Open),
         UnsafeBase = parts.Any(one => one.UnsafeBase),

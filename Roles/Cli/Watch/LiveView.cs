@@ -89,7 +89,8 @@ internal sealed class LiveView(string command, long intervalNanos)
         if (reply.Status is ControlStatus.StatusInvalid)
         {
             throw new OperatorException(ExitCode.WrongState,
-                $"{command}: the leading monitor is of an older version, which keeps no figures: upgrade the monitors");
+                $"{command}: the leading monitor is of an older version, which keeps no figures: upgrade the monitors")
+            { Reason = ErrorCode.UpgradeNeeded };
         }
         ClusterSession.Require(reply, command);
     }

@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -15,10 +16,17 @@ internal sealed class CloneCommands(MonFacts facts, ImageCommands images, ImageK
 {
     private ClusterMap Map => facts.Map;
 
-    /// <summary>Makes an image with a parent, with several writers, or with both.</summary>
+    /// <summary>Makes an image with a parent, several writers or labels, or only if it is missing.</summary>
     public MonVerdict Create(ImageCreateRequest request, LeaderTime now)
     {
+        if (IfMissing.OfImage(facts, request) is { } existing) { return existing; }
         uint writers = Math.Max(1, request.Writers);
+        HelloFeatures needed = writers > 1 || request.Parent is not null || request.Unfinished is not null
+            ? HelloFeatures.Snapshots : request.Cipher != 0 ? HelloFeatures.EncryptedImages : HelloFeatures.None;
+        if (!Map.Cluster!.Has(ClusterFlag.Snapshots) && RequestChecks.WhyNotAllMons(facts, needed) is { } old)
+        {
+            return old;
+        }
         if (WriterCommands.WhyNotAllow(facts, writers, now.Nanos) is { } refusal) { return refusal; }
         ImageInfo model = new() { Writers = new() { Most = (int)writers } };
         if (request.Parent is not null)
@@ -60,13 +68,13 @@ internal sealed class CloneCommands(MonFacts facts, ImageCommands images, ImageK
         if (!Map.TryGetImage(new ImageId(asked.Image), out ImageInfo? parent) || !parent.IsNamed
             || Map.Snapshots.Find(parent.Id, asked.Snapshot) is not { } snapshot)
         {
-            return Refuse(ControlStatus.StatusNotFound, "that snapshot was removed");
+            return Refuse(ControlStatus.StatusNotFound, "that snapshot was removed").With(ErrorCode.NoSnapshot);
         }
         string name = Map.FullName(snapshot);
         if (parent.AncestorsOf(snapshot.Id).Length >= ClusterLimits.MaxAncestors)
         {
             return WrongState($"{name} has {ClusterLimits.MaxAncestors} ancestors, which is the limit: run 'fastblock "
-                + $"image flatten {Map.FullName(parent.Id)}', and clone a new snapshot");
+                + $"image flatten {Map.FullName(parent.Id)}', and clone a new snapshot").With(ErrorCode.TooDeep);
         }
         if (request.SizeBytes != 0 && request.SizeBytes < snapshot.SizeBytes)
         {

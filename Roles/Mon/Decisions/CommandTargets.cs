@@ -26,6 +26,11 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.ImageResize => [Image("resize", request.ImageResize.Pool, request.ImageResize.Name)],
         CommandOneofCase.ImageRename => [Image("rename", request.ImageRename.Pool, request.ImageRename.Name)],
         CommandOneofCase.ImageRemove => [Image("remove", request.ImageRemove.Pool, request.ImageRemove.Name)],
+        CommandOneofCase.ImageResizeById => Of(new() { ImageResize = request.ImageResizeById }),
+        CommandOneofCase.ImageRenameById when request.ImageRenameById is var rename =>
+            [Image("rename", rename.Pool, ImageCommands.IsRenamed(Map, rename) ? rename.NewName : rename.Name)],
+        CommandOneofCase.ImageRemoveById => Of(new() { ImageRemove = request.ImageRemoveById }),
+        CommandOneofCase.LabelChange => Image("label", request.LabelChange.Image),
         CommandOneofCase.ImageAcquire => Image("write to", request.ImageAcquire.Image),
         CommandOneofCase.ImageRelease => Image("write to", request.ImageRelease.Image),
         CommandOneofCase.ImageRenew =>

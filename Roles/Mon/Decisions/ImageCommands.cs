@@ -22,6 +22,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (!Names.IsValid(request.Name)) { return Invalid($"'{request.Name}' is not an image name: {Names.Rule}"); }
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
         if (Map.TryGetImage(pool.Id, request.Name, out _)) { return ImageExists(pool.Id, request.Name); }
+        if (LabelCommands.WhyNotStore(facts, request.Labels) is { } refusal) { return refusal; }
         if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
         if (QuotaCommands.WhyNotProvision(Map, pool.Id, request.SizeBytes) is { } over) { return over; }
         if (Map.ImageCount >= ClusterLimits.MaxImages)
@@ -42,12 +43,16 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             CreatedMillis = wallMillis,
         };
         changes.Put(image);
+        changes.PutLabels(image.Id.Value, snapshot: 0, request.Labels);
         return Do(changes, new ControlReply { ImageCreateResult = new ImageCreateResult { Id = image.Id.Value } });
     }
 
     public MonVerdict Resize(ImageResizeRequest request)
     {
-        if (!TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
+        if (!TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict refusal, request.Id))
+        {
+            return refusal;
+        }
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
         if (request.SizeBytes == image!.SizeBytes) { return Answer(new ControlReply()); }
         return request.SizeBytes < image.SizeBytes ? Shrink(image, request) : Grow(image, request);
@@ -76,12 +81,14 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (image.AncestorsOf(0) is [{ } parent, ..] && request.SizeBytes < parent.SizeBytes)
         {
             return WrongState($"{request.Pool}/{request.Name} inherits {parent.SizeBytes} bytes, and cannot become "
-                + $"smaller: first 'fastblock image flatten {request.Pool}/{request.Name}'");
+                + $"smaller: first 'fastblock image flatten {request.Pool}/{request.Name}'")
+                .With(ErrorCode.WouldShrink);
         }
         if (!request.AllowShrink)
         {
             return Refuse(ControlStatus.StatusWrongState, $"{request.Pool}/{request.Name} has {image.SizeBytes} bytes: "
-                + "what lies beyond a smaller size is lost; --allow-shrink says that this is meant");
+                + "what lies beyond a smaller size is lost; --allow-shrink says that this is meant")
+                .With(ErrorCode.WouldShrink);
         }
         if (AttachmentRules.WhyNotChange(Map, image) is { } attached) { return attached; }
         if (image.MayHaveData && !image.IsShrinking && TooManyFreeing() is { } tooMany) { return tooMany; }
@@ -100,9 +107,17 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
 
     public MonVerdict Rename(ImageRenameRequest request)
     {
-        if (!TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
+        if (IsRenamed(Map, request)) { return Answer(new ControlReply()); }
+        if (!TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict refusal, request.Id))
+        {
+            return refusal;
+        }
         return Rename(image!, request.NewName);
     }
+
+    /// <summary>True if the request has an id, and that image has the new name already.</summary>
+    public static bool IsRenamed(ClusterMap map, ImageRenameRequest request) =>
+        map.TryGetImage(request.Pool, request.NewName, out ImageInfo? image) && image.Id.Value == request.Id;
 
     public MonVerdict Rename(ImageInfo image, string name)
     {
@@ -128,7 +143,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         $"{toFree.Count} images that were removed or cut are not freed yet; 'fastblock status' shows the PGs "
             + $"that they wait for");
 
-    public bool TryFindImage(string poolName, string name, out ImageInfo? image, out MonVerdict refusal)
+    /// <param name="id">The id that the image must have; 0 = any.</param>
+    public bool TryFindImage(string poolName, string name, out ImageInfo? image, out MonVerdict refusal, ulong id = 0)
     {
         image = null;
         refusal = default;
@@ -137,9 +153,14 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             refusal = NoSuchPool(poolName);
             return false;
         }
-        if (Map.TryGetImage(pool.Id, name, out image)) { return true; }
+        if (Map.TryGetImage(pool.Id, name, out image))
+        {
+            if (id == 0 || id == image.Id.Value) { return true; }
+            refusal = OtherId($"{poolName}/{name}", image.Id.Value, id);
+            return false;
+        }
         refusal = Refuse(ControlStatus.StatusNotFound,
-            $"there is no image {poolName}/{name}: 'fastblock image ls {poolName}' lists them");
+            $"there is no image {poolName}/{name}: 'fastblock image ls {poolName}' lists them").With(ErrorCode.NoImage);
         return false;
     }
 

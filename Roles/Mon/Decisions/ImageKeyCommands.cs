@@ -87,7 +87,7 @@ internal sealed class ImageKeyCommands(MonFacts facts, ImageCommands images)
         refusal = default;
         if (!facts.Map.TryGetImage(new ImageId(id), out ImageInfo? image) || image.State is not ImageState.Ready)
         {
-            refusal = Refuse(ControlStatus.StatusNotFound, $"there is no image with id {id} any more");
+            refusal = NoSuchImage(id);
             return false;
         }
         if (image.Encryption is null)

@@ -29,17 +29,17 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
 
     public MonVerdict Remove(ImageRemoveRequest request, LeaderTime now)
     {
-        if (!images.TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict missing))
+        if (!images.TryFindImage(request.Pool, request.Name, out ImageInfo? image, out MonVerdict missing, request.Id))
         {
             return missing;
         }
         if (AttachmentRules.WhyNotChange(Map, image!) is { } attached) { return attached; }
-        if (WhyInUse(image!, now.Nanos) is { } why) { return WrongState(why); }
+        if (WhyInUse(image!, now.Nanos) is { } why) { return WrongState(why).With(ErrorCode.InUse); }
         if (image!.Snapshots.Count > 0)
         {
             string name = Map.FullName(image.Id);
             return WrongState($"{name} has snapshots: first 'fastblock snap purge {name}', or "
-                + $"keep them with 'fastblock trash mv {name}'");
+                + $"keep them with 'fastblock trash mv {name}'").With(ErrorCode.HasSnapshots);
         }
         bool isWorthless = image.Unfinished?.Kind is UnfinishedKind.Import or UnfinishedKind.Copy;
         return GraceOf(image) > 0 && !isWorthless ? Move(image, GraceOf(image), now) : Free(image, now);
@@ -57,7 +57,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             TrashChange.Move when request.GraceMs is < 0 or > ClusterLimits.MaxKeepMillis =>
                 Invalid("a grace time is at most 100 years"),
             TrashChange.Move when AttachmentRules.WhyNotChange(Map, image) is { } attached => attached,
-            TrashChange.Move when WhyInUse(image, now.Nanos) is { } why => WrongState(why),
+            TrashChange.Move when WhyInUse(image, now.Nanos) is { } why => WrongState(why).With(ErrorCode.InUse),
             TrashChange.Move => RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots)
                 ?? Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),
             TrashChange.Restore => QuotaCommands.WhyNotProvision(Map, image.Pool, image.SizeBytes)
@@ -165,6 +165,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             changes.Delete(MapKeys.Reservation(image.Id));
         }
         if (image.Encryption is not null) { changes.Delete(MapKeys.ImageKey(image.Id)); }
+        changes.PutLabels(image.Id.Value, snapshot: 0, []);
         AuthCommands.Forget(facts, changes, image.Pool, image.Id);
         changes.DeleteSchedules(schedule => schedule.Image == image.Id.Value);
         changes.PutWithout(image.EndWriters() with

@@ -29,6 +29,11 @@ internal readonly record struct MonVerdict(ControlReply Reply, MonChanges? Chang
 
     public static MonVerdict WrongState(string text) => Refuse(ControlStatus.StatusWrongState, text);
 
+    public static MonVerdict OtherId(string name, ulong id, ulong expected) =>
+        WrongState($"{name} has id {id}, not {expected}").With(ErrorCode.OtherId);
+
+    public static MonVerdict Differs(string text) => Refuse(ControlStatus.StatusExists, text).With(ErrorCode.Differs);
+
     public static MonVerdict NoSuchImage(ulong id) =>
         Refuse(ControlStatus.StatusNotFound, $"there is no image with id {id} any more").With(ErrorCode.NoImage);
 

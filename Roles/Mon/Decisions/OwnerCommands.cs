@@ -75,7 +75,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
                 ? "stop its guest and run 'fastblock vhost disk rm' there" : "stop it";
             return Refuse(ControlStatus.StatusWrongState,
                 $"image {image.Name} is owned by {ImageUsers.OwnerOf(image)}: {stop}, or fence it off with "
-                + $"'fastblock image fence {FullName(image)}'; {facts.ImageUsers.IfItIsDead(image, nowNanos)}");
+                + $"'fastblock image fence {FullName(image)}'; {facts.ImageUsers.IfItIsDead(image, nowNanos)}")
+                .With(ErrorCode.InUse);
         }
         if (shares) { return writers.Join(image, request, client, new LeaderTime(nowNanos, wallMillis)); }
         if (IsMove(image!, instance) && !facts.TakeoverThrottle.TryMove(image!.Id, nowNanos))
@@ -139,7 +140,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         if (mark is not null && AttachmentRules.WhyNotChange(Map, image) is { } attached) { return attached; }
         if (image.Unfinished is null && mark is not null && WhyInUse(image, nowNanos) is { } use)
         {
-            return WrongState($"image {FullName(image)} {use}");
+            return WrongState($"image {FullName(image)} {use}").With(ErrorCode.InUse);
         }
         MonChanges changes = new(facts.Store);
         changes.Put(image with { Unfinished = mark });

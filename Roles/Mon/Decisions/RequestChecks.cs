@@ -31,7 +31,7 @@ internal static class RequestChecks
         string version = features is HelloFeatures.EncryptedImages ? "a version with encrypted images" : "this version";
         return MonVerdict.Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
             $"not every monitor is known to have {version}: start all of them, upgraded, or remove those that are "
-                + "gone for good");
+                + "gone for good").With(ErrorCode.UpgradeNeeded);
     }
 
     /// <summary>True if a device belongs to this cluster, or to none yet.</summary>

@@ -44,6 +44,7 @@ internal sealed class RequestDispatcher
     private readonly LimitCommands _limits;
     private readonly QuotaCommands _quotas;
     private readonly SnapshotCommands _snapshots;
+    private readonly LabelCommands _labels;
     private readonly GroupCommands _groups;
     private readonly ScheduleCommands _schedules;
     private readonly SubsystemCommands _subsystems;
@@ -81,6 +82,7 @@ internal sealed class RequestDispatcher
         _quotas = new QuotaCommands(facts, upkeep.FullPools);
         Removal = new ImageRemoval(facts, _images);
         _snapshots = new SnapshotCommands(facts, upkeep.Rounds);
+        _labels = new LabelCommands(facts);
         _groups = new GroupCommands(facts);
         _schedules = new ScheduleCommands(facts, upkeep.Schedules);
         _subsystems = new SubsystemCommands(facts, prng);
@@ -259,6 +261,9 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.AuthStatus => _authMode.Status(),
             ControlRequest.CommandOneofCase.SnapshotCreate =>
                 await _snapshots.CreateAsync(request, NameOf(caller), nowNanos),
+            ControlRequest.CommandOneofCase.Find =>
+                await new ImageSearch(_facts, _snapshots, request.Find, View(rights))
+                    .RunAsync(new(nowNanos, wallMillis)),
             _ => DispatchServices(request, caller, rights, new LeaderTime(nowNanos, wallMillis)),
         };
 
@@ -270,6 +275,11 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.SnapshotRemove => _snapshots.Remove(request.SnapshotRemove, rights, now),
             ControlRequest.CommandOneofCase.SnapshotRename => _snapshots.Rename(request.SnapshotRename, now),
             ControlRequest.CommandOneofCase.SnapshotLock => _snapshots.Lock(request.SnapshotLock, rights, now),
+            ControlRequest.CommandOneofCase.LabelChange => _labels.Change(request.LabelChange),
+            ControlRequest.CommandOneofCase.LabelGet => _labels.Get(request.LabelGet, View(rights)),
+            ControlRequest.CommandOneofCase.ImageResizeById => _images.Resize(request.ImageResizeById),
+            ControlRequest.CommandOneofCase.ImageRenameById => _images.Rename(request.ImageRenameById),
+            ControlRequest.CommandOneofCase.ImageRemoveById => Removal.Remove(request.ImageRemoveById, now),
             ControlRequest.CommandOneofCase.GroupChange => _groups.Change(request.GroupChange),
             ControlRequest.CommandOneofCase.GroupList => _groups.List(request.GroupList, View(rights)),
             ControlRequest.CommandOneofCase.ScheduleChange => _schedules.Change(request.ScheduleChange, now),

@@ -41,7 +41,9 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             SnapshotName[] parts = group is null ? [.. request.Snapshots]
                 : [.. group.Images.Select(id => new SnapshotName { Image = id, Name = request.Name })];
             if (WhyNotParts(parts) is { } wrong) { return Invalid(wrong); }
-            job = new SnapshotJob(parts) { Group = group, Asker = asker };
+            if (IfMissing.OfSnapshots(facts, request, parts) is { } existing) { return existing; }
+            if (LabelCommands.WhyNotStore(facts, request.Labels) is { } unfit) { return unfit; }
+            job = new SnapshotJob(parts) { Group = group, Asker = asker, Labels = request.Labels };
             if ((await job.WhyNotAsync(facts) ?? SnapshotSwitch.WhyNotOsds(facts, nowNanos)) is { } refusal)
             {
                 return Answer(refusal);
@@ -69,22 +71,29 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         }
         OpenSnapshots open = new(facts, now.Nanos);
         SnapshotListResult page = new();
-        for (int i = SnapshotTable.IndexAfter(all, request.After); i < all.Count; i++)
+        for (int i = SnapshotTable.IndexAfter(all, request.After), bytes = 0; i < all.Count; i++)
         {
             SnapshotRecord one = all[i];
-            page.More = page.Snapshots.Count >= MonLimits.SnapshotsListed && one.Id != all[i - 1].Id;
+            page.More = (page.Snapshots.Count >= MonLimits.SnapshotsListed || bytes >= MonLimits.ListedBytes)
+                && one.Id != all[i - 1].Id;
             if (page.More) { break; }
             if (PoolOf(one) is not { } pool || !view.Sees(pool.Id, new ImageId(one.Image))) { continue; }
-            page.Snapshots.Add(new SnapshotStatus
-            {
-                Record = one,
-                Locked = facts.Locks.IsLocked(one, now),
-                UnsafeBase = MayHaveChanged(one),
-                Open = open.IsOpen(one),
-            });
+            SnapshotStatus status = StatusOf(one, open, now);
+            status.Labels.Add(facts.Store.LabelsOf(one.Image, one.Id));
+            page.Snapshots.Add(status);
+            bytes += status.CalculateSize();
         }
         return Answer(new ControlReply { SnapshotListResult = page });
     }
+
+    /// <summary>Describes a snapshot, without its labels.</summary>
+    public SnapshotStatus StatusOf(SnapshotRecord snapshot, OpenSnapshots open, LeaderTime now) => new()
+    {
+        Record = snapshot,
+        Locked = facts.Locks.IsLocked(snapshot, now),
+        UnsafeBase = MayHaveChanged(snapshot),
+        Open = open.IsOpen(snapshot),
+    };
 
     /// <summary>Removes a snapshot with all its parts, or all of an image that may go. The text of the answer then
     /// tells why others stay.</summary>
@@ -95,6 +104,10 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             is { } missing)
         {
             return missing;
+        }
+        if (all.Find(one => request.Id != 0 && one.Id != request.Id) is { } other)
+        {
+            return OtherId(Map.FullName(other), other.Id, request.Id);
         }
         OpenSnapshots open = new(facts, now.Nanos);
         ControlReply reply = new();
@@ -118,7 +131,15 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     /// <summary>Renames a snapshot. One of a schedule becomes the operator's: retention no longer removes it.</summary>
     public MonVerdict Rename(SnapshotRenameRequest request, LeaderTime now)
     {
+        if (Map.Snapshots.Find(new ImageId(request.Image), request.Id)?.Name == request.NewName)
+        {
+            return Answer(new ControlReply());
+        }
         if (Find(request.Image, 0, request.Name, out ImmutableList<SnapshotRecord> found) is { } none) { return none; }
+        if (request.Id != 0 && found[0].Id != request.Id)
+        {
+            return OtherId(Map.FullName(found[0]), found[0].Id, request.Id);
+        }
         if (WhyNotName(request.NewName) is { } wrong) { return Invalid(wrong); }
         (SnapshotRecord snapshot, ImageId id) = (found[0].Clone(), new ImageId(request.Image));
         if (facts.Locks.IsLocked(snapshot, now)) { return WrongState(facts.Locks.Describe(snapshot, now)); }
@@ -184,7 +205,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         if (open.SubsystemOf(snapshot) is { } nqn)
         {
             return WrongState($"{name} is a volume of a subsystem: first 'fastblock subsystem remove "
-                + $"{ShellText.Quote(Nqns.Shorten(Map.Cluster!.Uuid, nqn))} {name}'");
+                + $"{ShellText.Quote(Nqns.Shorten(Map.Cluster!.Uuid, nqn))} {name}'").With(ErrorCode.InUse);
         }
         if (request.Force) { return null; }
         if (request.Group == 0 && Map.Snapshots.Groups.TryGetValue(snapshot.Group, out ImageGroupRecord? group))
@@ -199,7 +220,8 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         }
         if (open.ReaderOf(snapshot) is { } reader)
         {
-            return WrongState($"{name} is open in {reader}: stop that first; with --force its reads fail");
+            return WrongState($"{name} is open in {reader}: stop that first; with --force its reads fail")
+                .With(ErrorCode.InUse);
         }
         return !open.MayBeOpen(snapshot) ? null
             : Refuse(ControlStatus.StatusAgain, "the leading monitor has not heard all readers yet");
@@ -224,7 +246,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         string owner = of is null ? Map.FullName(new ImageId(image)) : Map.FullName(of);
         return !found.IsEmpty ? null : Refuse(ControlStatus.StatusNotFound,
             $"there is no snapshot {(id != 0 ? $"{id} of {owner}" : $"{owner}@{name}")}: "
-                + $"'fastblock {(of is null ? "" : "group ")}snap ls {owner}' lists them");
+                + $"'fastblock {(of is null ? "" : "group ")}snap ls {owner}' lists them").With(ErrorCode.NoSnapshot);
     }
 
     private PoolInfo? PoolOf(SnapshotRecord snapshot) =>

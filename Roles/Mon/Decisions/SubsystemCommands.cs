@@ -88,7 +88,9 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         if (FindVolume(request.Pool, request.Image) is not (ImageId image, ulong snapshot))
         {
             string kind = request.Image.Contains('@', StringComparison.Ordinal) ? "snapshot" : "image";
-            return Refuse(ControlStatus.StatusNotFound, $"there is no {kind} {request.Pool}/{request.Image}");
+            return Refuse(ControlStatus.StatusNotFound, $"there is no {kind} {request.Pool}/{request.Image}")
+                .With(!facts.Map.TryGetPool(request.Pool, out _) ? ErrorCode.NoPool
+                    : kind == "image" ? ErrorCode.NoImage : ErrorCode.NoSnapshot);
         }
         if (Fabrics.TryFindImage(image, out SubsystemInfo? other, out NamespaceInfo found, snapshot))
         {
@@ -180,7 +182,8 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             string what = request.Nsid > 0 ? $"volume {request.Nsid}" : $"volume {request.Pool}/{request.Image}";
             return Refuse(ControlStatus.StatusNotFound, $"subsystem {NameOf(subsystem.Nqn)} has no {what}: "
-                + $"'fastblock subsystem ls {ShellText.Quote(NameOf(subsystem.Nqn))}' lists them");
+                + $"'fastblock subsystem ls {ShellText.Quote(NameOf(subsystem.Nqn))}' lists them")
+                .With(ErrorCode.NotAttached);
         }
         NamespaceInfo removed = volumes[at];
         volumes.RemoveAt(at);
@@ -315,7 +318,8 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     }
 
     public static MonVerdict NoSuchSubsystem(string name) =>
-        Refuse(ControlStatus.StatusNotFound, $"there is no subsystem '{name}': 'fastblock subsystem ls' lists them");
+        Refuse(ControlStatus.StatusNotFound, $"there is no subsystem '{name}': 'fastblock subsystem ls' lists them")
+            .With(ErrorCode.NoSubsystem);
 
     private string NameOf(string nqn) => Nqns.Shorten(Map.Cluster!.Uuid, nqn);
 

@@ -46,13 +46,14 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         if (image.Writers.Most == 1 && facts.ImageUsers.Readers(nowNanos)
             .FirstOrDefault(one => one.Image == image.Id && one.Snapshot == 0) is { } reader)
         {
-            return WrongState($"{Map.FullName(image.Id)} is in use by {reader.Description}: stop it first");
+            return WrongState($"{Map.FullName(image.Id)} is in use by {reader.Description}: stop it first")
+                .With(ErrorCode.InUse);
         }
         bool doAllFit = !image.Owned && request.Writers >= Math.Max(2, image.Writers.Open.Length);
         if (!doAllFit && facts.ImageUsers.IsOwnerAlive(image, nowNanos))
         {
             return WrongState($"{Map.FullName(image.Id)} is in use by {ImageUsers.OwnerOf(image)}: stop it first; "
-                + facts.ImageUsers.IfItIsDead(image, nowNanos));
+                + facts.ImageUsers.IfItIsDead(image, nowNanos)).With(ErrorCode.InUse);
         }
         if (!doAllFit && image.HasWriters) { image = image.EndWriters(); }
         MonChanges changes = new(facts.Store);
@@ -72,14 +73,14 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         if (staying.Length >= (request.Ban is null ? image.Writers.Most : DataLimits.MaxFellows))
         {
             return WrongState($"image {image.Name} has {staying.Length} writers, and allows {image.Writers.Most}: "
-                + $"'fastblock image watchers {Map.FullName(image.Id)}' lists them");
+                + $"'fastblock image watchers {Map.FullName(image.Id)}' lists them").With(ErrorCode.InUse);
         }
         // A container that was started again cannot see that its predecessor has ended, whose writes may still arrive.
         if (request.Ban is null && Array.Find(staying, one => IsNamesake(one, request)) is { } earlier)
         {
             return WrongState($"image {image.Name} still has a writer of the same name, {earlier.Description}: wait "
                 + $"until it is silent, or run 'fastblock image fence {Map.FullName(image.Id)} --writer "
-                + $"{earlier.Generation}'");
+                + $"{earlier.Generation}'").With(ErrorCode.InUse);
         }
         bool leavesStrays = image.HasWriters ? image.Owned || staying.Length < image.Writers.Open.Length
             : image.ClosedGeneration != image.OwnerGeneration;

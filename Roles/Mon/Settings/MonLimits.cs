@@ -133,6 +133,12 @@ internal static class MonLimits
     /// <summary>Snapshots in one page of a list, beside further images of the last id.</summary>
     public const int SnapshotsListed = 500;
 
+    /// <summary>Images or snapshots in one page of a search, or of labels.</summary>
+    public const int ItemsListed = 1000;
+
+    /// <summary>Bytes after which a page with labels ends.</summary>
+    public const int ListedBytes = (int)(256 * Units.KiB);
+
     /// <summary>Time limit of one page of a store or a map that another node sends or takes.</summary>
     public const long PageTimeoutNanos = 10 * Units.NanosPerSecond;
 }

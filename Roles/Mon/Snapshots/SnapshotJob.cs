@@ -6,6 +6,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
+using Google.Protobuf.Collections;
 
 namespace Fastblock.Roles.Mon.Snapshots;
 
@@ -17,6 +18,9 @@ internal sealed class SnapshotJob(IReadOnlyList<SnapshotName> parts)
 
     /// <summary>The group as it was when the job was made; null = none.</summary>
     public ImageGroupRecord? Group { get; init; }
+
+    /// <summary>Labels of each snapshot.</summary>
+    public MapField<string, string> Labels { get; init; } = [];
 
     /// <summary>Null for a command.</summary>
     public ScheduleRecord? Schedule { get; init; }
@@ -83,7 +87,7 @@ internal sealed class SnapshotJob(IReadOnlyList<SnapshotName> parts)
             if (!map.TryGetImage(new ImageId(part.Image), out ImageInfo? image) || !image.IsNamed)
             {
                 return ControlCodec.Reply(ControlStatus.StatusNotFound,
-                    $"there is no image with id {part.Image} any more");
+                    $"there is no image with id {part.Image} any more", ErrorCode.NoImage);
             }
             // The command that finishes an image knows when its contents are complete.
             if (image.Unfinished is not null && !(image.Owned && image.OwnerInstance == Asker.Instance))

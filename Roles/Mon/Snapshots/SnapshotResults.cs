@@ -48,6 +48,7 @@ internal sealed class SnapshotResults(MonFacts facts, MonChanges changes, Leader
             long locked = Math.Min(job.Schedule?.LockMs ?? 0, pool?.MaxLockMillis ?? 0);
             if (locked > 0) { facts.Locks.Lock(snapshot, locked, changes, now); }
             changes.Put(snapshot);
+            changes.PutLabels(part.Image, id, job.Labels);
             Added++;
         }
         if (job.Schedule is not null)

@@ -41,7 +41,8 @@ internal static class SnapshotSwitch
         return ControlCodec.Reply(ControlStatus.StatusWrongState,
             $"the first {first} needs all OSDs upgraded, with the format of osd.write_once. "
                 + $"{Name("Start or remove", down)}{Name("Upgrade", old)}{Name("The old format is on", twice)}"
-                + "'fastblock config set osd write_once all' changes the format; older versions cannot read it");
+                + "'fastblock config set osd write_once all' changes the format; older versions cannot read it",
+            ErrorCode.UpgradeNeeded);
     }
 
     /// <summary>Sets the cluster's flag, unless it is set.</summary>

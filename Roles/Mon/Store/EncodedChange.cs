@@ -14,10 +14,10 @@ namespace Fastblock.Roles.Mon.Store;
 /// <param name="from">Revision that the watcher has; 0 = none, and this is the whole map.</param>
 /// <param name="isOpen">True for the first half of a whole map.</param>
 /// <param name="first">The first half, which is sent before this one; null = this is everything.</param>
-/// <param name="view">Number of the view that a whole map shows.</param>
+/// <param name="view">The view that a whole map shows; null = all.</param>
 internal sealed class EncodedChange(string prefixes, string signature, ulong from,
     ulong revision, List<(string Key, StoreValue? Value)> entries, bool isOpen = false, EncodedChange? first = null,
-    ulong view = 0)
+    MapView? view = null)
 {
     private readonly List<byte[]> _parts = [];
     private int _encoded;
@@ -66,7 +66,11 @@ internal sealed class EncodedChange(string prefixes, string signature, ulong fro
             bytes += key.Length + (value?.Bytes.Length ?? 0) + 16;
         }
         change.More = isOpen || _encoded < entries.Count;
-        change.View = change.More ? 0 : view;
+        if (!change.More && view is not null)
+        {
+            change.View = view.Number;
+            change.WholePools.Add(view.WholePools);
+        }
         return new ControlPush { MapChange = change }.ToByteArray();
     }
 }

@@ -115,7 +115,7 @@ internal sealed class MapEncoder(MonStore store)
         List<(string, StoreValue?)> list = [];
         foreach ((string key, StoreValue? value) in entries) { list.Add((key, value)); }
         return Keep(new EncodedChange(scope.Prefixes, signature, 0, store.Revision, list, first: first,
-            view: view.Number));
+            view: view));
     }
 
     private static bool IsShared(string key) => key == MapKeys.Cluster || key == MapKeys.Eras

@@ -56,6 +56,9 @@ internal sealed class MapView
     /// <summary>Images that are seen although their pool is not seen as a whole, with their pools.</summary>
     public IReadOnlyDictionary<ulong, uint> SingleImages => _images;
 
+    /// <summary>Pools of which all images are seen, by a right to that pool.</summary>
+    public IReadOnlyCollection<uint> WholePools => _wholePools;
+
     /// <summary>True if all images of some pool are seen.</summary>
     public bool SeesWholePools => SeesAll || _allImages || _wholePools.Count > 0;
 

@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 
 namespace Fastblock.Roles.Mon.Store;
 
@@ -51,12 +52,28 @@ internal sealed class MonChanges(MonStore store)
     public void Put(SnapshotRecord snapshot) =>
         Put(MapKeys.Snapshot(snapshot.Image, snapshot.Id), snapshot.ToByteArray());
 
+    /// <summary>Replaces all labels of a snapshot, or with 0 of the image.</summary>
+    public void PutLabels(ulong image, ulong snapshot, MapField<string, string> labels)
+    {
+        string key = StoreKeys.Labels(image, snapshot);
+        if (labels.Count > 0)
+        {
+            Put(key, new LabelRecord { Image = image, Labels = { labels } }.ToByteArray());
+            if (!store.TryGet(StoreKeys.HadLabels, out _)) { Put(StoreKeys.HadLabels, [1]); }
+        }
+        else if (store.TryGet(key, out _)) { Delete(key); }
+    }
+
     /// <summary>Puts an image without some of its snapshots. Each replica then frees their blocks. Those with
     /// clones only lose their names. A flat image loses its ancestors with the last snapshot that inherits.</summary>
     public void PutWithout(ImageInfo image, IEnumerable<ulong> snapshots)
     {
         SortedSet<ulong> gone = [.. snapshots];
-        foreach (ulong id in gone) { Delete(MapKeys.Snapshot(image.Id.Value, id)); }
+        foreach (ulong id in gone)
+        {
+            Delete(MapKeys.Snapshot(image.Id.Value, id));
+            PutLabels(image.Id.Value, id, []);
+        }
         gone.UnionWith(image.Snapshots.Hidden);
         ulong[] hidden = [.. gone.Where(id => store.Map.Clones.CountChildren(image.Id, id) > 0)];
         gone.ExceptWith(hidden);

@@ -6,6 +6,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Shared.Cluster;
+using Google.Protobuf.Collections;
 
 namespace Fastblock.Roles.Mon.Store;
 
@@ -51,6 +52,11 @@ internal sealed class MonStore
         return TryGet(MapKeys.Client(name), out StoreValue value)
             && ProtoReader.TryParse(AuthRecord.Parser, value.Bytes, out record);
     }
+
+    /// <summary>Returns a copy of the labels of a snapshot, or with 0 of the image.</summary>
+    public MapField<string, string> LabelsOf(ulong image, ulong snapshot = 0) =>
+        TryGet(StoreKeys.Labels(image, snapshot), out StoreValue value)
+            && ProtoReader.TryParse(LabelRecord.Parser, value.Bytes, out LabelRecord record) ? record.Labels : [];
 
     /// <summary>Returns the next number of a counter; 0 if none was ever given out.</summary>
     public ulong Counter(string key) =>

@@ -52,5 +52,12 @@ internal static class StoreKeys
     /// <summary>Outcomes of commands, by number.</summary>
     public const string Requests = "req/";
 
+    /// <summary>Mark of a store that has had labels, so all its monitors have known them.</summary>
+    public const string HadLabels = "user/labelled";
+
+    /// <summary>Returns the key of a LabelRecord; snapshot 0 = the image. It sorts after all watched keys.</summary>
+    public static string Labels(ulong image, ulong snapshot) =>
+        string.Create(CultureInfo.InvariantCulture, $"user/labels/{image:x16}/{snapshot:x16}");
+
     public static string Request(ulong number) => Requests + number.ToString("x16", CultureInfo.InvariantCulture);
 }

@@ -193,7 +193,8 @@ internal sealed class NvmfService
             || !map.TryGetImage(pool.Id, spec.Image, out ImageInfo? image))
         {
             throw new OperatorException(ExitCode.NotFound,
-                $"there is no image '{spec}'{_session.Mon.Unseen($"--write {spec}")}");
+                $"there is no image '{spec}'{_session.Mon.Unseen($"--write {spec}")}")
+            { Reason = _session.Mon.CodeOfMissing(spec.Pool) };
         }
         long deadline = _session.Reactor.NowNanos + _session.LeftNanos;
         if (image.Encryption is null

@@ -85,8 +85,8 @@ internal static class RequestRules
         Case.Trash => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolKeep => new(Right.Admin, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
 
-        // A clone needs the right to read its parent, too.
-        Case.ImageCreateShared => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
+        // A clone needs the right to read its parent, too. The decision asks for the features that it needs.
+        Case.ImageCreateShared => new(Right.Manage, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
         Case.ImageFlatten => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ImageWriters => new(Right.Manage, By.Leader, Needs.Snapshots, TakesId: false, ListsPeers: false),
         // A map service needs less for the next two: the right to its I/O.

@@ -18,10 +18,10 @@ internal static class CommandOutput
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>Prints the result in the requested form.</summary>
+    /// <summary>Prints the result in the requested form. JSON appears when the command ends.</summary>
     public static void Print(bool asJson, Action<Utf8JsonWriter> json, Action<TextWriter> text)
     {
-        if (asJson) { PrintJson(json, JsonOptions); }
+        if (asJson) { JsonResult.Hold(Encode(json, JsonOptions)); }
         else { text(Console.Out); }
         Console.Out.Flush();
     }
@@ -58,15 +58,16 @@ internal static class CommandOutput
     }
 
     /// <summary>Prints one JSON document of a stream, on one line.</summary>
-    public static void PrintJsonLine(Action<Utf8JsonWriter> json) =>
-        PrintJson(json, JsonOptions with { Indented = false });
+    public static void PrintJsonLine(Action<Utf8JsonWriter> json)
+    {
+        JsonResult.Hold(Encode(json, JsonOptions with { Indented = false }));
+        JsonResult.Print();
+    }
 
-    private static void PrintJson(Action<Utf8JsonWriter> write, JsonWriterOptions options)
+    private static ReadOnlyMemory<byte> Encode(Action<Utf8JsonWriter> write, JsonWriterOptions options)
     {
         ArrayBufferWriter<byte> buffer = new();
         using (Utf8JsonWriter writer = new(buffer, options)) { write(writer); }
-        using Stream stdout = Console.OpenStandardOutput();
-        stdout.Write(buffer.WrittenSpan);
-        stdout.WriteByte((byte)'\n');
+        return buffer.WrittenMemory;
     }
 }

@@ -30,6 +30,7 @@ internal static class VersionOutput
             writer.WriteBoolean("native", !RuntimeFeature.IsDynamicCodeSupported);
             writer.WriteEndObject();
         }, output => output.WriteLine($"fastblock {ThisAssembly.Version}"));
+        JsonResult.Print();
         return true;
     }
 }

@@ -1,12 +1,13 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 
 namespace Fastblock.Roles.Shared.Errors;
 
 /// <summary>An error that the operator can correct: bad configuration, port in use, wrong disk. The text says what is
-/// wrong, where, and what to do. Caught once, in <c>Program</c>, which prints it without a stack trace and exits with
-/// the code. Never thrown on a reactor's I/O path.</summary>
+/// wrong, where, and what to do. Caught once, in <c>CommandRun</c>, which prints it without a stack trace and exits
+/// with the code. Never thrown on a reactor's I/O path.</summary>
 internal sealed class OperatorException(ExitCode code, string text) : Exception(text)
 {
     public ExitCode Code { get; } = code;
@@ -18,12 +19,14 @@ internal sealed class OperatorException(ExitCode code, string text) : Exception(
     public static OperatorException FromReply(ControlReply reply, string doing) =>
         new(ErrorCodes.ExitOf(reply.Status),
             $"{doing}: {(reply.Text.Length > 0 ? reply.Text : reply.Status.ToString())}")
-        { Reason = reply.Code };
+        { Reason = UnknownRequest.Is(reply) ? ErrorCode.UpgradeNeeded : reply.Code };
 
     /// <summary>Returns the exception for an operation that a kernel, device or server
     /// refused with <paramref name="errno"/>.</summary>
     public static OperatorException FromErrno(Errno errno, string text) =>
-        new(CodeOf(errno), $"{text}: {ErrnoText.Of(errno)}");
+        new(CodeOf(errno), $"{text}: {ErrnoText.Of(errno)}") { Reason = ReasonOf(errno) };
+
+    public static ErrorCode ReasonOf(Errno errno) => errno is Errno.NoSpace ? ErrorCode.NoSpace : ErrorCode.None;
 
     /// <summary>Returns the exit code with the meaning of <paramref name="errno"/>.</summary>
     public static ExitCode CodeOf(Errno errno) => errno switch

@@ -18,7 +18,8 @@ internal static class NamedSnapshot
         if (!map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? image))
         {
             throw new OperatorException(ExitCode.NotFound,
-                $"{doing}: there is no image '{spec.Live}'{session.Mon.Unseen($"--read {spec.Live}")}");
+                $"{doing}: there is no image '{spec.Live}'{session.Mon.Unseen($"--read {spec.Live}")}")
+            { Reason = session.Mon.CodeOfMissing(spec.Pool) };
         }
         SnapshotCalls calls = new(session.Mon, session.LeftNanos);
         ControlReply reply = await calls.FindAsync(image.Id, spec.Snapshot!);

@@ -276,7 +276,8 @@ internal sealed class VhostRpc : IRpcMethods
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool))
         {
             throw new OperatorException(ExitCode.NotFound,
-                $"there is no pool '{spec.Pool}'{_server.Session.Mon.Unseen($"--write {spec.Live}")}");
+                $"there is no pool '{spec.Pool}'{_server.Session.Mon.Unseen($"--write {spec.Live}")}")
+            { Reason = _server.Session.Mon.CodeOfMissing(spec.Pool) };
         }
         if (poolId is { } id && id != (long)pool.Id.Value)
         {

@@ -5,6 +5,7 @@ using System.Text;
 using System.Threading.Tasks;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -105,7 +106,8 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
                     && info is { Owned: false, Writers.Most: > 1 }))
             {
                 throw new OperatorException(ExitCode.Exists,
-                    $"volume '{other.Spec.Name}' writes to image '{spec.Image}' already");
+                    $"volume '{other.Spec.Name}' writes to image '{spec.Image}' already")
+                { Reason = ErrorCode.InUse };
             }
         }
         using Change name = Begin(spec.Name), image = Begin(spec.Image.ToString());
@@ -113,7 +115,8 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         if (await OnCoreAsync(volume.Core, () => volume.OpenAsync(OpenNanos)) is string wrong)
         {
             throw new OperatorException(OperatorException.CodeOf(volume.Status),
-                $"image '{spec.Image}' cannot be opened: {wrong}");
+                $"image '{spec.Image}' cannot be opened: {wrong}")
+            { Reason = volume.Code };
         }
         Add(volume);
         await SaveAsync();

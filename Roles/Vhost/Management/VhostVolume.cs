@@ -55,6 +55,9 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     /// <summary>Status of the last attempt to open the image, for programs.</summary>
     public Errno Status { get; private set; }
 
+    /// <inheritdoc cref="ImageOpenResult.Code"/>
+    public ErrorCode Code { get; private set; }
+
     /// <summary>Socket that leads to the volume, if there is one.</summary>
     public VhostController? Controller { get; set; }
 
@@ -269,7 +272,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
             await image.CloseAsync();
             opened = new ImageOpenResult(Errno.NotFound, $"image {Spec.Image} is another one than the guest had");
         }
-        (Status, Problem) = (opened.Status, opened.Text);
+        (Status, Problem, Code) = (opened.Status, opened.Text, opened.Code);
         if (!opened.IsOk) { return null; }
         if (opened.Text.Length > 0) { _log.Info($"volume '{Spec.Name}': {opened.Text}"); }
         return image;

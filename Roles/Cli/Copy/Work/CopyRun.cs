@@ -114,7 +114,8 @@ internal sealed class CopyRun
 
     public async ReactorTask<SnapshotStatus> FindAsync(ImageId image, ImageSpec snapshot) =>
         await TryFindAsync(image, snapshot.Snapshot!) ?? throw new OperatorException(ExitCode.NotFound,
-            $"there is no snapshot '{snapshot}': 'fastblock snap ls {snapshot.Live}' lists them");
+            $"there is no snapshot '{snapshot}': 'fastblock snap ls {snapshot.Live}' lists them")
+        { Reason = ErrorCode.NoSnapshot };
 
     /// <summary>Opens an image until the command ends.</summary>
     /// <param name="id">The image that the name must still mean.</param>
@@ -134,7 +135,8 @@ internal sealed class CopyRun
             ClientDescription.Of(Parsed.CommandResult.Command.Name), _timeoutNanos);
         if (!opened.IsOk)
         {
-            throw new OperatorException(OperatorException.CodeOf(opened.Status), $"image '{spec}': {opened.Text}");
+            throw new OperatorException(OperatorException.CodeOf(opened.Status), $"image '{spec}': {opened.Text}")
+            { Reason = opened.Code };
         }
         _images.Add(new CopyImage(client, spec));
         return client.ImageId == id && client.Snapshot == snapshot ? _images[^1]
@@ -200,7 +202,7 @@ internal sealed class CopyRun
         }
         catch (OperatorException error) when (Aftermath.Length > 0)
         {
-            throw new OperatorException(error.Code, $"{error.Message}; {Aftermath}");
+            throw new OperatorException(error.Code, $"{error.Message}; {Aftermath}") { Reason = error.Reason };
         }
         finally
         {

@@ -35,7 +35,8 @@ internal static class RollbackRoom
             throw new OperatorException(ExitCode.WrongState, $"nothing was rolled back: that needs "
                 + $"{SizeText.Format(needed)}, and pool '{pool.Name}' has {SizeText.Format(pool.AvailableBytes)} left: "
                 + $"remove snapshots or images, or add OSDs{(hasUndo ? "; --no-undo may need less" : "")}; "
-                + "--force begins all the same");
+                + "--force begins all the same")
+            { Reason = ErrorCode.NoSpace };
         }
     }
 

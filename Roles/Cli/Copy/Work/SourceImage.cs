@@ -35,7 +35,8 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
         SnapshotStatus? snapshot = spec.Snapshot is null ? null : await run.FindAsync(info.Id, spec),
             since = fromSnap is null ? null : await run.TryFindAsync(info.Id, fromSnap)
                 ?? throw new OperatorException(ExitCode.NotFound, $"there is no snapshot '{earlier}': 'fastblock snap "
-                    + $"ls {spec.Live}' lists them; if it is gone, begin anew with a full backup, without --from-snap");
+                    + $"ls {spec.Live}' lists them; if it is gone, begin anew with a full backup, without --from-snap")
+                { Reason = ErrorCode.NoSnapshot };
         if (since?.Record.Id >= snapshot?.Record.Id)
         {
             throw new OperatorException(ExitCode.Usage, $"--from-snap: '{earlier}' is not older than '{spec}'");

@@ -113,7 +113,8 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
             _ => ErrnoText.Of(status),
         };
         ExitCode code = status == Errno.Invalid ? ExitCode.WrongState : OperatorException.CodeOf(status);
-        return _fault ?? new OperatorException(code, $"image '{image.Name}', at byte {offsetBytes}: {why}");
+        return _fault ?? new OperatorException(code, $"image '{image.Name}', at byte {offsetBytes}: {why}")
+        { Reason = OperatorException.ReasonOf(status) };
     }
 
     private sealed record Comparison(CopyBatch Batch, OperatorException Differs);

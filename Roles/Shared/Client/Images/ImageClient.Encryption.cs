@@ -32,7 +32,10 @@ internal sealed partial class ImageClient
             return new ImageOpenResult(Errno.NotSupported,
                 $"it is encrypted in a way ({how.Cipher}) that this version does not know: upgrade fastblock here");
         }
-        if (_options.Keys is not { } keys) { return new ImageOpenResult(Errno.NotPermitted, "it is encrypted"); }
+        if (_options.Keys is not { } keys)
+        {
+            return new ImageOpenResult(Errno.NotPermitted, "it is encrypted") { Code = ErrorCode.NoImageKey };
+        }
         _key = keys.Find(image);
         if (_key is null)
         {
@@ -41,7 +44,8 @@ internal sealed partial class ImageClient
             UnlockResult unlocked = await keys.UnlockAsync(Reactor, _image.LiveName, image, slots, deadline);
             if (unlocked.Key is null)
             {
-                return new ImageOpenResult(Errno.NotPermitted, unlocked.Text) { MayPass = unlocked.MayPass };
+                return new ImageOpenResult(Errno.NotPermitted, unlocked.Text)
+                { MayPass = unlocked.MayPass, Code = ErrorCode.NoImageKey };
             }
             _key = unlocked.Key;
         }

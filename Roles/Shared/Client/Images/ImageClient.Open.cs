@@ -44,16 +44,19 @@ internal sealed partial class ImageClient
         string unseen = _authority.Unseen(_image.RightTo(mode == ImageOpenMode.ReadOnly));
         if (!Map.TryGetPool(pool, out PoolInfo? poolInfo))
         {
-            return new ImageOpenResult(Errno.NotFound, $"there is no pool '{pool}'{unseen}");
+            return new ImageOpenResult(Errno.NotFound, $"there is no pool '{pool}'{unseen}")
+            { Code = _authority.CodeOfMissing(pool) };
         }
         if (!Map.TryGetImage(poolInfo.Id, image, out ImageInfo? info))
         {
-            return new ImageOpenResult(Errno.NotFound, $"there is no image '{image}' in pool '{pool}'{unseen}");
+            return new ImageOpenResult(Errno.NotFound, $"there is no image '{image}' in pool '{pool}'{unseen}")
+            { Code = _authority.CodeOfMissing(pool) };
         }
         if (snapshot is not null)
         {
             (Errno status, SnapshotRecord? found, string text) =
                 await _authority.FindSnapshotAsync(info.Id, snapshot, deadline);
+            if (status == Errno.NotFound) { return new ImageOpenResult(status, text) { Code = ErrorCode.NoSnapshot }; }
             if (found is null) { return new ImageOpenResult(status, text); }
             _image.Snapshot = found;
         }

@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 
 namespace Fastblock.Roles.Shared.Client.Images;
 
@@ -13,4 +14,7 @@ internal readonly record struct ImageOpenResult(Errno Status, string Text)
 
     /// <summary>True if a key program has failed or is late, or the place of keys hangs. That may pass.</summary>
     public bool MayPass { get; init; }
+
+    /// <summary>Code of a refusal for programs, if it says more than the status.</summary>
+    public ErrorCode Code { get; init; }
 }

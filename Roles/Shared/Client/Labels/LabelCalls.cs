@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Shared.Client.Labels;
 internal sealed class LabelCalls(MonClient mon, long timeoutNanos)
 {
     /// <summary>Images in one request for their labels.</summary>
-    private const int ImagesAsked = 1000;
+    public const int ImagesAsked = 1000;
 
     /// <summary>Makes an image, with the oldest kind of request that can.</summary>
     public ReactorTask<ControlReply> CreateAsync(ImageCreateRequest create) =>

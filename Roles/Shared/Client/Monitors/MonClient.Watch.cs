@@ -37,6 +37,9 @@ internal sealed partial class MonClient
     /// changed.</summary>
     public ulong View { get; private set; }
 
+    /// <summary>Pools in which the view hides no image.</summary>
+    private List<uint> WholePools { get; set; } = [];
+
     /// <summary>Returns the end of a refusal: the command that gives the right, and the key file.</summary>
     /// <param name="option">The missing right, as in "--read vol/golden".</param>
     public string Advice(string option) =>
@@ -47,6 +50,12 @@ internal sealed partial class MonClient
     /// <inheritdoc cref="Advice"/>
     public string Unseen(string option, string doing = "see it") =>
         MapKeys.HidesImages(View) ? $"; or this key may not {doing}: {Advice(option)}" : "";
+
+    /// <summary>Returns the code for a pool, or an image in it, that the map lacks. If the key may only be unable to
+    /// see it, the code does not say that it is gone.</summary>
+    public ErrorCode CodeOfMissing(string pool) => !Map.TryGetPool(pool, out PoolInfo? found)
+        ? (MapKeys.HidesImages(View) ? ErrorCode.Permission : ErrorCode.NoPool)
+        : MapKeys.HidesImages(View) && !WholePools.Contains(found.Id.Value) ? ErrorCode.Permission : ErrorCode.NoImage;
 
     private async ReactorTask WatchAsync(ControlChannel channel)
     {
@@ -101,7 +110,7 @@ internal sealed partial class MonClient
             return;
         }
         _needFull = false;
-        if (_delta.Full) { View = change.View; }
+        if (_delta.Full) { (View, WholePools) = (change.View, [.. change.WholePools]); }
         IsMapReady = true;
         LearnMons();
         _isMapProved = channel.PeerHello.Identity is not null && (_isMapProved || _delta.Full);

@@ -65,6 +65,7 @@ internal sealed class SnapshotCalls(MonClient mon, long timeoutNanos)
     {
         ControlReply reply = await mon.RequestAsync(request, timeoutNanos);
         return !UnknownRequest.Is(reply) ? reply : ControlCodec.Reply(ControlStatus.StatusWrongState,
-            "the leading monitor is too old for this: upgrade the monitors; 'fastblock versions' lists them");
+            "the leading monitor is too old for this: upgrade the monitors; 'fastblock versions' lists them",
+            ErrorCode.UpgradeNeeded);
     }
 }

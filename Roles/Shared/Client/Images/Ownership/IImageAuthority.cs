@@ -33,6 +33,9 @@ internal interface IImageAuthority
     /// <inheritdoc cref="Monitors.MonClient.Unseen"/>
     string Unseen(string option, string doing = "see it") => "";
 
+    /// <inheritdoc cref="Monitors.MonClient.CodeOfMissing"/>
+    ErrorCode CodeOfMissing(string pool) => ErrorCode.None;
+
     /// <summary>Asks for the wrapped data key of an encrypted image.</summary>
     /// <returns>The key slots, or the reason why there are none.</returns>
     ReactorTask<(Errno Status, ImageKeyRecord? Slots, string Text)> KeysAsync(ImageId image, long deadlineNanos);

@@ -94,7 +94,7 @@ internal sealed class ImageOwnership
             _image.Limiter.SetShare(grant.LimitShare, _reactor.NowNanos);
             if (_image.IsUsable) { ArmRenewal(); }
         }
-        return new ImageOpenResult(grant.Status, grant.Text);
+        return new ImageOpenResult(grant.Status, grant.Text) { Code = grant.Code };
     }
 
     /// <summary>The second step: opens the session on every PG.</summary>

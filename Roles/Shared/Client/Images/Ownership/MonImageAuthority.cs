@@ -58,6 +58,8 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     public string Unseen(string option, string doing) => _mons.Unseen(option, doing);
 
+    public ErrorCode CodeOfMissing(string pool) => _mons.CodeOfMissing(pool);
+
     public void AddListener(IRouteListener listener) => _listeners.Add(listener);
 
     public void RemoveListener(IRouteListener listener) => _listeners.Remove(listener);
@@ -128,7 +130,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         // This monitor may lag behind the leader: wait for the map that names this client as
         // owner, with the current size and stamp.
         if (status == Errno.None) { _ = await WaitForMapOfAsync(reply, deadlineNanos); }
-        if (status != Errno.None) { return new OwnershipGrant(status, 0, 0, reply.Text); }
+        if (status != Errno.None) { return new OwnershipGrant(status, 0, 0, reply.Text) { Code = reply.Code }; }
         ImageAcquireResult result = reply.ImageAcquireResult;
         return new OwnershipGrant(status, result.Generation, result.TtlMs * Units.NanosPerMilli, note)
         {

@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 
 namespace Fastblock.Roles.Shared.Client.Images.Ownership;
 
@@ -15,4 +16,7 @@ internal readonly record struct OwnershipGrant(Errno Status, ulong Generation, l
 
     /// <summary>This writer's part of the image's limits; 0 = all.</summary>
     public float LimitShare { get; init; }
+
+    /// <summary>Code of a refusal for programs, if it says more than the status.</summary>
+    public ErrorCode Code { get; init; }
 }
