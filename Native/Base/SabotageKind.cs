@@ -300,6 +300,9 @@ internal enum SabotageKind
     /// <summary>A gateway executes I/O on a namespace that changed since the host identified it.</summary>
     NamespaceUnidentified,
 
+    /// <summary>A gateway leaves a host's writes in flight after its subsystem has lost the volume.</summary>
+    WithdrawnHostWrites,
+
     /// <summary>Monitors plan copies up to the limit at which writes fail.</summary>
     RecoveryFillsUp,
 

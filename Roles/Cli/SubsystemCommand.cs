@@ -157,6 +157,11 @@ internal static class SubsystemCommand
             HelpName = "N",
         };
         Option<string?> blockSize = VolumeAddition.BlockSizeOption();
+        Option<bool> shared = new("--shared")
+        {
+            Description = "Also if the image is in other subsystems, or in this one already. The hosts of all of them "
+                + "can write to it.",
+        };
         ManualCommand add = new("add", "Offer an image as a volume. Connected hosts see it at once.",
             "fastblock subsystem add db vol/demo", "fastblock subsystem add db vol/demo --block-size 4096",
             "fastblock subsystem add db vol/demo@monday");
@@ -164,18 +169,19 @@ internal static class SubsystemCommand
         add.Arguments.Add(spec);
         add.Options.Add(nsid);
         add.Options.Add(blockSize);
+        add.Options.Add(shared);
         return add.Does(parsed =>
         {
             string subsystem = parsed.GetRequiredValue(name);
             ImageSpec image = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(spec));
             bool isLarge = VolumeAddition.IsLarge(parsed.GetValue(blockSize));
-            return ClusterSession.Run(parsed,
-                session => AddAsync(session, subsystem, image, parsed.GetValue(nsid), isLarge));
+            return ClusterSession.Run(parsed, session =>
+                AddAsync(session, subsystem, image, parsed.GetValue(nsid), isLarge, parsed.GetValue(shared)));
         });
     }
 
     private static async ReactorTask<ExitCode> AddAsync(ClusterSession session, string name, ImageSpec spec, uint nsid,
-        bool hasLargeBlocks)
+        bool hasLargeBlocks, bool isShared)
     {
         ClusterMap map = await session.MapAsync();
         _ = Find(session, map, name, $"--manage {spec.Pool}");
@@ -183,6 +189,7 @@ internal static class SubsystemCommand
         ulong snapshot = spec.Snapshot is null ? 0 : (await new SnapSession(session).ListAsync(
             new SnapshotListRequest { Image = image.Id.Value, Name = spec.Snapshot }))[0].Record.Id;
         ControlRequest request = VolumeAddition.RequestOf(name, spec, nsid, hasLargeBlocks);
+        request.NamespaceAdd.Shared = isShared;
         ControlReply reply = await session.Mon.RequestAsync(request, session.LeftNanos);
         ClusterSession.Require(VolumeAddition.Explain(request, reply), $"'{spec}' was not added");
         if (reply.SubsystemResult.Reused)

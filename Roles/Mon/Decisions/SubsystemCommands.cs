@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
@@ -92,18 +93,14 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
                 .With(!facts.Map.TryGetPool(request.Pool, out _) ? ErrorCode.NoPool
                     : kind == "image" ? ErrorCode.NoImage : ErrorCode.NoSnapshot);
         }
-        if (Fabrics.TryFindImage(image, out SubsystemInfo? other, out NamespaceInfo found, snapshot))
-        {
-            return Refuse(ControlStatus.StatusExists,
-                $"{request.Pool}/{request.Image} is volume {found.Nsid} of subsystem {NameOf(other.Nqn)} already");
-        }
+        NamespaceInfo added = new(request.Nsid & ~NamespaceInfo.LargeBlocksAsked, image, snapshot,
+            HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked);
+        if (JudgeOffered(request, subsystem, added) is { } known) { return known; }
         if (snapshot == 0 && facts.Map.TryGetImage(image, out ImageInfo? info)
             && AttachmentRules.WhyNotChange(facts.Map, info, info.Attachments.Writing) is { } attached)
         {
             return attached;
         }
-        NamespaceInfo added = new(request.Nsid & ~NamespaceInfo.LargeBlocksAsked, image, snapshot,
-            HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked);
         if (added.Nsid > ClusterLimits.MaxNamespaces)
         {
             return Invalid($"the numbers of volumes are 1 to {ClusterLimits.MaxNamespaces}");
@@ -248,6 +245,32 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         return verdict;
     }
 
+    /// <summary>Answers for an image that is a volume already; null = it may be added.
+    /// docs/decisions/an-image-in-several-subsystems.md has the reasons.</summary>
+    private MonVerdict? JudgeOffered(NamespaceAddRequest request, SubsystemInfo subsystem, NamespaceInfo added)
+    {
+        if (!Fabrics.TryFindImage(added.Image, out SubsystemInfo? other, out NamespaceInfo found, added.Snapshot))
+        {
+            return null;
+        }
+        string name = $"{request.Pool}/{request.Image}";
+        if (!request.Shared)
+        {
+            return Refuse(ControlStatus.StatusExists,
+                $"{name} is volume {found.Nsid} of subsystem {NameOf(other.Nqn)} already");
+        }
+        if (found.BlockBytes != added.BlockBytes)
+        {
+            return Refuse(ControlStatus.StatusExists, $"{name} has blocks of {found.BlockBytes} bytes in subsystem "
+                + $"{NameOf(other.Nqn)}: give the same size").With(ErrorCode.Differs);
+        }
+        uint nsid = subsystem.Namespaces.FirstOrDefault(volume => volume.IsSameAs(added)).Nsid;
+        if (nsid == 0) { return null; }
+        return added.Nsid == 0 || added.Nsid == nsid ? Answer(ResultOf(subsystem, nsid))
+            : Refuse(ControlStatus.StatusExists, $"{name} has number {nsid} in subsystem {NameOf(subsystem.Nqn)}")
+                .With(ErrorCode.Differs);
+    }
+
     private MonVerdict Put(SubsystemInfo subsystem, uint nsid = 0)
     {
         if (subsystem.ToBytes().Length > ClusterLimits.MaxSubsystemBytes)
@@ -283,12 +306,17 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     private bool HadOther(string nqn, NamespaceInfo volume) =>
         Retired.HadOther(nqn, volume) || Offers.HadOther(nqn, volume);
 
-    /// <summary>Remembers the number of a volume that is removed, and forgets its reservation.</summary>
+    /// <summary>Remembers the number of a volume that is removed. Its reservation ends with its last
+    /// subsystem.</summary>
     private void Retire(MonChanges changes, SubsystemInfo subsystem, NamespaceInfo volume)
     {
         Retired.Note(changes, subsystem.Nqn, volume);
         string reservation = MapKeys.Reservation(volume.Image);
-        if (volume.Snapshot == 0 && facts.Store.TryGet(reservation, out _)) { changes.Delete(reservation); }
+        if (volume.Snapshot == 0 && facts.Store.TryGet(reservation, out _) && !Fabrics.Subsystems.Any(
+            other => other.Nqn != subsystem.Nqn && other.Namespaces.Any(one => one.IsSameAs(volume))))
+        {
+            changes.Delete(reservation);
+        }
     }
 
     /// <param name="name">IMAGE or IMAGE@SNAP.</param>

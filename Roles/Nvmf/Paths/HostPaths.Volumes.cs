@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Client.Images;
 
@@ -38,6 +39,20 @@ internal sealed partial class HostPaths
             ForgetIfGone(access.Peer);
         }
         volume.Accesses.Clear();
+    }
+
+    /// <summary>Called when a subsystem has lost a volume that another one keeps. The caller refuses new writes of its
+    /// hosts. A new owner generation ends those in flight, before any other host writes again.</summary>
+    public void Withdraw(PathVolume volume, string subsystem, long now)
+    {
+        _ = volume.Waits.RemoveAll(wait => wait.Controller.Peer.Host.Subsystem == subsystem);
+        List<PathAccess> lost = volume.Accesses.FindAll(access => access.Peer.Host.Subsystem == subsystem);
+        foreach (PathAccess access in lost) { Forget(volume, access, now); }
+        if (volume.Mode == PathMode.Owner && lost.Exists(access => access.Stage != PathStage.Shut)
+            && !Sabotage.Is(SabotageKind.WithdrawnHostWrites))
+        {
+            Take(volume, now);
+        }
     }
 
     /// <summary>Called when the map says something new about a volume.</summary>

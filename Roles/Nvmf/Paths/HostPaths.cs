@@ -164,7 +164,11 @@ internal sealed partial class HostPaths(Guid self, PathLimits limits)
 
     private void ForgetIfGone(PathVolume volume, PathAccess access, long now)
     {
-        if (access.Peer.Controllers.Count > 0 || access.Stage == PathStage.Ending) { return; }
+        if (access.Peer.Controllers.Count == 0 && access.Stage != PathStage.Ending) { Forget(volume, access, now); }
+    }
+
+    private void Forget(PathVolume volume, PathAccess access, long now)
+    {
         _ = volume.Accesses.Remove(access);
         volume.IdleNanos = now;
         access.Peer.Accesses--;

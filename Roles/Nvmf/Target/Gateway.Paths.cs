@@ -15,6 +15,7 @@ internal sealed partial class Gateway : IPathTarget
     /// <summary>Called when writes wait for a decision.</summary>
     public void OnWriteAsked(NvmfController controller, NamespaceView view)
     {
+        if (view.IsWithdrawn) { return; }
         if (view.Volume.Path is { } volume)
         {
             Keeper.Paths.WriteWaits(controller.Path!, volume, First.Reactor.NowNanos);

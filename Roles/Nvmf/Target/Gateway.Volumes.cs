@@ -59,6 +59,7 @@ internal sealed partial class Gateway
     {
         if (_isStopping) { return; }
         _isServing = true;
+        SubsystemInfo[] before = [.. _subsystems.Values];
         _subsystems.Clear();
         foreach (GatewayVolume volume in _volumes.Values) { volume.IsWanted = false; }
         HashSet<GatewayVolume> resized = [];
@@ -79,6 +80,7 @@ internal sealed partial class Gateway
             foreach (TargetCore core in _cores) { core.Reactor.Post(new Posted(volume.On(core).Close)); }
             CloseAsync(volume).Start();
         }
+        foreach (SubsystemInfo subsystem in before) { WithdrawLost(subsystem); }
         FollowFailures();
     }
 
@@ -183,7 +185,11 @@ internal sealed partial class Gateway
         {
             NamespaceView? before = nsid < old.Length ? old[nsid] : null;
             NamespaceView? now = nsid < views.Length ? views[nsid] : null;
-            if (before is not null && before != now) { _ = controller.Withdrawn.TryAdd(nsid, before.Volume.Uuid); }
+            if (before is not null && before != now)
+            {
+                _ = controller.Withdrawn.TryAdd(nsid, before.Volume.Uuid);
+                before.IsOpen = false;
+            }
             if (before != now || (now is not null && resized.Contains(now.Volume)))
             {
                 _ = controller.ChangedNamespaces.Add(nsid);
@@ -191,6 +197,21 @@ internal sealed partial class Gateway
         }
         controller.Views = views;
         if (controller.ChangedNamespaces.Count > 0) { controller.Events.Raise(IdentifyPages.NamespaceEvents); }
+    }
+
+    /// <summary>Ends the writes to volumes that a subsystem has lost, and that stay open for others.</summary>
+    private void WithdrawLost(SubsystemInfo before)
+    {
+        SubsystemInfo? now = SubsystemOf(before.Nqn);
+        if (ReferenceEquals(now, before)) { return; }
+        foreach (NamespaceInfo info in before.Namespaces)
+        {
+            bool stays = now is not null && now.TryGetNamespace(info.Nsid, out NamespaceInfo one) && one.IsSameAs(info);
+            if (stays || !TryGetVolume(info, out GatewayVolume? volume)) { continue; }
+            foreach (TargetCore core in _cores) { core.Withdraw(volume); }
+            Resume(volume);
+            if (volume.Path is { } path) { Keeper.Paths.Withdraw(path, before.Nqn, First.Reactor.NowNanos); }
+        }
     }
 
     /// <summary>Returns the volumes of a controller by their numbers. Views that it has already are kept.</summary>

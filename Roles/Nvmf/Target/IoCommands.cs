@@ -236,6 +236,11 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
     /// <summary>Keeps a write until the gateway has decided about its path.</summary>
     private void HoldWrite(ImageIo io, NamespaceView view)
     {
+        if (view.IsWithdrawn)
+        {
+            End(io, NvmeStatus.InvalidNamespace);
+            return;
+        }
         view.Volume.On(Core).Hold(io);
         if (view.TryAsk()) { view.Controller.AskToWrite(view); }
     }

@@ -33,6 +33,9 @@ internal sealed class NamespaceView(NvmfController controller, uint nsid, Gatewa
         set => Volatile.Write(ref _isOpen, value);
     }
 
+    /// <summary>True once the controller does not show the volume any more. The path then stays shut.</summary>
+    public bool IsWithdrawn => controller.ViewOf(nsid) != this;
+
     /// <summary>What reservations leave to the host.</summary>
     public bool MayRead { get => Volatile.Read(ref _mayRead); set => Volatile.Write(ref _mayRead, value); }
 

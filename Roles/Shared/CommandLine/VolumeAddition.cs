@@ -39,14 +39,22 @@ internal static class VolumeAddition
         },
     };
 
-    /// <summary>Words the refusal of monitors that take the wish for large blocks for a wrong number.</summary>
-    public static ControlReply Explain(ControlRequest request, ControlReply reply) =>
-        request.NamespaceAdd?.Nsid >= NamespaceInfo.LargeBlocksAsked
-            && reply.Text.StartsWith("the numbers of volumes", StringComparison.Ordinal)
-            ? new ControlReply
-            {
-                Status = ControlStatus.StatusWrongState,
-                Text = "the monitors do not know blocks of 4096 bytes: upgrade them first",
-            }
-            : reply;
+    /// <summary>Words the refusals of older monitors. They take the wish for large blocks for a wrong number, and
+    /// overlook the wish to share.</summary>
+    public static ControlReply Explain(ControlRequest request, ControlReply reply) => request.NamespaceAdd switch
+    {
+        { Nsid: >= NamespaceInfo.LargeBlocksAsked }
+            when reply.Text.StartsWith("the numbers of volumes", StringComparison.Ordinal) =>
+            Unknown("blocks of 4096 bytes"),
+        { Shared: true } add when reply.Text.StartsWith($"{add.Pool}/{add.Image} is volume ", StringComparison.Ordinal)
+            => Unknown("images in several subsystems"),
+        _ => reply,
+    };
+
+    private static ControlReply Unknown(string feature) => new()
+    {
+        Status = ControlStatus.StatusWrongState,
+        Code = ErrorCode.UpgradeNeeded,
+        Text = $"the monitors do not know {feature}: upgrade them first",
+    };
 }

@@ -60,6 +60,28 @@ public sealed class MonReservationTests
     }
 
     [Fact]
+    public void A_reservation_ends_with_the_last_subsystem_of_its_image()
+    {
+        ulong image = _mon.CreateImage().ImageCreateResult.Id;
+        string[] names = ["one", "two"];
+        foreach (string name in names)
+        {
+            _ = _mon.Do(new ControlRequest { SubsystemCreate = new() { Subsystem = name } });
+            _ = _mon.Do(new ControlRequest
+            {
+                NamespaceAdd = new() { Subsystem = name, Pool = "vol", Image = "demo", Shared = true },
+            });
+        }
+        _ = Register(image, First, _mon.Acquire(image, First).ImageAcquireResult.Generation, Host(1));
+        foreach (string name in names)
+        {
+            Assert.True(_mon.Map.Fabrics.ReservationOf(new(image)).IsRegistered(Host(1)));
+            _ = _mon.Do(new ControlRequest { NamespaceRemove = new() { Subsystem = name, Nsid = 1 } });
+        }
+        Assert.Empty(_mon.Map.Fabrics.Reservations);
+    }
+
+    [Fact]
     public void A_reservation_goes_with_its_image()
     {
         ulong image = _mon.CreateImage().ImageCreateResult.Id;

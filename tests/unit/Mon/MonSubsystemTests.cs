@@ -241,6 +241,28 @@ public sealed class MonSubsystemTests
     }
 
     [Fact]
+    public void An_image_enters_a_second_subsystem_on_request_with_the_same_blocks()
+    {
+        (_, _, _, _) = (_mon.CreateImage("a"), Create(), Create("other"), Add("a"));
+        Assert.Equal(ErrorCode.Differs, _mon.Do(Share(0, hasLargeBlocks: true)).Code);
+        Assert.All((uint[])[7, 7, 0], nsid => Assert.Equal(7u, _mon.Do(Share(nsid)).SubsystemResult.Nsid));
+        Assert.Equal(ErrorCode.Differs, _mon.Do(Share(8)).Code);
+        Assert.All(_mon.Map.Fabrics.Subsystems, subsystem => Assert.Single(subsystem.Namespaces));
+        // An older monitor answers as if the field were not there.
+        Assert.Equal(ErrorCode.UpgradeNeeded, VolumeAddition.Explain(Share(0), Add("a", subsystem: "other")).Code);
+        _ = Take("a");
+        Refused(_mon.Do(new ControlRequest { ImageRemove = new() { Pool = "vol", Name = "a" } }),
+            ControlStatus.StatusWrongState, "subsystem remove other");
+
+        static ControlRequest Share(uint nsid, bool hasLargeBlocks = false)
+        {
+            ControlRequest request = VolumeAddition.RequestOf("other", ImageSpec.Parse("vol/a"), nsid, hasLargeBlocks);
+            request.NamespaceAdd.Shared = true;
+            return request;
+        }
+    }
+
+    [Fact]
     public void An_image_stays_while_it_is_a_volume()
     {
         ulong image = _mon.CreateImage().ImageCreateResult.Id;

@@ -56,6 +56,17 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
         }
     }
 
+    /// <summary>Ends the pending changes, as a new owner generation does.</summary>
+    public void Fence()
+    {
+        foreach (ImageIo io in _pending.FindAll(io => io.IsChange))
+        {
+            _ = _pending.Remove(io);
+            io.Fail(Errno.Stale);
+            io.Complete();
+        }
+    }
+
     public void Kick()
     {
         if (_isQueued) { return; }

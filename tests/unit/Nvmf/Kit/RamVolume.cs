@@ -16,6 +16,7 @@ internal sealed class RamVolume(RamImage image) : IVolume
     public async ReactorTask<ImageOpenResult> OwnAsync(Guid from, long timeoutNanos)
     {
         await ReactorTask.Completed;
+        image.Fence();
         image.IsReadOnly = false;
         return new ImageOpenResult(Errno.None, "");
     }
