@@ -66,6 +66,7 @@ internal static class DoctorCommand
         new CoreChecks(host, report).Run();
         new DiskChecks(host, report).Run();
         new NetworkChecks(host, report).Run();
+        new MapChecks(host, report).Run();
         return report;
     }
 

@@ -9,7 +9,8 @@ internal sealed class DoctorReport
 {
     public const string Kernel = "KERNEL", Idle = "IDLE", Governor = "GOVERNOR", Cores = "CORES",
         DiskSync = "DISK_SYNC", DiskHealth = "DISK_HEALTH", Reach = "REACH", PathMtu = "PATH_MTU",
-        RoundTrip = "ROUND_TRIP", Limits = "LIMITS", GuestPages = "GUEST_PAGES", Iommu = "IOMMU", Clock = "CLOCK";
+        RoundTrip = "ROUND_TRIP", Limits = "LIMITS", GuestPages = "GUEST_PAGES", Iommu = "IOMMU", Clock = "CLOCK",
+        Map = "MAP";
 
     /// <summary>Findings of one code that the text lists. JSON lists all.</summary>
     private const int LinesPerCode = 16;
@@ -18,7 +19,7 @@ internal sealed class DoctorReport
     public static IReadOnlyList<string> Codes { get; } =
     [
         Kernel, Idle, Governor, Cores, DiskSync, DiskHealth, Reach, PathMtu, RoundTrip, Limits, GuestPages, Iommu,
-        Clock,
+        Clock, Map,
     ];
 
     /// <summary>Something that is wrong, and what to do.</summary>

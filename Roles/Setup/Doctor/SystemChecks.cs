@@ -89,7 +89,7 @@ internal sealed class SystemChecks(HostSurvey host, DoctorReport report)
                 continue;
             }
             if (files < OpenFiles) { few.Add((server, $"may open only {files} files, and each connection takes one")); }
-            if (locked < LockedBytes && server.Role is "osd" or "vhost" or "nvmf" && !MayLockAll(server))
+            if (locked < LockedBytes && server.Role is "osd" or "vhost" or "nvmf" or "map" && !MayLockAll(server))
             {
                 small.Add((server, $"may lock only {SizeText.Format(locked)}, too little for the buffers"));
             }

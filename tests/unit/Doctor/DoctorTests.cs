@@ -23,6 +23,11 @@ public sealed class DoctorTests
     private const string VolatileCache = $"{Disk0}/queue/write_cache = write back";
     private const string OtherDevice = "/dev/fastblock/osd-0; /proc/710/cmdline ~ /dev/fastblock/osd-0 ~ ";
     private const string Health = "/measured/nvme1 ~ 003401640A03 ~ ";
+    private const string MapService = @"/proc/740/cmdline = fastblock\0map\0serve";
+    private const string Multipath = "/sys/module/nvme_core/parameters/multipath";
+    private const string Maps = $"{MapService}; /sys/module/nvme_tcp/; {Multipath} = Y";
+    private const string Lvm = $"{Maps}; /dev/fastblock/guests/; /etc/lvm/lvm.conf = ";
+    private const string HideGuests = "\"r|^/dev/fastblock/guests/|\"";
     private const string Right = "";
 
     /// <summary>Changes to the sound hand-made host, and a part of the only finding. The right ones come as close to
@@ -104,6 +109,17 @@ public sealed class DoctorTests
         ("CLOCK", $"/measured/virtual = 1; {Cluster}trusts_clock=1 ~ trusts_clock=0", Right),
         ("CLOCK", "/measured/virtual = 1", "osd.lease"),
         ("CLOCK", "/measured/clock_synchronised = 0", "chrony"),
+        ("MAP", $"{Multipath} = N", Right),
+        ("MAP", $"{Maps}; /etc/lvm/", Right),
+        ("MAP", MapService, "modprobe nvme-tcp"),
+        ("MAP", $"{Maps}; {Multipath} = N", "nvme_core.multipath=Y"),
+        ("MAP", $"{Lvm}# global_filter = [{HideGuests}]", "LVM reads"),
+        ("MAP", $"{Lvm}global_filter", "LVM reads"),
+        ("MAP", $"{Lvm}#; /etc/lvm/devices/system.devices = VERSION=1", Right),
+        ("MAP", $"{Lvm}global_filter=[\"r|/dev/zd[0-9]|\",\\n {HideGuests}]\\nfilter = [\"a|.*|\"]", Right),
+        ("MAP", $"{Lvm}global_filter = [\"a|^/dev/sda|\", \"r|.*|\"]", Right),
+        ("MAP", $"{Lvm}global_filter = [{HideGuests}, \"a|.*|\"]", "LVM reads"),
+        ("MAP", $"{Lvm}global_filter = [{HideGuests}]; /etc/lvm/lvmlocal.conf = global_filter = \"r|zd|\"", "LVM"),
     ];
 
     public static TheoryData<string> Codes => [.. DoctorReport.Codes];
