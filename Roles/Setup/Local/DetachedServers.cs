@@ -142,7 +142,7 @@ internal sealed class DetachedServers(HostLayout files, string host) : HostServe
         && (own.Device, own.Inode) == (its.Device, its.Inode);
 
     /// <summary>True if a process is a front end of this host, however it was started.</summary>
-    public static bool IsFrontEnd(int pid, HostLayout files) => Array.Exists([Server.Vhost, Server.Nvmf],
+    public static bool IsFrontEnd(int pid, HostLayout files) => Array.Exists([Server.Vhost, Server.Nvmf, Server.Map],
         server => Has(pid, files.IsSystem ? [server.Role] : [server.Role, "--config", files.Config]));
 
     private static bool Has(int pid, string[] mark)

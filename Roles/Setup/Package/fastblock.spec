@@ -35,7 +35,7 @@ if [ -S /run/udev/control ]; then
     # The first installation names the disks that have a label already.
     [ "$1" != 1 ] || udevadm trigger --subsystem-match=block --action=change || :
     # An upgrade applies the new rules to the disks that have a name.
-    [ "$1" = 1 ] || [ ! -d /dev/fastblock ] || udevadm trigger --action=change /dev/fastblock/* || :
+    [ "$1" = 1 ] || [ ! -d /dev/fastblock ] || udevadm trigger --action=change /dev/fastblock/*-* 2> /dev/null || :
 fi
 
 # Front ends of 0.2.0 may use keys and folders that belong to the user fastblock, so they keep that user.
@@ -51,8 +51,10 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+    # Mapped devices would wait for their server for ever.
+    [ ! -d /run/fastblock-map ] || fastblock map shutdown || :
     systemctl stop fastblock-vhost.service fastblock-nvmf.service 'fastblock-osd@*.service' fastblock-mon.service \
-        fastblock-connect.service || :
+        fastblock-connect.service fastblock-map.service || :
 fi
 
 %postun

@@ -65,6 +65,7 @@ put "$files/completion/fastblock.fish" share/fish/vendor_completions.d/fastblock
 mkdir -p "$root/usr/share/fastblock"
 [ ! -d "$files/monitoring" ] || copy "$files/monitoring" share/fastblock/monitoring
 put "$files/libvirt.apparmor" share/fastblock/libvirt.apparmor
+put "$files/map-guard.sh" share/fastblock/map-guard.sh
 copy "$top/docs" share/doc/fastblock/docs
 put "$top/README.md" share/doc/fastblock/README.md
 put "$top/fastblock.toml" share/doc/fastblock/fastblock.toml

@@ -32,8 +32,8 @@ internal static class HostMove
         HostServers servers = host.Servers;
         List<Server> running = servers.Running(), served = host.State.FrontEnds;
         // A front end that was enabled by hand must come back, too.
-        host.State.FrontEnds =
-            [.. Array.FindAll([Server.Vhost, Server.Nvmf], one => running.Contains(one) || served.Contains(one))];
+        host.State.FrontEnds = [.. Array.FindAll([Server.Vhost, Server.Nvmf, Server.Map],
+            one => running.Contains(one) || served.Contains(one))];
         host.State.Save();
         running.ForEach(servers.Stop);
         if (left is not null)

@@ -89,6 +89,7 @@ internal sealed class HostRemoval(ThisHost host)
     {
         HostServers servers = host.Servers;
         List<Server> all = [Server.Nvmf, Server.Vhost, .. servers.Osds(), Server.Mon];
+        if (servers.Running().Contains(Server.Map)) { servers.Stop(Server.Map); }
         all.ForEach(servers.Stop);
         // that of an init that was killed
         new DetachedServers(Files, _name).Stop(Server.Mon, ["mon", "--config", Files.Config]);

@@ -11,7 +11,8 @@ namespace Fastblock.Tests.E2e.Packages;
 [Collection(E2eCollection.Guests)]
 public sealed class NewHostTests
 {
-    private const string Units = "fastblock-mon fastblock-osd@0 fastblock-osd@1 fastblock-osd@2 fastblock-nvmf";
+    private const string Units =
+        "fastblock-mon fastblock-osd@0 fastblock-osd@1 fastblock-osd@2 fastblock-nvmf fastblock-map";
     private const string Drivers = "/sys/bus/virtio/drivers/virtio_blk";
 
     /// <summary>The device behind /dev/vdd.</summary>
@@ -26,13 +27,17 @@ public sealed class NewHostTests
         TryOneMachine(guest);
         BeginCluster(guest);
         MountVolume(guest);
+        MapImage(guest);
         BootBeforeTheCluster(guest);
         _ = guest.Run("cmp /mnt/kept /usr/bin/bash");
         AwaitHealth(guest);
         SteadyLoad load = guest.Load("/mnt/load");
         PullDisk(guest, load);
+        _ = guest.Await("cmp /media/kept /usr/bin/ls");
+        SteadyLoad mapped = guest.Load("/media/load");
         Upgrade(guest, load);
         load.Finish();
+        KillAndGrow(guest, mapped);
         ReuseDisk(guest);
         Purge(guest);
     }
@@ -101,6 +106,29 @@ public sealed class NewHostTests
             + "&& systemctl enable fastblock-connect remote-fs.target && mount /mnt");
         // Not synced: the shutdown must unmount while the servers still run.
         _ = guest.Run("cp /usr/bin/bash /mnt/kept && truncate --size 1M /mnt/load");
+    }
+
+    /// <summary>tests/soak/mapped.py has the long trials.</summary>
+    private static void MapImage(DebianGuest guest)
+    {
+        _ = guest.Run("echo LABEL=mapped /media ext4 _netdev,nofail,x-systemd.device-timeout=0 0 0 >> /etc/fstab "
+            + "&& systemctl enable --now fastblock-map && fastblock image create disks/map --size 16M --timeout 200 "
+            + "&& disk=$(fastblock map disks/map --at-boot --timeout 200) "
+            + "&& mkfs.ext4 -q -L mapped -b 4096 -E nodiscard,lazy_journal_init $disk");
+        _ = guest.Run("systemctl start media.mount && cp /usr/bin/ls /media/kept && truncate --size 1M /media/load");
+        Assert.Equal("CapPrm:\t0000000000000000", guest.Run(
+            "grep -h CapPrm /proc/$(systemctl show --value --property=MainPID fastblock-osd@0)/task/*/status | uniq"));
+    }
+
+    private static void KillAndGrow(DebianGuest guest, SteadyLoad mapped)
+    {
+        _ = guest.Run("systemctl kill --signal=KILL fastblock-map "
+            + "&& fastblock image resize disks/map --size 32M --timeout 200");
+        _ = guest.Await($"[ $(blockdev --getsize64 /dev/fastblock/images/disks/map) = {32 << 20} ]");
+        mapped.AwaitMore();
+        mapped.Finish();
+        _ = guest.Run("umount /media");
+        _ = guest.Await("fastblock unmap disks/map");
     }
 
     /// <summary>The boot ends without the monitor, and the volume is mounted when that comes.</summary>

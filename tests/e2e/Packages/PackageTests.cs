@@ -26,9 +26,11 @@ public sealed class PackageTests
         string root = TestPackages.NewFolder();
         _ = Shell.Run("sh", "-c",
             "cp -a \"$1/.\" \"$2\" && cp -a /lib/systemd/system/*.target \"$2/usr/lib/systemd/system\" "
-            + "&& mkdir \"$2/bin\" && cp /bin/sh /bin/chown \"$2/bin\"", "-", PackageFiles.Installed(""), root).Ok();
+            + "&& mkdir \"$2/bin\" && cp /bin/sh /bin/chown /bin/systemctl \"$2/bin\"", "-",
+            PackageFiles.Installed(""), root).Ok();
         CommandResult verified = Shell.Run("systemd-analyze",
-            ["verify", $"--root={root}", "--man=no", .. Units, "fastblock-connect.service"]).Ok();
+            ["verify", $"--root={root}", "--man=no", .. Units, "fastblock-connect.service", "fastblock-map.service",
+                "fastblock-mapped.service", "fastblock-map-guard.service"]).Ok();
         Assert.Equal("", verified.Output + verified.Error);
         _ = Shell.Run("systemd-analyze", ["security", "--offline=true", $"--root={root}", "--threshold=30", .. Units])
             .Ok();

@@ -68,7 +68,7 @@ fetch_parts() {
     mkdir "$work/parts"
     cp "$work"/debian/boot/vmlinuz-* "$work/parts/vmlinuz" || exit 1
     # shellcheck disable=SC2086
-    keep_modules $drivers virtio_blk # that one for systemd.sh
+    keep_modules $drivers virtio_blk tcp_diag # the last two are for systemd.sh
     keep_programs || skip "the programs of Debian 13 could not be gathered in $work"
     find "$cache" -maxdepth 1 -name "debian13-*" -mtime +1 -exec rm -r {} + # those of other versions of this script
     rm -rf "$parts.new"

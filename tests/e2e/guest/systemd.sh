@@ -42,7 +42,7 @@ if [ "${GUEST_LINUX:-}" = 6.12 ]; then
     modules=
     rm "$root"/modules/*
 fi
-add_modules virtio_blk virtio_net nvme-tcp
+add_modules virtio_blk virtio_net nvme-tcp tcp_diag
 link=dgram,local.type=unix,local.path=$network/net$number,remote.type=unix,remote.path=$network/net$((3 - number))
 route=
 if [[ $network = 127.* ]]; then

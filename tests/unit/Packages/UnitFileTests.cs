@@ -49,6 +49,34 @@ public sealed partial class UnitFileTests
             File.ReadAllLines(folder.File("asked")));
     }
 
+    /// <summary>Controller 0 is idle, 1 is slow, 2 is stuck, 3 loses its connection later, and 4 is not ours.</summary>
+    [Fact]
+    public void A_shutdown_gives_up_only_mapped_images_that_stand_still()
+    {
+        using TempDirectory folder = new();
+        string fakes = $$"""
+            cd {{folder.File("")}}; now=0
+            count() { echo 9 0 8 0 $now 0 $2 0 $3 $now $now 0 0 0 0 0 0 > nvme$1/nvme$1n1/stat; }
+            for n in 0 1 2 3 4; do
+                mkdir -p nvme$n/nvme${n}n1; count $n 0 0; echo live > nvme$n/state
+                echo nqn.2026-01.io.fastblock:map:$n > nvme$n/subsysnqn
+            done
+            echo nqn.2026-01.io.fastblock:0a1b2c3d:db > nvme4/subsysnqn
+            fastblock() { : > nvme${6##*:}/gone; }
+            sleep() {
+                wait
+                for n in 0 1 2 3 4; do [ ! -e nvme$n/gone ] || { echo $n $now >&2; rm -r nvme$n; }; done
+                now=$((now + 1))
+                { count 1 $((now < 28 ? 0 : now)) 7; count 2 0 1; count 4 0 1; } 2> /dev/null
+                [ $now != 41 ] || echo connecting > nvme3/state
+                [ $now != 90 ]
+            }
+
+            """;
+        Assert.Equal("2 31\n3 45\n", Shell.Run("sh", "-c",
+            fakes + Read("map-guard.sh").Replace("/sys/class/nvme", ".", StringComparison.Ordinal)).Ok().Error);
+    }
+
     private static void RunConnect(string fakes)
     {
         string script = Regex.Match(Read("units/fastblock-connect.service").Replace("\\\n", " ",
