@@ -9,6 +9,7 @@ using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Cli.Servers;
 using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Cli.Watch;
+using Fastblock.Roles.Csi;
 using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Nvmf.Service;
@@ -58,7 +59,7 @@ internal static class Program
             ConfigCommand.Create()]),
         new("Servers", [MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
             VhostCommand.Create(), NvmfCommand.Create(), NbdCommand.Create(), RestartCommand.Create(),
-            OkToStopCommand.Create()]),
+            OkToStopCommand.Create(), CsiCommand.Create()]),
         new("Images", [PoolCommand.Create(), ImageCommand.Create().With(CopyCommands.OfImage()),
             SnapCommand.Create().With(CopyCommands.OfSnap()),
             GroupCommand.Create(SnapCommand.OfGroup().With(CopyCommands.OfGroupSnap())), TrashCommand.Create(),

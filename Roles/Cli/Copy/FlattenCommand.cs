@@ -3,6 +3,7 @@ using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Shared.Client.Copy;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;

@@ -1,8 +1,6 @@
 using System;
 using System.CommandLine;
-using System.Globalization;
 using System.Linq;
-using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -40,7 +38,7 @@ internal sealed class LimitOptions
         foreach ((LimitKind kind, Option<string?> option) in LimitText.Kinds.Zip(_values))
         {
             if (parsed.GetValue(option) is not { } text) { continue; }
-            request.Set.Add(new LimitRecord { Kind = kind, Value = ValueOf(kind, option.Name, text) });
+            request.Set.Add(new LimitRecord { Kind = kind, Value = LimitText.Parse(kind, option.Name, text) });
         }
         foreach (string name in parsed.GetValue(_unset)?.Split(',') ?? [])
         {
@@ -49,20 +47,6 @@ internal sealed class LimitOptions
                 $"--unset: '{name}' is none of {All}, {string.Join(", ", LimitText.Kinds.Select(LimitText.NameOf))}"));
         }
         return request;
-    }
-
-    private static long ValueOf(LimitKind kind, string option, string text)
-    {
-        long least = kind >= LimitKind.BurstSeconds ? 1 : 0, most = IoLimits.MostOf(kind);
-        long value = LimitText.CountsBytes(kind) ? SizeText.Parse(text, option)
-            : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : -1;
-        if (LimitText.CountsBytes(kind) && value is > 0 and < Units.BlockBytes)
-        {
-            throw new OperatorException(ExitCode.Usage,
-                $"{option} {text}: that is less than one block a second; give a unit, as in 100M");
-        }
-        return value >= least && value <= most ? value : throw new OperatorException(ExitCode.Usage,
-            $"{option} {text}: must be a whole number from {least} to {LimitText.Format(kind, most)}");
     }
 
     private static string HelpOf(LimitKind kind) => kind switch

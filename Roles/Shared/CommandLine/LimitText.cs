@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Shared.CommandLine;
 
@@ -20,6 +23,21 @@ internal static class LimitText
 
     public static bool CountsBytes(LimitKind kind) => kind is (>= LimitKind.Bytes and <= LimitKind.WriteBytes)
         or (>= LimitKind.BurstBytes and <= LimitKind.BurstWriteBytes);
+
+    /// <summary>Reads a value, or throws a usage error that begins with <paramref name="option"/>.</summary>
+    public static long Parse(LimitKind kind, string option, string text)
+    {
+        long least = kind >= LimitKind.BurstSeconds ? 1 : 0, most = IoLimits.MostOf(kind);
+        long value = CountsBytes(kind) ? SizeText.Parse(text, option)
+            : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : -1;
+        if (CountsBytes(kind) && value is > 0 and < Units.BlockBytes)
+        {
+            throw new OperatorException(ExitCode.Usage,
+                $"{option} {text}: that is less than one block a second; give a unit, as in 100M");
+        }
+        return value >= least && value <= most ? value : throw new OperatorException(ExitCode.Usage,
+            $"{option} {text}: must be a whole number from {least} to {Format(kind, most)}");
+    }
 
     public static string Format(LimitKind kind, long value) => value == 0 ? "none"
         : CountsBytes(kind) ? $"{SizeText.Format(value)}/s" : value.ToString(CultureInfo.InvariantCulture);

@@ -2,11 +2,10 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Shared.Client.Copy;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.CommandLine;
 
-namespace Fastblock.Roles.Cli.Copy.Work;
+namespace Fastblock.Roles.Shared.Client.Copy;
 
 /// <summary>An image or a snapshot that a copying command has open.</summary>
 internal sealed class CopyImage

@@ -1,0 +1,13 @@
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Google.Protobuf.Collections;
+
+namespace Fastblock.Roles.Csi.Cluster;
+
+/// <summary>An image as it was when a call looked it up.</summary>
+internal sealed record KnownVolume(ImageSpec Spec, ImageInfo Image, PoolInfo Pool, MapField<string, string> Labels)
+{
+    public ulong Id => Image.Id.Value;
+
+    public bool IsDeleted => Labels.ContainsKey(CsiLabels.Deleted);
+}

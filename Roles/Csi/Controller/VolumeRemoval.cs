@@ -1,0 +1,98 @@
+using System;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Csi.Calls;
+using Fastblock.Roles.Csi.Cluster;
+using Fastblock.Roles.Csi.Proto;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Errors;
+using Grpc.Core;
+
+namespace Fastblock.Roles.Csi.Controller;
+
+/// <summary>Deletes volumes. The image of one with snapshots stays until the last of them goes.</summary>
+internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNames busy, Log log)
+{
+    public Nothing Delete(VolumeCall call)
+    {
+        using IDisposable held = busy.Hold(call.Volume);
+        if (catalog.Find(CsiNames.Volume(call.Volume)) is not { } volume) { return new Nothing(); }
+        if (volume.Image.Attachments.All is [{ } attached, ..])
+        {
+            throw Refusal.WrongState($"{volume.Spec} is still attached to {attached.Host}");
+        }
+        if (volume.Image.Snapshots.Live.Length == 0)
+        {
+            Remove(volume);
+            return new Nothing();
+        }
+        if (volume.Image.Snapshots.Count > 0 && TryRemove(volume)) { return new Nothing(); }
+        Empty(volume, new VolumeKeys(cluster, call.Secrets));
+        foreach (FoundItem one in catalog.FindSnapshots(new FindRequest { Image = volume.Id }).Items)
+        {
+            string name = one.Snapshot.Record.Name;
+            if (CsiNames.IsHelper(name)) { catalog.RemoveSnapshot(volume, name); } // of a clone that was given up
+        }
+        Sweep(volume);
+        return new Nothing();
+    }
+
+    /// <summary>Removes a snapshot, and with the last one the image of a deleted volume.</summary>
+    public void RemoveSnapshot(KnownVolume volume, string name)
+    {
+        catalog.RemoveSnapshot(volume, name);
+        if (catalog.Find(volume.Spec) is { IsDeleted: true } deleted) { Sweep(deleted); }
+    }
+
+    public void Remove(KnownVolume volume)
+    {
+        if (!TryRemove(volume)) { throw Refusal.Of(StatusCode.Aborted, $"{volume.Spec} has just got a snapshot"); }
+    }
+
+    /// <returns>False if nothing but its snapshots keeps the image.</returns>
+    private bool TryRemove(KnownVolume volume)
+    {
+        ImageRemoveRequest request = new() { Pool = volume.Spec.Pool, Name = volume.Spec.Image, Id = volume.Id };
+        ControlReply reply = cluster.Run(() => cluster.Labels.RemoveAsync(request));
+        if (reply.Code is ErrorCode.HasSnapshots) { return false; }
+        if (reply.Status is not ControlStatus.StatusNotFound) { ClusterSession.Require(reply, $"{volume.Spec} stays"); }
+        return true;
+    }
+
+    /// <summary>Marks an image that snapshots or clones keep, and frees the blocks that only the volume had. A pool
+    /// with a grace time keeps those, so that the deletion can be undone.</summary>
+    private void Empty(KnownVolume volume, VolumeKeys keys)
+    {
+        using VolumeContents? contents = volume.Pool.GraceMillis == 0 && volume.Image.MayHaveData ? Open() : null;
+        catalog.Label(volume, CsiLabels.Deleted, "true");
+        try { contents?.Discard(); }
+        catch (OperatorException error) when (error.Code is ExitCode.WrongState) { Tell(error.Message); } // no room
+
+        VolumeContents? Open()
+        {
+            try { return VolumeContents.Open(cluster, volume, ImageOpenMode.Write, keys); }
+            catch (RpcException noKey)
+                when (noKey.StatusCode is StatusCode.InvalidArgument or StatusCode.PermissionDenied)
+            {
+                Tell(noKey.Status.Detail);
+                return null;
+            }
+        }
+
+        void Tell(string why) => log.Warn($"{volume.Spec} keeps its blocks until its snapshots and clones go: {why}");
+    }
+
+    /// <summary>No call would ever remove the snapshots of a schedule. They go with the image, through the trash,
+    /// which obeys their locks.</summary>
+    private void Sweep(KnownVolume volume)
+    {
+        if (TryRemove(volume)) { return; }
+        FindResult left = catalog.FindSnapshots(new FindRequest { Image = volume.Id });
+        if (left.Items.Any(one => one.Snapshot.Record.Schedule == 0)) { return; }
+        long millis = Math.Max(1, volume.Pool.GraceMillis);
+        TrashRequest move = new() { Image = volume.Id, Change = TrashChange.Move, GraceMs = millis };
+        cluster.Ask($"{volume.Spec} stays", new ControlRequest { Trash = move });
+    }
+}

@@ -1,0 +1,60 @@
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Csi.Calls;
+using Fastblock.Roles.Csi.Cluster;
+using Fastblock.Roles.Csi.Proto;
+using Fastblock.Roles.Shared.Management;
+
+namespace Fastblock.Roles.Csi.Node;
+
+/// <summary>The node's devices, as its map service has them. The driver itself carries no I/O.</summary>
+/// <param name="node">The name by which Kubernetes knows this node.</param>
+internal sealed class NodeDevices(MapClient service, string node, Log log)
+{
+    /// <summary>Images that a map service with one core takes.</summary>
+    private const int MaxVolumes = 128;
+
+    public string Host() => service.Host().Host;
+
+    public NodeAnswer Describe()
+    {
+        string host = Host();
+        log.Info($"the volumes of node {node} are attached to host {host}");
+        return new NodeAnswer { Id = CsiNames.NodePrefix + host, MostVolumes = MaxVolumes };
+    }
+
+    public NodeDevice? Find(string volume) =>
+        CsiNames.Volume(volume) is not null && service.List().Find(row => row.Image == volume) is { } found
+            ? DeviceOf(found) : null;
+
+    public NodeDevice Require(string volume) =>
+        Find(volume) ?? throw Refusal.NotFound($"no volume {volume} is staged on node {node}");
+
+    /// <summary>Maps as a guest's disk: the node must not activate the LVM or RAID that a claim may hold.</summary>
+    public NodeDevice Map(KnownVolume volume, AttachMode mode, string? key, string cluster) =>
+        DeviceOf(service.Add(new MapRequest($"{volume.Spec}")
+        {
+            ReadOnly = mode is AttachMode.ReadOnly,
+            Shared = mode is AttachMode.Shared,
+            Guest = true,
+            OnlyAttached = true,
+            ImageKey = key,
+            Cluster = cluster,
+        }));
+
+    public void Unmap(string volume) => service.Remove(volume);
+
+    /// <summary>Unmounts a file system whose device was taken away, as by 'unmap --force'.</summary>
+    public static void UnmountOrphan(string path)
+    {
+        if (MountEntry.At(path) is { Type: VolumeUse.Ext4 or VolumeUse.Xfs } mount
+            && !Directory.Exists($"/sys/dev/block/{mount.Number}"))
+        {
+            MountEntry.Unmount(path);
+        }
+    }
+
+    private static NodeDevice DeviceOf(MapRow row) =>
+        new(row.Id, row.Device, row.SizeBytes, row.ReadOnly, row.State == MapRow.Ended ? row.Reason : null);
+}

@@ -1,0 +1,116 @@
+using System;
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Csi.Calls;
+using Fastblock.Roles.Csi.Cluster;
+using Fastblock.Roles.Csi.Proto;
+using Fastblock.Roles.Shared.Client.Images;
+using Grpc.Core;
+
+namespace Fastblock.Roles.Csi.Node;
+
+/// <summary>Maps an attached volume, and mounts its file system once for the node.</summary>
+internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices devices, BusyNames busy, Log log)
+{
+    public Nothing Stage(StageCall call)
+    {
+        string path = MountEntry.RequirePath(call.Staging, "staging path");
+        VolumeUse use = VolumeUse.Supported(call.Capability, StatusCode.FailedPrecondition);
+        using IDisposable held = busy.Hold(call.Volume);
+        KnownVolume volume = catalog.Volume(call.Volume);
+        string host = devices.Host();
+        AttachmentRecord attachment = volume.Image.Attachments.Find(host)
+            ?? throw Refusal.WrongState($"{call.Volume} is not attached to {host}");
+        if (attachment.Mode is AttachMode.Shared && use.Mount is not null)
+        {
+            throw Refusal.WrongState($"{call.Volume} is attached for several writers, which would ruin a file system");
+        }
+        if (devices.Find(call.Volume) is { WhyEnded: not null } ended) { Release(ended, path); }
+        NodeDevices.UnmountOrphan(path);
+        VolumeKeys keys = new(cluster, call.Secrets);
+        NodeDevice device = devices.Map(volume, attachment.Mode, keys.TextFor(volume), cluster.Uuid()).RequireLive();
+        if (device.Image != volume.Id) { throw Refusal.WrongState($"{call.Volume} has been replaced"); }
+        bool isReadOnly = use.IsReadOnly || device.IsReadOnly;
+        if (MountEntry.At(path) is { } there)
+        {
+            if (use.Mount is not { } wanted || !device.HasFileSystem(there) || (isReadOnly && !there.IsReadOnly)
+                || (wanted.FsType.Length > 0 && wanted.FsType != there.Type))
+            {
+                throw Refusal.Exists($"{path} has another volume, or this one with another capability");
+            }
+        }
+        else
+        {
+            string? type = use.Mount is null ? null : FileSystems.Recognise(device.Device)
+                ?? Format(volume, keys, device, use.Mount, isReadOnly);
+            // From here on the contents are the user's, also those of a block volume.
+            if (volume.Labels.ContainsKey(CsiLabels.Formatting)) { catalog.Label(volume, CsiLabels.Formatting, null); }
+            if (type is null) { return new Nothing(); }
+            if (use.Mount!.FsType.Length > 0 && use.Mount.FsType != type)
+            {
+                throw Refusal.WrongState($"{call.Volume} has {type}, not {use.Mount.FsType}");
+            }
+            Directory.CreateDirectory(path);
+            FileSystems.Mount(type, device.Device, path, use.Mount.Flags, isReadOnly);
+        }
+        TryGrow(volume, device, path);
+        return new Nothing();
+    }
+
+    /// <summary>Does not ask the cluster, so a node can let go of volumes that it has lost.</summary>
+    public Nothing Unstage(PlaceCall call)
+    {
+        string path = MountEntry.RequirePath(call.Place, "staging path");
+        using IDisposable held = busy.Hold(call.Volume);
+        NodeDevice? device = devices.Find(call.Volume);
+        if (device is not null) { Release(device, path); }
+        NodeDevices.UnmountOrphan(path);
+        if (device is not null) { devices.Unmap(call.Volume); }
+        return new Nothing();
+    }
+
+    /// <summary>The next volume may get the device's number, so no mount of its file may be left either.</summary>
+    private static void Release(NodeDevice device, string path)
+    {
+        if (device.Mounts().Find(one => !one.IsAt(path)) is { } other)
+        {
+            throw Refusal.WrongState($"the volume is still mounted at {other.Point}");
+        }
+        while (device.MountAt(path) is not null) { MountEntry.Unmount(path); }
+        device.RemoveView();
+    }
+
+    /// <summary>Formats a readable device without a file system, if the cluster knows that it has no user's
+    /// data.</summary>
+    private string Format(KnownVolume volume, VolumeKeys keys, NodeDevice device, MountUse use, bool isReadOnly)
+    {
+        if (isReadOnly) { throw Refusal.WrongState($"{volume.Spec} has no file system, and is read-only"); }
+        string type = use.FsType.Length > 0 ? use.FsType : VolumeUse.Ext4;
+        string mark = $"{volume.Pool.RecoveredAt}"; // a recovery can bring an old label back, and lose a superblock
+        if (!volume.Labels.TryGetValue(CsiLabels.Formatting, out string? found) || found != mark)
+        {
+            using VolumeContents contents = VolumeContents.Open(cluster, volume, ImageOpenMode.ReadOnly, keys);
+            if (contents.Ranges(0, 1).Count > 0)
+            {
+                throw Refusal.WrongState($"{volume.Spec} holds data, but neither ext4 nor XFS: it is not formatted");
+            }
+            catalog.Label(volume, CsiLabels.Formatting, mark);
+        }
+        log.Info($"formatting {volume.Spec} with {type}");
+        FileSystems.Make(type, device.Device);
+        return type;
+    }
+
+    /// <summary>A volume from a snapshot may be larger than its file system, and no call follows for that. A failure
+    /// must not keep a pod from its data.</summary>
+    private void TryGrow(KnownVolume volume, NodeDevice device, string path)
+    {
+        if (MountEntry.At(path) is not { IsReadOnly: false } mount) { return; }
+        try { FileSystems.Grow(mount, device.Device); }
+        catch (RpcException error)
+        {
+            log.Warn($"{volume.Spec} is staged, but its file system has not grown: {error.Status.Detail}");
+        }
+    }
+}
