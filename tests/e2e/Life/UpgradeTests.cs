@@ -32,6 +32,11 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             VstartCluster.Over(Path.Combine(Directory.CreateTempSubdirectory("fb").FullName, "c"), _ => []);
         _ = Shell.Run(TestPackages.Released("0.2.0"), "vstart", "--dir", cluster.Root, "--no-bench", "--detach",
             "--nbd-port", "0", "--size", "256M", "--pgs", "4", "--timeout", "240").Ok();
+        // These monitors would ignore a guard or a label, so they must get none.
+        Assert.Single(cluster.Cli("image", "ls", "--json").Json().EnumerateArray());
+        Assert.All(["rm vol/demo --id 9", "rename vol/demo x --id 9", "resize vol/demo -s 1G --id 9", "ls --label a",
+            "create vol/x -s 1M --label a=b", "create vol/x -s 1M --if-missing", "label vol/demo a=b"],
+            line => cluster.Cli(["image", .. line.Split(' ')]).Refused(5, "too old"));
         string device = Path.Combine(cluster.Root, "osd.3.img");
         _ = cluster.Cli("osd", "mkfs", "--device", device, "--size", "256M").Ok();
         cluster.Run("osd.3", [Binary.Path, "osd", "--device", device, "--public-address", "127.0.0.1:0", "--config",

@@ -29,6 +29,8 @@ public sealed class LimitsTableTests
         ("snapshots of an image", Number(ClusterLimits.MaxImageSnapshots)),
         ("ancestors of a clone", Number(ClusterLimits.MaxAncestors)),
         ("writers of an image", Number(ClusterLimits.MaxWriters)),
+        ("labels of an image or snapshot", Number(LabelRules.MaxLabels)),
+        ("bytes of these labels", Number(LabelRules.MaxBytes)),
         ("groups", Number(ClusterLimits.MaxGroups)),
         ("images of a group, or of one moment", Number(ClusterLimits.MaxGroupImages)),
         ("schedules", Number(ClusterLimits.MaxSchedules)),
