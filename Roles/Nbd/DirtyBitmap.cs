@@ -17,7 +17,9 @@ internal sealed record DirtyBitmap(string Name, ulong Snapshot, long SizeBytes)
     /// <summary>Flag of an extent that has changed.</summary>
     public const uint Dirty = 1;
 
-    public string Context => $"qemu:dirty-bitmap:{Name}";
+    public const string Prefix = "qemu:dirty-bitmap:";
+
+    public string Context => Prefix + Name;
 
     /// <summary>Finds the snapshot, and throws unless a backup can rely on the changes since.</summary>
     public static async ReactorTask<DirtyBitmap> FindAsync(ClusterSession session, ImageSpec export, string name)

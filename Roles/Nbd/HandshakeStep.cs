@@ -9,6 +9,9 @@ internal enum HandshakeStep : byte
     /// <summary>Everything that follows is encrypted, and a new handshake begins there.</summary>
     StartTls,
 
+    /// <summary>Waits for the answer to <see cref="NbdHandshake.Question"/>. The option is read again then.</summary>
+    Ask,
+
     /// <summary>Complete: commands follow.</summary>
     Transmission,
 

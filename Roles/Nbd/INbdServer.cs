@@ -7,7 +7,10 @@ namespace Fastblock.Roles.Nbd;
 internal interface INbdServer
 {
     Reactor Reactor { get; }
-    NbdExport Export { get; }
+
+    /// <summary>Null if each client chooses its export.</summary>
+    NbdExport? Export { get; }
+
     /// <summary>Buffer bytes that all NBD connections share. The rest of the pool is for the connections to the
     /// OSDs.</summary>
     ByteBudget Budget { get; }

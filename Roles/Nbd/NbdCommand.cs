@@ -21,6 +21,13 @@ internal static class NbdCommand
         Argument<string> image = new("POOL/IMAGE")
         {
             Description = "What to export. POOL/IMAGE@SNAP exports a snapshot, for reading only.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        Option<bool> all = new("--all")
+        {
+            Description = "Instead of one image, export every image and snapshot that the key may read, under its "
+                + "name. For tools such as qemu-img and nbdcopy. Needs --socket.",
+            Arity = ArgumentArity.Zero,
         };
         Option<string[]> listen = new("--listen")
         {
@@ -76,17 +83,43 @@ internal static class NbdCommand
         ManualCommand nbd = new("nbd", "Export an image over the NBD protocol, until SIGINT or SIGTERM.",
             "fastblock nbd vol/demo", "fastblock nbd vol/demo --socket /run/demo.sock --export demo",
             "fastblock nbd vol/demo --listen 0.0.0.0:10809 --tls-dir /etc/fastblock/tls",
-            "fastblock nbd vol/demo@tuesday --changed-since monday");
+            "fastblock nbd vol/demo@tuesday --changed-since monday", "fastblock nbd --all --socket all.sock");
         nbd.Arguments.Add(image);
         foreach (Option option in (Option[])[listen, socket, readOnly, takeOver, export, cores, metrics, tls, tlsDir,
-            since, CommonOptions.ImageKey])
+            since, all, CommonOptions.ImageKey])
         {
             nbd.Options.Add(option);
         }
+        nbd.Validators.Add(result =>
+        {
+            bool hasImage = result.GetResult(image) is { Tokens.Count: > 0 };
+            if (result.GetResult(all) is not { Implicit: false })
+            {
+                if (!hasImage) { result.AddError("'fastblock nbd' needs POOL/IMAGE"); }
+                return;
+            }
+            if (hasImage) { result.AddError("--all takes no POOL/IMAGE: each client names its own"); }
+            if (result.GetResult(socket) is null) { result.AddError("--all needs --socket PATH"); }
+            foreach (Option option in (Option[])[listen, takeOver, export, cores, tls, tlsDir, since])
+            {
+                if (result.GetResult(option) is { Implicit: false })
+                {
+                    result.AddError($"--all takes no {option.Name}");
+                }
+            }
+        });
         return nbd.Does(parsed =>
         {
             using ConfigReload reload = new(parsed, "nbd");
             FastblockConfig config = reload.AtStart;
+            string metricsAddress = parsed.GetValue(metrics) ?? config.Nbd.MetricsAddress;
+            if (parsed.GetValue(all))
+            {
+                StreamAddress[] sockets = Array.ConvertAll(parsed.GetRequiredValue(socket), SocketOf);
+                FrontEndOptions common = new("nbd") { Reload = reload, MetricsAddress = metricsAddress };
+                return FrontEndProcess.Run(parsed, common,
+                    process => AllService.RunAsync(process, common, sockets, parsed.GetValue(readOnly)));
+            }
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             NbdServeOptions options = new()
             {
@@ -98,7 +131,7 @@ internal static class NbdCommand
                 ExportName = ExportNameOf(parsed.GetValue(export) ?? spec.ToString()),
                 CoreMask = parsed.GetValue(cores) is string mask ? CoreMask.Parse(mask) : config.Nbd.CoreMask,
                 Reload = reload,
-                MetricsAddress = parsed.GetValue(metrics) ?? config.Nbd.MetricsAddress,
+                MetricsAddress = metricsAddress,
                 Tls = parsed.GetValue(tls) is string mode ? ModeOf(mode) : config.Nbd.Tls,
                 TlsDir = parsed.GetValue(tlsDir) ?? config.Nbd.TlsDir,
             };

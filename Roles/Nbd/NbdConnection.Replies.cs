@@ -41,6 +41,7 @@ internal sealed partial class NbdConnection
     private void GiveBackData(ImageIo io)
     {
         foreach (ref readonly PayloadPart part in io.Data) { part.Buffer.Release(); }
+        _piecesInFlight--;
         GiveBudget(io.LengthBytes);
     }
 
@@ -169,7 +170,7 @@ internal sealed partial class NbdConnection
         int maxExtents = (request.Flags & NbdWire.CMD_FLAG_REQ_ONE) != 0 ? 1 : NbdLimits.MaxExtents;
         long at = request.OffsetBytes;
         long end = io.OffsetBytes + io.LengthBytes;
-        long mapped = io.ChangedSince != 0 ? _export.Bitmap!.SizeBytes : end;
+        long mapped = io.ChangedSince != 0 ? _handshake.Bitmap!.SizeBytes : end;
         int bytes = 0;
         for (int count = 0; count < maxExtents && at < end; count++)
         {

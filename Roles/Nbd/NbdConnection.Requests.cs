@@ -19,6 +19,7 @@ internal sealed partial class NbdConnection
     private int _dataPieceBytes;
     private long _dataLeft;           // bytes of the command still to come, this piece included
     private long _budgetForPiece;
+    private int _piecesInFlight;      // of writes; each holds a buffer
 
     private bool TryCommand(ReadOnlySpan<byte> header, ref int consumed)
     {
@@ -40,7 +41,7 @@ internal sealed partial class NbdConnection
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[24..]);
         bool isWrite = type is NbdWire.CMD_WRITE or NbdWire.CMD_TRIM or NbdWire.CMD_WRITE_ZEROES;
         if (isWrite && _line is not null
-            && _server.Orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), _server.Reactor.NowNanos))
+            && _orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), _server.Reactor.NowNanos))
         {
             _waitsForOrphans = true;
             Block();
@@ -140,7 +141,7 @@ internal sealed partial class NbdConnection
         if (type is NbdWire.CMD_DISC or NbdWire.CMD_FLUSH) { return NbdError.None; }
         bool changes = type is NbdWire.CMD_WRITE or NbdWire.CMD_TRIM or NbdWire.CMD_WRITE_ZEROES;
         if (changes && _export.IsReadOnly) { return NbdError.EPERM; }
-        ulong size = (ulong)_server.Export.Image.SizeBytes;
+        ulong size = (ulong)_export.Image.SizeBytes;
         if (offset > size || length > size - offset)
         {
             return type is NbdWire.CMD_WRITE or NbdWire.CMD_WRITE_ZEROES ? NbdError.ENOSPC : NbdError.EINVAL;
@@ -248,7 +249,7 @@ internal sealed partial class NbdConnection
         request.IsStarted = true;
         bool flush = op == ImageOp.Flush;
         ImageIo io = RentIo(request, op, flush ? 0 : request.OffsetBytes, flush ? 0 : request.LengthBytes);
-        _server.Export.Image.Submit(io);
+        _export.Image.Submit(io);
     }
 
     /// <summary>Starts the next step of a request that writes zeros. Freeing a range takes
@@ -262,7 +263,7 @@ internal sealed partial class NbdConnection
         io.NoHole = keepsSpace;
         request.StartedBytes += length;
         request.IsStarted = request.StartedBytes == request.LengthBytes;
-        _server.Export.Image.Submit(io);
+        _export.Image.Submit(io);
     }
 
     /// <summary>Called after a step. Starts the next one, unless the step failed or no client waits for the
@@ -281,8 +282,8 @@ internal sealed partial class NbdConnection
         ImageIo? changes = _handshake.HasBitmap ? RentIo(request, ImageOp.BlockMap, start, length) : null;
         if (_handshake.HasAllocation) { Submit(request, ImageOp.BlockMap, start, length); }
         if (changes is null) { return; }
-        changes.ChangedSince = _export.Bitmap!.Snapshot;
-        _server.Export.Image.Submit(changes);
+        changes.ChangedSince = _handshake.Bitmap!.Snapshot;
+        _export.Image.Submit(changes);
     }
 
     /// <summary>Gets a buffer for the next piece of a write and lets the socket fill it. The data is aligned as in the
@@ -305,6 +306,14 @@ internal sealed partial class NbdConnection
             Block();
             return false;
         }
+        if (_finder is not null && _piecesInFlight > 0 && _dataBuffer.IsScarce)
+        {
+            // The budget counts bytes. Small writes that wait for one pool could take the buffers of all other exports.
+            _dataBuffer.Release();
+            _dataBuffer = null;
+            Block(); // until one of the pieces has ended
+            return false;
+        }
         _dataPieceStart = lead;
         _dataPieceBytes = length;
         _stream.ReceiveInto(_dataBuffer, lead, length);
@@ -320,6 +329,7 @@ internal sealed partial class NbdConnection
         io.AddData(_dataBuffer!, _dataPieceStart, _dataPieceBytes);
         _dataBuffer = null;
         _budgetForPiece = 0;
+        _piecesInFlight++;
         _dataLeft -= _dataPieceBytes;
         _server.Stats.WrittenBytes += _dataPieceBytes;
         if (_dataLeft == 0)
@@ -329,7 +339,7 @@ internal sealed partial class NbdConnection
             _write = null;
             _phase = NbdPhase.Command;
         }
-        _server.Export.Image.Submit(io);
+        _export.Image.Submit(io);
     }
 
     /// <summary>Drops a write whose stream ended in the middle of the data. Some pieces may have been submitted. The
@@ -348,7 +358,7 @@ internal sealed partial class NbdConnection
     }
 
     private void Submit(NbdRequest request, ImageOp op, long offset, long length) =>
-        _server.Export.Image.Submit(RentIo(request, op, offset, length));
+        _export.Image.Submit(RentIo(request, op, offset, length));
 
     private ImageIo RentIo(NbdRequest request, ImageOp op, long offset, long length)
     {

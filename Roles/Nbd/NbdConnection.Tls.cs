@@ -7,7 +7,7 @@ namespace Fastblock.Roles.Nbd;
 internal sealed partial class NbdConnection : ITlsStreamOwner
 {
     private NbdHandshake _handshake;
-    private NbdExport _export; // as this client sees it
+    private NbdExport _export; // as this client sees it; with a finder it is null during the handshake
     private IPAddress? _peer;
 
     void ITlsStreamOwner.OnSecured(string peerName)

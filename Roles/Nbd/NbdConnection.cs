@@ -41,6 +41,9 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private bool _hasHungUp; // true if the client has gone without NBD_CMD_DISC
     private bool _waitsForOrphans;
     private NbdLine? _line;     // state of this connection for the other cores
+    private NbdOrphans? _orphans;
+    private IExportFinder? _finder; // null if the server has one export, and after the client has left its export
+    private bool _waitsForFinder;
     private int _requestsInFlight;
     private long _grantedBytes;
     private long _unsentBytes;
@@ -49,10 +52,11 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private long _farewellEnds; // deadline of the farewell when the server stops
     private int _farewellBytes; // unsent bytes at the last check: the server waits for a client that keeps reading
 
-    public NbdConnection(INbdServer server)
+    public NbdConnection(INbdServer server, IExportFinder? finder = null)
     {
         _server = server;
-        _export = server.Export;
+        _finder = finder;
+        _export = server.Export!;
         _handshake = new NbdHandshake(_export);
         _share = new BudgetShare(server.Budget);
         _commandWish = new BudgetWish(this, isForRead: false);
@@ -78,7 +82,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             _server.Stats.TlsRefusals++;
             strangers.OnRefused(_server.Reactor, peer);
         }
-        if (_server.Orphans is { } orphans) { orphans.Add(_line = new NbdLine(stream)); }
+        Join(_server.Orphans);
         _server.Stats.Connections++;
         _handshake.Greet();
         SendHandshake();
@@ -87,7 +91,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
 
     /// <summary>True if no I/O of this connection is in flight. After
     /// <see cref="Stop"/> none starts.</summary>
-    public bool IsQuiet => _requestsInFlight == 0;
+    public bool IsQuiet => _requestsInFlight == 0 && !_waitsForFinder;
 
     /// <summary>Ends the connection because the server stops. Commands in flight are still answered. Reads that wait
     /// for the client to take the beginning of their answer are not: that could take forever. Nor does the server wait
@@ -228,7 +232,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
 
     private void WithdrawIfHungUp()
     {
-        if (_hasHungUp && _requestsInFlight > 0) { _server.Export.Image.Withdraw(); }
+        if (_hasHungUp && _requestsInFlight > 0) { _export.Image.Withdraw(); }
     }
 
     /// <summary>Ends the connection without answers: the client broke the protocol.</summary>
@@ -343,7 +347,12 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             case HandshakeStep.StartTls:
                 ((TlsByteStream)_stream).StartTls();
                 return false;
+            case HandshakeStep.Ask when _stream.QueuedBytes <= NbdLimits.MaxQueuedBytes: // or it reads no answers
+                AskAsync(_finder!).Start();
+                return false;
             case HandshakeStep.Transmission:
+                _export = _handshake.Export!;
+                Join(_export.Orphans);
                 _server.Reactor.Disarm(this);
                 _phase = NbdPhase.Command;
                 return true;
@@ -354,6 +363,39 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 Abort();
                 return false;
         }
+    }
+
+    private void Join(NbdOrphans? orphans)
+    {
+        if (orphans is null) { return; }
+        _orphans = orphans;
+        orphans.Add(_line = new NbdLine(_stream));
+    }
+
+    /// <summary>Pauses the handshake until the cluster has answered. The finder has a time limit of its own.</summary>
+    private async ReactorTask AskAsync(IExportFinder finder)
+    {
+        _waitsForFinder = true;
+        _stream.Pause();
+        _server.Reactor.Disarm(this);
+        _handshake.Answer = await finder.AskAsync(_handshake.Question);
+        _waitsForFinder = false;
+        if (_phase == NbdPhase.Handshake)
+        {
+            _server.Reactor.Arm(this, _server.Reactor.NowNanos + NbdLimits.HandshakeNanos);
+        }
+        if (!_isStreamClosed) { _stream.Resume(); }
+        EndIfIdle();
+    }
+
+    /// <summary>Gives the export back before the socket closes. A client that waits for that leaves a free image
+    /// behind.</summary>
+    private async ReactorTask LeaveAsync(IExportFinder finder)
+    {
+        (_finder, _waitsForFinder) = (null, true);
+        await finder.LeaveAsync();
+        _waitsForFinder = false;
+        EndIfIdle();
     }
 
     private void SendHandshake()
@@ -375,7 +417,12 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     /// <summary>Ends the connection if no request is in flight, so that nothing refers to it.</summary>
     private void EndIfIdle()
     {
-        if (_phase != NbdPhase.Ending || _requestsInFlight > 0 || _hasEnded) { return; }
+        if (_phase != NbdPhase.Ending || !IsQuiet || _hasEnded) { return; }
+        if (_finder is not null)
+        {
+            LeaveAsync(_finder).Start();
+            return;
+        }
         if (!_isStreamClosed)
         {
             if (_isClosing) { return; }
@@ -385,7 +432,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             return;
         }
         _hasEnded = true;
-        if (_line is not null) { _server.Orphans!.Remove(_line); }
+        if (_line is not null) { _orphans!.Remove(_line); }
         _server.Reactor.Disarm(this);
         GiveGranted();
         GiveBudget(_unsentBytes);

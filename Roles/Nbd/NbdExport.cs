@@ -3,7 +3,7 @@ using Fastblock.Roles.Shared.Client.Images;
 
 namespace Fastblock.Roles.Nbd;
 
-/// <summary>The export of a server: one image under one name. The empty name means the same image, as clients expect of
+/// <summary>An export: one image under one name. The empty name means the same image, as clients expect of
 /// a server with one export.</summary>
 internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyBitmap? bitmap = null)
 {
@@ -13,6 +13,12 @@ internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyB
 
     /// <summary>Null = the export offers none.</summary>
     public DirtyBitmap? Bitmap { get; } = bitmap;
+
+    /// <summary>Writes of closed connections to this export; null = the server keeps them.</summary>
+    public NbdOrphans? Orphans { get; init; }
+
+    /// <summary>False if a client must not spread its commands over several connections.</summary>
+    public bool AllowsSeveral { get; init; } = true;
 
     public bool Matches(string asked) => asked.Length == 0 || string.Equals(asked, Name, StringComparison.Ordinal);
 
@@ -24,7 +30,7 @@ internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyB
     public ushort TransmissionFlags(bool structured)
     {
         int flags = NbdWire.FLAG_HAS_FLAGS | NbdWire.FLAG_SEND_FLUSH | NbdWire.FLAG_SEND_FUA | NbdWire.FLAG_SEND_CACHE
-            | NbdWire.FLAG_CAN_MULTI_CONN;
+            | (AllowsSeveral ? NbdWire.FLAG_CAN_MULTI_CONN : 0);
         flags |= IsReadOnly ? NbdWire.FLAG_READ_ONLY
             : NbdWire.FLAG_SEND_TRIM | NbdWire.FLAG_SEND_WRITE_ZEROES | NbdWire.FLAG_SEND_FAST_ZERO;
         if (structured) { flags |= NbdWire.FLAG_SEND_DF; }

@@ -1,8 +1,11 @@
 using System;
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Collections.Generic;
+using System.Linq;
 using System.Text;
 using Fastblock.Native.Base;
+using Fastblock.Roles.Shared.Client.Images;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -13,7 +16,8 @@ namespace Fastblock.Roles.Nbd;
 /// </code>
 /// After STARTTLS a new object continues: nothing that the client has said before counts.
 /// Control path: allocates. Every length is checked against a limit before it is used.</summary>
-internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule.Off)
+/// <param name="only">The one export of the server; null = each name is a <see cref="Question"/>.</param>
+internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.Off)
 {
     public const uint AllocationId = 1;
     public const uint BitmapId = 2;
@@ -24,7 +28,18 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
     private bool _haveClientFlags;
     private bool _noZeroes;
     private int _options;
+    private int _maxOptions = NbdLimits.MaxOptions;
     private int _skipBytes;
+    private IImage? _contextsOf;
+
+    /// <summary>Valid after <see cref="HandshakeStep.Ask"/>.</summary>
+    public ExportQuestion Question { get; private set; }
+
+    /// <summary>The answer to the question. It serves one option.</summary>
+    public ExportAnswer? Answer { get; set; }
+
+    /// <summary>The client's choice; null until the handshake is complete.</summary>
+    public NbdExport? Export { get; private set; }
 
     /// <summary>Reason why the client may not use the export; null = it may.</summary>
     public string? Refusal { get; init; }
@@ -36,7 +51,10 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
     public bool HasAllocation { get; private set; }
 
     /// <summary>The same for the export's dirty bitmap.</summary>
-    public bool HasBitmap { get; private set; }
+    public bool HasBitmap => Bitmap is not null;
+
+    /// <summary>The bitmap that the client has chosen; of several, the oldest.</summary>
+    public DirtyBitmap? Bitmap { get; private set; }
 
     /// <summary>Bytes to be sent now; call <see cref="ClearOutput"/> afterwards.</summary>
     public ReadOnlySpan<byte> Output => _output.WrittenSpan;
@@ -82,7 +100,7 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
         }
         if (!_haveClientFlags) { return TakeClientFlags(input, ref consumed); }
         if (input.Length < NbdWire.OptionHeaderBytes) { return HandshakeStep.More; }
-        if (BinaryPrimitives.ReadUInt64BigEndian(input) != NbdWire.IHAVEOPT || ++_options > NbdLimits.MaxOptions)
+        if (BinaryPrimitives.ReadUInt64BigEndian(input) != NbdWire.IHAVEOPT || ++_options > _maxOptions)
         {
             return HandshakeStep.Refuse;
         }
@@ -104,8 +122,9 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
             _options--; // the option will be read again
             return HandshakeStep.More;
         }
-        consumed += NbdWire.OptionHeaderBytes + (int)length;
-        return Handle(option, input.Slice(NbdWire.OptionHeaderBytes, (int)length));
+        HandshakeStep step = Handle(option, input.Slice(NbdWire.OptionHeaderBytes, (int)length));
+        if (step == HandshakeStep.Ask) { _options--; } else { consumed += NbdWire.OptionHeaderBytes + (int)length; }
+        return step;
     }
 
     private HandshakeStep TakeClientFlags(ReadOnlySpan<byte> input, ref int consumed)
@@ -140,8 +159,7 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
                 Reply(option, NbdWire.REP_ACK);
                 return HandshakeStep.Bye;
             case NbdWire.OPT_LIST:
-                OnList(data);
-                return HandshakeStep.More;
+                return OnList(data);
             case NbdWire.OPT_INFO or NbdWire.OPT_GO:
                 return OnInfo(option, data);
             case NbdWire.OPT_STRUCTURED_REPLY:
@@ -149,8 +167,7 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
                 IsStructured |= data.IsEmpty;
                 return HandshakeStep.More;
             case NbdWire.OPT_LIST_META_CONTEXT or NbdWire.OPT_SET_META_CONTEXT:
-                OnMetaContext(option, data);
-                return HandshakeStep.More;
+                return OnMetaContext(option, data);
             default:
                 Reply(option, NbdWire.REP_ERR_UNSUP);
                 return HandshakeStep.More;
@@ -164,9 +181,32 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
         return isRight ? HandshakeStep.StartTls : HandshakeStep.More;
     }
 
+    /// <returns>Null if the question has to be asked first.</returns>
+    private ExportAnswer? Find(ExportQuestion question)
+    {
+        if (only is not null)
+        {
+            return question.Name is null ? new() { Names = [only.Name] }
+                : only.Matches(question.Name) ? new() { Export = only, Bitmaps = only.Bitmap is { } one ? [one] : [] }
+                : new();
+        }
+        ExportAnswer? answer = Answer;
+        (Question, Answer) = (question, null);
+        return answer;
+    }
+
+    private HandshakeStep Choose(NbdExport export)
+    {
+        // Contexts hold only for the image for which they were set. Its name may have gone to another one since.
+        if (export.Image != _contextsOf) { (HasAllocation, Bitmap) = (false, null); }
+        Export = export;
+        return HandshakeStep.Transmission;
+    }
+
     private HandshakeStep OnExportName(ReadOnlySpan<byte> data)
     {
-        if (!export.Matches(Utf8.GetString(data))) { return HandshakeStep.Refuse; }
+        if (Find(new ExportQuestion(Utf8.GetString(data))) is not { } answer) { return HandshakeStep.Ask; }
+        if (answer.Export is not { } export) { return HandshakeStep.Refuse; }
         U64((ulong)export.Image.SizeBytes);
         U16(export.TransmissionFlags(IsStructured));
         if (!_noZeroes)
@@ -174,21 +214,28 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
             _output.GetSpan(124)[..124].Clear();
             _output.Advance(124);
         }
-        return HandshakeStep.Transmission;
+        return Choose(export);
     }
 
-    private void OnList(ReadOnlySpan<byte> data)
+    private HandshakeStep OnList(ReadOnlySpan<byte> data)
     {
         if (!data.IsEmpty)
         {
             Reply(NbdWire.OPT_LIST, NbdWire.REP_ERR_INVALID);
-            return;
+            return HandshakeStep.More;
         }
-        byte[] name = Encoding.UTF8.GetBytes(export.Name);
-        Reply(NbdWire.OPT_LIST, NbdWire.REP_SERVER, sizeof(uint) + name.Length);
-        U32((uint)name.Length);
-        _output.Write(name);
+        if (Find(new ExportQuestion(Name: null)) is not { } answer) { return HandshakeStep.Ask; }
+        if (answer.Names is not { } names) { return Refuse(NbdWire.OPT_LIST, answer); }
+        foreach (string text in names)
+        {
+            byte[] name = Encoding.UTF8.GetBytes(text);
+            Reply(NbdWire.OPT_LIST, NbdWire.REP_SERVER, sizeof(uint) + name.Length);
+            U32((uint)name.Length);
+            _output.Write(name);
+        }
+        if (only is null) { _maxOptions = NbdLimits.MaxOptions + (NbdLimits.OptionsPerListed * names.Count); }
         Reply(NbdWire.OPT_LIST, NbdWire.REP_ACK);
+        return HandshakeStep.More;
     }
 
     private HandshakeStep OnInfo(uint option, ReadOnlySpan<byte> data)
@@ -199,11 +246,8 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
             Reply(option, NbdWire.REP_ERR_INVALID);
             return HandshakeStep.More;
         }
-        if (!export.Matches(name))
-        {
-            Reply(option, NbdWire.REP_ERR_UNKNOWN);
-            return HandshakeStep.More;
-        }
+        if (Find(new ExportQuestion(name)) is not { } answer) { return HandshakeStep.Ask; }
+        if (answer.Export is not { } export) { return Refuse(option, answer); }
         for (data = data[sizeof(ushort)..]; !data.IsEmpty; data = data[sizeof(ushort)..])
         {
             ushort wanted = BinaryPrimitives.ReadUInt16BigEndian(data);
@@ -224,46 +268,55 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
         U64((ulong)export.Image.SizeBytes);
         U16(export.TransmissionFlags(IsStructured));
         Reply(option, NbdWire.REP_ACK);
-        return option == NbdWire.OPT_GO ? HandshakeStep.Transmission : HandshakeStep.More;
+        return option == NbdWire.OPT_GO ? Choose(export) : HandshakeStep.More;
     }
 
-    private void OnMetaContext(uint option, ReadOnlySpan<byte> data)
+    private HandshakeStep OnMetaContext(uint option, ReadOnlySpan<byte> data)
     {
         bool isSet = option == NbdWire.OPT_SET_META_CONTEXT;
         // A failed or repeated SET clears an earlier one.
-        if (isSet) { (HasAllocation, HasBitmap) = (false, false); }
+        if (isSet) { (HasAllocation, Bitmap) = (false, null); }
         if (!IsStructured || !TryString(ref data, out string name) || data.Length < sizeof(uint))
         {
             Reply(option, NbdWire.REP_ERR_INVALID);
-            return;
+            return HandshakeStep.More;
         }
         uint count = BinaryPrimitives.ReadUInt32BigEndian(data);
         data = data[sizeof(uint)..];
-        bool allocation = count == 0 && !isSet, bitmap = allocation; // LIST without queries selects all contexts
+        bool allocation = count == 0 && !isSet, allBitmaps = allocation; // LIST without queries selects all contexts
+        HashSet<string> bitmaps = [];
         for (uint i = 0; i < count; i++)
         {
             if (!TryString(ref data, out string query))
             {
                 Reply(option, NbdWire.REP_ERR_INVALID);
-                return;
+                return HandshakeStep.More;
             }
             allocation |= query == BaseAllocation || (query == "base:" && !isSet);
-            bitmap |= query == export.Bitmap?.Context || (query is "qemu:" or "qemu:dirty-bitmap:" && !isSet);
+            allBitmaps |= query is "qemu:" or DirtyBitmap.Prefix && !isSet;
+            if (query.StartsWith(DirtyBitmap.Prefix, StringComparison.Ordinal)) { _ = bitmaps.Add(query); }
         }
         if (!data.IsEmpty)
         {
             Reply(option, NbdWire.REP_ERR_INVALID);
-            return;
+            return HandshakeStep.More;
         }
-        if (!export.Matches(name))
+        if (Find(new(name, WithBitmaps: allBitmaps || bitmaps.Count > 0)) is not { } answer)
         {
-            Reply(option, NbdWire.REP_ERR_UNKNOWN);
-            return;
+            return HandshakeStep.Ask;
         }
+        if (answer.Export is not { } export) { return Refuse(option, answer); }
         if (allocation) { NameContext(option, isSet ? AllocationId : 0, BaseAllocation); }
-        if (bitmap && export.Bitmap is { } dirty) { NameContext(option, isSet ? BitmapId : 0, dirty.Context); }
-        if (isSet) { (HasAllocation, HasBitmap) = (allocation, bitmap); }
+        if (isSet) { (HasAllocation, _contextsOf) = (allocation, export.Image); }
+        foreach (DirtyBitmap one in answer.Bitmaps.Where(one => allBitmaps || bitmaps.Contains(one.Context)))
+        {
+            NameContext(option, isSet ? BitmapId : 0, one.Context);
+            if (!isSet) { continue; }
+            Bitmap = one;
+            break;
+        }
         Reply(option, NbdWire.REP_ACK);
+        return HandshakeStep.More;
     }
 
     private void NameContext(uint option, uint id, string name)
@@ -292,6 +345,12 @@ internal sealed class NbdHandshake(NbdExport export, NbdTlsRule tls = NbdTlsRule
         Reply(option, NbdWire.REP_INFO, sizeof(ushort) + bytes.Length);
         U16(type);
         _output.Write(bytes);
+    }
+
+    private HandshakeStep Refuse(uint option, ExportAnswer answer)
+    {
+        Refuse(option, answer.Error, answer.Text);
+        return HandshakeStep.More;
     }
 
     /// <summary>Answers with an error and a text, which clients show.</summary>

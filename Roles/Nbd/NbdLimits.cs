@@ -57,6 +57,12 @@ internal static class NbdLimits
     /// <summary>Maximum number of options in one handshake: a client needs fewer than ten.</summary>
     public const int MaxOptions = 256;
 
+    /// <summary>Maximum number of names in a list of exports.</summary>
+    public const int MaxListed = 10_000;
+
+    /// <summary>Further options that a client may send for each name in its list: tools ask about each.</summary>
+    public const int OptionsPerListed = 4;
+
     /// <summary>Longest string in the protocol.</summary>
     public const int MaxNameBytes = 4096;
 

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.FrontEnd;
@@ -9,7 +10,12 @@ namespace Fastblock.Roles.Nbd;
 internal static class NbdMetrics
 {
     /// <param name="core">Index of the server's core; each has its own figures.</param>
-    public static void Register(MetricsRegistry metrics, int core, NbdServer server, ImageClient image)
+    public static void Register(MetricsRegistry metrics, int core, NbdServer server, ImageClient image) =>
+        Register(metrics, core, server, image.Stats, () => image.Outstanding);
+
+    /// <param name="inFlight">I/Os submitted and not completed; called on the thread of the metrics.</param>
+    public static void Register(MetricsRegistry metrics, int core, NbdServer server, ImageClientStats client,
+        Func<long> inFlight)
     {
         KeyValuePair<string, object?> label = new("core", core);
         NbdStats nbd = server.Stats;
@@ -33,6 +39,6 @@ internal static class NbdMetrics
         metrics.AddCounter("fastblock_nbd_errors", "Commands answered with an error.", () => nbd.Errors, label);
         metrics.AddCounter("fastblock_nbd_protocol_errors", "Connections closed because of what the client sent.",
             () => nbd.ProtocolErrors, label);
-        ClientMetrics.Register(metrics, () => [image.Stats], () => image.Outstanding, label);
+        ClientMetrics.Register(metrics, () => [client], inFlight, label);
     }
 }

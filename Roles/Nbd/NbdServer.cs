@@ -25,7 +25,8 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     private readonly List<int> _early = [];
     private readonly ReactorSignal<bool> _quiet = new();
     private readonly ReactorSignal<bool> _drained = new();
-    private NbdExport? _export;
+    private Func<int, IExportFinder>? _finderOf;
+    private bool _isOpen;
     private bool _isStopping;
     private bool _hasRefused; // since a client last left
     private int _load;
@@ -48,7 +49,7 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     }
 
     public Reactor Reactor { get; }
-    public NbdExport Export => _export!;
+    public NbdExport? Export { get; private set; }
     public ByteBudget Budget { get; }
     public NbdShare Share { get; } = NbdShare.Of(FrontEndBuffers.BudgetBytes);
     public NbdStats Stats { get; } = new();
@@ -85,7 +86,21 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     /// <summary>Starts to serve the open image, also to clients that connected before.</summary>
     public void Open(NbdExport export)
     {
-        _export = export;
+        Export = export;
+        Open();
+    }
+
+    /// <summary>Starts to serve clients that choose their exports, instead of one image.</summary>
+    /// <param name="finderOf">Makes the finder for the client at a socket.</param>
+    public void Open(Func<int, IExportFinder> finderOf)
+    {
+        _finderOf = finderOf;
+        Open();
+    }
+
+    private void Open()
+    {
+        _isOpen = true;
         int[] early = [.. _early];
         _early.Clear();
         foreach (int fd in early) { Place(fd); }
@@ -142,7 +157,7 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
             _hasRefused = true;
             _log.Warn($"a client was refused: there are {NbdLimits.MaxConnections} connections, which is the most");
         }
-        if (!_isStopping && !isFull && _export is not null)
+        if (!_isStopping && !isFull && _isOpen)
         {
             Adopt(fd);
             return;
@@ -153,7 +168,7 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
 
     void IStreamListener.OnAccepted(int fd)
     {
-        if (_export is null || _isStopping) { ServeHere(fd); } else { Place(fd); }
+        if (!_isOpen || _isStopping) { ServeHere(fd); } else { Place(fd); }
     }
 
     private void Place(int fd)
@@ -181,7 +196,7 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     private void Adopt(int fd)
     {
         bool isLocal = (Tls is null && Strangers is not { AreRefused: true }) || LocalPeer.IsBehind(fd);
-        NbdConnection connection = new(this) { Index = _connections.Count };
+        NbdConnection connection = new(this, _finderOf?.Invoke(fd)) { Index = _connections.Count };
         _connections.Add(connection);
         TlsByteStream? tls = Tls is null ? null : new(Reactor, connection, connection, Tls.Keys);
         SocketStream socket = new(tls ?? (IByteStreamHandler)connection);

@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
@@ -64,7 +65,7 @@ internal sealed class NbdService : IImageFaultListener
         _process.Start(_session.Config.Nbd.MetricsKeys, Health);
         cores.PinFirst();
         // Before the wait, which may report the server as started: clients that follow it must find the socket.
-        StreamAddress[] bound = await ListenAsync(server);
+        StreamAddress[] bound = await ListenAsync(server, _options.Listen);
         if (!await _process.WaitForClusterAsync())
         {
             await server.QuiesceAsync();
@@ -162,16 +163,17 @@ internal sealed class NbdService : IImageFaultListener
     private ImageOpenMode Mode => _options.ReadOnly ? ImageOpenMode.ReadOnly
         : _options.TakeOver ? ImageOpenMode.TakeOver : ImageOpenMode.Shared;
 
-    private async ReactorTask<StreamAddress[]> ListenAsync(NbdServer server)
+    /// <summary>Listens on all addresses, or ends the server and throws.</summary>
+    public static async ReactorTask<StreamAddress[]> ListenAsync(NbdServer server, IReadOnlyList<StreamAddress> listen)
     {
-        StreamAddress[] bound = new StreamAddress[_options.Listen.Count];
+        StreamAddress[] bound = new StreamAddress[listen.Count];
         for (int i = 0; i < bound.Length; i++)
         {
-            Errno error = server.Listen(_options.Listen[i], out bound[i]);
+            Errno error = server.Listen(listen[i], out bound[i]);
             if (error == Errno.None) { continue; }
             await server.QuiesceAsync();
             await server.EndAsync();
-            string text = $"cannot listen on {_options.Listen[i]}";
+            string text = $"cannot listen on {listen[i]}";
             throw error == Errno.NotFound
                 ? new OperatorException(ExitCode.NotFound, $"{text}: that folder does not exist")
                 : OperatorException.FromErrno(error, text);

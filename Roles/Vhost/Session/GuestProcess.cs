@@ -1,32 +1,12 @@
 using System;
 using System.Globalization;
 using System.IO;
-using System.Runtime.InteropServices;
-using Fastblock.Native.Linux;
 
 namespace Fastblock.Roles.Vhost.Session;
 
 /// <summary>Describes the process at the other end of a disk's socket to an operator.</summary>
 internal static class GuestProcess
 {
-    private const int SO_PEERCRED = 17;
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct Credentials
-    {
-        public int Pid;
-        public uint User;
-        public uint Group;
-    }
-
-    /// <returns>0 = the process runs in another container and cannot be seen from here.</returns>
-    public static unsafe int PidOf(int socket)
-    {
-        Credentials peer = default;
-        uint bytes = (uint)sizeof(Credentials);
-        return Libc.getsockopt(socket, Libc.SOL_SOCKET, SO_PEERCRED, &peer, ref bytes) == 0 ? peer.Pid : 0;
-    }
-
     /// <summary>Describes the process from /proc. Too slow for a busy loop.</summary>
     /// <returns>Text such as "guest 'vm1' (qemu-system-x86_64, pid 4711)", without any unknown part.</returns>
     public static string Describe(int pid)

@@ -2,6 +2,7 @@ using System;
 using System.Buffers.Binary;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Vhost.Block;
 using Fastblock.Roles.Vhost.Memory;
 using Fastblock.Roles.Vhost.Virtio;
@@ -41,7 +42,7 @@ internal sealed partial class VhostSession
     {
         (_reactor, _disk, _device, _log) = (reactor, disk, disk.Device, log);
         _source = (UringEventSource)reactor.Source;
-        _pid = GuestProcess.PidOf(fd);
+        _pid = LocalPeer.PidOf(fd);
         _socket = new UserSocket(_source, fd);
         _home = new GuestView(disk.PortOf(0));
         _views.Add(_home);

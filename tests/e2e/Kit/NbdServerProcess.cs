@@ -42,6 +42,14 @@ internal sealed class NbdServerProcess : IDisposable
         return Begin(command, folder, image);
     }
 
+    /// <summary>Starts a server of all images.</summary>
+    public static NbdServerProcess StartAll(VstartCluster cluster, params string[] options)
+    {
+        string folder = Directory.CreateTempSubdirectory("fbn").FullName;
+        return Begin([Binary.Path, "nbd", "--all", "--socket", Path.Combine(folder, "s"), "--timeout", "120",
+            "--config", Path.Combine(cluster.Root, "fastblock.toml"), .. options], folder, "");
+    }
+
     /// <summary>kill -9, and as soon as it is gone the same command again: what a service manager does.</summary>
     public NbdServerProcess KillAndStartAgain()
     {

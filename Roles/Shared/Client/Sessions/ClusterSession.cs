@@ -23,7 +23,6 @@ namespace Fastblock.Roles.Shared.Client.Sessions;
 /// commands read as plain sequences.</summary>
 internal sealed class ClusterSession
 {
-    private readonly long _timeoutNanos;
     private readonly Log _log;
     private long _deadlineNanos;
 
@@ -46,7 +45,7 @@ internal sealed class ClusterSession
         Json = json;
         Reactor = reactor;
         Transport = transport;
-        _timeoutNanos = (long)(timeout.TotalSeconds * Units.NanosPerSecond);
+        TimeoutNanos = (long)(timeout.TotalSeconds * Units.NanosPerSecond);
         RenewTimeout();
         MonNames = new MonNames(config);
         Mon = new MonClient(reactor, transport, new MonClientOptions
@@ -90,11 +89,14 @@ internal sealed class ClusterSession
     /// <summary>Front ends set it, from any thread. Other commands never wait for room.</summary>
     public FullPolicy WhenFull { get; set; }
 
+    /// <summary>The whole of --timeout.</summary>
+    public long TimeoutNanos { get; }
+
     /// <summary>Time left of --timeout, at least 0.</summary>
     public long LeftNanos => Math.Max(0, _deadlineNanos - Reactor.Clock.NowNanos);
 
     /// <summary>Lets --timeout count from now.</summary>
-    public void RenewTimeout() => _deadlineNanos = Reactor.NowNanos + _timeoutNanos;
+    public void RenewTimeout() => _deadlineNanos = Reactor.NowNanos + TimeoutNanos;
 
     /// <summary>Runs one command to its end on this thread.</summary>
     public static ExitCode Run(ParseResult parsed, Func<ClusterSession, ReactorTask<ExitCode>> body) =>

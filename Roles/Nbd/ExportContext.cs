@@ -1,0 +1,58 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Client.Images.Ownership;
+using Fastblock.Roles.Shared.Client.Images.Routing;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Nbd;
+
+/// <summary>The way to the cluster that all exports of a server share. Refusals are thrown as
+/// <see cref="OperatorException"/>.</summary>
+/// <param name="timeoutNanos">Time limit for finding an export, and for taking an image.</param>
+internal sealed class ExportContext(OsdLinks links, Log log, long timeoutNanos)
+{
+    private readonly string _description = ClientDescription.Of("nbd");
+
+    /// <summary>Lists the snapshots of an image within a time limit in nanoseconds.</summary>
+    public required Func<ImageId, long, ReactorTask<ControlReply>> ListSnapshots { get; init; }
+
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>True once no image may be opened any more.</summary>
+    public bool IsStopping { get; set; }
+
+    /// <summary>Sums of all images.</summary>
+    public ImageClientStats Stats { get; } = new();
+
+    public Log Log => log;
+    public Reactor Reactor => links.Reactor;
+    public IImageAuthority Authority => links.Authority;
+    public ClusterMap Map => Authority.Map;
+
+    /// <summary>The deadline of work that begins now.</summary>
+    public long Deadline => Reactor.NowNanos + timeoutNanos;
+
+    public ImageClient NewClient() => new(links, links.Options, Reactor.Prng) { Stats = Stats };
+
+    public async ReactorTask OpenAsync(ImageClient client, ImageSpec spec, ImageOpenMode mode, long deadline)
+    {
+        if (IsStopping) { throw new OperatorException(ExitCode.Failed, "this server stops"); }
+        ImageOpenResult opened =
+            await client.OpenAsync(spec.Pool, spec.NameInPool, mode, _description, deadline - Reactor.NowNanos);
+        if (!opened.IsOk) { throw new OperatorException(OperatorException.CodeOf(opened.Status), opened.Text); }
+    }
+
+    /// <summary>Waits for a map that shows every command that has ended.</summary>
+    public async ReactorTask CatchUpAsync(long deadline)
+    {
+        Errno status = await Authority.WaitForMapAsync(deadline);
+        if (status == Errno.None) { return; }
+        throw new OperatorException(OperatorException.CodeOf(status), Authority.Refusal is { Length: > 0 } words ? words
+            : "the monitors did not send their map in time: see 'fastblock health'");
+    }
+}

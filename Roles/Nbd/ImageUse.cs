@@ -1,0 +1,160 @@
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Nbd;
+
+/// <summary>An image as one process sees it over all its connections (docs/decisions/nbd-for-tools.md).
+/// <code>
+/// Reading --first change--> Taking --the image is free, and as the process has read it--> Writing
+///                              +-----otherwise--> Refused: reads go on, and every change fails
+/// </code></summary>
+internal sealed class ImageUse(ExportContext context, ServedImage image, string name, int pid)
+    : IImage, IImageFaultListener
+{
+    private const long CatchUpNanos = Units.NanosPerSecond;
+
+    private readonly List<ImageIo> _held = []; // while Taking; each connection limits its own
+    private Stage _stage;
+    private ImageClient? _writer;
+    private ImageInfo? _atFirstRead;
+    private Errno _refusal;
+
+    private enum Stage : byte { Reading, Taking, Writing, Refused }
+
+    public ServedImage Image => image;
+    public int Pid => pid;
+    public int Connections { get; set; }
+    public NbdOrphans Orphans { get; } = new();
+    public string Name => name;
+    public long SizeBytes => image.Reader.SizeBytes;
+    public bool IsReadOnly => context.IsReadOnly || image.Snapshot != 0;
+
+    public void Submit(ImageIo io)
+    {
+        if (_stage == Stage.Writing) { _writer!.Submit(io); }
+        else if (_stage == Stage.Taking) { _held.Add(io); }
+        else if (!io.IsChange)
+        {
+            if (io.Op != ImageOp.Flush) { _atFirstRead ??= image.Reader.Info; }
+            image.Reader.Submit(io);
+        }
+        else if (_stage == Stage.Refused) { Fail(io, _refusal); }
+        else
+        {
+            _stage = Stage.Taking;
+            _held.Add(io);
+            BeginWritingAsync().Start();
+        }
+    }
+
+    public void Withdraw()
+    {
+        image.Reader.Withdraw();
+        if (_stage == Stage.Writing) { _writer!.Withdraw(); }
+    }
+
+    /// <summary>Ends the ownership, if there is one.</summary>
+    public async ReactorTask GiveBackAsync()
+    {
+        if (_writer is null) { return; }
+        await _writer.CloseAsync();
+        // The next process must not find this owner in the map: after a read it could not write.
+        long deadline = context.Reactor.NowNanos + CatchUpNanos;
+        if (!context.IsStopping) { _ = await context.Authority.WaitForMapAsync(deadline); }
+        if (image.Writer == _writer) { image.Writer = null; }
+        _writer = null;
+    }
+
+    /// <summary>The process keeps its failed client, and so never takes the image back.</summary>
+    void IImageFaultListener.OnImageFault(Errno status, string text)
+    {
+        context.Log.Warn($"process {pid} has lost the image {name}: {text}");
+        image.Writer = null;
+    }
+
+    private static OperatorException NotFree(string why) => new(ExitCode.WrongState, why);
+
+    private static OperatorException Outdated() =>
+        NotFree("another client may have changed it since this process read it: start the program again");
+
+    /// <summary>Ends a change from the loop. The reader refuses each one, and the first error counts.</summary>
+    private void Fail(ImageIo change, Errno status)
+    {
+        change.Fail(status);
+        image.Reader.Submit(change);
+    }
+
+    private async ReactorTask BeginWritingAsync()
+    {
+        long began = context.Reactor.NowNanos;
+        try
+        {
+            await TakeAsync(context.Deadline);
+            _stage = Stage.Writing;
+        }
+        catch (OperatorException refusal)
+        {
+            context.Log.Warn($"process {pid} cannot write to the image {name}: {refusal.Message}");
+            await GiveBackAsync();
+            _refusal = refusal.Code is ExitCode.WrongState or ExitCode.Permission ? Errno.ReadOnly : Errno.Io;
+            _stage = Stage.Refused;
+        }
+        foreach (ImageIo io in _held)
+        {
+            io.SubmittedNanos = began;
+            if (io.IsChange && io.IsTooLate(context.Reactor.NowNanos)) { Fail(io, Errno.Canceled); }
+            else { Submit(io); }
+        }
+        _held.Clear();
+    }
+
+    private async ReactorTask TakeAsync(long deadline)
+    {
+        await context.CatchUpAsync(deadline);
+        await image.SettleAsync(deadline);
+        if (image.HasFailed || !context.Map.TryGetImage(image.Id, out ImageInfo? before) || !before.IsNamed
+            || !ImageSpec.TryParse(context.Map.FullName(image.Id), out ImageSpec? spec))
+        {
+            throw NotFree("it was removed, or the key has lost its right");
+        }
+        if (image.Writer is not null) { throw NotFree("another process writes to it through this server"); }
+        RequireNoHost(before);
+        if (_atFirstRead is { HasWriters: true })
+        {
+            throw NotFree("it had a writer when this process read it: stop that one, or end a dead one with "
+                + $"'fastblock image fence {spec}'");
+        }
+        if (_atFirstRead is not null && _atFirstRead.OwnerGeneration != before.OwnerGeneration) { throw Outdated(); }
+        image.Writer = _writer = context.NewClient();
+        await context.OpenAsync(_writer, spec, ImageOpenMode.Write, deadline);
+        // Commands may have come between the checks and the grant.
+        ImageInfo after = _writer.Info;
+        if (after.Id != image.Id) { throw NotFree("it was replaced while it was being taken"); }
+        RequireNoHost(after);
+        if (_atFirstRead is { } read
+            && (read.ClosedGeneration != after.ClosedGeneration || read.SizeGeneration != after.SizeGeneration))
+        {
+            throw Outdated();
+        }
+        _writer.FaultListener = this;
+    }
+
+    /// <summary>Throws if a host may have the image mounted. An idle host owns nothing.</summary>
+    private void RequireNoHost(ImageInfo info)
+    {
+        if (info.Attachments.All is [{ } first, ..]) { throw NotFree($"it is attached to host {first.Host}"); }
+        foreach (SubsystemInfo subsystem in context.Map.Fabrics.Subsystems)
+        {
+            if (subsystem.Namespaces.Any(volume => volume.Image == info.Id && volume.Snapshot == 0))
+            {
+                throw NotFree($"it is a volume of subsystem {subsystem.Nqn}");
+            }
+        }
+    }
+}
