@@ -12,6 +12,7 @@ using Fastblock.Roles.Cli.Watch;
 using Fastblock.Roles.Csi;
 using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Nbd;
+using Fastblock.Roles.Nvmf.Local;
 using Fastblock.Roles.Nvmf.Service;
 using Fastblock.Roles.Osd.Commands;
 using Fastblock.Roles.Setup;
@@ -32,7 +33,7 @@ internal static class Program
     {
         StderrWriter.Install(); // must come first: no file may be open yet
         // Answered before the command tree is built: scripts ask for it often, and it must work on a broken host.
-        if (VersionOutput.TryPrint(args)) { return (int)ExitCode.Ok; }
+        if (VersionOutput.TryPrint(args) || MapCommand.TryRunAsChild(args)) { return (int)ExitCode.Ok; }
         ResourceLimits.RaiseOpenFiles();
         return (int)new CommandRun(args).Run(CreateRoot());
     }
@@ -63,7 +64,7 @@ internal static class Program
         new("Images", [PoolCommand.Create(), ImageCommand.Create().With(CopyCommands.OfImage()),
             SnapCommand.Create().With(CopyCommands.OfSnap()),
             GroupCommand.Create(SnapCommand.OfGroup().With(CopyCommands.OfGroupSnap())), TrashCommand.Create(),
-            SubsystemCommand.Create(), SessionCommand.Create()]),
+            SubsystemCommand.Create(), SessionCommand.Create(), MapCommand.Create(), MapCommand.CreateUnmap()]),
         new("Watching", [StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),
             EventsCommand.Create(), VersionsCommand.Create(), LogCommand.Create()]),
         new("Repair", [DoctorCommand.Create(), PgCommand.Create(), FsckCommand.Create(), InspectCommand.Create()]),

@@ -15,6 +15,8 @@ internal struct FileStatus
     [FieldOffset(28)] public uint OwnerX64;
     [FieldOffset(28)] public uint GroupArm64;
     [FieldOffset(32)] public uint GroupX64;
+    [FieldOffset(32)] public ulong NodeArm64;
+    [FieldOffset(40)] public ulong NodeX64;
     [FieldOffset(48)] public long SizeBytes;
 
     /// <summary>Space that the file really takes, in units of 512 bytes.</summary>
@@ -33,4 +35,9 @@ internal struct FileStatus
     public readonly bool IsBlockDevice => (Mode & Libc.S_IFMT) == Libc.S_IFBLK;
 
     public readonly bool IsRegularFile => (Mode & Libc.S_IFMT) == Libc.S_IFREG;
+
+    /// <summary>"major:minor" of the device for which a node stands.</summary>
+    public readonly string NodeNumber => $"{(Node >> 8) & 0xFFF}:{(Node & 0xFF) | ((Node >> 12) & 0xFFF00)}";
+
+    private readonly ulong Node => Libc.IsArm64 ? NodeArm64 : NodeX64;
 }

@@ -177,7 +177,8 @@ internal sealed class ConfigCommands(MonFacts facts)
     private static bool Covers(string target, string server) =>
         target.Length == 0 || target == server || target == RunTimeSettings.RoleOf(server);
 
-    private static bool IsFrontEnd(string target) => RunTimeSettings.RoleOf(target) is "nbd" or "vhost" or "nvmf";
+    private static bool IsFrontEnd(string target) =>
+        RunTimeSettings.RoleOf(target) is "nbd" or "vhost" or "nvmf" or "map";
 
     private static string? WhyNoTarget(string target)
     {

@@ -39,7 +39,7 @@ internal static class IdentifyPages
     {
         page[..SizeBytes].Clear();
         WriteText(page.Slice(4, 20), subsystem.Serial);
-        WriteText(page.Slice(24, 40), VolumeIds.Model);
+        WriteText(page.Slice(24, 40), subsystem.Model);
         WriteText(page.Slice(64, 8), firmware);
         page[77] = NvmfLimits.TransferShift;
         BinaryPrimitives.WriteUInt16LittleEndian(page[78..], controller);

@@ -81,7 +81,7 @@ internal sealed partial class HostPaths
     /// gateway shuts it out first.</summary>
     public void SetCutOff(bool isCutOff, long now)
     {
-        if (isCutOff == _isCutOff) { return; }
+        if (isCutOff == _isCutOff || limits.IsOnlyPath) { return; }
         _isCutOff = isCutOff;
         foreach (PathController controller in isCutOff ? _controllers : [])
         {

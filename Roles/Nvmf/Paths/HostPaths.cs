@@ -190,7 +190,7 @@ internal sealed partial class HostPaths(Guid self, PathLimits limits)
     /// <summary>Tells all hosts of changes, once for all that one event has changed.</summary>
     private void Publish(long now)
     {
-        if (!_hasNews) { return; }
+        if (!_hasNews || limits.IsOnlyPath) { return; }
         _hasNews = false;
         foreach (PathController controller in _controllers) { Announce(controller, now); }
     }

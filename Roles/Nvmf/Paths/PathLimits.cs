@@ -39,6 +39,10 @@ internal sealed record PathLimits
     /// <summary>Interval at which calm and idle volumes are looked for.</summary>
     public long TickNanos { get; init; } = Units.NanosPerSecond;
 
+    /// <summary>True if hosts have no other gateway. They are then neither sent away, nor told of other
+    /// volumes.</summary>
+    public bool IsOnlyPath { get; init; }
+
     /// <summary>Number of moves to and fro within <see cref="ReturnNanos"/> each, after which one host id is reported
     /// as that of two machines.</summary>
     public int SwitchesOfTwins { get; init; } = 3;

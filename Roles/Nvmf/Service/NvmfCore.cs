@@ -10,7 +10,7 @@ internal sealed class NvmfCore : IDisposable
 {
     private const int KeepAliveSeconds = 60;
 
-    public NvmfCore(ClientCore core, FrontEndProcess process, bool hasRdma)
+    public NvmfCore(ClientCore core, FrontEndProcess process, bool hasRdma, int budgetParts = 4)
     {
         Client = core;
         Volumes = core.Images with { Options = core.Images.Options with { ReadsAfterTakeover = true } };
@@ -20,7 +20,7 @@ internal sealed class NvmfCore : IDisposable
             MaxQueuedBytes = int.MaxValue,
             KeepAliveSeconds = KeepAliveSeconds,
         });
-        Target = new TargetCore(core.Reactor, core.Index, Streams)
+        Target = new TargetCore(core.Reactor, core.Index, Streams, budgetParts)
         {
             Rdma = hasRdma ? process.Session.Config.Net.ToRdmaOptions().CreateHub(core.Reactor, process.Log) : null,
         };

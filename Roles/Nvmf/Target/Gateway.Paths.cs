@@ -97,13 +97,14 @@ internal sealed partial class Gateway : IPathTarget
         if (view is not null)
         {
             view.IsOpen = false;
+            long stuckNanos = First.Reactor.NowNanos + (2 * Units.NanosPerSecond);
             foreach (TargetCore core in _cores)
             {
                 core.Withdraw(view.Volume);
                 // Once the path is open again, nobody waits for the old writes, and new ones never pause.
                 while (!view.IsOpen && await CountAsync(core, () => core.WritesInFlight(view)) > 0)
                 {
-                    await First.Reactor.Delay(Units.NanosPerMilli);
+                    await First.Reactor.Delay((First.Reactor.NowNanos < stuckNanos ? 1 : 200) * Units.NanosPerMilli);
                 }
             }
         }

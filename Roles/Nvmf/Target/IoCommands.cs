@@ -185,6 +185,12 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
             Return(io);
             return;
         }
+        if (io is { Status: not Errno.None, Op: not ImageOp.CompareAndWrite }
+            && request.View!.Volume.On(Core).Image?.TakesAgain(io.Status) is true)
+        {
+            Submit(Renew(io, request));
+            return;
+        }
         // A comparison may have written before it was cut off. Repeated, it would differ from its own data, and the
         // host would hear that nothing was written.
         bool mayRepeat = io is not ({ Op: ImageOp.Read } or { Op: ImageOp.CompareAndWrite, Status: Errno.Stale });
@@ -249,7 +255,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
     private ImageIo Renew(ImageIo io, NvmeRequest request)
     {
         ImageIo next = Rent(request, io.Op, io.OffsetBytes, io.LengthBytes);
-        next.NoHole = io.NoHole;
+        (next.NoHole, next.WantsCrcs) = (io.NoHole, io.WantsCrcs);
         foreach (ref readonly PayloadPart part in io.Data) { next.AddData(part.Buffer, part.Offset, part.Length); }
         request.IosInFlight--;
         Return(io);

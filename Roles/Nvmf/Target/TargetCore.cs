@@ -35,9 +35,12 @@ internal sealed class TargetCore : IIterationHook
 
     /// <param name="index">Number among the gateway's cores; the first one is 0.</param>
     /// <param name="streams">Sockets of this reactor; null in tests, which bring streams of their own.</param>
-    public TargetCore(Reactor reactor, int index, TcpStreams? streams = null)
+    /// <param name="budgetParts">A connection gets at most one such part of the buffers.</param>
+    public TargetCore(Reactor reactor, int index, TcpStreams? streams = null, int budgetParts = 4)
     {
         (Reactor, Index, _streams) = (reactor, index, streams);
+        Budget = new((FrontEndBuffers.BudgetBytes - CapsuleBytes) / budgetParts, GuaranteedBytes, budgetParts);
+        Capsules = new(CapsuleBytes / budgetParts, NvmfLimits.CapsuleDataBytes, budgetParts);
         Zeros = reactor.Buffers.TryRent(ZeroBytes)
             ?? throw new OperatorException(ExitCode.Failed, "no buffer is free");
         Zeros.Span(0, Zeros.Capacity).Clear();
@@ -57,10 +60,10 @@ internal sealed class TargetCore : IIterationHook
     public RdmaHub? Rdma { get; init; }
 
     /// <summary>Buffers for the data of reads and of large writes.</summary>
-    public ByteBudget Budget { get; } = new((FrontEndBuffers.BudgetBytes - CapsuleBytes) / 4, GuaranteedBytes);
+    public ByteBudget Budget { get; }
 
     /// <summary>Buffers for data that comes with commands.</summary>
-    public ByteBudget Capsules { get; } = new(CapsuleBytes / 4, NvmfLimits.CapsuleDataBytes);
+    public ByteBudget Capsules { get; }
 
     public Exchanges Exchanges { get; }
 

@@ -15,6 +15,9 @@ internal sealed record SubsystemInfo
     /// <summary>Serial number that hosts see, unique in the cluster.</summary>
     public string Serial { get; init; } = "";
 
+    /// <summary>Model number that hosts see. No record has it.</summary>
+    public string Model { get; init; } = VolumeIds.Model;
+
     /// <summary>Volumes by ascending number. An image may be gone: an older monitor let it be removed.</summary>
     public IReadOnlyList<NamespaceInfo> Namespaces { get; init; } = [];
 

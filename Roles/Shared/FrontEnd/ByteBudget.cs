@@ -4,20 +4,18 @@ using Fastblock.Native.Base;
 namespace Fastblock.Roles.Shared.FrontEnd;
 
 /// <summary>Buffer bytes that all disks, or all connections, of a core share. Each has a guaranteed share. Beyond that
-/// they take turns, and none gets more than a quarter. Otherwise a client that never reads its replies, or a PG without
+/// they take turns, and none gets more than one part. Otherwise a client that never reads its replies, or a PG without
 /// a majority, could hold all the bytes.</summary>
-/// <param name="partBytes">A quarter of the whole budget.</param>
+/// <param name="partBytes">One of the equal parts of the whole budget.</param>
 /// <param name="guaranteedBytes">Guaranteed to each, even beyond the budget when the others use all of it.</param>
-internal sealed class ByteBudget(long partBytes, long guaranteedBytes)
+internal sealed class ByteBudget(long partBytes, long guaranteedBytes, int parts = 4)
 {
-    private const int Parts = 4;
-
-    private readonly long _allBytes = Parts * partBytes;
+    private readonly long _allBytes = parts * partBytes;
 
     /// <summary>Larger work starts when this much is free. A small budget would never have room for it.</summary>
-    private readonly long _largestBytes = Parts * partBytes * 2 / 3;
+    private readonly long _largestBytes = parts * partBytes * 2 / 3;
 
-    private readonly long _partBytes = Sabotage.Is(SabotageKind.BudgetWithoutShares) ? Parts * partBytes : partBytes;
+    private readonly long _partBytes = Sabotage.Is(SabotageKind.BudgetWithoutShares) ? parts * partBytes : partBytes;
     private readonly long _guaranteedBytes = Sabotage.Is(SabotageKind.BudgetWithoutShares) ? 0 : guaranteedBytes;
     private readonly RingQueue<BudgetShare> _line = new(16);
     private bool _isServing;

@@ -17,6 +17,7 @@ internal sealed record FastblockConfig
     public NbdConfig Nbd { get; init; } = new();
     public VhostConfig Vhost { get; init; } = new();
     public NvmfConfig Nvmf { get; init; } = new();
+    public MapConfig Map { get; init; } = new();
 
     /// <summary>Settings that the file names, also with their default values, as "osd.poll".</summary>
     public string[] InFile { get; init; } = [];

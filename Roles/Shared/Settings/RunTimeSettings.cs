@@ -15,7 +15,7 @@ internal static class RunTimeSettings
     /// <summary>Sources of a value, from the weakest to the strongest.</summary>
     public const string Default = "default", Cluster = "cluster", File = "file", Option = "option", Command = "command";
 
-    public static readonly string[] Roles = ["mon", "osd", "nbd", "vhost", "nvmf"];
+    public static readonly string[] Roles = ["mon", "osd", "nbd", "vhost", "nvmf", "map"];
 
     public static readonly string[] OfMonitors =
         ["mon.down_after_ms", "mon.out_after_s", "mon.min_in_percent", "mon.max_recoveries"];
@@ -28,7 +28,7 @@ internal static class RunTimeSettings
     ];
 
     private static readonly string[] All =
-        ["log.level", .. OfMonitors, "osd.poll", .. OfOsds, "vhost.poll", "nvmf.poll", "client.when_full"];
+        ["log.level", .. OfMonitors, "osd.poll", .. OfOsds, "vhost.poll", "nvmf.poll", "map.poll", "client.when_full"];
 
     /// <summary>True if the monitors can keep a setting such as "osd.poll".</summary>
     public static bool Has(string name) => Array.IndexOf(All, name) >= 0;

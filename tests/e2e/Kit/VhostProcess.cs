@@ -8,7 +8,6 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Management;
-using Fastblock.Roles.Vhost.Management;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Kit;

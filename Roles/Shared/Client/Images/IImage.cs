@@ -1,3 +1,4 @@
+using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Shared.Client.Images;
@@ -23,6 +24,9 @@ internal interface IImage
     /// <summary>Starts an I/O of any alignment down to 512 bytes. Never fails and never completes from within the call:
     /// the listener gets every outcome. Until then the I/O and its buffers belong to the image.</summary>
     void Submit(ImageIo io);
+
+    /// <summary>True if an I/O that has just failed is to be submitted again: the image is being opened anew.</summary>
+    bool TakesAgain(Errno status) => false;
 
     /// <summary>True if writes may wait for a limit or for room.</summary>
     bool MayDelayWrites => false;

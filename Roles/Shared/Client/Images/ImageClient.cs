@@ -68,6 +68,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     public bool IsReadOnly => _image.IsReadOnly;
     public ImageClientStats Stats { get => _image.Stats; init => _image.Stats = value; }
 
+    /// <summary>False after a fault, and once the client closes.</summary>
+    public bool IsUsable => _image.IsUsable;
+
     /// <summary>Id of the snapshot that is open; 0 = the live image.</summary>
     public ulong Snapshot => _image.Snapshot?.Id ?? 0;
 

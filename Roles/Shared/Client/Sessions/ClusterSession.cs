@@ -34,6 +34,7 @@ internal sealed class ClusterSession
         {
             Nbd = config.Nbd with { MetricsKeys = Follow(config.Nbd.MetricsKeys) },
             Vhost = config.Vhost with { MetricsKeys = Follow(config.Vhost.MetricsKeys) },
+            Map = config.Map with { MetricsKeys = Follow(config.Map.MetricsKeys) },
             Nvmf = config.Nvmf with { MetricsKeys = Follow(config.Nvmf.MetricsKeys) },
         };
         Keys = keys;

@@ -1,0 +1,236 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Nvmf.Local.Kernel;
+using Fastblock.Roles.Nvmf.Local.State;
+using Fastblock.Roles.Nvmf.Local.Volumes;
+using Fastblock.Roles.Shared.Client.Monitors;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
+using Fastblock.Roles.Shared.Management;
+
+namespace Fastblock.Roles.Nvmf.Local;
+
+/// <summary>Keeps the target, the saved list, the kernel's devices and their links in step. An entry is saved before
+/// its controller is made, and removed after it. A caller that changes a volume has its turn.</summary>
+internal sealed class Devices(FrontEndProcess process, MapServeOptions options, LocalTarget target, SlowWork work)
+{
+    private const long ReadyNanos = 25 * Units.NanosPerSecond;
+
+    private readonly Reactor _reactor = process.Session.Reactor;
+    private readonly EntryFolder _list = new(Path.Combine(options.RunFolder, "devices"));
+    private readonly Dictionary<NamespaceInfo, DeviceEntry> _saved = [];
+    private readonly Turns<bool> _linking = new(process.Session.Reactor);
+    private Dictionary<string, string>? _links;
+
+    public LocalTarget Target => target;
+    public Turns<NamespaceInfo> Turns { get; } = new(process.Session.Reactor);
+
+    /// <summary>Takes over the devices of an earlier run. Blocks.</summary>
+    public void Start()
+    {
+        List<DeviceEntry> entries = _list.Load(process.Log);
+        entries.FindAll(entry => entry.Boot != Machine.BootId).ForEach(entry => _list.Remove(entry.Volume));
+        _ = entries.RemoveAll(entry => entry.Boot != Machine.BootId);
+        if (!_list.Exists && options.Kernel.Subsystems().Count > 0)
+        {
+            throw new OperatorException(ExitCode.WrongState, $"there are mapped devices, but {options.RunFolder} "
+                + "has no list of them: give the --socket of their service, or end them with 'fastblock map shutdown'");
+        }
+        KernelDevice?[] found = options.Kernel.Find(entries);
+        for (int i = 0; i < found.Length; i++)
+        {
+            _saved[entries[i].Volume] = entries[i];
+            // The last run may have ended before it saved a new size.
+            entries[i] = entries[i] with { SizeBytes = Math.Max(entries[i].SizeBytes, found[i]?.SizeBytes ?? 0) };
+        }
+        target.Start(entries, options.Settings.Port);
+        for (int i = 0; i < found.Length; i++) { target.Find(entries[i].Volume)!.Device = found[i]?.Path ?? ""; }
+    }
+
+    /// <summary>Makes a device. A failure removes what was made.</summary>
+    public async ReactorTask<MappedVolume> CreateAsync(DeviceEntry entry)
+    {
+        entry = entry with { Nqn = DeviceEntry.NewNqn(entry.Name), Port = target.Port, Boot = Machine.BootId };
+        MappedVolume volume = target.Add(entry);
+        try
+        {
+            // The kernel reads a new device at once, and cannot be interrupted in that.
+            while (volume is { IsOpen: false, HasEnded: false, Failure: null })
+            {
+                await _reactor.Delay(2 * Units.NanosPerMilli);
+            }
+            if (volume.HasEnded) { throw new OperatorException(ExitCode.WrongState, volume.Entry.Ended); }
+            if (volume.Failure is { } why)
+            {
+                throw new OperatorException(OperatorException.CodeOf(why.Status), why.Text);
+            }
+            await SaveAsync(volume);
+            await work.DoAsync(SlowWork.Kind.Connect, () => options.Kernel.Connect(entry, target.Queues));
+            return volume;
+        }
+        catch (OperatorException)
+        {
+            await RemoveAsync(volume, force: true);
+            throw;
+        }
+    }
+
+    /// <summary>Waits until a device serves, with its link and the image's size.</summary>
+    public async ReactorTask<MapRow> AwaitReadyAsync(MappedVolume volume)
+    {
+        long deadline = _reactor.NowNanos + ReadyNanos;
+        for (int looks = 0; ; looks++)
+        {
+            MapRow row = RowOf(volume, (await LookAsync([volume]))[0]);
+            if (row.State == MapRow.Ended) { throw new OperatorException(ExitCode.WrongState, row.Reason); }
+            if (row.State == MapRow.Live && row.SizeBytes >= volume.Entry.SizeBytes)
+            {
+                await LinkAsync(checksAll: true);
+                return row;
+            }
+            if (_reactor.NowNanos >= deadline)
+            {
+                throw new OperatorException(ExitCode.Timeout, $"its device stays, but is not ready: {row.Reason}");
+            }
+            await _reactor.Delay(BackOff.After(looks, 5 * Units.NanosPerMilli, 250 * Units.NanosPerMilli));
+        }
+    }
+
+    public async ReactorTask RequireUnusedAsync(MappedVolume volume)
+    {
+        if ((await LookAsync([volume]))[0] is not { Path: { Length: > 0 } device }) { return; }
+        // The programs that udev starts have a device open for a moment.
+        for (int looks = 1; ; looks++)
+        {
+            string use = await work.GetAsync(SlowWork.Kind.Flush, () => options.Kernel.UseOf(device));
+            if (use.Length == 0) { return; }
+            if (looks == 3)
+            {
+                throw new OperatorException(ExitCode.WrongState, $"{device} is in use: {use}")
+                { Reason = ErrorCode.InUse };
+            }
+            await _reactor.Delay(looks * 200 * Units.NanosPerMilli);
+        }
+    }
+
+    /// <param name="force">True to go on if files cannot be changed.</param>
+    public async ReactorTask RemoveAsync(MappedVolume volume, bool force)
+    {
+        volume.End("it is being unmapped"); // the kernel deletes a controller only after its I/O has ended
+        DeviceEntry entry = volume.Entry;
+        if (_saved.ContainsKey(entry.Volume)) { await TolerateAsync(SaveAsync(volume), always: true); }
+        (volume.Device, volume.IsLeaving) = ("", true);
+        await TolerateAsync(LinkAsync(), force);
+        await work.DoAsync(SlowWork.Kind.Disconnect, () => options.Kernel.Disconnect(entry));
+        await TolerateAsync(work.DoAsync(SlowWork.Kind.RunFiles, () => _list.Remove(entry.Volume)), force);
+        _ = _saved.Remove(entry.Volume);
+        target.Remove(volume);
+        await volume.CloseAsync();
+    }
+
+    /// <summary>Awaits a change of files, and only logs its failure if <paramref name="always"/> is set.</summary>
+    public async ReactorTask TolerateAsync(ReactorTask change, bool always)
+    {
+        try { await change; }
+        catch (OperatorException failure) when (always)
+        {
+            process.Log.Warn($"the files of mapped images are not up to date: {failure.Message}");
+        }
+    }
+
+    public async ReactorTask<List<(NamespaceInfo Volume, MapRow Row)>> ListAsync()
+    {
+        List<MappedVolume> volumes = [.. target.Volumes];
+        KernelDevice?[] found = await LookAsync(volumes);
+        await TolerateAsync(LinkAsync(), always: true);
+        return [.. volumes.Select((one, i) => (one.Entry.Volume, RowOf(one, found[i])))];
+    }
+
+    /// <summary>Saves changed entries, and follows devices that have come or gone without a call.</summary>
+    public async ReactorTask TidyAsync()
+    {
+        HashSet<string> connected = target.Connected();
+        _ = await LookAsync([.. target.Volumes.Where(one => connected.Contains(one.Entry.Nqn) == (one.Device == ""))]);
+        await LinkAsync();
+        foreach (MappedVolume volume in target.Volumes.Where(IsUnsaved).ToList())
+        {
+            if (Turns.IsTaken(volume.Entry.Volume) || target.Find(volume.Entry.Volume) != volume) { continue; }
+            using IDisposable turn = await Turns.TakeAsync(volume.Entry.Volume);
+            await SaveAsync(volume);
+        }
+    }
+
+    public async ReactorTask SaveAsync(MappedVolume volume)
+    {
+        DeviceEntry entry = volume.Entry;
+        if (IsUnsaved(volume)) { await work.DoAsync(SlowWork.Kind.RunFiles, () => _list.Put(entry)); }
+        _saved[entry.Volume] = entry;
+    }
+
+    /// <inheritdoc cref="IMapKernel.Find"/>
+    public async ReactorTask<KernelDevice?[]> LookAsync(List<MappedVolume> volumes)
+    {
+        if (volumes.Count == 0) { return []; }
+        using IDisposable turn = await _linking.TakeAsync(true); // an older look must not overtake a newer one
+        List<DeviceEntry> entries = volumes.ConvertAll(one => one.Entry);
+        KernelDevice?[] found = await work.GetAsync(SlowWork.Kind.RunFiles, () => options.Kernel.Find(entries));
+        for (int i = 0; i < found.Length; i++)
+        {
+            string device = found[i]?.Path ?? "";
+            if (volumes[i].Device == device || volumes[i].IsLeaving) { continue; }
+            foreach (MappedVolume earlier in target.Volumes.Where(one => one.Device == device)) { earlier.Device = ""; }
+            volumes[i].Device = device;
+        }
+        return found;
+    }
+
+    public MapRow RowOf(DeviceEntry entry) => new(entry.Name, entry.Volume.Image.Value)
+    {
+        Link = options.Links.PathOf(entry.Name),
+        ReadOnly = entry.ReadOnly,
+        Guest = entry.Guest,
+        Attachment = entry.Attachment,
+    };
+
+    private bool IsUnsaved(MappedVolume volume) => _saved.GetValueOrDefault(volume.Entry.Volume) != volume.Entry;
+
+    private MapRow RowOf(MappedVolume volume, KernelDevice? device)
+    {
+        MonClient mon = process.Session.Mon;
+        (string state, string reason) = volume.HasEnded ? (MapRow.Ended, volume.Entry.Ended)
+            : device is null && !Turns.IsTaken(volume.Entry.Volume) ? (MapRow.Ended, "the kernel has no device for it")
+            : mon.IsRefused || (!volume.IsOpen && !mon.IsConnected) ? (MapRow.Connecting, mon.NoConnectionText())
+            : !volume.IsOpen ? (MapRow.Connecting, volume.Failure?.Text ?? "the image is being opened")
+            : device is not { IsLive: true } ? (MapRow.Connecting, "the kernel is connecting")
+            : device.Path.Length == 0 ? (MapRow.Connecting, "/dev has no node for it") : (MapRow.Live, "");
+        return RowOf(volume.Entry) with
+        {
+            Device = device?.Path ?? "",
+            SizeBytes = device?.SizeBytes ?? 0,
+            State = state,
+            Reason = reason,
+        };
+    }
+
+    /// <param name="checksAll">True to look at the folder even if no link has changed.</param>
+    private async ReactorTask LinkAsync(bool checksAll = false)
+    {
+        using IDisposable turn = await _linking.TakeAsync(true);
+        Dictionary<string, string> wanted = [];
+        foreach (MappedVolume one in target.Volumes.Where(one => one.Device.Length > 0).OrderBy(one => one.HasEnded))
+        {
+            _ = wanted.TryAdd(one.Entry.Name, one.Device);
+        }
+        if (!checksAll && _links?.Count == wanted.Count && wanted.All(_links.Contains)) { return; }
+        _links = null;
+        await work.DoAsync(SlowWork.Kind.RunFiles, () => options.Links.Set(wanted));
+        _links = wanted;
+    }
+}

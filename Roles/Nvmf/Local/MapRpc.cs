@@ -1,0 +1,125 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Text.Json;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Nvmf.Local.Kernel;
+using Fastblock.Roles.Nvmf.Local.State;
+using Fastblock.Roles.Nvmf.Local.Volumes;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
+using Fastblock.Roles.Shared.Management;
+
+namespace Fastblock.Roles.Nvmf.Local;
+
+/// <summary>The methods at the socket of the map service.</summary>
+internal sealed class MapRpc(FrontEndProcess process, string host, Devices devices, Mapper mapper, BootList atBoot,
+    BootMapper boot) : IRpcMethods
+{
+    /// <summary>Calls that may be under way.</summary>
+    private const int MaxCalls = 1024;
+
+    private static readonly string[] Methods =
+        ["map_add", "map_remove", "map_list", "map_host", "map_boot", "map_shutdown", "rpc_get_methods"];
+
+    private int _calls;
+
+    public async ReactorTask<Action<Utf8JsonWriter>?> CallAsync(string method, RpcParameters parameters)
+    {
+        if (_calls == MaxCalls || process.IsEnding)
+        {
+            throw new OperatorException(ExitCode.NoConnection, "the map service is stopping, or has too many calls");
+        }
+        _calls++;
+        try
+        {
+            return method == "map_add" ? await AddAsync(parameters)
+                : method == "map_remove" ? await RemoveAsync(parameters)
+                : Array.IndexOf(Methods, method) < 0 ? null : await CallPlainAsync(method, parameters);
+        }
+        finally { _calls--; }
+    }
+
+    private static void Done(Utf8JsonWriter json) => json.WriteBooleanValue(true);
+
+    private static Action<Utf8JsonWriter> ListOf<T>(IEnumerable<T> items, Action<Utf8JsonWriter, T> write) => json =>
+    {
+        json.WriteStartArray();
+        foreach (T item in items) { write(json, item); }
+        json.WriteEndArray();
+    };
+
+    private static OperatorException About(string doing, OperatorException failure) =>
+        new(failure.Code, $"{doing}: {failure.Message}") { Reason = failure.Reason };
+
+    private async ReactorTask<Action<Utf8JsonWriter>> AddAsync(RpcParameters parameters)
+    {
+        MapRequest request = MapRequest.Read(parameters);
+        parameters.End();
+        try { return (await mapper.AddAsync(request, () => parameters.IsAwaited)).WriteTo; }
+        catch (OperatorException failure) { throw About($"cannot map {request.Image}", failure); }
+    }
+
+    private async ReactorTask<Action<Utf8JsonWriter>> RemoveAsync(RpcParameters parameters)
+    {
+        (string image, bool force) = (parameters.RequiredText("image"), parameters.Flag("force"));
+        parameters.End();
+        try { await mapper.RemoveAsync(image, force); }
+        catch (OperatorException failure) { throw About($"cannot unmap {image}", failure); }
+        return Done;
+    }
+
+    private async ReactorTask<Action<Utf8JsonWriter>> CallPlainAsync(string method, RpcParameters parameters)
+    {
+        parameters.End();
+        switch (method)
+        {
+            case "map_list":
+                return ListOf(await ListAsync(), (json, row) => row.WriteTo(json));
+            case "map_host":
+                return json =>
+                {
+                    json.WriteStartObject();
+                    json.WriteString("host", host);
+                    json.WriteString("cluster", process.Session.Mon.Map.Cluster?.Uuid.ToString() ?? "");
+                    json.WriteEndObject();
+                };
+            case "map_boot":
+                _ = await devices.ListAsync(); // notices devices that are gone
+                boot.Start(atBoot.Entries.Where(one => devices.Target.Find(one.Volume) is not { Device.Length: > 0 }));
+                return Done;
+            case "map_shutdown":
+                await ShutDownAsync();
+                return Done;
+            default:
+                return ListOf(Methods, (json, name) => json.WriteStringValue(name));
+        }
+    }
+
+    private async ReactorTask<List<MapRow>> ListAsync()
+    {
+        Dictionary<NamespaceInfo, MapRow> rows = [];
+        foreach ((NamespaceInfo volume, MapRow row) in await devices.ListAsync())
+        {
+            rows[volume] = boot.Describe(volume, row, hasDevice: true);
+        }
+        foreach (DeviceEntry entry in atBoot.Entries)
+        {
+            _ = rows.TryAdd(entry.Volume, boot.Describe(entry.Volume, devices.RowOf(entry), hasDevice: false));
+        }
+        return [.. rows.Values.OrderBy(row => row.Image, StringComparer.Ordinal)];
+    }
+
+    /// <summary>Fails all I/O, and drops the devices whose controllers are gone. The command calls this before and
+    /// after it deletes them.</summary>
+    private async ReactorTask ShutDownAsync()
+    {
+        boot.Stop();
+        List<MappedVolume> volumes = [.. devices.Target.Volumes];
+        volumes.ForEach(one => one.End("'fastblock map shutdown' has ended it"));
+        KernelDevice?[] found = await devices.LookAsync(volumes);
+        List<ReactorTask> drops = [.. volumes.Where((_, i) => found[i] is null).Select(mapper.DropAsync)];
+        foreach (ReactorTask drop in drops) { await devices.TolerateAsync(drop, always: true); }
+    }
+}

@@ -1,0 +1,73 @@
+using System;
+using System.Collections.Concurrent;
+using System.Collections.Generic;
+using System.Diagnostics;
+using System.IO;
+using System.Linq;
+using System.Threading;
+using Fastblock.Roles.Nvmf.Local.Kernel;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Management;
+
+namespace Fastblock.Roles.Nvmf.Local;
+
+/// <summary>Flushes and removes all mapped devices within a fixed time. Needs neither the service nor the
+/// cluster.</summary>
+internal static class MapShutdown
+{
+    private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(25), DeleteLimit = TimeSpan.FromSeconds(10);
+
+    /// <param name="patience">Shortens the time for flushing.</param>
+    /// <returns>The number of devices.</returns>
+    public static int Run(string socket, TimeSpan patience)
+    {
+        NvmeSysfs sysfs = new();
+        long began = Stopwatch.GetTimestamp();
+        List<string> unflushed = ForAll(sysfs.Controllers(), patience < FlushLimit ? patience : FlushLimit,
+            (_, controller) => sysfs.DiskOf(controller) is not { Length: > 0 } disk || new DeviceUsers(disk).Flush());
+        // A live controller is deleted only after its commands have ended, or have timed out.
+        Tell(socket, seconds: 1);
+        Dictionary<string, string> controllers = sysfs.Controllers();
+        TimeSpan left = FlushLimit + DeleteLimit - Stopwatch.GetElapsedTime(began);
+        List<string> kept =
+            ForAll(controllers, left, (nqn, controller) => KernelCall.DeleteHere(controller, nqn) == "");
+        Tell(socket, seconds: 5);
+        new DeviceLinks().Set([]);
+        if (unflushed.Count > 0)
+        {
+            Console.Error.WriteLine($"fastblock: unwritten data may be lost on {string.Join(", ", unflushed)}");
+        }
+        return kept.Count == 0 ? controllers.Count
+            : throw new OperatorException(ExitCode.Timeout, $"the kernel keeps {string.Join(", ", kept)}");
+    }
+
+    private static void Tell(string socket, int seconds)
+    {
+        try { _ = new MapClient(socket, TimeSpan.FromSeconds(seconds)).Call("map_shutdown", _ => { }, _ => true); }
+        catch (OperatorException)
+        {
+            // The service ends its attachments after the next boot.
+        }
+    }
+
+    /// <summary>Works on all controllers at once, each on a thread that may never return.</summary>
+    /// <returns>The subsystems whose work has failed, or is late.</returns>
+    private static List<string> ForAll(Dictionary<string, string> controllers, TimeSpan limit,
+        Func<string, string, bool> work)
+    {
+        long began = Stopwatch.GetTimestamp();
+        ConcurrentDictionary<string, bool> done = new();
+        foreach ((string nqn, string controller) in controllers)
+        {
+            new Thread(() => done[nqn] = Try(nqn, controller)) { IsBackground = true }.Start();
+        }
+        while (done.Count < controllers.Count && Stopwatch.GetElapsedTime(began) < limit) { Thread.Sleep(20); }
+        return [.. controllers.Keys.Where(nqn => !done.GetValueOrDefault(nqn))];
+
+        bool Try(string nqn, string controller)
+        {
+            try { return work(nqn, controller); }
+            catch (Exception failure) when (failure is OperatorException or IOException) { return false; }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using System;
+using System.Collections.Generic;
+using System.CommandLine;
+using System.Diagnostics;
+using System.Threading;
+using Fastblock.Native.Linux;
+using Fastblock.Roles.Nvmf.Local.Kernel;
+using Fastblock.Roles.Nvmf.Local.State;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Management;
+using Fastblock.Roles.Shared.Settings;
+
+namespace Fastblock.Roles.Nvmf.Local;
+
+/// <summary>The commands that units run: <c>map serve</c>, <c>map boot</c> and <c>map shutdown</c>.</summary>
+internal static class MapUnitCommands
+{
+    public static Command Serve(Option<string?> socket)
+    {
+        Option<string?> host = new("--host")
+        {
+            Description = "Name under which images are attached. Default: [map] host of the configuration, else that "
+                + "of the machine.",
+            HelpName = "NAME",
+        };
+        ManualCommand serve = new("serve", "Serve the mapped devices of this machine, until SIGINT or SIGTERM. Their "
+            + "I/O waits while it does not run.", "fastblock map serve") { host, socket };
+        return serve.Does(parsed =>
+        {
+            bool isProtected = IoFlusher.TrySet(); // before any thread starts
+            using ConfigReload reload = new(parsed, "map");
+            MapConfig settings = reload.AtStart.Map;
+            string name = parsed.GetValue(host) ?? (settings.Host.Length > 0 ? settings.Host : HostName.Full);
+            if (!Names.IsValid(name))
+            {
+                throw new OperatorException(ExitCode.Usage,
+                    $"'{name}' is not a host name: {Names.Rule}; set it with --host, or as host in section [map]");
+            }
+            string path = MapClient.SocketOf(parsed.GetValue(socket));
+            RequireRoot("serve");
+            isProtected &= Libc.mlockall(Libc.MCL_CURRENT | Libc.MCL_FUTURE | Libc.MCL_ONFAULT) == 0;
+            _ = ThreadPool.SetMinThreads(Enum.GetValues<SlowWork.Kind>().Length * SlowWork.ThreadsOfKind, 1);
+            using MachineId machine = new(settings.StateDir);
+            MapServeOptions options = new()
+            {
+                Settings = settings with { Host = name },
+                Socket = path,
+                Machine = machine.Text,
+                Kernel = new LinuxKernel(machine.Text),
+                Links = new DeviceLinks(),
+                Reload = reload,
+                CoreMask = settings.CoreMask,
+                MetricsAddress = settings.MetricsAddress,
+            };
+            return FrontEndProcess.Run(parsed, options, process =>
+            {
+                if (!isProtected)
+                {
+                    process.Log.Warn("without CAP_SYS_RESOURCE and CAP_IPC_LOCK, I/O can hang when memory is short");
+                }
+                return MapService.RunAsync(process, options);
+            });
+        });
+    }
+
+    public static Command Boot(Option<string?> socket) => new ManualCommand("boot",
+        "Map the images that were mapped with --at-boot, and wait for them. After --timeout the service goes on alone.",
+        "fastblock map boot --timeout 20") { socket }.Does(parsed =>
+    {
+        long began = Stopwatch.GetTimestamp();
+        MapClient client = MapCommand.ClientOf(parsed, socket);
+        _ = client.Call("map_boot", _ => { }, _ => true);
+        List<MapRow> rows;
+        while ((rows = client.List().FindAll(row => row.AtBoot)).Exists(row => row.State == MapRow.Connecting)
+            && Stopwatch.GetElapsedTime(began) < CommonOptions.TimeoutOf(parsed))
+        {
+            Thread.Sleep(100 + (10 * rows.Count));
+        }
+        if (rows.FindAll(row => row.State != MapRow.Live) is [{ } first, ..] missing)
+        {
+            throw new OperatorException(first.State == MapRow.Ended ? ExitCode.WrongState : ExitCode.Timeout,
+                $"{missing.Count} of {rows.Count} images are not mapped; {first.Image}: {first.Reason}");
+        }
+        return MapCommand.Print(parsed, rows);
+    });
+
+    public static Command Shutdown(Option<string?> socket) => new ManualCommand("shutdown",
+        "Flush all mapped devices for at most 25 s or --timeout, then remove them, also those in use.",
+        "fastblock map shutdown") { socket }.Does(parsed =>
+    {
+        RequireRoot("shutdown");
+        int count = MapShutdown.Run(MapClient.SocketOf(parsed.GetValue(socket)), CommonOptions.TimeoutOf(parsed));
+        CommandOutput.PrintObject(parsed.GetValue(CommonOptions.Json), json => json.WriteNumber("removed", count),
+            $"devices removed: {count}");
+        return ExitCode.Ok;
+    });
+
+    private static void RequireRoot(string command)
+    {
+        if (Libc.geteuid() != 0) { throw new OperatorException(ExitCode.Permission, $"'map {command}' needs root"); }
+    }
+}

@@ -1,0 +1,88 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Client.Images;
+
+namespace Fastblock.Roles.Nvmf.Local.Volumes;
+
+/// <summary>A mapped image on one core, whose client comes and goes. I/O waits while there is none. The queues of the
+/// device bound the waiting I/O.</summary>
+/// <param name="onWriteWaits">Called when a write waits for a client that only reads.</param>
+internal sealed class SteadyImage(Reactor reactor, string name, Action onWriteWaits) : TimerEntry, IImage
+{
+    private const long LookNanos = 20 * Units.NanosPerMilli;
+
+    private readonly RingQueue<ImageIo> _held = new(4);
+    private ImageClient? _client;
+    private bool _hasEnded;
+    private bool _hasAsked;
+
+    /// <summary>True while the client has I/O of a dead connection. The kernel repeats stuck I/O every 30 s, and each
+    /// repetition would stay in the client.</summary>
+    private bool _isDraining;
+
+    public string Name => name;
+    public long SizeBytes => _client?.SizeBytes ?? 0;
+    public bool IsReadOnly => false;
+    public bool MayDelayWrites => true;
+
+    /// <param name="client">Null = I/O waits.</param>
+    public void Use(ImageClient? client)
+    {
+        (_client, _hasAsked) = (client, false);
+        reactor.Arm(this, reactor.NowNanos);
+    }
+
+    /// <summary>Fails all I/O from now on.</summary>
+    public void End()
+    {
+        _hasEnded = true;
+        reactor.Arm(this, reactor.NowNanos);
+    }
+
+    public void Submit(ImageIo io)
+    {
+        if (!_hasEnded && _client is { IsUsable: true } client)
+        {
+            _isDraining = _isDraining && client.Outstanding > 0;
+            bool lacksRight = io.IsChange && client.IsReadOnly;
+            // The kernel may hear of a new size before this core does.
+            if (!_isDraining && !lacksRight && io.OffsetBytes + io.LengthBytes <= client.SizeBytes)
+            {
+                client.Submit(io);
+                return;
+            }
+            if (lacksRight && !_hasAsked) { onWriteWaits(); }
+            _hasAsked |= lacksRight;
+        }
+        _held.PushBack(io);
+        if (!IsArmed && (_hasEnded || _client is not null))
+        {
+            reactor.Arm(this, reactor.NowNanos + (_hasEnded ? 0 : LookNanos));
+        }
+    }
+
+    public bool TakesAgain(Errno status) => status != Errno.Io && _client is not { IsUsable: true };
+
+    public void Withdraw()
+    {
+        _client?.Withdraw();
+        _isDraining = _client is { Outstanding: > 0 };
+        OnTimer(reactor.NowNanos);
+    }
+
+    /// <summary>Judges the held I/O again.</summary>
+    public override void OnTimer(long nowNanos)
+    {
+        for (int left = _held.Count; left > 0 && _held.TryPopFront(out ImageIo? io); left--)
+        {
+            if (!_hasEnded && !io.Listener.IsAbandoned(io))
+            {
+                Submit(io);
+                continue;
+            }
+            io.Fail(_hasEnded ? Errno.Io : Errno.Canceled);
+            io.Complete();
+        }
+    }
+}
