@@ -1,0 +1,393 @@
+# mypy: disable-error-code="import", allow-subclassing-any
+"""The volume driver of fastblock for OpenStack Cinder: docs/operate/openstack.md.
+
+The driver runs 'fastblock --json', and keeps no state. Each method may be interrupted and repeated.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import ipaddress
+import json
+import time
+from typing import Any, Collection, Mapping
+
+from cinder import context as contexts
+from cinder import exception, objects
+from cinder.common import constants
+from cinder.volume import configuration, driver, volume_types
+from oslo_concurrency import processutils
+from oslo_config import cfg
+from oslo_log import log
+
+LOG = log.getLogger(__name__)
+OPTIONS = [
+    cfg.StrOpt("fastblock_pool", default="volumes", help="Pool of the volumes."),
+    cfg.StrOpt("fastblock_config", help="A fastblock.toml. Not needed if the key names the monitors."),
+    cfg.StrOpt("fastblock_key", help="File with a key that may manage the pool."),
+    cfg.StrOpt("fastblock_program", default="fastblock", help="The executable."),
+    cfg.IntOpt("fastblock_timeout", default=30, min=1, help="Seconds for which a command waits for the cluster."),
+]
+cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
+
+GIB = 1 << 30
+FLATTEN_DEPTH = 6  # the cluster allows 8 ancestors
+RETRY_SECONDS = 0.25
+SUBSYSTEM_PREFIX = "cinder-"
+VOLUME_LABEL = "cinder.volume"
+CLONE_LABEL = "cinder.clone"  # on a snapshot that exists only while this volume is cloned from it
+OWN_USE = "fastblock_own_use"  # in a connector for which Cinder has recorded no attachment
+
+# Keys of QoS specs, and their options of 'image limit'.
+RATES = {"total_iops_sec": "iops", "read_iops_sec": "read-iops", "write_iops_sec": "write-iops",
+         "total_bytes_sec": "bytes", "read_bytes_sec": "read-bytes", "write_bytes_sec": "write-bytes"}
+# Without the weight, which only administrators may change.
+ALL_LIMITS = ",".join([*RATES.values(), *(f"burst-{option}" for option in RATES.values()), "burst-seconds"])
+
+
+class FastblockError(exception.VolumeBackendAPIException):
+    """A failure. Its reason is a code of docs/operate/programs.md."""
+
+    def __init__(self, text: str, reason: str = "failed") -> None:
+        super().__init__(data=text)
+        self.reason = reason
+
+
+def limits_of(specs: Mapping[str, str], size_gib: int) -> dict[str, int]:
+    """Returns the values for 'image limit'. The keys mean what they mean for Cinder's front-end limits."""
+    def number(key: str) -> int:
+        if not (text := specs.get(key, "0")).isdecimal():
+            raise exception.InvalidQoSSpecs(reason=f"{key}={text} is no whole number")
+        return int(text)
+
+    limits = {"burst-seconds": number("burst_seconds")} if "burst_seconds" in specs else {}
+    for key, option in RATES.items():
+        most = number(f"{key}_max")
+        if f"{key}_per_gb" in specs:
+            rate = max(number(f"{key}_per_gb") * size_gib, number(f"{key}_per_gb_min"))
+            limits[option] = min(rate, most or rate)
+            continue
+        if key in specs:
+            limits[option] = number(key)
+        if most:
+            limits[f"burst-{option}"] = most
+    return limits
+
+
+def portals_of(gateways: list[dict[str, Any]]) -> list[tuple[str, str, str]]:
+    """Returns the TCP addresses of all gateways, the running ones first.
+
+    Nova keeps the list, so it includes gateways that are away now. Loopback counts only if there is nothing else.
+    """
+    found = []
+    for gateway in sorted(gateways, key=lambda one: bool(one["state"] != "running")):
+        for address in gateway["addresses"]:
+            if not address.startswith("rdma://"):
+                host, _, port = address.rpartition(":")
+                found.append((host.strip("[]"), port, gateway["state"]))
+    found = [one for one in found if not ipaddress.ip_address(one[0]).is_loopback] or found
+    if not any(state == "running" for _, _, state in found):
+        raise FastblockError("no gateway serves NVMe/TCP: start 'fastblock nvmf'")
+    return [(host, port, "tcp") for host, port, _ in found]
+
+
+class FastblockDriver(driver.VolumeDriver):
+    """Volumes are images of one pool. Each host gets its volumes through an NVMe subsystem of its own."""
+
+    VERSION = "1.0.0"
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.configuration.append_config_values(OPTIONS)
+        self._pool: str = self.configuration.fastblock_pool
+        self._common_options: list[str] = []
+
+    @staticmethod
+    def get_driver_options() -> list[cfg.Opt]:
+        return OPTIONS
+
+    # ---- the backend ----
+
+    def do_setup(self, context: contexts.RequestContext) -> None:
+        settings = self.configuration
+        self._common_options = ["--json", "--timeout", str(settings.fastblock_timeout)]
+        if settings.fastblock_config:
+            self._common_options += ["--config", settings.fastblock_config]
+        if settings.fastblock_key:
+            self._common_options += ["--key", settings.fastblock_key]
+
+    def check_for_setup_error(self) -> None:
+        self._usage()
+
+    def get_volume_stats(self, refresh: bool = False) -> dict[str, Any]:
+        if refresh or not self._stats:
+            # Not 'sparse_copy_volume': Cinder would skip zeros for encrypted volumes too, where holes read as noise.
+            self._stats: dict[str, Any] = {
+                "volume_backend_name": self.configuration.safe_get("volume_backend_name") or "fastblock",
+                "vendor_name": "fastblock",
+                "driver_version": self.VERSION,
+                # With these two, Nova attaches and detaches one volume at a time on each host.
+                "storage_protocol": constants.NVMEOF,
+                "shared_targets": True,
+                "reserved_percentage": self.configuration.reserved_percentage,
+                "max_over_subscription_ratio": self.configuration.max_over_subscription_ratio,
+                "thin_provisioning_support": True,
+                "thick_provisioning_support": False,
+                "online_extend_support": True,
+                "QoS_support": True,
+                "multiattach": False,
+                **self._capacity(),
+            }
+        return self._stats
+
+    def _capacity(self) -> dict[str, Any]:
+        try:
+            pool = self._usage()
+        except FastblockError as error:
+            LOG.warning("The pool gets no new volumes for now: %s", error)
+            return {"backend_state": "down", "total_capacity_gb": 0, "free_capacity_gb": 0}
+        return {
+            "backend_state": "up",
+            "total_capacity_gb": round((pool["stored_bytes"] + pool["available_bytes"]) / GIB, 2),
+            "free_capacity_gb": round(pool["available_bytes"] / GIB, 2),
+            "provisioned_capacity_gb": round(pool["provisioned_bytes"] / GIB, 2),
+            "total_volumes": pool["images"],
+        }
+
+    def _usage(self) -> Any:
+        for pool in self._run("df")["pools"]:
+            if pool["name"] == self._pool:
+                return pool
+        raise FastblockError(f"there is no pool '{self._pool}', or the key lacks '--manage {self._pool}'")
+
+    # ---- volumes ----
+
+    def create_volume(self, volume: objects.Volume) -> None:
+        self._run("image", "create", *self._new_image(volume))
+        self._limit(volume, volume.volume_type_id, volume.size)
+
+    def delete_volume(self, volume: objects.Volume) -> None:
+        self._detach_all(volume)
+        self._remove_clone_snapshots("--prefix", f"{volume.name}@", "--label", CLONE_LABEL)
+        self._remove_clone_snapshots("--label", f"{CLONE_LABEL}={volume.id}")
+        try:
+            self._run_when_closed("image", "rm", self._image(volume), unless={"no_image"})
+        except FastblockError as error:
+            if error.reason not in {"in_use", "attached", "has_snapshots"}:
+                raise
+            LOG.warning("The volume stays: %s", error)
+            raise exception.VolumeIsBusy(volume_name=volume.name) from error
+
+    def extend_volume(self, volume: objects.Volume, new_size: int) -> None:
+        self._limit(volume, volume.volume_type_id, new_size)  # first: a failure must leave the old size
+        self._run("image", "resize", self._image(volume), "--size", f"{new_size}G")
+
+    def retype(self, context: contexts.RequestContext, volume: objects.Volume, new_type: objects.VolumeType,
+               diff: Mapping[str, Any], host: Mapping[str, Any]) -> bool:
+        if diff.get("encryption"):
+            return False  # Cinder has to copy the data
+        self._limit(volume, new_type["id"], volume.size)
+        return True
+
+    def update_migrated_volume(self, ctxt: contexts.RequestContext, volume: objects.Volume, new_volume: objects.Volume,
+                               original_volume_status: str) -> dict[str, Any]:
+        """The copy keeps its name. After a rename, a crash would leave the database with the wrong image."""
+        try:
+            self._run("image", "label", self._image(new_volume), f"{VOLUME_LABEL}={volume.id}")
+        except FastblockError as error:  # the guest may use the copy already, so the migration must end
+            LOG.warning("The image keeps its old label: %s", error)
+        return {"_name_id": new_volume.name_id, "provider_location": new_volume.provider_location}
+
+    def _limit(self, volume: objects.Volume, type_id: str | None, size_gib: int) -> None:
+        qos = volume_types.get_volume_type_qos_specs(type_id)["qos_specs"] if type_id else None
+        limits = limits_of(qos["specs"], size_gib) if qos and qos["consumer"] != "front-end" else {}
+        self._run("image", "limit", self._image(volume), "--unset", ALL_LIMITS,
+                  *(f"--{option}={value}" for option, value in limits.items()))
+
+    # ---- snapshots and clones ----
+
+    def create_snapshot(self, snapshot: objects.Snapshot) -> None:
+        self._run("snap", "create", self._snapshot(snapshot), "--if-missing")
+
+    def delete_snapshot(self, snapshot: objects.Snapshot) -> None:
+        try:
+            self._remove_snapshot(self._snapshot(snapshot))
+        except FastblockError as error:
+            if error.reason not in {"in_use", "attached", "wrong_state"}:
+                raise
+            LOG.warning("The snapshot stays: %s", error)
+            raise exception.SnapshotIsBusy(snapshot_name=snapshot.name) from error
+
+    def snapshot_revert_use_temp_snapshot(self) -> bool:
+        """An interrupted rollback is finished by repeating it."""
+        return False
+
+    def revert_to_snapshot(self, context: contexts.RequestContext, volume: objects.Volume,
+                           snapshot: objects.Snapshot) -> None:
+        self._detach_all(volume)
+        self._run_when_closed("snap", "rollback", self._snapshot(snapshot), "--no-undo")
+        if volume.size > snapshot.volume_size:  # the rollback has restored the size, too
+            self._run("image", "resize", self._image(volume), "--size", f"{volume.size}G")
+
+    def create_volume_from_snapshot(self, volume: objects.Volume, snapshot: objects.Snapshot) -> None:
+        self._check_encryption(volume, snapshot)
+        if not self._exists(volume):
+            self._run("image", "clone", self._snapshot(snapshot), *self._new_image(volume))
+        self._finish_clone(volume)
+
+    def create_cloned_volume(self, volume: objects.Volume, src_vref: objects.Volume) -> None:
+        self._check_encryption(volume, src_vref)
+        parent = f"{self._image(src_vref)}@clone-{volume.id}"
+        try:
+            if not self._exists(volume):
+                self._run("snap", "create", parent, "--label", f"{CLONE_LABEL}={volume.id}", "--if-missing")
+                self._run("image", "clone", parent, *self._new_image(volume))
+        finally:
+            self._remove_snapshot(parent)  # the cluster keeps its data for the clone
+        self._finish_clone(volume)
+
+    @staticmethod
+    def _check_encryption(volume: objects.Volume, source: objects.Volume | objects.Snapshot) -> None:
+        """A clone has the bytes of its source. Cinder's temporary clones have the source's type, but no key."""
+        if (volume.volume_type_id != source.volume_type_id
+                and bool(volume.encryption_key_id) != bool(source.encryption_key_id)):
+            raise exception.InvalidInput(reason="a clone cannot add or remove encryption: retype it afterwards")
+
+    def _finish_clone(self, volume: objects.Volume) -> None:
+        parent = self._run("image", "info", self._image(volume))["parent"]
+        if parent and parent["depth"] >= FLATTEN_DEPTH:
+            self._run("image", "flatten", self._image(volume))
+        self._limit(volume, volume.volume_type_id, volume.size)
+
+    def _remove_clone_snapshots(self, *filters: str) -> None:
+        for snapshot in self._run("snap", "ls", self._pool, *filters):
+            self._remove_snapshot(f"{snapshot['image']}@{snapshot['name']}")
+
+    def _remove_snapshot(self, spec: str) -> None:
+        self._run("snap", "rm", spec, unless={"no_image", "no_snapshot"})
+
+    # ---- hosts ----
+
+    def create_export(self, context: contexts.RequestContext, volume: objects.Volume,
+                      connector: Mapping[str, Any]) -> None:
+        """Does nothing: a volume is exported for each connection."""
+
+    def ensure_export(self, context: contexts.RequestContext, volume: objects.Volume) -> None:
+        """Does nothing: the monitors keep the subsystems."""
+
+    def remove_export(self, context: contexts.RequestContext, volume: objects.Volume) -> None:
+        """Does nothing: Cinder calls it while other hosts still use the volume."""
+
+    def validate_connector(self, connector: Mapping[str, Any]) -> None:
+        # Users of the API choose the connector, and '--allow' also takes 'any' and lists.
+        nqn = connector.get("nqn")
+        if not isinstance(nqn, str) or not nqn.startswith("nqn.") or "," in nqn or nqn.split() != [nqn]:
+            raise exception.InvalidConnectorException(missing="the host's NQN, which needs nvme-cli there")
+
+    def initialize_connection(self, volume: objects.Volume, connector: Mapping[str, Any],
+                              initiator_data: object = None) -> dict[str, Any]:
+        """The subsystem outlives its last volume. So no detach can remove it under an attach, and none needs a lock."""
+        self.validate_connector(connector)
+        nqn, image = connector["nqn"], self._image(volume)
+        name = self._subsystem(nqn)
+        self._run("subsystem", "create", name, "--allow", nqn, unless={"exists"})
+        portals = portals_of(self._list_private(name, nqn)["gateways"])
+        nsid = self._run("subsystem", "add", name, image, "--shared")["nsid"]
+        subsystem = self._list_private(name, nqn)["subsystems"][0]
+        uuids = {one["nsid"]: one["uuid"] for one in subsystem["volumes"]}
+        if nsid not in uuids:
+            raise FastblockError(f"{image} was detached while it was being attached")
+        return {
+            "driver_volume_type": "nvmeof",
+            "data": {"target_nqn": subsystem["nqn"], "host_nqn": nqn, "vol_uuid": uuids[nsid], "portals": portals,
+                     "volume_id": volume.id, "discard": True},
+        }
+
+    def terminate_connection(self, volume: objects.Volume, connector: Mapping[str, Any] | None, **kwargs: Any) -> None:
+        if not connector:
+            self._detach_all(volume)
+        elif isinstance(nqn := connector.get("nqn"), str):
+            # A guest that is resized on its host has two attachments there. The one that ends is still recorded.
+            recorded = objects.VolumeAttachmentList.get_all_by_volume_id(contexts.get_admin_context(), volume.id)
+            on_host = sum((one.connector or {}).get("nqn") == nqn for one in recorded)
+            if on_host <= (0 if connector.get(OWN_USE) else 1):
+                self._detach(volume, self._subsystem(nqn))
+        elif kwargs.get("force"):
+            self.validate_connector(connector)  # the operator must not believe that a host was shut out
+
+    def _detach_volume(self, context: contexts.RequestContext, attach_info: Any, volume: objects.Volume,
+                       properties: Mapping[str, Any], *args: Any, **kwargs: Any) -> None:
+        """Ends Cinder's own use, such as an upload to Glance. A guest on the same host keeps the volume."""
+        super()._detach_volume(context, attach_info, volume, {**properties, OWN_USE: True}, *args, **kwargs)
+
+    def _list_private(self, name: str, nqn: str) -> Any:
+        """Lists a subsystem that admits only this host. Keys of other pools can change one that is empty."""
+        listed = self._run("subsystem", "ls", name)
+        subsystem = listed["subsystems"][0]
+        if subsystem["any_host"] or subsystem["hosts"] != [nqn]:
+            raise FastblockError(f"subsystem {name} must allow {nqn} and no other host: 'fastblock subsystem ls'")
+        return listed
+
+    def _detach_all(self, volume: objects.Volume) -> None:
+        image = self._image(volume)
+        if not self._exists(volume):  # fails if the key may not see it: its subsystems would be hidden, too
+            return
+        for subsystem in self._run("subsystem", "ls")["subsystems"]:
+            has_image = any(one["image"] == image for one in subsystem["volumes"])
+            if has_image and subsystem["name"].startswith(SUBSYSTEM_PREFIX):
+                self._detach(volume, subsystem["name"])
+
+    def _detach(self, volume: objects.Volume, subsystem: str) -> None:
+        if not self._run("subsystem", "remove", subsystem, self._image(volume),
+                         unless={"not_attached", "no_subsystem"}):
+            self._usage()  # fails if the subsystem is only hidden from the key
+
+    # ---- names ----
+
+    def _image(self, volume: objects.Volume) -> str:
+        return f"{self._pool}/{volume.name}"
+
+    def _new_image(self, volume: objects.Volume) -> list[str]:
+        return [self._image(volume), "--size", f"{volume.size}G", "--label", f"{VOLUME_LABEL}={volume.id}",
+                "--if-missing"]
+
+    def _snapshot(self, snapshot: objects.Snapshot) -> str:
+        return f"{self._pool}/{snapshot.volume_name}@{snapshot.name}"
+
+    def _subsystem(self, nqn: str) -> str:
+        """Each pool has its own: a key changes a subsystem only if it may manage all volumes there."""
+        return SUBSYSTEM_PREFIX + hashlib.sha256(f"{self._pool} {nqn}".encode()).hexdigest()[:24]
+
+    # ---- commands ----
+
+    def _exists(self, volume: objects.Volume) -> bool:
+        return self._run("image", "info", self._image(volume), unless={"no_image"}) is not None
+
+    def _run_when_closed(self, *arguments: str, unless: Collection[str] = ()) -> None:
+        """A gateway closes an image a moment after its last detach."""
+        end = time.monotonic() + self.configuration.fastblock_timeout
+        while True:
+            try:
+                self._run(*arguments, unless=unless)
+                return
+            except FastblockError as error:
+                if error.reason != "in_use" or time.monotonic() >= end:
+                    raise
+            time.sleep(RETRY_SECONDS)
+
+    def _run(self, *arguments: str, unless: Collection[str] = ()) -> Any:
+        """Returns the command's JSON, or None if it fails with one of the codes in 'unless'."""
+        command = (self.configuration.fastblock_program, *arguments)
+        try:
+            return json.loads(self._execute(*command, *self._common_options)[0])
+        except processutils.ProcessExecutionError as failure:
+            try:
+                error = json.loads(failure.stdout)["error"]
+                reason, text = error["code"], error["message"]
+            except (ValueError, LookupError, TypeError):
+                reason, text = "failed", f"exit code {failure.exit_code}: {failure.stderr}"
+        except (OSError, ValueError) as failure:
+            reason, text = "failed", str(failure)
+        if reason in unless:
+            return None
+        raise FastblockError(f"{' '.join(command)}: {text}", reason)
