@@ -6,6 +6,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Roles.Csi.Calls;
 using Fastblock.Roles.Csi.Cluster;
+using Fastblock.Roles.Csi.Manifests;
 using Fastblock.Roles.Csi.Node;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
@@ -50,7 +51,7 @@ internal static class CsiCommand
         "fastblock csi --endpoint unix:///csi/csi.sock --node worker1")
     {
         Endpoint, IsController, NodeName, MapSocket,
-    }.Does(Serve);
+    }.With([ManifestsCommand.Create()]).Does(Serve);
 
     private static ExitCode Serve(ParseResult parsed)
     {

@@ -1,0 +1,72 @@
+using System.Collections.Generic;
+
+namespace Fastblock.Roles.Csi.Manifests;
+
+/// <summary>The controller with its side-cars.</summary>
+internal static class ControllerPod
+{
+    private const string Name = "fastblock-controller", Metadata = "fastblock-snapshot-metadata", MetadataPort = "7390";
+
+    /// <summary>The pod of a lost node may still run. The long lease outlasts a restart of the API server.</summary>
+    private static readonly string[] Elected = ["--leader-election", "--leader-election-lease-duration=60s",
+        "--leader-election-renew-deadline=45s"];
+
+    /// <summary>One replica: each side-car has a lease of its own, so two drivers would get calls at once.</summary>
+    public static string Of(Installation choice)
+    {
+        List<string> volumes = ["- name: socket\n  emptyDir: {}", PodParts.SecretVolume("key", Name)];
+        if (choice.HasChangedBlocks) { volumes.Add(PodParts.SecretVolume("tls", Metadata)); }
+        return PodParts.Workload(choice, "Deployment", Name, "strategy: {type: Recreate}", $$"""
+            serviceAccountName: {{Name}}
+            priorityClassName: system-cluster-critical
+            containers:
+            - name: fastblock
+              image: "{{choice.Image}}"
+              args: ["csi", "--controller", "--endpoint=unix:///csi/csi.sock", "--key=/secret/key"]
+              resources:
+                requests: {cpu: 10m, memory: 64Mi}
+              securityContext:
+                allowPrivilegeEscalation: false
+                capabilities: {drop: [ALL], add: [IPC_LOCK]}
+                readOnlyRootFilesystem: true
+                seccompProfile: {type: Unconfined} # the default profile forbids io_uring
+              volumeMounts:
+              - {name: socket, mountPath: /csi}
+              - {name: key, mountPath: /secret, readOnly: true}
+            {{string.Join('\n', SideCars(choice))}}
+            volumes:
+            {{string.Join('\n', volumes)}}
+            """);
+    }
+
+    public static string MetadataService(Installation choice) => $$"""
+        apiVersion: v1
+        kind: Service
+        metadata: {name: {{Metadata}}, namespace: "{{choice.Namespace}}"}
+        spec:
+          selector: {app: {{Name}}}
+          ports:
+          - port: {{MetadataPort}}
+        """;
+
+    private static IEnumerable<string> SideCars(Installation choice)
+    {
+        yield return PodParts.SideCar(choice, "provisioner", "v6.3.0",
+            [.. Elected, "--extra-create-metadata", "--worker-threads=16"]);
+        yield return PodParts.SideCar(choice, "attacher", "v4.12.0", [.. Elected, "--retry-interval-max=30s"]);
+        // Volumes grow while in use, so the resizer need not watch all pods.
+        yield return PodParts.SideCar(choice, "resizer", "v2.2.1", [.. Elected, "--handle-volume-inuse-error=false"]);
+        if (choice.HasSnapshots)
+        {
+            string[] groups = choice.HasGroupSnapshots ? ["--feature-gates=CSIVolumeGroupSnapshot=true"] : [];
+            yield return PodParts.SideCar(choice, "snapshotter", "v8.6.0",
+                [.. Elected, "--extra-create-metadata", .. groups]);
+        }
+        if (choice.HasChangedBlocks)
+        {
+            yield return PodParts.SideCar(choice, "snapshot-metadata", "v1.1.0", $"--port={MetadataPort}",
+                "--http-endpoint=127.0.0.1:0", "--tls-cert=/tls/tls.crt", "--tls-key=/tls/tls.key")
+                + "\n  - {name: tls, mountPath: /tls, readOnly: true}";
+        }
+    }
+}

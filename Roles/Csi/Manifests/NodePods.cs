@@ -1,0 +1,74 @@
+namespace Fastblock.Roles.Csi.Manifests;
+
+/// <summary>The pods on each node. They tolerate every taint, because volumes need them until the last pod has
+/// left.</summary>
+internal static class NodePods
+{
+    public static string OfDriver(Installation choice)
+    {
+        string kubelet = choice.KubeletFolder, plugin = $"{kubelet}/plugins/{Installation.Driver}";
+        string registrar = PodParts.SideCar(choice, "node-driver-registrar", "v2.17.0",
+            $"--kubelet-registration-path={plugin}/csi.sock");
+        return PodParts.Workload(choice, "DaemonSet", "fastblock-node", "updateStrategy: {type: RollingUpdate}", $$"""
+            {{Privileged(choice, "\"csi\", \"--node=$(NODE)\", \"--endpoint=unix:///csi/csi.sock\"", "10m", "64Mi")}}
+              - {name: socket, mountPath: /csi}
+              - {name: kubelet, mountPath: "{{kubelet}}", mountPropagation: Bidirectional}
+            {{registrar}}
+              - {name: registration, mountPath: /registration}
+            {{CommonVolumes()}}
+            {{HostPath("socket", plugin, "DirectoryOrCreate")}}
+            {{HostPath("kubelet", kubelet)}}
+            {{HostPath("registration", $"{kubelet}/plugins_registry")}}
+            """);
+    }
+
+    /// <summary>The node's I/O waits while this pod is away, so only the operator replaces it.</summary>
+    public static string OfMapService(Installation choice) =>
+        PodParts.Workload(choice, "DaemonSet", "fastblock-map", "updateStrategy: {type: OnDelete}", $$"""
+            hostPID: true
+            {{Privileged(choice, "\"map\", \"serve\", \"--host=$(NODE)\"", "500m", "256Mi")}}
+              - {name: state, mountPath: /var/lib/fastblock-map}
+              - {name: modules, mountPath: /lib/modules, readOnly: true}
+            {{CommonVolumes()}}
+            {{HostPath("state", "/var/lib/fastblock-map", "DirectoryOrCreate")}}
+            {{HostPath("modules", "/lib/modules")}}
+            """);
+
+    /// <summary>Returns a pod's spec, up to the common mounts of its first container.</summary>
+    private static string Privileged(Installation choice, string arguments, string cpu, string memory) => $$"""
+        automountServiceAccountToken: false
+        priorityClassName: system-node-critical
+        tolerations:
+        - operator: Exists
+        containers:
+        - name: fastblock
+          image: "{{choice.Image}}"
+          args: [{{arguments}}, "--key=/secret/key"]
+          env:
+          - name: NODE
+            valueFrom:
+              fieldRef: {fieldPath: spec.nodeName}
+          resources:
+            requests: {cpu: {{cpu}}, memory: {{memory}}}
+          securityContext: {privileged: true}
+          terminationMessagePath: /termination-log # the default would lie in the node's /dev
+          volumeMounts:
+          - {name: key, mountPath: /secret, readOnly: true}
+          - {name: dev, mountPath: /dev}
+          - {name: sys, mountPath: /sys}
+          - {name: map, mountPath: /run/fastblock-map}
+        """;
+
+    private static string CommonVolumes() => $"""
+        volumes:
+        {PodParts.SecretVolume("key", "fastblock-node")}
+        {HostPath("dev", "/dev")}
+        {HostPath("sys", "/sys")}
+        {HostPath("map", "/run/fastblock-map", "DirectoryOrCreate")}
+        """;
+
+    private static string HostPath(string name, string path, string type = "Directory") => $$"""
+        - name: {{name}}
+          hostPath: {path: "{{path}}", type: {{type}}}
+        """;
+}

@@ -1,0 +1,50 @@
+namespace Fastblock.Roles.Csi.Manifests;
+
+/// <summary>Text that all pods share.</summary>
+internal static class PodParts
+{
+    /// <summary>Returns a Deployment or DaemonSet. All use the node's network, which must reach the OSDs
+    /// anyway.</summary>
+    /// <param name="pod">More lines for the pod's spec.</param>
+    public static string Workload(Installation choice, string kind, string name, string strategy, string pod) => $$"""
+        apiVersion: apps/v1
+        kind: {{kind}}
+        metadata: {name: {{name}}, namespace: "{{choice.Namespace}}"}
+        spec:
+          {{strategy}}
+          selector:
+            matchLabels: {app: {{name}}}
+          template:
+            metadata:
+              labels: {app: {{name}}}
+            spec:
+              hostNetwork: true
+              nodeSelector: {kubernetes.io/os: linux}
+              securityContext: {runAsUser: 0}
+              {{pod.ReplaceLineEndings("\n      ")}}
+        """;
+
+    /// <summary>Returns a container that ends with its list of mounts. The time-out outlasts the driver's own, so that
+    /// events show the driver's reason.</summary>
+    public static string SideCar(Installation choice, string name, string version, params string[] options) => $$"""
+        - name: {{name}}
+          image: "{{choice.Registry}}/csi-{{name}}:{{version}}"
+          args:
+          - --csi-address=/csi/csi.sock
+          - --timeout=150s
+          - {{string.Join("\n  - ", options)}}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            readOnlyRootFilesystem: true
+          volumeMounts:
+          - {name: socket, mountPath: /csi}
+        """;
+
+    public static string SecretVolume(string name, string secret) => $$"""
+        - name: {{name}}
+          secret: {secretName: {{secret}}, defaultMode: 256}
+        """;
+}
