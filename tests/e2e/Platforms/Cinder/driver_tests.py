@@ -2,7 +2,7 @@
 """Cinder's manager runs the driver on a real cluster, with a key that may only manage the pool.
 
 By hand: PYTHONPATH=tests/soak python3 tests/e2e/Platforms/Cinder/driver_tests.py [-k NAME]
-With FASTBLOCK_CINDER_KILLS=all, methods are killed after each of their commands, not only after the third.
+With FASTBLOCK_EVERY_KILL=1, methods are killed after each of their commands, not only after the third.
 """
 
 from __future__ import annotations
@@ -244,7 +244,7 @@ class Hosts(unittest.TestCase):
 class Failures(unittest.TestCase):
     def test_each_method_is_killed_and_repeated(self) -> None:
         driver, limited, host = service.driver, service.new_type(total_iops_sec="500"), new_host()
-        for after in itertools.count(1) if os.environ.get("FASTBLOCK_CINDER_KILLS") == "all" else [3]:
+        for after in itertools.count(1) if os.environ.get("FASTBLOCK_EVERY_KILL") == "1" else [3]:
             kills = []
 
             def twice(method: Callable[..., object], *arguments: object) -> None:
