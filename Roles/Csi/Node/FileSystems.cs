@@ -3,13 +3,14 @@ using System.Collections.Generic;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Csi.Calls;
+using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Csi.Node;
 
 /// <summary>Recognises, makes, mounts and grows ext4 and XFS.</summary>
 internal static class FileSystems
 {
-    /// <summary>Features of Linux 6.1. Versions of xfsprogs that are older than this file know no others.</summary>
+    /// <summary>The list of the features of Linux 6.1 that comes with xfsprogs.</summary>
     private const string XfsFeatures = "/usr/share/xfsprogs/mkfs/lts_6.1.conf";
 
     private const int ExtMagicOffset = 1080, XfsInProgressOffset = 126;
@@ -32,7 +33,7 @@ internal static class FileSystems
     {
         string[] options = type == VolumeUse.Ext4
             ? ["-F", "-m", "0", "-T", "default", "-E", "nodiscard,lazy_journal_init=1"]
-            : File.Exists(XfsFeatures) ? ["-f", "-K", "-c", $"options={XfsFeatures}"] : ["-f", "-K"];
+            : HasNewXfs() ? ["-f", "-K", "-c", $"options={XfsFeatures}"] : ["-f", "-K"];
         Tool.Run($"mkfs.{type}", ["-q", .. options, device]);
     }
 
@@ -50,4 +51,8 @@ internal static class FileSystems
     /// <summary>Lets a mounted file system fill its device. The journal makes that safe from crashes.</summary>
     public static void Grow(MountEntry mount, string device) => _ = mount.Type == VolumeUse.Xfs
         ? Tool.Run("xfs_growfs", ["-d", mount.Point]) : Tool.Run("resize2fs", [device]);
+
+    /// <summary>Before 6.5, the defaults of xfsprogs suit Linux 6.1. Version 6.1 cannot read its own list.</summary>
+    private static bool HasNewXfs() =>
+        ProductVersion.Split(Tool.Run("mkfs.xfs", ["-V"]).Split(' ')[^1]).Numbers >= new Version(6, 5);
 }
