@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Csi.Proto;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
@@ -147,10 +148,12 @@ public sealed class CsiNodeTests(CsiCluster rig) : IClassFixture<CsiCluster>
         node.Release(volume);
         rig.Io(volume, "read -P 0 0 1M", "read -P 9 30M 4k");
 
-        // The cluster calls the volume empty, but its device gives errors: the export has lost the image.
+        // The cluster calls the volume empty, but its device gives errors: the export below it has ended.
         node.Stage(blank, Block());
-        rig.Cli("image", "fence", blank);
-        Assert.Throws<Grpc.Core.RpcException>(() => node.Stage(blank, Files()));
+        int export = int.Parse($"{rig.Cli("image", "info", blank).GetProperty("owner")}".Split(' ')[^1]);
+        Assert.Equal(0, Libc.kill(export, ChildProcess.SIGKILL));
+        Shell.Run("blockdev", "--flushbufs", $"{node.Map.Links}/{blank}");
+        Refused(Internal, () => node.Stage(blank, Files()), "Input/output error");
         Assert.DoesNotContain("formatting", node.Driver.Stop(), StringComparison.Ordinal);
         node.Driver.Restart();
         node.Release(blank);
