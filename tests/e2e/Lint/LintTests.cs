@@ -30,6 +30,12 @@ public sealed class LintTests
     [Needs("shellcheck")]
     public void Shell_scripts_pass_shellcheck() => Check("shellcheck", "sh", "--severity=warning");
 
+    [NeedsTheory("perlcritic")]
+    [InlineData("pm")]
+    [InlineData("t")]
+    public void Perl_passes_perlcritic(string extension) =>
+        Check("perlcritic", extension, "--profile", RepositoryFiles.PathOf("tests", "e2e", "Lint", "perlcriticrc"));
+
     private static void Check(string program, string extension, params string[] options)
     {
         string[] files = [.. ((string[])["Roles", "tests"])

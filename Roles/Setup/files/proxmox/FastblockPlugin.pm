@@ -1,0 +1,560 @@
+package PVE::Storage::Custom::FastblockPlugin;
+
+# The storage type 'fastblock' of Proxmox VE. Each volume is an image, and a device of 'fastblock map'.
+# Manual: docs/operate/proxmox.md. Reasons: docs/decisions/proxmox.md.
+
+use v5.36;
+
+use Fcntl qw(LOCK_EX LOCK_NB LOCK_SH);
+use JSON ();
+use List::Util qw(any first max);
+use Time::HiRes ();
+
+use PVE::Tools ();
+
+use parent 'PVE::Storage::Plugin';
+
+our %SETTINGS = (
+    program => '/usr/bin/fastblock',
+    links => '/dev/fastblock/images',
+    keys => '/etc/pve/priv/storage',
+    holds => '/run/fastblock-proxmox',
+    status_seconds => 5,    # pvestatd asks all storages of a node in turn
+    seconds => 25,          # Proxmox gives a locked storage 60 s
+);
+
+my $NEWEST_API = 15;
+my $BASE_SNAPSHOT = 'pve.base';    # no snapshot of Proxmox has a dot
+my $STREAM = 'raw+size';
+my $NAME = qr/[[:alnum:]][\w.-]*/a;
+my $VOLUME = qr/(vm|base)-(\d+)-[\w.-]+/a;
+my %FEATURES = (
+    snapshot => { current => 1, snapshot => 1 },
+    clone => { base => 1, snapshot => 1 },
+    template => { current => 1 },
+    copy => { current => 1, base => 1, snapshot => 1 },
+    sparseinit => { current => 1, base => 1 },
+    rename => { current => 1 },
+);
+
+# Shared file locks on the templates and snapshots that this process has activated, by file name.
+my %holds;
+
+push @PVE::Storage::Plugin::SHARED_STORAGE, 'fastblock';
+
+# ---- Names
+
+# Returns the value without its taint, or dies.
+sub checked ($what, $pattern, $value) {
+    my ($clean) = ($value // '') =~ /\A($pattern)\z/;
+    return $clean // die "fastblock: '" . ($value // '') . "' is no valid $what\n";
+}
+
+sub number ($value) { return 0 + checked('number', qr/\d+/a, $value) }
+
+sub pool_of ($scfg) { return checked('pool', $NAME, $scfg->{pool}) }
+
+sub prefix_of ($scfg) {
+    my $prefix = $scfg->{'fastblock-prefix'};
+    return '' if !defined $prefix;
+    return checked('prefix', $NAME, $prefix) . '.';
+}
+
+# A linked clone is called TEMPLATE/NAME.
+sub parts_of ($volname) {
+    my %parts;
+    @parts{qw(template template_kind template_vmid name kind vmid)} = $volname =~ m{\A(?:($VOLUME)/)?($VOLUME)\z};
+    die "fastblock: '$volname' is no valid volume name\n" if !$parts{name} || ($parts{template_kind} // '') eq 'vm';
+    return \%parts;
+}
+
+sub is_template ($volname) { return parts_of($volname)->{kind} eq 'base' }
+
+sub renamed ($volname, $name) { return join '/', parts_of($volname)->{template} // (), $name }
+
+# Returns POOL/IMAGE or POOL/IMAGE@SNAPSHOT.
+sub spec_of ($scfg, $volname, $snapshot = undef) {
+    my $image = pool_of($scfg) . '/' . prefix_of($scfg) . parts_of($volname)->{name};
+    return $image if !length $snapshot;
+    return "$image\@" . checked('snapshot name', qr/[\w.:+-]+/a, $snapshot);
+}
+
+# Returns the volume name of an image, or undef if the image does not belong to the storage.
+sub volume_of ($scfg, $pool, $image) {
+    my $prefix = pool_of($scfg) . '/' . prefix_of($scfg);
+    my ($name) = (($pool // '') . '/' . ($image // '')) =~ /\A\Q$prefix\E($VOLUME)\z/;
+    return $name;
+}
+
+sub template_of ($scfg, $image) {
+    my $parent = $image->{parent} // {};
+    my $is_linked = !$parent->{removed} && ($parent->{snapshot} // '') eq $BASE_SNAPSHOT;
+    my $name = volume_of($scfg, $parent->@{qw(pool image)});
+    return $is_linked && $name && is_template($name) ? $name : undef;
+}
+
+sub new_name ($class, $storeid, $scfg, $vmid, $wanted = undef) {
+    my $name = $wanted || $class->find_free_diskname($storeid, $scfg, $vmid, 'raw');
+    return checked("name: it must be 'vm-$vmid-*'", qr/vm-\Q$vmid\E-[\w.-]+/a, $name);
+}
+
+# ---- Commands
+
+sub key_file ($storeid) { return "$SETTINGS{keys}/" . checked('storage', $NAME, $storeid) . '.fastblock' }
+
+# Runs a command and returns its JSON, whose texts are tainted. Returns undef after an error whose code is in 'allow'.
+sub fastblock ($storeid, $words, %options) {
+    my $key = $options{key} // key_file($storeid);
+    my @command = ($SETTINGS{program}, @$words, '--json', '--timeout', $options{seconds} // $SETTINGS{seconds});
+    push @command, '--key', $key if -e $key;
+    my ($output, $errors) = ('', '');
+    my $succeeded = eval {
+        PVE::Tools::run_command(
+            \@command,
+            input => $options{input},
+            outfunc => sub ($line) { $output .= "$line\n" },
+            errfunc => sub ($line) { $errors .= "$line\n" },
+        );
+        1;
+    };
+    chomp(my $failure = $@);
+    my $answer = eval { JSON::decode_json($output) };
+    return $answer // die "fastblock: '@$words' has printed no JSON\n" if $succeeded;
+    my $error = ref $answer eq 'HASH' && $answer->{error} or die "$errors$failure\n";
+    return if any { $_ eq $error->{code} } ($options{allow} // [])->@*;
+    die "fastblock: $error->{message}\n";
+}
+
+sub info ($storeid, $spec, @allowed) { return fastblock($storeid, ['image', 'info', $spec], allow => \@allowed) }
+
+sub row_of_pool ($scfg, $rows) {
+    my $pool = pool_of($scfg);
+    return (first { $_->{name} eq $pool } @$rows)
+        // die "fastblock: there is no pool '$pool', or the key lacks the right '--manage $pool'\n";
+}
+
+sub usage ($storeid, $scfg, $cache) {
+    return $cache->{fastblock}{$storeid} //=
+        row_of_pool($scfg, fastblock($storeid, ['df'], seconds => $SETTINGS{status_seconds})->{pools});
+}
+
+# ---- Devices of this node
+
+sub devices ($storeid) { return fastblock($storeid, ['map', 'ls'])->{devices}->@* }
+
+sub device ($storeid, $spec) {
+    return first { $_->{image} eq $spec } devices($storeid);
+}
+
+sub mapped_snapshots ($storeid, $spec) {
+    return map { $_->{image} =~ /\A(\Q$spec\E@[\w.:+-]+)\z/a } devices($storeid);
+}
+
+sub hold_file ($spec) { return "$SETTINGS{holds}/" . $spec =~ tr{/}{:}r }
+
+# Returns the locked file, or undef if another process is in the way.
+sub hold ($spec, $mode) {
+    my $path = hold_file($spec);
+    mkdir $SETTINGS{holds}, oct 700;
+    open my $file, '>>', $path or die "fastblock: cannot open $path: $!\n";
+    return $file if flock $file, $mode;
+    die "fastblock: cannot lock $path: $!\n" if !$!{EWOULDBLOCK};
+    close $file;
+    return;
+}
+
+# Never takes a device that is open or mounted.
+sub unmap ($storeid, $spec, @allowed) {
+    delete $holds{ hold_file($spec) };
+    return fastblock($storeid, ['unmap', $spec], allow => \@allowed);
+}
+
+# Leaves the device to other tasks that have activated it, even if they have not opened it yet.
+sub unmap_if_last ($storeid, $spec) {
+    delete $holds{ hold_file($spec) };
+    my $lock = hold($spec, LOCK_EX | LOCK_NB) or return;
+    unmap($storeid, $spec, 'in_use');
+    close $lock;
+    return;
+}
+
+sub refuse_other_nodes ($storeid, $spec, $image) {
+    my @attachments = $image->{attachments}->@* or return;
+    my $own = (device($storeid, $spec) // {})->{attachment} // 0;
+    my $other = first { $_->{number} != $own } @attachments or return;
+    die "fastblock: $spec is attached to node $other->{host}: run 'fastblock unmap $spec' there. "
+        . "If that node is dead, run 'fastblock image detach $spec --host $other->{host}'\n";
+}
+
+# Removes all devices of an image that is about to lose its name.
+sub vacate ($storeid, $spec, $image) {
+    refuse_other_nodes($storeid, $spec, $image) if $image;
+    unmap($storeid, $_) for $spec, mapped_snapshots($storeid, $spec);
+    return;
+}
+
+# ---- The storage
+
+sub api ($class) {
+    my ($version, $age) = (PVE::Storage->APIVER, PVE::Storage->APIAGE);
+    return $version - $age <= $NEWEST_API ? $version : $NEWEST_API;
+}
+
+sub type (@) { return 'fastblock' }
+
+sub plugindata (@) {
+    return {
+        content => [{ images => 1, rootdir => 1 }, { images => 1, rootdir => 1 }],
+        format => [{ raw => 1 }, 'raw'],
+        'sensitive-properties' => { keyring => 1 },
+    };
+}
+
+# Proxmox declares 'pool' and 'keyring'. A second declaration would stop all storages from loading.
+sub properties (@) {
+    return {
+        'fastblock-prefix' => {
+            description => 'Begins the names of all images, so that several storages can share a pool.',
+            type => 'string',
+            pattern => '[a-z0-9]{1,8}',
+        },
+    };
+}
+
+sub options (@) {
+    return {
+        pool => { fixed => 1 },
+        'fastblock-prefix' => { fixed => 1, optional => 1 },
+        map { $_ => { optional => 1 } } qw(keyring content nodes disable bwlimit),
+    };
+}
+
+# Replaces the storage's key only by one that the cluster accepts. Undef removes it.
+sub store_key ($storeid, $text) {
+    my $path = key_file($storeid);
+    if (!defined $text) {
+        unlink $path or $!{ENOENT} or die "fastblock: cannot remove $path: $!\n";
+        return;
+    }
+    mkdir $SETTINGS{keys}, oct 700;
+    PVE::Tools::file_set_contents("$path.new", $text, oct 600);
+    if (!eval { fastblock($storeid, ['pool', 'ls'], key => "$path.new") }) {
+        chomp(my $failure = $@);
+        unlink "$path.new";
+        die "$failure\n";
+    }
+    rename "$path.new", $path or die "fastblock: cannot write $path: $!\n";
+    return;
+}
+
+sub on_add_hook ($class, $storeid, $scfg, %secrets) { return store_key($storeid, $secrets{keyring}) }
+
+sub on_update_hook ($class, $storeid, $changes, %secrets) {
+    store_key($storeid, $secrets{keyring}) if exists $secrets{keyring};
+    return;
+}
+
+sub on_delete_hook ($class, $storeid, @) { return store_key($storeid, undef) }
+
+sub activate_storage ($class, $storeid, $scfg, $cache = undef, @) {
+    usage($storeid, $scfg, $cache);
+    return 1;
+}
+
+sub status ($class, $storeid, $scfg, $cache = undef, @) {
+    my ($used, $free) = map { number($_) } usage($storeid, $scfg, $cache)->@{qw(stored_bytes available_bytes)};
+    return ($used + $free, $free, $used, 1);
+}
+
+sub get_identity ($class, $scfg, $storeid, @) {
+    my $cluster = checked('cluster', $NAME, fastblock($storeid, ['status'])->{cluster});
+    return join '/', $cluster, pool_of($scfg), prefix_of($scfg);
+}
+
+# ---- Volumes
+
+sub parse_volname ($class, $volname, @) {
+    return ('images', parts_of($volname)->@{qw(name vmid template template_vmid)}, is_template($volname), 'raw');
+}
+
+sub filesystem_path ($class, $scfg, $volname, $snapshot = undef, @) {
+    my $path = "$SETTINGS{links}/" . spec_of($scfg, $volname, $snapshot);
+    return wantarray ? ($path, parts_of($volname)->{vmid}, 'images') : $path;
+}
+
+sub path ($class, $scfg, $volname, $storeid = undef, $snapshot = undef, @) {
+    return $class->filesystem_path($scfg, $volname, $snapshot);
+}
+
+sub volume_has_feature ($class, $scfg, $feature, $storeid, $volname, $snapshot = undef, @) {
+    return ($FEATURES{$feature} // {})->{ $snapshot ? 'snapshot' : is_template($volname) ? 'base' : 'current' };
+}
+
+sub list_images ($class, $storeid, $scfg, $vmid = undef, $volids = undef, @) {
+    my %wanted = map { $_ => 1 } ($volids // [])->@*;
+    my $prefix = prefix_of($scfg);
+    my @volumes;
+    for my $image (fastblock($storeid, ['image', 'ls', pool_of($scfg), $prefix ? ('--prefix', $prefix) : ()])->@*) {
+        my $name = volume_of($scfg, $image->@{qw(pool name)}) // next;
+        my ($owner, $template) = (parts_of($name)->{vmid}, template_of($scfg, $image));
+        my $volid = "$storeid:" . join '/', $template // (), $name;
+        next if $volids ? !$wanted{$volid} : defined $vmid && $vmid ne $owner;
+        push @volumes, {
+            volid => $volid,
+            vmid => $owner,
+            format => 'raw',
+            size => number($image->{size_bytes}),
+            ctime => int(number($image->{created_ms}) / 1000),
+            $template ? (parent => $template) : (),
+        };
+    }
+    return \@volumes;
+}
+
+# Reports the whole size as used: the true figure needs an answer of every OSD.
+sub volume_size_info ($class, $scfg, $storeid, $volname, $timeout = undef, @) {
+    my $seconds = $timeout ? max(number($timeout), $SETTINGS{status_seconds}) : undef;
+    my $image = fastblock($storeid, ['image', 'info', spec_of($scfg, $volname)], seconds => $seconds);
+    my $size = number($image->{size_bytes});
+    return wantarray ? ($size, 'raw', $size, template_of($scfg, $image)) : $size;
+}
+
+# Keeps the exact size: QEMU mirrors only between equal disks. Refuses a taken name: Proxmox expects zeros.
+sub alloc_image ($class, $storeid, $scfg, $vmid, $format, $wanted, $kib, @) {
+    die "fastblock: volumes have the format raw, not $format\n" if $format ne 'raw';
+    my $name = new_name($class, $storeid, $scfg, $vmid, $wanted);
+    my $sectors = int(2 * $kib) + (2 * $kib > int(2 * $kib));    # a disk of "0.1" GiB has no whole number
+    fastblock($storeid, ['image', 'create', spec_of($scfg, $name), '--size', 512 * number($sectors)]);
+    return $name;
+}
+
+sub free_image ($class, $storeid, $scfg, $volname, @) {
+    my $spec = spec_of($scfg, $volname);
+    my $image = info($storeid, $spec, 'no_image');
+    vacate($storeid, $spec, $image);
+    return if !$image;
+    if ($image->{snapshots}) {
+        # The trash takes the image with its snapshots in one step, and the monitors empty it.
+        my $has_grace = row_of_pool($scfg, fastblock($storeid, ['pool', 'ls']))->{grace_ms};
+        fastblock($storeid, ['trash', 'mv', $spec, $has_grace ? () : ('--grace', '1s')]);
+    } else {
+        fastblock($storeid, ['image', 'rm', $spec, '--id', number($image->{id})], allow => ['no_image']);
+    }
+    return;
+}
+
+sub rename_image ($storeid, $spec, $image, $target) {
+    vacate($storeid, $spec, $image);
+    return fastblock($storeid, ['image', 'rename', $spec, $target, '--id', number($image->{id})]);
+}
+
+sub rename_volume ($class, $scfg, $storeid, $volname, $vmid, $wanted = undef, @) {
+    my $name = new_name($class, $storeid, $scfg, $wanted ? parts_of($wanted)->{vmid} : $vmid, $wanted);
+    my $spec = spec_of($scfg, $volname);
+    rename_image($storeid, $spec, info($storeid, $spec), spec_of($scfg, $name));
+    return "$storeid:" . renamed($volname, $name);
+}
+
+# Returns when the device has grown: QEMU's block_resize or resize2fs follows at once.
+sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = undef, $snapshot = undef, @) {
+    die "fastblock: a snapshot cannot be resized\n" if length $snapshot;
+    my $spec = spec_of($scfg, $volname);
+    $bytes = number(int $bytes);
+    fastblock($storeid, ['image', 'resize', $spec, '--size', $bytes]);
+    for (1 .. 5 * $SETTINGS{seconds}) {
+        my $device = device($storeid, $spec);
+        return if !$device || $device->{state} eq 'ended' || $device->{size_bytes} >= $bytes;
+        Time::HiRes::sleep(0.2);
+    }
+    die "fastblock: $spec has grown, but its device has not: see 'fastblock map ls'\n";
+}
+
+# ---- Activation
+
+# Only a write takes the image from another node.
+sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
+    my $spec = spec_of($scfg, $volname, $snapshot);
+    my @map = ('map', $spec, '--guest', $spec =~ /@/ ? '--read-only' : '--incoming');
+    if (length $snapshot || is_template($volname)) {
+        $holds{ hold_file($spec) } //= hold($spec, LOCK_SH);
+        fastblock($storeid, \@map);
+    } else {
+        # A first write ends all older attachments. So the target of a migration needs the newest one.
+        my $own = fastblock($storeid, \@map)->{attachment};
+        my $is_old = any { $_->{number} > $own && $_->{mode} ne 'read-only' } info($storeid, $spec)->{attachments}->@*;
+        fastblock($storeid, \@map) if $is_old && unmap($storeid, $spec, 'in_use');
+    }
+    return scalar $class->filesystem_path($scfg, $volname, $snapshot);
+}
+
+sub unmap_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
+    my $spec = spec_of($scfg, $volname, $snapshot);
+    if (length $snapshot || is_template($volname)) {
+        unmap_if_last($storeid, $spec);
+    } else {
+        unmap($storeid, $spec);
+    }
+    return 1;
+}
+
+sub activate_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
+    $class->map_volume($storeid, $scfg, $volname, $snapshot);
+    return 1;
+}
+
+# Proxmox leaves the source of a clone active. A mapped snapshot could not be removed from the guest's next node.
+sub deactivate_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
+    $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
+    return 1 if length $snapshot;
+    unmap_if_last($storeid, $_) for mapped_snapshots($storeid, spec_of($scfg, $volname));
+    return 1;
+}
+
+# ---- Snapshots
+
+sub volume_snapshot_needs_fsfreeze (@) { return 1 }
+
+sub volume_snapshot ($class, $scfg, $storeid, $volname, $snapshot, @) {
+    fastblock($storeid, ['snap', 'create', spec_of($scfg, $volname, $snapshot)]);
+    return;
+}
+
+sub volume_snapshot_delete ($class, $scfg, $storeid, $volname, $snapshot, @) {
+    my $spec = spec_of($scfg, $volname, $snapshot);
+    unmap($storeid, $spec);
+    fastblock($storeid, ['snap', 'rm', $spec], allow => ['no_snapshot', 'no_image']);
+    return;
+}
+
+sub rename_snapshot ($class, $scfg, $storeid, $volname, $snapshot, $name, @) {
+    my ($spec, $target) = map { spec_of($scfg, $volname, $_) } $snapshot, $name;
+    unmap($storeid, $spec);
+    fastblock($storeid, ['snap', 'rename', $spec, $target]);
+    return;
+}
+
+sub volume_snapshot_info ($class, $scfg, $storeid, $volname, @) {
+    my $rows = fastblock($storeid, ['snap', 'ls', spec_of($scfg, $volname)], allow => ['no_image']) // [];
+    my %snapshots;
+    for my $row (grep { $_->{name} ne $BASE_SNAPSHOT } @$rows) {
+        $snapshots{ $row->{name} } = {
+            id => number($row->{id}),
+            timestamp => int(number($row->{created_ms}) / 1000),
+            'virtual-size' => number($row->{size_bytes}),
+        };
+    }
+    return \%snapshots;
+}
+
+# Changes nothing. Proxmox asks this for all disks before it stops the guest, and again before each rollback.
+sub volume_rollback_is_possible ($class, $scfg, $storeid, $volname, $snapshot, @) {
+    my $spec = spec_of($scfg, $volname);
+    info($storeid, spec_of($scfg, $volname, $snapshot));
+    refuse_other_nodes($storeid, $spec, info($storeid, $spec));
+    return 1;
+}
+
+sub volume_snapshot_rollback ($class, $scfg, $storeid, $volname, $snapshot, @) {
+    unmap($storeid, spec_of($scfg, $volname));
+    fastblock($storeid, ['snap', 'rollback', spec_of($scfg, $volname, $snapshot), '--no-undo']);
+    return;
+}
+
+# ---- Templates
+
+sub base_snapshot ($storeid, $scfg, $volname) {
+    my $spec = spec_of($scfg, $volname, $BASE_SNAPSHOT);
+    fastblock($storeid, ['snap', 'create', $spec], allow => ['exists']);
+    return $spec;
+}
+
+# Renames first. After an interruption the guest then cannot start, and make the snapshot stale.
+sub create_base ($class, $storeid, $scfg, $volname, @) {
+    die "fastblock: $volname is a template already\n" if is_template($volname);
+    my $name = parts_of($volname)->{name} =~ s/\Avm/base/r;
+    my $spec = spec_of($scfg, $volname);
+    if (my $image = info($storeid, $spec, 'no_image')) {
+        rename_image($storeid, $spec, $image, spec_of($scfg, $name));
+    }
+    base_snapshot($storeid, $scfg, $name);
+    return renamed($volname, $name);
+}
+
+sub clone_image ($class, $scfg, $storeid, $volname, $vmid, $snapshot = undef, @) {
+    my $name = new_name($class, $storeid, $scfg, $vmid);
+    my $clone = spec_of($scfg, $name);
+    if (length $snapshot) {
+        fastblock($storeid, ['image', 'clone', spec_of($scfg, $volname, $snapshot), $clone]);
+        return $name;
+    }
+    die "fastblock: a linked clone needs a template or a snapshot\n" if !is_template($volname);
+    # An imported template has no snapshot yet, and a resized one is larger than its snapshot.
+    my $size = $class->volume_size_info($scfg, $storeid, $volname);
+    fastblock($storeid, ['image', 'clone', base_snapshot($storeid, $scfg, $volname), $clone, '--size', $size]);
+    return parts_of($volname)->{name} . "/$name";
+}
+
+# ---- Streams: the size in 8 bytes, little-endian, and then the contents
+
+sub volume_export_formats ($class, $scfg, $storeid, $volname, $snapshot = undef, $since = undef, $history = 0, @) {
+    return defined $since || $history ? () : $STREAM;
+}
+
+sub volume_import_formats ($class, @arguments) { return $class->volume_export_formats(@arguments) }
+
+sub require_stream ($format, $since, $history) {
+    return if $format eq $STREAM && !defined $since && !$history;
+    die "fastblock: a stream has the format $STREAM, and holds one whole volume without snapshots\n";
+}
+
+# Reads the device, since 'image export' refuses an active volume.
+sub volume_export ($class, $scfg, $storeid, $stream, $volname, $format, $snapshot, $since, $history, @) {
+    require_stream($format, $since, $history);
+    my $spec = spec_of($scfg, $volname, $snapshot);
+    my $size = number(info($storeid, $spec)->{size_bytes});
+    my $was_active = device($storeid, $spec);
+    my $path = $class->map_volume($storeid, $scfg, $volname, $snapshot);
+    my $succeeded = eval {
+        syswrite $stream, pack 'Q<', $size or die "fastblock: cannot write the stream: $!\n";
+        my @copy = ('dd', "if=$path", 'bs=4M', "count=$size", 'iflag=direct,count_bytes', 'status=none');
+        PVE::Tools::run_command(\@copy, output => '>&' . fileno $stream);
+        1;
+    };
+    chomp(my $failure = $@);
+    unmap_if_last($storeid, $spec) if !$was_active;
+    die "$failure\n" if !$succeeded;
+    return;
+}
+
+sub read_size ($stream) {
+    my $header = '';
+    while (length $header < 8) {
+        sysread $stream, $header, 8 - length $header, length $header or die "fastblock: the stream has no size\n";
+    }
+    return number(unpack 'Q<', $header);
+}
+
+sub is_half_imported ($image) { return $image && ($image->{unfinished} // '') eq 'image import' }
+
+sub volume_import ($class, $scfg, $storeid, $stream, $volname, $format, $snapshot, $since, $history, $may_rename, @) {
+    require_stream($format, $since, $history);
+    my ($name, $vmid) = parts_of($volname)->@{qw(name vmid)};
+    my $size = read_size($stream);
+    my $image = info($storeid, spec_of($scfg, $name), 'no_image');
+    if ($image && !is_half_imported($image)) {
+        die "fastblock: volume $name exists already\n" if !$may_rename;
+        my $kind = parts_of($name)->{kind};
+        $name = new_name($class, $storeid, $scfg, $vmid) =~ s/\Avm/$kind/r;
+    }
+    my $spec = spec_of($scfg, $name);
+    my @import = ('image', 'import', '-', $spec, '--format', 'raw', '--size', $size);
+    return "$storeid:$name" if eval { fastblock($storeid, \@import, input => '<&' . fileno $stream) };
+    chomp(my $failure = $@);
+    $image = info($storeid, $spec, 'no_image');
+    if (is_half_imported($image)) {
+        fastblock($storeid, ['image', 'rm', $spec, '--id', number($image->{id})], allow => ['in_use']);
+    }
+    die "$failure\n";
+}
+
+1;

@@ -1,0 +1,108 @@
+package Rig;
+
+# Two nodes of Proxmox VE in one process, and the steps that the tests take on them.
+
+use v5.36;
+
+use Exporter 'import';
+use Fcntl qw(O_RDONLY O_RDWR O_SYNC);
+use File::Temp qw(tempdir);
+use POSIX ();
+use Test::More;
+
+use StandIns;
+
+our @EXPORT_OK = qw(admin pve on refuses tainted open_volume put get hosts volumes killed_after);
+
+my (%nodes, $cfg, $folder, $admin_key);
+my $settings = \%PVE::Storage::Custom::FastblockPlugin::SETTINGS;
+
+sub tainted ($value) { return $value . substr $^X, 0, 0 }
+
+# Returns the storages, by name. All arguments are those of plugin.t.
+sub start (@arguments) {
+    (my ($plugin, $program), $admin_key, my @more) = map { /(.*)/ } @arguments;
+    $nodes{$_} = [splice @more, 0, 2] for qw(a b);
+    @more ? StandIns::load_real($plugin, @more) : StandIns::load_own($plugin);
+    $folder = tempdir(CLEANUP => 1);
+    $settings->@{qw(program keys status_seconds seconds)} = ($program, "$folder/keys", 120, 120);
+    $cfg = PVE::Storage::Plugin->parse_config('storage.cfg', tainted(join "\n",
+        "fastblock: fb\n\tpool vol\n", "fastblock: lab\n\tpool vol\n\tfastblock-prefix lab\n"));
+    return $cfg->{ids};
+}
+
+sub admin (@words) {
+    return PVE::Storage::Custom::FastblockPlugin::fastblock('admin', [map { /(.*)/ } @words], key => $admin_key);
+}
+
+# Returns the text of a new key.
+sub new_key ($name, @rights) {
+    admin('auth', 'add', "$name-$$", '--out', "$folder/$name", '--may', 'see-status', @rights);
+    local (@ARGV, $/) = ("$folder/$name");
+    return scalar <<>>;
+}
+
+sub on ($node, $code) {
+    local ($ENV{FASTBLOCK_MAP_SOCKET}, $settings->{links}) = $nodes{$node}->@*;
+    local $settings->{holds} = "$folder/$node";
+    return $code->();
+}
+
+# Calls a function of PVE::Storage.
+sub pve ($function, @arguments) {
+    return PVE::Storage->can($function)->($cfg, map { defined && !ref ? tainted($_) : $_ } @arguments);
+}
+
+sub refuses ($pattern, $call, @arguments) {
+    local $Test::Builder::Level = $Test::Builder::Level + 1;
+    my $said = '';
+    local $SIG{__WARN__} = sub ($warning) { $said .= $warning };
+    my $succeeded = eval { ref $call ? $call->() : pve($call, @arguments); 1 };
+    return like($succeeded ? '' : "$said$@", $pattern, "refused with $pattern");
+}
+
+# Activates and opens a volume, as a guest does.
+sub open_volume ($volid, $snapshot = undef) {
+    pve(activate_volumes => [$volid], $snapshot);
+    my $path = pve(path => $volid, $snapshot);
+    sysopen my $disk, $path, $snapshot ? O_RDONLY : O_RDWR | O_SYNC or die "$path: $!\n";
+    return $disk;
+}
+
+# Writes the first sector. Returns false after an I/O error.
+sub put ($disk, $text) {
+    sysseek $disk, 0, 0;
+    return syswrite $disk, pack 'a512', $text;
+}
+
+sub get ($disk) {
+    sysseek $disk, 0, 0;
+    sysread $disk, my $sector, 512 or die "cannot read: $!\n";
+    return unpack 'Z*', $sector;
+}
+
+sub hosts ($image) {
+    return join ' ', sort map { $_->{host} } admin('image', 'info', "vol/$image")->{attachments}->@*;
+}
+
+sub volumes ($storeid, @filter) {
+    return join ' ', sort map { $_->{volid} } pve(vdisk_list => $storeid, @filter)->{$storeid}->@*;
+}
+
+# Makes a call in a process that is killed after a number of changing commands. Returns false if it has fewer.
+sub killed_after ($count, @call) {
+    my $pid = fork // die "fork: $!\n";
+    if (!$pid) {
+        my $run = \&PVE::Tools::run_command;
+        StandIns::define('PVE::Tools', run_command => sub ($command, @options) {
+            $run->($command, @options);
+            kill KILL => $$ if "@$command" !~ / (?:df|info|ls) / && !--$count;
+        });
+        POSIX::_exit(eval { pve(@call); 1 } ? 0 : 1 + diag($@));
+    }
+    waitpid $pid, 0;
+    die "@call has failed\n" if $? && $? != POSIX::SIGKILL;
+    return $? != 0;
+}
+
+1;
