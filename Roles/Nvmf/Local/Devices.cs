@@ -28,6 +28,7 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
     private readonly Dictionary<NamespaceInfo, DeviceEntry> _saved = [];
     private readonly Turns<bool> _linking = new(process.Session.Reactor);
     private Dictionary<string, string>? _links;
+    private (string Text, long UntilNanos) _muted = ("", 0);
 
     public LocalTarget Target => target;
     public Turns<NamespaceInfo> Turns { get; } = new(process.Session.Reactor);
@@ -69,7 +70,7 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
             if (volume.HasEnded) { throw new OperatorException(ExitCode.WrongState, volume.Entry.Ended); }
             if (volume.Failure is { } why)
             {
-                throw new OperatorException(OperatorException.CodeOf(why.Status), why.Text);
+                throw new OperatorException(OperatorException.CodeOf(why.Status), why.Text) { Reason = why.Code };
             }
             await SaveAsync(volume);
             await work.DoAsync(SlowWork.Kind.Connect, () => options.Kernel.Connect(entry, target.Queues));
@@ -125,7 +126,7 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
     {
         volume.End("it is being unmapped"); // the kernel deletes a controller only after its I/O has ended
         DeviceEntry entry = volume.Entry;
-        if (_saved.ContainsKey(entry.Volume)) { await TolerateAsync(SaveAsync(volume), always: true); }
+        if (_saved.ContainsKey(entry.Volume)) { await TolerateAsync(SaveAsync(volume), mayFail: true); }
         (volume.Device, volume.IsLeaving) = ("", true);
         await TolerateAsync(LinkAsync(), force);
         await work.DoAsync(SlowWork.Kind.Disconnect, () => options.Kernel.Disconnect(entry));
@@ -135,12 +136,14 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
         await volume.CloseAsync();
     }
 
-    /// <summary>Awaits a change of files, and only logs its failure if <paramref name="always"/> is set.</summary>
-    public async ReactorTask TolerateAsync(ReactorTask change, bool always)
+    /// <summary>Awaits a change of files, and only logs its failure if <paramref name="mayFail"/> is set.</summary>
+    public async ReactorTask TolerateAsync(ReactorTask change, bool mayFail)
     {
         try { await change; }
-        catch (OperatorException failure) when (always)
+        catch (OperatorException failure) when (mayFail)
         {
+            if (failure.Message == _muted.Text && _reactor.NowNanos < _muted.UntilNanos) { return; }
+            _muted = (failure.Message, _reactor.NowNanos + (60 * Units.NanosPerSecond));
             process.Log.Warn($"the files of mapped images are not up to date: {failure.Message}");
         }
     }
@@ -149,7 +152,7 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
     {
         List<MappedVolume> volumes = [.. target.Volumes];
         KernelDevice?[] found = await LookAsync(volumes);
-        await TolerateAsync(LinkAsync(), always: true);
+        await TolerateAsync(LinkAsync(), mayFail: true);
         return [.. volumes.Select((one, i) => (one.Entry.Volume, RowOf(one, found[i])))];
     }
 

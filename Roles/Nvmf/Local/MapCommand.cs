@@ -60,7 +60,10 @@ internal static class MapCommand
         Option<bool> force = Flag("--force", "Also if the device is in use, or the cluster does not answer. Unwritten "
             + "data is lost.");
         ManualCommand unmap = new("unmap", "Remove the block device of an image from this machine.",
-            "fastblock unmap vol/demo") { image, force, socket };
+            "fastblock unmap vol/demo")
+        {
+            image, force, socket,
+        };
         return unmap.Does(parsed =>
         {
             string name = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image)).ToString();

@@ -72,6 +72,7 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
 
     private async ReactorTask<Action<Utf8JsonWriter>> CallPlainAsync(string method, RpcParameters parameters)
     {
+        string? only = method == "map_shutdown" ? parameters.Text("nqn") : null;
         parameters.End();
         switch (method)
         {
@@ -90,7 +91,7 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
                 boot.Start(atBoot.Entries.Where(one => devices.Target.Find(one.Volume) is not { Device.Length: > 0 }));
                 return Done;
             case "map_shutdown":
-                await ShutDownAsync();
+                await ShutDownAsync(only);
                 return Done;
             default:
                 return ListOf(Methods, (json, name) => json.WriteStringValue(name));
@@ -113,13 +114,14 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
 
     /// <summary>Fails all I/O, and drops the devices whose controllers are gone. The command calls this before and
     /// after it deletes them.</summary>
-    private async ReactorTask ShutDownAsync()
+    /// <param name="only">Subsystem of the only device to end; null = all.</param>
+    private async ReactorTask ShutDownAsync(string? only)
     {
-        boot.Stop();
-        List<MappedVolume> volumes = [.. devices.Target.Volumes];
+        if (only is null) { boot.Stop(); }
+        List<MappedVolume> volumes = [.. devices.Target.Volumes.Where(one => only is null || one.Entry.Nqn == only)];
         volumes.ForEach(one => one.End("'fastblock map shutdown' has ended it"));
         KernelDevice?[] found = await devices.LookAsync(volumes);
         List<ReactorTask> drops = [.. volumes.Where((_, i) => found[i] is null).Select(mapper.DropAsync)];
-        foreach (ReactorTask drop in drops) { await devices.TolerateAsync(drop, always: true); }
+        foreach (ReactorTask drop in drops) { await devices.TolerateAsync(drop, mayFail: true); }
     }
 }

@@ -117,7 +117,7 @@ internal sealed class MapService : IMapListener
     {
         _trouble = _target.Volumes.FirstOrDefault(one => one is { HasEnded: false, Failure: not null }) is { } first
             ? $"{first.Entry.Name} cannot be opened: {first.Failure?.Text}" : "";
-        return _devices.TolerateAsync(_devices.TidyAsync(), always: true);
+        return _devices.TolerateAsync(_devices.TidyAsync(), mayFail: true);
     }
 
     private async ReactorTask RepeatAsync(Func<ReactorTask> step)

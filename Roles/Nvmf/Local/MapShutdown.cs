@@ -18,32 +18,36 @@ internal static class MapShutdown
     private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(25), DeleteLimit = TimeSpan.FromSeconds(10);
 
     /// <param name="patience">Shortens the time for flushing.</param>
+    /// <param name="only">Subsystem of the only device to remove; null = all.</param>
     /// <returns>The number of devices.</returns>
-    public static int Run(string socket, TimeSpan patience)
+    public static int Run(string socket, TimeSpan patience, string? only)
     {
         NvmeSysfs sysfs = new();
         long began = Stopwatch.GetTimestamp();
-        List<string> unflushed = ForAll(sysfs.Controllers(), patience < FlushLimit ? patience : FlushLimit,
+        List<string> unflushed = ForAll(Chosen(), patience < FlushLimit ? patience : FlushLimit,
             (_, controller) => sysfs.DiskOf(controller) is not { Length: > 0 } disk || new DeviceUsers(disk).Flush());
         // A live controller is deleted only after its commands have ended, or have timed out.
-        Tell(socket, seconds: 1);
-        Dictionary<string, string> controllers = sysfs.Controllers();
+        Tell(socket, only, seconds: 1);
+        Dictionary<string, string> controllers = Chosen();
+        new DeviceLinks().Remove([.. controllers.Values.Select(controller => $"/dev/{sysfs.DiskOf(controller)}")]);
         TimeSpan left = FlushLimit + DeleteLimit - Stopwatch.GetElapsedTime(began);
         List<string> kept =
             ForAll(controllers, left, (nqn, controller) => KernelCall.DeleteHere(controller, nqn) == "");
-        Tell(socket, seconds: 5);
-        new DeviceLinks().Set([]);
+        Tell(socket, only, seconds: 5);
         if (unflushed.Count > 0)
         {
             Console.Error.WriteLine($"fastblock: unwritten data may be lost on {string.Join(", ", unflushed)}");
         }
         return kept.Count == 0 ? controllers.Count
             : throw new OperatorException(ExitCode.Timeout, $"the kernel keeps {string.Join(", ", kept)}");
+
+        Dictionary<string, string> Chosen() => new(sysfs.Controllers().Where(one => only is null || one.Key == only));
     }
 
-    private static void Tell(string socket, int seconds)
+    private static void Tell(string socket, string? only, int seconds)
     {
-        try { _ = new MapClient(socket, TimeSpan.FromSeconds(seconds)).Call("map_shutdown", _ => { }, _ => true); }
+        MapClient service = new(socket, TimeSpan.FromSeconds(seconds));
+        try { _ = service.Call("map_shutdown", json => json.WriteString("nqn", only), _ => true); }
         catch (OperatorException)
         {
             // The service ends its attachments after the next boot.

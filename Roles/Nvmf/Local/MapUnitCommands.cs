@@ -28,7 +28,10 @@ internal static class MapUnitCommands
             HelpName = "NAME",
         };
         ManualCommand serve = new("serve", "Serve the mapped devices of this machine, until SIGINT or SIGTERM. Their "
-            + "I/O waits while it does not run.", "fastblock map serve") { host, socket };
+            + "I/O waits while it does not run.", "fastblock map serve")
+        {
+            host, socket,
+        };
         return serve.Does(parsed =>
         {
             bool isProtected = IoFlusher.TrySet(); // before any thread starts
@@ -67,37 +70,48 @@ internal static class MapUnitCommands
         });
     }
 
-    public static Command Boot(Option<string?> socket) => new ManualCommand("boot",
-        "Map the images that were mapped with --at-boot, and wait for them. After --timeout the service goes on alone.",
-        "fastblock map boot --timeout 20") { socket }.Does(parsed =>
+    public static Command Boot(Option<string?> socket)
+    {
+        ManualCommand boot = new("boot", "Map the images that were mapped with --at-boot, and wait for them. After "
+            + "--timeout the service goes on alone.", "fastblock map boot --timeout 20");
+        boot.Options.Add(socket);
+        return boot.Does(parsed =>
+            MapCommand.Print(parsed, AwaitBoot(MapCommand.ClientOf(parsed, socket), CommonOptions.TimeoutOf(parsed))));
+    }
+
+    public static Command Shutdown(Option<string?> socket)
+    {
+        Option<string?> nqn = new("--nqn") { Description = "Only the device of this subsystem.", HelpName = "NQN" };
+        ManualCommand shutdown = new("shutdown", "Flush all mapped devices for at most 25 s or --timeout, then remove "
+            + "them, also those in use.", "fastblock map shutdown")
+        {
+            nqn, socket,
+        };
+        return shutdown.Does(parsed =>
+        {
+            RequireRoot("shutdown");
+            int count = MapShutdown.Run(MapClient.SocketOf(parsed.GetValue(socket)), CommonOptions.TimeoutOf(parsed),
+                parsed.GetValue(nqn));
+            CommandOutput.PrintObject(parsed.GetValue(CommonOptions.Json), json => json.WriteNumber("removed", count),
+                $"devices removed: {count}");
+            return ExitCode.Ok;
+        });
+    }
+
+    private static List<MapRow> AwaitBoot(MapClient client, TimeSpan timeout)
     {
         long began = Stopwatch.GetTimestamp();
-        MapClient client = MapCommand.ClientOf(parsed, socket);
         _ = client.Call("map_boot", _ => { }, _ => true);
         List<MapRow> rows;
         while ((rows = client.List().FindAll(row => row.AtBoot)).Exists(row => row.State == MapRow.Connecting)
-            && Stopwatch.GetElapsedTime(began) < CommonOptions.TimeoutOf(parsed))
+            && Stopwatch.GetElapsedTime(began) < timeout)
         {
             Thread.Sleep(100 + (10 * rows.Count));
         }
-        if (rows.FindAll(row => row.State != MapRow.Live) is [{ } first, ..] missing)
-        {
-            throw new OperatorException(first.State == MapRow.Ended ? ExitCode.WrongState : ExitCode.Timeout,
+        return rows.FindAll(row => row.State != MapRow.Live) is not [{ } first, ..] missing ? rows
+            : throw new OperatorException(first.State == MapRow.Ended ? ExitCode.WrongState : ExitCode.Timeout,
                 $"{missing.Count} of {rows.Count} images are not mapped; {first.Image}: {first.Reason}");
-        }
-        return MapCommand.Print(parsed, rows);
-    });
-
-    public static Command Shutdown(Option<string?> socket) => new ManualCommand("shutdown",
-        "Flush all mapped devices for at most 25 s or --timeout, then remove them, also those in use.",
-        "fastblock map shutdown") { socket }.Does(parsed =>
-    {
-        RequireRoot("shutdown");
-        int count = MapShutdown.Run(MapClient.SocketOf(parsed.GetValue(socket)), CommonOptions.TimeoutOf(parsed));
-        CommandOutput.PrintObject(parsed.GetValue(CommonOptions.Json), json => json.WriteNumber("removed", count),
-            $"devices removed: {count}");
-        return ExitCode.Ok;
-    });
+    }
 
     private static void RequireRoot(string command)
     {

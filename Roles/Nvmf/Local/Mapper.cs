@@ -59,7 +59,7 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
         MapRow row = await devices.AwaitReadyAsync(volume);
         if (request.AtBoot || atBoot.Has(found.Volume))
         {
-            await devices.TolerateAsync(atBoot.PutAsync(volume.Entry), always: !request.AtBoot);
+            await devices.TolerateAsync(atBoot.PutAsync(volume.Entry), mayFail: !request.AtBoot);
         }
         return row with { AtBoot = atBoot.Has(found.Volume) };
     }

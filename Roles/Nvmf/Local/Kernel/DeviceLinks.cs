@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using Fastblock.Native.Linux;
 
 namespace Fastblock.Roles.Nvmf.Local.Kernel;
 
@@ -14,8 +15,7 @@ internal sealed class DeviceLinks(string folder = "/dev/fastblock/images")
     public void Set(Dictionary<string, string> wanted)
     {
         Dictionary<string, string> missing = new(wanted);
-        foreach (string name in NvmeSysfs.NamesIn(folder)
-            .SelectMany(pool => NvmeSysfs.NamesIn(PathOf(pool)).Select(image => $"{pool}/{image}")))
+        foreach (string name in Present())
         {
             string? target = new FileInfo(PathOf(name)).LinkTarget;
             if (target == wanted.GetValueOrDefault(name)) { _ = missing.Remove(name); }
@@ -27,4 +27,16 @@ internal sealed class DeviceLinks(string folder = "/dev/fastblock/images")
             _ = File.CreateSymbolicLink(PathOf(name), device);
         }
     }
+
+    /// <summary>Removes the links to these devices, as far as it can.</summary>
+    public void Remove(HashSet<string?> devices)
+    {
+        foreach (string link in Present().Select(PathOf))
+        {
+            if (devices.Contains(new FileInfo(link).LinkTarget)) { _ = Libc.unlink(link); }
+        }
+    }
+
+    private IEnumerable<string> Present() => NvmeSysfs.NamesIn(folder)
+        .SelectMany(pool => NvmeSysfs.NamesIn(PathOf(pool)).Select(image => $"{pool}/{image}"));
 }

@@ -18,9 +18,6 @@ internal sealed record DeviceEntry(Guid Cluster, NamespaceInfo Volume, string Na
 {
     public const string NqnPrefix = "nqn.2026-01.io.fastblock:map:";
 
-    /// <summary>Gives the device another UUID than gateways do. Linux refuses one UUID in two subsystems.</summary>
-    private const ulong LocalVariant = 1UL << 62;
-
     /// <summary>Name of the subsystem.</summary>
     public string Nqn { get; init; } = "";
 
@@ -44,7 +41,10 @@ internal sealed record DeviceEntry(Guid Cluster, NamespaceInfo Volume, string Na
     /// <summary>Key of an encrypted image, if a caller has brought it.</summary>
     public DataKey? Key { get; init; }
 
-    public Guid Uuid => VolumeIds.UuidOf(Cluster, Volume.Image, Volume.Snapshot | LocalVariant);
+    public Guid Uuid => VolumeIds.UuidOf(Cluster, Volume.Image, Volume.Snapshot ^ LocalVariant);
+
+    /// <summary>Gives the device another UUID than other targets do. Linux refuses one in two subsystems.</summary>
+    private ulong LocalVariant => (1UL << 62) | ((ulong)Port << 44);
 
     /// <summary>Returns a name that no device has had. A file system that has lost its device must never reach a later
     /// one. The name of the image is for udev, and is left out if it does not fit.</summary>
