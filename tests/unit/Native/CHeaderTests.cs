@@ -73,6 +73,7 @@ public sealed class CHeaderTests
     private static string MemberOfStat(string field) => field switch
     {
         "Device" => "st_dev",
+        "Node" => "st_rdev",
         "Inode" => "st_ino",
         "Mode" => "st_mode",
         "Group" => "st_gid",

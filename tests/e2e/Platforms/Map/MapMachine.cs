@@ -1,0 +1,95 @@
+using System;
+using System.Globalization;
+using System.IO;
+using System.Linq;
+using System.Threading.Tasks;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Nvmf.Local;
+using Fastblock.Roles.Nvmf.Local.Kernel;
+using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.FrontEnd;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Management;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Tests.E2e.Kit;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Platforms.Map;
+
+/// <summary>A machine whose map service runs on threads of the test's process.</summary>
+internal sealed class MapMachine : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fbmap");
+    private readonly MapServeOptions _options;
+    private volatile FrontEndProcess? _process;
+    private Task<ExitCode>? _run;
+
+    public MapMachine(VstartCluster cluster, string host, ulong cores = 0)
+    {
+        _options = new MapServeOptions
+        {
+            Settings = new MapConfig { Host = host, Port = 0, StateDir = PathOf("var"), Poll = WaitStrategy.Sleep },
+            Socket = PathOf("run/map.sock"),
+            Machine = Guid.NewGuid().ToString(),
+            Kernel = Kernel,
+            Links = new DeviceLinks(PathOf("dev")),
+            CoreMask = cores,
+            Reload = new ConfigReload(Program.CreateRoot().Parse(
+                ["map", "serve", "--config", Path.Combine(cluster.Root, "fastblock.toml")]), "map"),
+        };
+        Client = new MapClient(Socket, TimeSpan.FromMinutes(2));
+        Start();
+    }
+
+    public SocketKernel Kernel { get; } = new();
+    public MapClient Client { get; }
+    public string Socket => _options.Socket;
+
+    public string PathOf(string name) => Path.Combine(_folder.FullName, name);
+
+    public SocketKernel.Disk Map(MapRequest request) => Kernel[Client.Add(request)];
+
+    public ErrorCode Refusal(MapRequest request) => Assert.Throws<OperatorException>(() => Client.Add(request)).Reason;
+
+    public long Metric(string name) => long.Parse(_process!.Metrics.ReadText().Split('\n')
+        .Single(line => line.StartsWith(name, StringComparison.Ordinal)).Split(' ')[^1], CultureInfo.InvariantCulture);
+
+    public void Start()
+    {
+        _process = null;
+        _run = Task.Factory.StartNew(() => ClusterSession.Run(_options.Reload.AtStart, json: false,
+            TimeSpan.FromSeconds(30), async session =>
+            {
+                using FrontEndProcess process = new(session, _options);
+                ReactorTask<ExitCode> serving = MapService.RunAsync(process, _options);
+                if (!serving.IsCompleted) { _process = process; }
+                return await serving;
+            }, FrontEndBuffers.Classes), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Shell.Until("the service to start", () => _process is not null || _run.IsCompleted);
+        if (_run.IsCompleted) { _ = _run.GetAwaiter().GetResult(); }
+    }
+
+    public void Stop()
+    {
+        _process!.Session.Reactor.Post(_process);
+        Assert.Equal(ExitCode.Ok, _run!.GetAwaiter().GetResult());
+    }
+
+    public void Reboot()
+    {
+        Stop();
+        Kernel.Dispose();
+        Directory.Delete(PathOf("run"), recursive: true);
+        Start();
+    }
+
+    public void Dispose()
+    {
+        if (_run is { IsCompleted: false }) { Stop(); }
+        Kernel.Dispose();
+        _options.Reload.Dispose();
+        _folder.Delete(recursive: true);
+    }
+}

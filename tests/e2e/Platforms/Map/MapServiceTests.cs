@@ -1,0 +1,244 @@
+using System;
+using System.IO;
+using System.Linq;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Management;
+using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Integration.FrontEnd;
+using Fastblock.Tests.Unit.Nvmf.Kit;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Platforms.Map;
+
+/// <summary>Goal: a device's I/O waits through every outage, and fails only once its attachment has ended. No step
+/// leaves anything behind. Method: the real service and cluster, with <see cref="SocketKernel"/>.
+/// tests/soak/mapped.py has the real kernel.</summary>
+[Collection(E2eCollection.Name)]
+public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluster>
+{
+    private const int SIGCONT = 18, SIGSTOP = 19;
+
+    private readonly VstartCluster _cluster = shared.Cluster;
+
+    [Fact]
+    public void A_device_follows_its_image_and_goes_only_when_it_is_unused()
+    {
+        MapRequest image = Create("plain");
+        using MapMachine a = new(_cluster, "a", FrontEndRig.TwoCores);
+        string link = _cluster.Cli("map", image.Image, "--socket", a.Socket).Ok().Output.Trim();
+        SocketKernel.Disk disk = a.Map(image);
+        Assert.Equal(disk.Node, new FileInfo(link).LinkTarget);
+        Assert.Equal(ErrorCode.Differs, a.Refusal(image with { ReadOnly = true }));
+        _ = disk.Write(1).Ok();
+
+        _ = _cluster.Cli("snap", "create", "vol/plain@s").Ok();
+        _ = disk.Write(2).Ok();
+        SocketKernel.Disk snapshot = a.Map(new("vol/plain@s"));
+        Assert.Equal((2, 1, true), (disk.Read(), snapshot.Read(), snapshot.Write(3).DoNotRetry));
+
+        _ = _cluster.Cli("image", "resize", image.Image, "--size", "16M").Ok();
+        Shell.Until("the new size", () => disk.Scan() == 16 << 20);
+        _ = disk.Write(3, block: 30_000).Ok();
+        _ = _cluster.Cli("image", "rename", image.Image, "vol/other").Ok();
+        Shell.Until("the new link", () => new FileInfo(a.PathOf("dev/vol/other")).LinkTarget == disk.Node);
+        Assert.Null(new FileInfo(link).LinkTarget);
+
+        a.Kernel.Use = "it is mounted";
+        _cluster.Cli("unmap", "vol/other", "--socket", a.Socket).Refused(5, "it is mounted");
+        Assert.Equal(2, disk.Read());
+        a.Client.Remove("vol/other@s", force: true);
+        a.Kernel.Use = "";
+        for (int i = 0; i < 2; i++) { a.Client.Remove("vol/other"); }
+        AssertNothingLeft(a, new("vol/other"));
+    }
+
+    [Fact]
+    public void Refused_requests_leave_nothing_behind()
+    {
+        MapRequest image = Create("refused");
+        using MapMachine a = new(_cluster, "a"), namesake = new(_cluster, "a");
+        Assert.Equal(ErrorCode.NoPool, a.Refusal(new("no/thing")));
+        Assert.Equal(ErrorCode.NoImage, a.Refusal(new("vol/nothing")));
+        Assert.Equal(ErrorCode.NoSnapshot, a.Refusal(new("vol/refused@no")));
+        Assert.Equal(ErrorCode.Usage, a.Refusal(new("../x")));
+        Assert.Equal(ErrorCode.Usage, a.Refusal(image with { ReadOnly = true, Shared = true }));
+        Assert.Equal(ErrorCode.Differs, a.Refusal(image with { Cluster = Guid.NewGuid().ToString() }));
+        Assert.Equal(ErrorCode.NotAttached, a.Refusal(image with { OnlyAttached = true }));
+        a.Kernel.RefusesConnects = true;
+        Assert.Equal(ErrorCode.Failed, a.Refusal(image));
+        AssertNothingLeft(a, image);
+
+        SocketKernel.Disk disk = namesake.Map(image);
+        Assert.Equal(ErrorCode.Attached, a.Refusal(image));
+        a.Client.Remove(image.Image);
+        _ = disk.Write(1).Ok();
+    }
+
+    [Fact]
+    public void The_first_write_of_an_incoming_host_ends_the_old_device_for_good()
+    {
+        MapRequest image = Create("moved");
+        using MapMachine a = new(_cluster, "a"), b = new(_cluster, "b", FrontEndRig.TwoCores);
+        SocketKernel.Disk source = a.Map(image), target = b.Map(image with { Incoming = true });
+        Assert.Equal(0, target.Read());
+        _ = source.Write(1).Ok();
+        Assert.Equal(1, target.Read());
+        _ = target.Write(2).Ok();
+        Assert.True(source.Write(3).DoNotRetry);
+        b.Client.Remove(image.Image);
+        a.Stop();
+        a.Start();
+        source.Reconnect();
+        Assert.True(source.Write(4).DoNotRetry && source.TryRead().DoNotRetry);
+        Assert.Equal(MapRow.Ended, Assert.Single(a.Client.List()).State);
+
+        a.Kernel.Use = "it is mounted";
+        Assert.Equal(ErrorCode.InUse, a.Refusal(image));
+        a.Kernel.Use = "";
+        SocketKernel.Disk again = a.Map(image);
+        Assert.NotEqual(source.Entry.Nqn, again.Entry.Nqn);
+        Assert.Equal(2, again.Read());
+    }
+
+    [Fact]
+    public void A_detach_ends_one_of_two_sharing_hosts()
+    {
+        MapRequest image = Create("shared", "--writers", "2") with { Shared = true };
+        using MapMachine a = new(_cluster, "a"), b = new(_cluster, "b");
+        SocketKernel.Disk one = a.Map(image), other = b.Map(image);
+        _ = one.Write(1).Ok();
+        Assert.Equal(1, other.Read());
+        _ = _cluster.Cli("image", "detach", image.Image, "--host", "a").Ok();
+        _ = other.Write(2).Ok();
+        Assert.True(one.Write(3).DoNotRetry);
+        Assert.Equal(2, other.Read());
+    }
+
+    [Fact]
+    public void Without_monitors_the_service_starts_holds_writes_and_unmaps_by_force()
+    {
+        MapRequest image = Create("waits"), forced = Create("forced");
+        using MapMachine a = new(_cluster, "a");
+        SocketKernel.Disk disk = a.Map(image);
+        _ = a.Map(forced);
+        a.Stop();
+        HostIo write = While("mon.0", () =>
+        {
+            a.Start();
+            disk.Reconnect();
+            Assert.Equal(8 << 20, disk.SizeBytes);
+            HostIo held = disk.BeginWrite(1);
+            a.Client.Remove(forced.Image, force: true);
+            Assert.Equal(MapRow.Connecting, Assert.Single(a.Client.List()).State);
+            return held;
+        });
+        _ = disk.Queue.Finish(write).Ok();
+        Assert.Equal(1, disk.Read());
+        Shell.Until("the late detach", () => Attachments(forced) == 0);
+    }
+
+    [Fact]
+    public void Repeated_time_outs_pile_nothing_up_and_the_last_write_wins()
+    {
+        using MapMachine a = new(_cluster, "a");
+        SocketKernel.Disk disk = a.Map(Create("stalled"));
+        _ = disk.Write(1).Ok();
+        HostIo last = While("osd.0", () =>
+        {
+            for (byte value = 2; value < 12; value++)
+            {
+                _ = disk.BeginWrite(value);
+                _ = disk.Queue.Submit(NvmeCommand.Read(1, 0, 8));
+                _ = disk.Queue.Run(NvmeCommand.Flush(1)).Ok(); // the target has both now
+                disk.Reconnect();
+            }
+            return disk.BeginWrite(99);
+        });
+        _ = disk.Queue.Finish(last).Ok();
+        Assert.Equal(99, disk.Read());
+        // Only the first connection's commands have reached the image.
+        Assert.InRange(a.Metric("fastblock_nvmf_reads_total"), 1, 3);
+    }
+
+    [Fact]
+    public void A_reboot_maps_the_boot_list_and_ends_only_the_other_attachments_of_the_service()
+    {
+        MapRequest kept = Create("kept"), dropped = Create("dropped"), given = Create("given");
+        _ = _cluster.Cli("image", "attach", given.Image, "--host", "a").Ok();
+        using MapMachine a = new(_cluster, "a");
+        _ = a.Map(given);
+        _ = a.Map(dropped);
+        MapRow before = a.Client.Add(kept with { AtBoot = true });
+        _ = a.Kernel[before].Write(7).Ok();
+        _ = _cluster.Cli("image", "rename", kept.Image, "vol/kept2").Ok();
+        _ = Create("kept");
+        a.Reboot();
+        _ = _cluster.Cli("map", "boot", "--socket", a.Socket).Ok();
+        MapRow after = Assert.Single(a.Client.List());
+        Assert.Equal(("vol/kept2", before.Attachment, 7), (after.Image, after.Attachment, a.Kernel[after].Read()));
+        Shell.Until("the detach", () => Attachments(dropped) == 0);
+        Assert.Equal(1, Attachments(given));
+        a.Client.Remove(after.Image);
+        AssertNothingLeft(a, new(after.Image));
+    }
+
+    [Fact]
+    public void An_entry_without_a_controller_loses_its_link_and_can_be_mapped_or_unmapped()
+    {
+        MapRequest one = Create("cut1"), other = Create("cut2");
+        using MapMachine a = new(_cluster, "a");
+        string link = a.Client.Add(one).Link;
+        _ = a.Map(other).Write(5).Ok();
+        a.Kernel.Dispose();
+        Assert.Equal(5, a.Map(other).Read()); // with the number that the first device had
+        Assert.Null(new FileInfo(link).LinkTarget);
+        a.Client.Remove(one.Image);
+        a.Client.Remove(other.Image);
+        AssertNothingLeft(a, one);
+    }
+
+    [Fact]
+    public void A_given_key_outlives_a_restart_but_is_refused_for_the_boot()
+    {
+        using MapMachine a = new(_cluster, "a");
+        string key = Path.Combine(_cluster.Root, "image.key");
+        MapRequest image = Create("secret", "--encrypt", "--image-key", key);
+        Assert.Equal(ErrorCode.NoImageKey, a.Refusal(image));
+        Assert.Equal(ErrorCode.NoImageKey, a.Refusal(image with { ImageKey = "wrong" }));
+        Assert.Equal(ErrorCode.NoImageKey, a.Refusal(image with { ImageKey = File.ReadAllText(key), AtBoot = true }));
+        _ = _cluster.Cli("map", image.Image, "--image-key", key, "--socket", a.Socket).Ok();
+        SocketKernel.Disk disk = a.Map(image);
+        _ = disk.Write(1).Ok();
+        a.Stop();
+        a.Start();
+        disk.Reconnect();
+        Assert.Equal(1, disk.Read());
+        a.Client.Remove(image.Image);
+        AssertNothingLeft(a, image);
+    }
+
+    private MapRequest Create(string name, params string[] options)
+    {
+        _ = _cluster.Cli(["image", "create", $"vol/{name}", "--size", "8M", .. options]).Ok();
+        return new MapRequest($"vol/{name}");
+    }
+
+    private int Attachments(MapRequest image) =>
+        _cluster.Cli("image", "info", image.Image, "--json").Json().GetProperty("attachments").GetArrayLength();
+
+    /// <summary>Runs work while a server stands still.</summary>
+    private HostIo While(string frozen, Func<HostIo> work)
+    {
+        _cluster.Signal(frozen, SIGSTOP);
+        try { return work(); }
+        finally { _cluster.Signal(frozen, SIGCONT); }
+    }
+
+    private void AssertNothingLeft(MapMachine machine, MapRequest image)
+    {
+        Assert.Equal(0, Attachments(image));
+        Assert.Empty(machine.Client.List());
+        Assert.Empty(machine.Kernel.Subsystems());
+        Assert.Equal([machine.Socket], Directory.GetFiles(machine.PathOf(""), "*", SearchOption.AllDirectories));
+    }
+}
