@@ -64,7 +64,8 @@ internal sealed class KilledCommands(ProgramCluster rig)
         Step("subsystem remove r r/b", Subsystems, "not_attached");
         Step($"subsystem deny r {Host}", Subsystems, "not_found");
         Step("subsystem rm r", Subsystems, "no_subsystem");
-        Step($"snap rm r/d@t --id {moment}", Snapshots, "no_snapshot");
+        // A killed rollback counts as a reader of its snapshot for 10 s.
+        Step($"snap rm r/d@t --force --id {moment}", Snapshots, "no_snapshot");
         Step("snap purge r/e", Snapshots);
         Step($"image rm r/b --id {id}", Images, "no_image");
         foreach (char name in "cde") { rig.Ok($"image rm r/{name}"); }
