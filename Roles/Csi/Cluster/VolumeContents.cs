@@ -22,6 +22,7 @@ internal sealed class VolumeContents : IDisposable
     /// <summary>Most images that are open. They share the buffers of one reactor.</summary>
     private const int MaxOpen = 16;
 
+    private const string Role = "csi";
     private const long TickNanos = 250 * Units.NanosPerMilli, DiscardBytes = 256 * Units.MiB;
 
     private static readonly SemaphoreSlim Places = new(MaxOpen);
@@ -68,7 +69,7 @@ internal sealed class VolumeContents : IDisposable
         {
             ImageClient client = new(cluster.Links, options, cluster.Session.Reactor.Prng);
             ImageOpenResult opened = await client.OpenAsync(spec.Pool, spec.NameInPool, mode,
-                ClientDescription.Of("csi"), cluster.TimeoutNanos);
+                ClientDescription.Of(Role), cluster.TimeoutNanos);
             if (!opened.IsOk)
             {
                 throw new OperatorException(OperatorException.CodeOf(opened.Status), $"{spec}: {opened.Text}");
@@ -81,6 +82,10 @@ internal sealed class VolumeContents : IDisposable
             throw Refusal.Of(StatusCode.Aborted, $"{spec} was replaced while it was opened");
         }
     }
+
+    /// <summary>True if a driver, alive or not, has opened the image for writing.</summary>
+    public static bool IsOwner(ImageInfo image) =>
+        Array.Exists(image.ListWriters(), one => one.Description.StartsWith($"{Role} ", StringComparison.Ordinal));
 
     /// <summary>Returns the next ranges with own or inherited data, in order. There are none at the end.</summary>
     public List<ByteRange> Ranges(long from, int most) => _cluster.Run(async ReactorTask<List<ByteRange>> () =>

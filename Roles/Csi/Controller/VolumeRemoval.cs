@@ -28,7 +28,9 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
             Remove(volume);
             return new Nothing();
         }
-        if (volume.Image.Snapshots.Count > 0 && TryRemove(volume)) { return new Nothing(); }
+        // The attempt finds other users before any block is discarded. A killed driver has made it already.
+        bool isResumed = VolumeContents.IsOwner(volume.Image);
+        if (volume.Image.Snapshots.Count > 0 && !isResumed && TryRemove(volume)) { return new Nothing(); }
         Empty(volume, new VolumeKeys(cluster, call.Secrets));
         foreach (FoundItem one in catalog.FindSnapshots(new FindRequest { Image = volume.Id }).Items)
         {
@@ -65,6 +67,9 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
     /// with a grace time keeps those, so that the deletion can be undone.</summary>
     private void Empty(KnownVolume volume, VolumeKeys keys)
     {
+        bool isServed = false; // hosts may use a volume that no gateway owns at present
+        cluster.Look(map => isServed = map.Fabrics.TryFindImage(volume.Image.Id, out _, out _));
+        if (isServed) { throw Refusal.WrongState($"{volume.Spec} is a volume of an NVMe subsystem"); }
         using VolumeContents? contents = volume.Pool.GraceMillis == 0 && volume.Image.MayHaveData ? Open() : null;
         catalog.Label(volume, CsiLabels.Deleted, "true");
         try { contents?.Discard(); }

@@ -42,10 +42,14 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
         }
         else
         {
-            string? type = use.Mount is null ? null : FileSystems.Recognise(device.Device)
-                ?? Format(volume, keys, device, use.Mount, isReadOnly);
+            string? type = use.Mount is null ? null : FileSystems.Recognise(device.Device);
+            bool isMarked = volume.Labels.ContainsKey(CsiLabels.Formatting);
+            if (use.Mount is not null && type is null)
+            {
+                (type, isMarked) = (Format(volume, keys, device, use.Mount, isReadOnly), true);
+            }
             // From here on the contents are the user's, also those of a block volume.
-            if (volume.Labels.ContainsKey(CsiLabels.Formatting)) { catalog.Label(volume, CsiLabels.Formatting, null); }
+            if (isMarked) { catalog.Label(volume, CsiLabels.Formatting, null); }
             if (type is null) { return new Nothing(); }
             if (use.Mount!.FsType.Length > 0 && use.Mount.FsType != type)
             {

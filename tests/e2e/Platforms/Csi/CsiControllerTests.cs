@@ -298,6 +298,15 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
             int files = Environment.IsPrivilegedProcess ? Directory.GetFiles($"/proc/{csi.Pid}/fd").Length : 0;
             seen.Add((Status("RssAnon"), Status("Threads"), files));
         }
+        if (each * Rounds >= 1000) // only in long runs: the first snapshot of a schedule takes up to a minute
+        {
+            string planned = csi.Create(Claim("leak-planned"));
+            rig.Cli("snap", "schedule", "add", planned, "--every", "1m", "--keep", "last=2");
+            Shell.Until("a snapshot of the schedule", () =>
+                csi.Call<SnapshotPage>("ListSnapshots", new ListSnapshotsCall { Volume = planned }).Entries.Count > 0);
+            csi.Delete(planned);
+            rig.UntilGone("leak-");
+        }
         string all = $"KiB, threads and files after each round: {string.Join(' ', seen)}";
         Console.WriteLine(all);
         Assert.True(seen[^1].KiB < seen[1].KiB + 12_000 && seen[^1].Threads < seen[1].Threads + 16
