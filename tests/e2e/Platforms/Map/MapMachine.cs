@@ -1,13 +1,16 @@
 using System;
+using System.CommandLine;
 using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Threading.Tasks;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Nvmf.Local;
 using Fastblock.Roles.Nvmf.Local.Kernel;
 using Fastblock.Roles.Shared.Client.Sessions;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Hosting;
@@ -22,12 +25,15 @@ namespace Fastblock.Tests.E2e.Platforms.Map;
 internal sealed class MapMachine : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fbmap");
-    private readonly MapServeOptions _options;
+    private readonly ParseResult _line;
+    private MapServeOptions _options;
     private volatile FrontEndProcess? _process;
     private Task<ExitCode>? _run;
 
-    public MapMachine(VstartCluster cluster, string host, ulong cores = 0)
+    public MapMachine(VstartCluster cluster, string host, ulong cores = 0, string? key = null)
     {
+        _line = Program.CreateRoot().Parse(["map", "serve", "--config", Path.Combine(cluster.Root, "fastblock.toml"),
+            "--key", key ?? Path.Combine(cluster.Root, "fastblock.key")]);
         _options = new MapServeOptions
         {
             Settings = new MapConfig { Host = host, Port = 0, StateDir = PathOf("var"), Poll = WaitStrategy.Sleep },
@@ -36,8 +42,7 @@ internal sealed class MapMachine : IDisposable
             Kernel = Kernel,
             Links = new DeviceLinks(PathOf("dev")),
             CoreMask = cores,
-            Reload = new ConfigReload(Program.CreateRoot().Parse(
-                ["map", "serve", "--config", Path.Combine(cluster.Root, "fastblock.toml")]), "map"),
+            Reload = NewSettings(),
         };
         Client = new MapClient(Socket, TimeSpan.FromMinutes(2));
         Start();
@@ -75,6 +80,8 @@ internal sealed class MapMachine : IDisposable
     {
         _process!.Session.Reactor.Post(_process);
         Assert.Equal(ExitCode.Ok, _run!.GetAwaiter().GetResult());
+        _options.Reload.Dispose();
+        _options = _options with { Reload = NewSettings() };
     }
 
     public void Reboot()
@@ -92,4 +99,7 @@ internal sealed class MapMachine : IDisposable
         _options.Reload.Dispose();
         _folder.Delete(recursive: true);
     }
+
+    private ConfigReload NewSettings() =>
+        new(() => CommonOptions.ConfigOf(_line) with { Log = new LogConfig { Level = LogLevel.Error } });
 }

@@ -217,6 +217,25 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         AssertNothingLeft(a, image);
     }
 
+    [Fact]
+    public void Writes_wait_for_rights_that_come_back_and_a_removed_key_is_shown()
+    {
+        string key = Path.Combine(_cluster.Root, "node.key");
+        _ = _cluster.Cli("auth", "add", "node", "--write", "vol", "--out", key).Ok();
+        using MapMachine a = new(_cluster, "a", key: key);
+        SocketKernel.Disk disk = a.Map(Create("rights"));
+        _ = _cluster.Cli("auth", "rights", "node", "--may", "add-osds").Ok();
+        UntilItWaits("this key may not");
+        HostIo write = disk.BeginWrite(1);
+        _ = _cluster.Cli("auth", "rights", "node", "--write", "vol").Ok();
+        _ = disk.Queue.Finish(write).Ok();
+        _ = _cluster.Cli("auth", "rm", "node").Ok();
+        UntilItWaits(key);
+
+        void UntilItWaits(string why) => Shell.Until(why, () => a.Client.List() is [{ State: MapRow.Connecting } row]
+            && row.Reason.Contains(why, StringComparison.Ordinal), () => a.Client.List()[0].ToString());
+    }
+
     private MapRequest Create(string name, params string[] options)
     {
         _ = _cluster.Cli(["image", "create", $"vol/{name}", "--size", "8M", .. options]).Ok();
