@@ -6,6 +6,7 @@ using Fastblock.Roles.Csi.Calls;
 using Fastblock.Roles.Csi.Cluster;
 using Fastblock.Roles.Csi.Proto;
 using Fastblock.Roles.Shared.Client.Images;
+using Fastblock.Roles.Shared.Errors;
 using Grpc.Core;
 
 namespace Fastblock.Roles.Csi.Node;
@@ -29,8 +30,31 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
         if (devices.Find(call.Volume) is { WhyEnded: not null } ended) { Release(ended, path); }
         NodeDevices.UnmountOrphan(path);
         VolumeKeys keys = new(cluster, call.Secrets);
-        NodeDevice device = devices.Map(volume, attachment.Mode, keys.TextFor(volume), cluster.Uuid()).RequireLive();
-        if (device.Image != volume.Id) { throw Refusal.WrongState($"{call.Volume} has been replaced"); }
+        NodeDevice device = devices.Map(volume, attachment.Mode, keys.TextFor(volume), cluster.Uuid());
+        try { Prepare(volume, keys, device.RequireLive(), use, path); }
+        catch
+        {
+            TryUnmap(volume, device);
+            throw;
+        }
+        return new Nothing();
+    }
+
+    /// <summary>Does not ask the cluster, so a node can let go of volumes that it has lost.</summary>
+    public Nothing Unstage(PlaceCall call)
+    {
+        string path = MountEntry.RequirePath(call.Place, "staging path");
+        using IDisposable held = busy.Hold(call.Volume);
+        NodeDevice? device = devices.Find(call.Volume);
+        if (device is not null) { Release(device, path); }
+        NodeDevices.UnmountOrphan(path);
+        if (device is not null) { devices.Unmap(call.Volume); }
+        return new Nothing();
+    }
+
+    private void Prepare(KnownVolume volume, VolumeKeys keys, NodeDevice device, VolumeUse use, string path)
+    {
+        if (device.Image != volume.Id) { throw Refusal.WrongState($"{volume.Spec} has been replaced"); }
         bool isReadOnly = use.IsReadOnly || device.IsReadOnly;
         if (MountEntry.At(path) is { } there)
         {
@@ -50,28 +74,23 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
             }
             // From here on the contents are the user's, also those of a block volume.
             if (isMarked) { catalog.Label(volume, CsiLabels.Formatting, null); }
-            if (type is null) { return new Nothing(); }
+            if (type is null) { return; }
             if (use.Mount!.FsType.Length > 0 && use.Mount.FsType != type)
             {
-                throw Refusal.WrongState($"{call.Volume} has {type}, not {use.Mount.FsType}");
+                throw Refusal.WrongState($"{volume.Spec} has {type}, not {use.Mount.FsType}");
             }
             Directory.CreateDirectory(path);
             FileSystems.Mount(type, device.Device, path, use.Mount.Flags, isReadOnly);
         }
         TryGrow(volume, device, path);
-        return new Nothing();
     }
 
-    /// <summary>Does not ask the cluster, so a node can let go of volumes that it has lost.</summary>
-    public Nothing Unstage(PlaceCall call)
+    /// <summary>After a refused staging, kubelet never unstages.</summary>
+    private void TryUnmap(KnownVolume volume, NodeDevice device)
     {
-        string path = MountEntry.RequirePath(call.Place, "staging path");
-        using IDisposable held = busy.Hold(call.Volume);
-        NodeDevice? device = devices.Find(call.Volume);
-        if (device is not null) { Release(device, path); }
-        NodeDevices.UnmountOrphan(path);
-        if (device is not null) { devices.Unmap(call.Volume); }
-        return new Nothing();
+        if (device.Mounts().Count > 0) { return; }
+        try { devices.Unmap($"{volume.Spec}"); }
+        catch (OperatorException error) { log.Info($"{volume.Spec} stays mapped: {error.Message}"); }
     }
 
     /// <summary>The next volume may get the device's number, so no mount of its file may be left either.</summary>

@@ -131,6 +131,7 @@ public sealed class CsiNodeTests(CsiCluster rig) : IClassFixture<CsiCluster>
         foreach (string one in (string[])[volume, clone])
         {
             Refused(FailedPrecondition, () => node.Stage(one, Files()), "holds data");
+            Assert.False(File.Exists($"{node.Map.Links}/{one}"));
             node.Release(one);
         }
 
