@@ -36,7 +36,7 @@ SNAPSHOTS = "/apis/snapshot.storage.k8s.io/v1/namespaces/default/volumesnapshots
 GROUPS = "/apis/groupsnapshot.storage.k8s.io/v1/namespaces/default/volumegroupsnapshots"
 OURS = "/api/v1/namespaces/fastblock"
 SIDE_CAR_STEPS = ["claims", "snapshots", "changes"]
-STEPS = ["plain", "install", "volumes", "fence", *SIDE_CAR_STEPS, "remove"]
+STEPS = ["plain", "install", "volumes", "foreign", "fence", *SIDE_CAR_STEPS, "remove"]
 CAP_SYS_RESOURCE = 24
 
 
@@ -243,6 +243,19 @@ class Trial:
         for claim in "xfs", "block":
             expect((moved.read(claim), self.hosts_of(claim)), (claim, ["node-b"]))
         say("  the data follow to the other node; two nodes read one file system")
+        self.clear()
+
+    def foreign(self) -> None:
+        """Unknown contents are not formatted. kubelet never unstages after that refusal, yet no device may stay."""
+        self.clear()
+        self.static_claim("block")
+        Pod(self.kube, "node-a", "block").write("block", "precious")
+        self.end_pods()
+        self.static_claim("files", image=self.image_of("block"))
+        events = f"/api/v1/events?fieldSelector=involvedObject.name={Pod(self.kube, 'node-a', 'files').name}"
+        until("the refusal", lambda: any("holds data" in event["message"] for event in self.kube.items(events)))
+        self.end_pods()
+        expect(Pod(self.kube, "node-a", "block").read("block"), "precious")
         self.clear()
 
     def fence(self) -> None:
