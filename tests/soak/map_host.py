@@ -48,7 +48,7 @@ class MapHost(Guest):
     def install(self) -> None:
         self.run("dpkg --force-unsafe-io --path-exclude='/usr/share/[dm][oa][cn]/*' --install /opt/fastblock_1_*.deb")
 
-    def until(self, command: str, seconds: int = 300) -> None:
+    def until(self, command: str, seconds: int = 120) -> None:
         self.run(f"SECONDS=0; until {{ {command}; }} > /run/until 2>&1; do "
                  f"[ $SECONDS -lt {seconds} ] || {{ cat /run/until; exit 1; }}; sleep 0.5; done")
 

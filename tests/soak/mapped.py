@@ -158,7 +158,7 @@ def detach(host: MapHost) -> str:
     for step in "true", "systemctl restart fastblock-map":
         host.run(step)
         for command in WRITE, READ:
-            host.refuses(command + link, "Input/output error")
+            host.refuses(command + link, "dd: error")
         host.until("fastblock map ls --json | grep '\"ended\"'")
     host.run(f"fastblock map vol/fenced && cmp -n 4096 {link} /usr/bin/bash && {WRITE}{link}")
     unmap(host, "fenced")
