@@ -60,6 +60,7 @@ class Node:
     def call(self, function: str, *arguments: str) -> None:
         """Calls a function of PVE::Storage."""
         script = (f'StandIns::load_own("/opt/{PLUGIN.name}"); '
+                  '$PVE::Storage::Custom::FastblockPlugin::SETTINGS{seconds} = 300; '
                   f'PVE::Storage::{function}({{ids => {{fb => {{pool => "vol"}}}}}}, @ARGV)')
         self.host.run(f"FASTBLOCK_MAP_SOCKET={self.socket} perl -I/opt -MStandIns -e "
                       + shlex.join([script, *arguments]))
