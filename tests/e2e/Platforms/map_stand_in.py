@@ -112,14 +112,14 @@ class Device:
                 (self.folder / "key").touch(0o600)
                 (self.folder / "key").write_text(key)
                 command += ["--image-key", str(self.folder / "key")]
-            options = {"write": ["--take-over"], "shared": []}.get(mode, ["--read-only"])
+            options = ["--take-over"] if mode == "write" else [] if mode == "shared" else ["--read-only"]
             self.export = Export(command + options, self.folder / "first")
             stack.callback(lambda: self.export.close())
             row["size_bytes"] = self.export.size
             row["device"] = subprocess.check_output(
                 ["losetup", "--find", "--show", "--direct-io=on", f"--sizelimit={self.export.size}",
                  *(["--read-only"] if row["read_only"] else []), self._mount(stack)], text=True).strip()
-            stack.callback(subprocess.run, ["losetup", "--detach", row["device"]])
+            stack.callback(subprocess.call, ["losetup", "--detach", row["device"]])
             link = Path(row["link"])
             link.parent.mkdir(parents=True, exist_ok=True)
             link.unlink(missing_ok=True)
@@ -145,7 +145,7 @@ class Device:
             if fuse.poll() is not None:
                 raise Refusal(1, f"nbdfuse has ended with {fuse.returncode}")
             time.sleep(0.02)
-        stack.callback(subprocess.run, ["umount", "--lazy", place])
+        stack.callback(subprocess.call, ["umount", "--lazy", place])
         return str(place / "disk")
 
     def _relay(self, link: socket.socket) -> None:
