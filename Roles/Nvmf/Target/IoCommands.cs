@@ -218,6 +218,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         Errno.Invalid => NvmeStatus.OutOfRange,
         Errno.Io => NvmeStatus.Unrecovered,
         Errno.NotFound => NvmeStatus.InvalidNamespace,
+        Errno.NoDevice => NvmeStatus.InternalError | NvmeStatus.DoNotRetry, // EIO on Linux, unlike a media error
         Errno.Differs => NvmeStatus.CompareFailed,
         Errno.NotSupported => NvmeStatus.InvalidOpcode,
         _ => NvmeStatus.InternalError,

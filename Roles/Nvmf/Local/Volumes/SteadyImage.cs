@@ -62,7 +62,7 @@ internal sealed class SteadyImage(Reactor reactor, string name, Action onWriteWa
         }
     }
 
-    public bool TakesAgain(Errno status) => status != Errno.Io && _client is not { IsUsable: true };
+    public bool TakesAgain(Errno status) => status != Errno.NoDevice && _client is not { IsUsable: true };
 
     public void Withdraw()
     {
@@ -81,7 +81,7 @@ internal sealed class SteadyImage(Reactor reactor, string name, Action onWriteWa
                 Submit(io);
                 continue;
             }
-            io.Fail(_hasEnded ? Errno.Io : Errno.Canceled);
+            io.Fail(_hasEnded ? Errno.NoDevice : Errno.Canceled);
             io.Complete();
         }
     }
