@@ -8,6 +8,7 @@ using Fastblock.Roles.Csi.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Google.Protobuf.Collections;
+using Grpc.Core;
 
 namespace Fastblock.Roles.Csi.Controller;
 
@@ -72,7 +73,7 @@ internal sealed class SnapshotChanges(Catalog catalog, BusyNames busy, VolumeRem
         foreach (KnownVolume volume in volumes) { removal.RemoveSnapshot(volume, name); }
         return new Nothing();
 
-        Exception Stranger(string id) => Refusal.Invalid($"{id} is no part of {call.Group}");
+        RpcException Stranger(string id) => Refusal.Invalid($"{id} is no part of {call.Group}");
     }
 
     private Snapshot[] Take(string given, string[] volumes, MapField<string, string> parameters, string group)

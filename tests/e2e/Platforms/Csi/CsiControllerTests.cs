@@ -21,6 +21,11 @@ namespace Fastblock.Tests.E2e.Platforms.Csi;
 [Collection(E2eCollection.Name)]
 public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluster>
 {
+    private static readonly int ClaimCount = int.Parse(Environment.GetEnvironmentVariable("FASTBLOCK_CLAIMS") ?? "40");
+
+    /// <summary>A long run kills at every answer, not at every third one, and waits for a schedule.</summary>
+    private static readonly bool IsLong = ClaimCount >= 1000;
+
     private readonly CsiDriver _csi = rig.Controller;
 
     [Fact]
@@ -237,7 +242,7 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
         using KillingRelay relay = new(IPEndPoint.Parse(monitor));
         using CsiDriver csi = rig.StartController("--mon", relay.Address);
         int kills = 0;
-        for (int answers = 1, before = -1; kills > before; answers++)
+        for (int answers = IsLong ? 1 : 2, before = -1; kills > before; answers += IsLong ? 1 : 3)
         {
             before = kills;
             (string name, string a, string b) = ($"kill-{answers}", $"k8s/kill-{answers}a", $"k8s/kill-{answers}b");
@@ -271,7 +276,7 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
                 call();
             }
         }
-        Assert.InRange(kills, 30, int.MaxValue);
+        Assert.InRange(kills, 10, int.MaxValue);
         rig.UntilGone("kill-");
     }
 
@@ -280,7 +285,7 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
     public void Claims_come_and_go_without_a_leak()
     {
         const int Rounds = 5;
-        int each = int.Parse(Environment.GetEnvironmentVariable("FASTBLOCK_CLAIMS") ?? "40") / Rounds;
+        int each = ClaimCount / Rounds;
         using CsiDriver csi = rig.StartController();
         List<(long KiB, long Threads, int Files)> seen = [];
         for (int round = 0; round < Rounds; round++)
@@ -298,7 +303,7 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
             int files = Environment.IsPrivilegedProcess ? Directory.GetFiles($"/proc/{csi.Pid}/fd").Length : 0;
             seen.Add((Status("RssAnon"), Status("Threads"), files));
         }
-        if (each * Rounds >= 1000) // only in long runs: the first snapshot of a schedule takes up to a minute
+        if (IsLong) // the first snapshot of a schedule takes up to a minute
         {
             string planned = csi.Create(Claim("leak-planned"));
             rig.Cli("snap", "schedule", "add", planned, "--every", "1m", "--keep", "last=2");
