@@ -137,7 +137,8 @@ class Host:
         return run("nsenter", "--target", pid, "--mount", "--pid", "--uts", "--ipc", "--net", *command)
 
     def start(self, name: str, *command: object) -> None:
-        self.run("sh", "-c", '"$@" >> "/var/log/$0.log" 2>&1 & echo $! > "/run/$0.pid"', name, *command)
+        script = '("$@" & echo $! > "/run/$0.pid"; wait $!; echo "exit code $?, $(date)") >> "/var/log/$0.log" 2>&1 &'
+        self.run("sh", "-c", script, name, *command)
 
     def signal(self, name: str, which: str) -> None:
         self.run("sh", "-c", f"kill -{which} $(cat /run/{name}.pid)")
