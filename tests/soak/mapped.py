@@ -27,16 +27,15 @@ WRITE = "dd bs=4k count=1 status=none oflag=direct conv=nocreat if=/usr/bin/bash
 
 # Each file is another piece of one program. The load never rests, so that kills meet requests in flight.
 FILES = """set -e -o pipefail
-piece() { dd if=/usr/bin/bash bs=256k count=1 skip=$1 iflag=skip_bytes status=none "${@:2}"; }
-same() { dd if=/mnt/load/$1 bs=256k iflag=direct status=none | cmp - <(piece $1); }
 trap 'echo failed > /run/files' EXIT
 for ((n = 0; ; n++)); do
-    piece $n of=/mnt/load/$n conv=fsync
-    same $n
+    dd if=/usr/bin/bash of=/mnt/load/$n bs=256k count=1 skip=$n iflag=skip_bytes conv=fsync status=none
+    dd if=/mnt/load/$n bs=256k iflag=direct status=none | cmp -n 256k -i 0:$n - /usr/bin/bash
     echo $n > /run/files
     [ ! -e /run/steady.stop ] || break
 done
-for (( ; n >= 0; n--)); do same $n; done
+echo 1 > /proc/sys/vm/drop_caches
+for (( ; n >= 0; n--)); do cmp -n 256k -i 0:$n /mnt/load/$n /usr/bin/bash; done
 trap 'echo ok > /run/files' EXIT"""
 
 
@@ -224,11 +223,10 @@ def shutdown(host: MapHost) -> str:
     """systemd unmounts one file system before the devices go, and one afterwards. A service hangs in a write."""
     link = mounted(host, "early", options="--at-boot", mount="_netdev")
     mounted(host, "late")
-    host.run("cp /usr/bin/bash /mnt/early/synced && sync")
+    host.run("cp /usr/bin/bash /mnt/early/synced && sync && tee /mnt/{early,late}/dirty <<< data")
     for server in "osd.0", "mon.0":
         host.cluster.kill(server)
-    host.run("cp /usr/bin/bash /mnt/early && cp /usr/bin/bash /mnt/late && "
-             "systemd-run --property=After=remote-fs.target --property=After=mnt-early.mount sync /mnt/early/bash")
+    host.run("systemd-run --property=After=remote-fs.target --property=After=mnt-early.mount sync /mnt/early/dirty")
     host.reboot("echo '<0>going down' > /dev/kmsg; systemctl reboot")
     *_, began, ended = re.findall(r"([\d.]+)\] (?:going down|reboot: Restarting)",
                                   host.console.read_text(errors="replace"))
