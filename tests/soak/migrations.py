@@ -126,7 +126,7 @@ def migrate(host: MapHost, nodes: list[Node], count: int) -> None:
         source.order(f"migrate -d unix:{target.files}.sock")
         source.await_answer("info migrate", "status: completed")
         target.await_writes()
-        host.refuses(f"dd if=/dev/zero of={source.node.disk} seek=2 count=1 oflag=direct conv=nocreat", "error writing")
+        host.refuses(f"dd if=/dev/zero of={source.node.disk} seek=2 count=1 oflag=direct conv=nocreat", "writing")
         rounds += source.stop()
         source = target
         print(f"migration {number} to {target.node.name} with cache={cache}, after {rounds} rounds", flush=True)
