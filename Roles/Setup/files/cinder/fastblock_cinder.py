@@ -36,7 +36,6 @@ RETRY_SECONDS = 0.25
 SUBSYSTEM_PREFIX = "cinder-"
 VOLUME_LABEL = "cinder.volume"
 CLONE_LABEL = "cinder.clone"  # on a snapshot that exists only while this volume is cloned from it
-OWN_USE = "fastblock_own_use"  # in a connector for which Cinder has recorded no attachment
 
 # Keys of QoS specs, and their options of 'image limit'.
 RATES = {"total_iops_sec": "iops", "read_iops_sec": "read-iops", "write_iops_sec": "write-iops",
@@ -51,6 +50,10 @@ class FastblockError(exception.VolumeBackendAPIException):
     def __init__(self, text: str, reason: str = "failed") -> None:
         super().__init__(data=text)
         self.reason = reason
+
+
+class OwnConnector(dict[str, Any]):
+    """A connector for which Cinder has recorded no attachment. A key would not do: users of the API can set any."""
 
 
 def limits_of(specs: Mapping[str, str], size_gib: int) -> dict[str, int]:
@@ -175,8 +178,18 @@ class FastblockDriver(driver.VolumeDriver):
         except FastblockError as error:
             if error.reason not in {"in_use", "attached", "has_snapshots"}:
                 raise
+            if error.reason == "has_snapshots" and self._trash_if_only_scheduled(volume):
+                return
             LOG.warning("The volume stays: %s", error)
             raise exception.VolumeIsBusy(volume_name=volume.name) from error
+
+    def _trash_if_only_scheduled(self, volume: objects.Volume) -> bool:
+        """Cinder does not know the snapshots of a schedule. They go with the image; the trash respects their locks."""
+        if not all(one["scheduled"] for one in self._run("snap", "ls", self._image(volume))):
+            return False
+        has_grace = any(pool["name"] == self._pool and pool["grace_ms"] for pool in self._run("pool", "ls"))
+        self._run("trash", "mv", self._image(volume), *([] if has_grace else ["--grace", "1s"]))
+        return True
 
     def extend_volume(self, volume: objects.Volume, new_size: int) -> None:
         self._limit(volume, volume.volume_type_id, new_size)  # first: a failure must leave the old size
@@ -308,17 +321,27 @@ class FastblockDriver(driver.VolumeDriver):
             self._detach_all(volume)
         elif isinstance(nqn := connector.get("nqn"), str):
             # A guest that is resized on its host has two attachments there. The one that ends is still recorded.
-            recorded = objects.VolumeAttachmentList.get_all_by_volume_id(contexts.get_admin_context(), volume.id)
-            on_host = sum((one.connector or {}).get("nqn") == nqn for one in recorded)
-            if on_host <= (0 if connector.get(OWN_USE) else 1):
+            on_host = sum(one.get("nqn") == nqn for one in self._recorded_connectors(volume))
+            if on_host <= (0 if isinstance(connector, OwnConnector) else 1):
                 self._detach(volume, self._subsystem(nqn))
-        elif kwargs.get("force"):
+        elif connector not in self._recorded_connectors(volume):  # a forced detach comes without 'force'
             self.validate_connector(connector)  # the operator must not believe that a host was shut out
+
+    def accept_transfer(self, context: contexts.RequestContext, volume: objects.Volume, new_user: str,
+                        new_project: str) -> None:
+        """Ends the connections of the old owner that Cinder has no record of."""
+        if not self._recorded_connectors(volume):
+            self._detach_all(volume)
+
+    @staticmethod
+    def _recorded_connectors(volume: objects.Volume) -> list[Mapping[str, Any]]:
+        recorded = objects.VolumeAttachmentList.get_all_by_volume_id(contexts.get_admin_context(), volume.id)
+        return [one.connector for one in recorded if one.connector]
 
     def _detach_volume(self, context: contexts.RequestContext, attach_info: Any, volume: objects.Volume,
                        properties: Mapping[str, Any], *args: Any, **kwargs: Any) -> None:
         """Ends Cinder's own use, such as an upload to Glance. A guest on the same host keeps the volume."""
-        super()._detach_volume(context, attach_info, volume, {**properties, OWN_USE: True}, *args, **kwargs)
+        super()._detach_volume(context, attach_info, volume, OwnConnector(properties), *args, **kwargs)
 
     def _list_private(self, name: str, nqn: str) -> Any:
         """Lists a subsystem that admits only this host. Keys of other pools can change one that is empty."""

@@ -173,6 +173,15 @@ class Volumes(unittest.TestCase):
         service.snapshot(volume)
         self.assertEqual(1, info(volume)["snapshots"])
 
+    def test_snapshots_of_a_schedule_go_with_their_volume(self) -> None:
+        volume = service.create()
+        service.cli("pool", "set", "vol", "--max-lock", "1h")  # the lock keeps the image in the trash
+        service.cli("snap", "schedule", "add", image(volume), "--every", "1d", "--keep", "last=1", "--lock", "1h")
+        service.cluster.until(lambda: bool(info(volume)["snapshots"]), "the first snapshot")
+        service.driver.delete_volume(volume)
+        kept, = service.cli("trash", "ls", "vol")
+        self.assertEqual((image(volume), 1000), (kept["image"], kept["kept_until_ms"] - kept["moved_ms"]))
+
     def test_what_an_operator_uses_is_busy(self) -> None:
         volume = service.create()
         snapshot = service.snapshot(volume)
@@ -208,6 +217,16 @@ class Hosts(unittest.TestCase):
         self.assertEqual({host["nqn"]}, hosts_of(volume))
         service.detach(volume, second)
         self.assertEqual(set(), hosts_of(volume))
+
+    def test_a_transfer_ends_connections_without_a_record(self) -> None:
+        volume, host = service.create(), new_host()
+        service.manager.initialize_connection(service.context, volume, host)
+        service.manager.accept_transfer(service.context, volume.id, "heir", "other")
+        self.assertEqual(set(), hosts_of(volume))
+
+    def test_a_forced_detach_fails_without_the_nqn(self) -> None:
+        self.assertRaisesRegex(exception.CinderException, "NQN", service.manager.terminate_connection,
+                               service.context, service.record().id, {"host": "compute"})
 
     def test_volumes_of_one_host_come_and_go_at_the_same_time(self) -> None:
         host, volumes = new_host(), [service.create() for _ in range(3)]
