@@ -233,7 +233,8 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             Say("IMAGE_ATTACHED", $"was attached to {added.Host} ({ImageAttachments.NameOf(added.Mode)})");
         }
         else if (request?.ImageAcquire?.Ban is { } ban) { Say("IMAGE_FENCED", FenceText(old, now, ban), HealthWarn); }
-        else if (request?.ImageRelease is null && EndedWriters(old, now) is { Length: > 0 } ended)
+        else if (request?.ImageRelease is null && !IsRestart(old, now, request?.ImageAcquire)
+            && EndedWriters(old, now) is { Length: > 0 } ended)
         {
             string taker = request?.ImageAcquire is null ? "" : $" by {ImageUsers.NameOf(now.ListWriters()[^1])}";
             Say("IMAGE_TAKEN_OVER", $"was taken from {ended}{taker}", HealthWarn, $"image {id.Value}");
@@ -246,6 +247,11 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
                 Subject = subject,
             });
     }
+
+    /// <summary>True if a mapped device has ended only writers of its own host.</summary>
+    private static bool IsRestart(ImageInfo old, ImageInfo now, ImageAcquireRequest? acquire) =>
+        old.Attachments.Find(acquire?.Attachment ?? 0) is { Mode: not AttachMode.Incoming } own
+        && old.ListWriters().All(one => one.Host == own.Host || now.FindWriter(one.Generation) is not null);
 
     /// <summary>Names the clients that had the image open for writing, and have it no longer.</summary>
     private static string EndedWriters(ImageInfo old, ImageInfo now) => string.Join(" and ", old.ListWriters()

@@ -2,6 +2,7 @@ using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon.Snapshots;
@@ -35,9 +36,12 @@ public sealed class AttachmentDecisionTests : SnapFixture
     [Fact]
     public void A_restarted_server_gets_the_image_at_once_and_other_programs_do_not()
     {
+        Mon.Events = new EventLog(Mon.Store);
         ulong number = Ok(Attach("h1", machine: "m1")).Attachment.Number;
         Ok(Acquire("container1", number));
         Ok(Acquire("container2", number));
+        Assert.Equal("IMAGE_ATTACHED",
+            Assert.Single(Mon.Do(new() { Events = new() }).EventsResult.Events, one => one.Code is ['I', ..]).Code);
         Pass(Hour);
 
         Assert.Equal("h1", Image(A).OwnerHost);
