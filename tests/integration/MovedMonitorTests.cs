@@ -33,4 +33,22 @@ public sealed class MovedMonitorTests : IDisposable
         Assert.True(lookedUp > 1);
         client.Stop();
     }
+
+    [Fact]
+    public void A_client_that_starts_without_DNS_finds_its_monitor_later()
+    {
+        IPAddress[] known = [];
+        MonNames names = new([$"mon.example:{_cluster.MonAddress.Port}"], _ => Volatile.Read(ref known),
+            againMillis: 0, waits: false);
+        MonClient client = new(_cluster.ClientReactor, _cluster.ClientTransport,
+            new MonClientOptions { Mons = names.Addresses, Names = names, Instance = Guid.NewGuid() }, new Prng(8));
+        client.Start();
+        Assert.Equal(ControlStatus.StatusNoConnection, Ask(100 * Units.NanosPerMilli));
+        Assert.Contains("mon.example", client.NoConnectionText(), StringComparison.Ordinal);
+        Volatile.Write(ref known, [IPAddress.Loopback]);
+        Assert.Equal(ControlStatus.StatusOk, Ask(1000 * Units.NanosPerSecond));
+        client.Stop();
+
+        ControlStatus Ask(long nanos) => _cluster.Run(client.RequestAsync(new() { Health = new() }, nanos)).Status;
+    }
 }

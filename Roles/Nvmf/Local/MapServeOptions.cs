@@ -21,4 +21,8 @@ internal sealed record MapServeOptions() : FrontEndOptions("map")
     public required DeviceLinks Links { get; init; }
 
     public string RunFolder => Path.GetDirectoryName(Path.GetFullPath(Socket)) ?? "/";
+
+    /// <summary>Devices must be described and removed while DNS is away, too.</summary>
+    public override FastblockConfig SessionConfig =>
+        Reload.AtStart with { Cluster = Reload.AtStart.Cluster with { StartsWithoutDns = true } };
 }

@@ -1,4 +1,5 @@
 using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Shared.FrontEnd;
 
@@ -14,4 +15,7 @@ internal record FrontEndOptions(string Role)
 
     /// <summary>HTTP endpoint, or empty.</summary>
     public string MetricsAddress { get; init; } = "";
+
+    /// <summary>The settings with which the process reaches its cluster.</summary>
+    public virtual FastblockConfig SessionConfig => Reload.AtStart;
 }

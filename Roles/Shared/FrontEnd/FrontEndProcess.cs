@@ -56,7 +56,7 @@ internal sealed class FrontEndProcess : IRunnable, IDisposable
     {
         CoreMask.Require(options.CoreMask);
         FrontEndBuffers.Fit(options.Role, options.CoreMask);
-        return ClusterSession.Run(options.Reload.AtStart, json: false, CommonOptions.TimeoutOf(parsed), async session =>
+        return ClusterSession.Run(options.SessionConfig, json: false, CommonOptions.TimeoutOf(parsed), async session =>
         {
             using FrontEndProcess process = new(session, options);
             return await serve(process);

@@ -19,6 +19,9 @@ internal sealed record ClusterConfig
     /// <summary>Places where a command looks for its key; null = <see cref="Key"/> alone. No setting.</summary>
     public KeyPlaces? KeyPlaces { get; init; }
 
+    /// <summary>True if the process starts before any name of a monitor has an address. No setting.</summary>
+    public bool StartsWithoutDns { get; init; }
+
     /// <summary>Monitors that no file and no option has named.</summary>
     public static IReadOnlyList<string> UsualMons { get; } = ["127.0.0.1:7300"];
 }

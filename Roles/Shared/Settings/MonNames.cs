@@ -45,14 +45,16 @@ internal sealed class MonNames
     /// <summary>Looks up all names. Waits for the first address, and a moment for the others.</summary>
     /// <exception cref="OperatorException">An entry is neither an address nor a name,
     /// or no name has an address.</exception>
-    public MonNames(FastblockConfig config) : this(config.Cluster.Mons, Dns.GetHostAddresses)
+    public MonNames(FastblockConfig config)
+        : this(config.Cluster.Mons, Dns.GetHostAddresses, waits: !config.Cluster.StartsWithoutDns)
     {
         // With --mon, the cluster may be another one than that of the file.
         _file = config.Cluster.KeyPlaces is { AreMonsOfConfig: true } ? config.Cluster.MonsFile : "";
         _noted = _file.Length > 0 ? string.Join(',', MonsFile.Read(_file)) : "";
     }
 
-    internal MonNames(IReadOnlyList<string> texts, Func<string, IPAddress[]> resolve, int againMillis = AgainMillis)
+    internal MonNames(IReadOnlyList<string> texts, Func<string, IPAddress[]> resolve, int againMillis = AgainMillis,
+        bool waits = true)
     {
         _againMillis = againMillis;
         _resolve = resolve;
@@ -64,11 +66,13 @@ internal sealed class MonNames
         }
         Gather();
         LookUp();
+        if (!waits) { return; }
         Wait();
         if (_addresses.Count == 0) { throw new OperatorException(ExitCode.Usage, $"monitor address: {Unknown}"); }
     }
 
-    /// <summary>The known addresses, at least one. A change replaces the list. From any thread.</summary>
+    /// <summary>The known addresses: at least one, unless <see cref="ClusterConfig.StartsWithoutDns"/> is set. A change
+    /// replaces the list. From any thread.</summary>
     public IReadOnlyList<NetAddress> Addresses => _addresses;
 
     /// <summary>Names without an address, for a user whom no monitor serves; empty = none.</summary>

@@ -44,7 +44,7 @@ internal sealed partial class MonClient : IControlChannelOwner
 
     public MonClient(Reactor reactor, ITransport transport, MonClientOptions options, Prng prng)
     {
-        Invariant.Require(options.Mons.Count > 0);
+        Invariant.Require(options.Mons.Count > 0 || options.Names is not null);
         _reactor = reactor;
         _transport = transport;
         _options = options;
@@ -53,7 +53,7 @@ internal sealed partial class MonClient : IControlChannelOwner
         if (options.Remembered.Count > 0) { _mons.Follow(options.Remembered); }
         _retry = new RetryTimer(this);
         _keyTimer = new CallbackTimer(OnKeyTimer);
-        _nextMon = prng.Below(_mons.Count);
+        _nextMon = prng.Below(Math.Max(1, _mons.Count));
         // Starts at random, so that a client that restarts under the same instance does not repeat numbers.
         _sequence = prng.Next() >> 1;
     }
@@ -311,6 +311,12 @@ internal sealed partial class MonClient : IControlChannelOwner
     {
         if (!_started || _home is not null) { return; }
         if (_options.Names is { } names) { _mons.Configure(names.Addresses); }
+        if (_mons.Count == 0)
+        {
+            _options.Names?.LookUpAgain();
+            _reactor.Arm(_retry, _reactor.NowNanos + _options.RetryFirstNanos);
+            return;
+        }
         NetAddress address = _mons.Pick(_nextMon, _failures);
         _nextMon = (_nextMon + 1) & int.MaxValue;
         _home = new ControlChannel(_reactor, _transport, address, MakeHello(), this);

@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Shared.Client.Monitors;
 /// <summary>Addresses of the monitors, and identity of the client.</summary>
 internal sealed record MonClientOptions
 {
-    /// <summary>At least one; others are learned from the map.</summary>
+    /// <summary>At least one, unless <see cref="Names"/> is set; others are learned from the map.</summary>
     public required IReadOnlyList<NetAddress> Mons { get; init; }
 
     /// <summary>Host names behind <see cref="Mons"/>, resolved again while no monitor answers; null

@@ -50,7 +50,6 @@ internal sealed class MonOutcomes
     }
 
     /// <summary>Takes the monitors from the configuration, whose host names may now have other addresses.</summary>
-    /// <param name="mons">At least one.</param>
     public void Configure(IReadOnlyList<NetAddress> mons)
     {
         foreach (Mon known in _mons) { known.IsConfigured = false; }
@@ -109,12 +108,13 @@ internal sealed class MonOutcomes
         {
             if (!mon.IsRefusing && !(olderOnesRefuse && mon.Older is not null)) { return false; }
         }
-        return true;
+        return _mons.Count > 0;
     }
 
     /// <summary>Explains to a user why no monitor served, with the reason for each monitor that was tried.</summary>
     public string Describe()
     {
+        if (_mons.Count == 0) { return "no monitor can be reached"; }
         List<string> names = [], texts = [];
         bool isUnready = false;
         foreach (Mon mon in _mons)
@@ -123,7 +123,7 @@ internal sealed class MonOutcomes
             if (mon.Text.Length > 0) { texts.Add($"{mon.Address}: {mon.Text}"); }
             isUnready |= mon.IsUnready;
         }
-        if (_mons.Count > 0 && _mons.TrueForAll(mon => mon.IsRefusing && mon.Text == _mons[0].Text))
+        if (_mons.TrueForAll(mon => mon.IsRefusing && mon.Text == _mons[0].Text))
         {
             return $"no monitor of {string.Join(", ", names)} serves this client: {_mons[0].Text}";
         }

@@ -64,7 +64,7 @@ internal sealed class MapMachine : IDisposable
     public void Start()
     {
         _process = null;
-        _run = Task.Factory.StartNew(() => ClusterSession.Run(_options.Reload.AtStart, json: false,
+        _run = Task.Factory.StartNew(() => ClusterSession.Run(_options.SessionConfig, json: false,
             TimeSpan.FromSeconds(30), async session =>
             {
                 using FrontEndProcess process = new(session, _options);
