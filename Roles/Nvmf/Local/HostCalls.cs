@@ -52,9 +52,13 @@ internal sealed class HostCalls(ClusterSession session, MapServeOptions options,
             .ListAsync(new SnapshotListRequest { Image = image.Id.Value, Id = old.Volume.Snapshot }));
     }
 
+    /// <summary>True also if either cluster is unknown.</summary>
+    public static bool IsCluster(string? meant, Guid? own) =>
+        string.IsNullOrEmpty(meant) || own is null || (Guid.TryParse(meant, out Guid id) && id == own);
+
     public static void RequireCluster(string? meant, Guid? own)
     {
-        if (string.IsNullOrEmpty(meant) || own is null || (Guid.TryParse(meant, out Guid id) && id == own)) { return; }
+        if (IsCluster(meant, own)) { return; }
         throw new OperatorException(ExitCode.WrongState, $"the map service belongs to cluster {own}, not to {meant}")
         {
             Reason = ErrorCode.Differs,

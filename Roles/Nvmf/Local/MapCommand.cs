@@ -4,12 +4,14 @@ using System.CommandLine;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Nvmf.Local.Kernel;
+using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.ImageKeys;
 using Fastblock.Roles.Shared.Management;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Nvmf.Local;
 
@@ -67,7 +69,7 @@ internal static class MapCommand
         return unmap.Does(parsed =>
         {
             string name = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image)).ToString();
-            ClientOf(parsed, socket).Remove(name, parsed.GetValue(force));
+            ClientOf(parsed, socket).Remove(name, parsed.GetValue(force), ClusterOf(parsed));
             CommandOutput.PrintObject(parsed.GetValue(CommonOptions.Json), json => json.WriteString("image", name),
                 $"{name} has no device on this host now");
             return ExitCode.Ok;
@@ -116,16 +118,37 @@ internal static class MapCommand
         HelpName = "PATH",
     };
 
+    private static bool NamesCluster(ParseResult parsed) =>
+        Array.Exists([CommonOptions.Config, CommonOptions.Mon, CommonOptions.Key],
+            option => parsed.GetValue(option) is not null)
+        || !string.IsNullOrWhiteSpace(Environment.GetEnvironmentVariable(KeyPlaces.Variable))
+        || CommonOptions.FileOf(parsed) is not (null or "/etc/fastblock/fastblock.toml");
+
+    /// <summary>Returns the cluster that an unmap names; null = none, or unknown. It need not answer.</summary>
+    private static string? ClusterOf(ParseResult parsed)
+    {
+        if (!NamesCluster(parsed)) { return null; }
+        FastblockConfig config = CommonOptions.ConfigOf(parsed);
+        FoundKey? key = config.Cluster.KeyPlaces?.Keys is [{ } first, ..] ? first : null;
+        Guid? cluster = key?.File.Cluster;
+        if (key is not { IsNamed: true })
+        {
+            config = config with { Cluster = config.Cluster with { StartsWithoutDns = true } };
+            _ = ClusterSession.Run(config, json: false, TimeSpan.FromSeconds(2), async session =>
+            {
+                _ = await session.Mon.CatchUpAsync(session.LeftNanos);
+                cluster = session.Mon.Map.Cluster?.Uuid ?? cluster;
+                return ExitCode.Ok;
+            });
+        }
+        return cluster?.ToString();
+    }
+
     /// <summary>Adds the cluster and the image's key, if the command line names either. Only then the command asks the
     /// monitors itself.</summary>
     private static MapRequest Complete(ParseResult parsed, MapRequest request, ImageSpec spec)
     {
-        Option<string?>[] naming = [CommonOptions.Config, CommonOptions.Mon, CommonOptions.Key, CommonOptions.ImageKey];
-        if (Array.TrueForAll(naming, option => parsed.GetValue(option) is null)
-            && CommonOptions.FileOf(parsed) is null or "/etc/fastblock/fastblock.toml")
-        {
-            return request;
-        }
+        if (!NamesCluster(parsed) && parsed.GetValue(CommonOptions.ImageKey) is null) { return request; }
         _ = ClusterSession.Run(parsed, async session =>
         {
             ClusterMap map = await session.MapAsync();

@@ -64,8 +64,9 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
     private async ReactorTask<Action<Utf8JsonWriter>> RemoveAsync(RpcParameters parameters)
     {
         (string image, bool force) = (parameters.RequiredText("image"), parameters.Flag("force"));
+        string? cluster = parameters.Text("cluster");
         parameters.End();
-        try { await mapper.RemoveAsync(image, force); }
+        try { await mapper.RemoveAsync(image, force, cluster); }
         catch (OperatorException failure) { throw About($"cannot unmap {image}", failure); }
         return Done;
     }

@@ -64,7 +64,7 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
         return row with { AtBoot = atBoot.Has(found.Volume) };
     }
 
-    public async ReactorTask RemoveAsync(string name, bool force)
+    public async ReactorTask RemoveAsync(string name, bool force, string? cluster)
     {
         ImageSpec spec = ImageSpec.ParseImageOrSnapshot(name);
         bool isFresh = await TryCatchUpAsync();
@@ -76,8 +76,11 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
                 await one.FollowSnapshotAsync();
             }
         }
-        NamespaceInfo? volume = (Target.Find(name)?.Entry
-            ?? atBoot.Entries.FirstOrDefault(one => one.Name == name && Target.Find(one.Volume) is null))?.Volume;
+        DeviceEntry? entry = Target.Find(name)?.Entry
+            ?? atBoot.Entries.FirstOrDefault(one => one.Name == name && Target.Find(one.Volume) is null);
+        if (entry is null && !HostCalls.IsCluster(cluster, mon.Map.Cluster?.Uuid)) { return; }
+        HostCalls.RequireCluster(cluster, entry?.Cluster);
+        NamespaceInfo? volume = entry?.Volume;
         if (image is not null && spec.Snapshot is null) { volume ??= new NamespaceInfo(1, image.Id); }
         if (volume is not null) { await RemoveAsync(volume.Value, force, detaches: isFresh || !force); }
     }
@@ -163,6 +166,7 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
     {
         HostCalls.RequireCluster(volume.Entry.Cluster.ToString(), found.Cluster);
         string? how = volume.Entry.ReadOnly != request.ReadOnly ? (request.ReadOnly ? "for writing" : "read-only")
+            : volume.Entry.Shared && !request.Shared ? "with --shared"
             : request.Guest && !volume.Entry.Guest ? "without --guest" : null;
         if (how is not null)
         {

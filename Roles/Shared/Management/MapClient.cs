@@ -28,10 +28,12 @@ internal sealed class MapClient(string socket, TimeSpan timeout)
     public MapRow Add(MapRequest request) => Call("map_add", request.WriteFields, MapRow.Read);
 
     /// <summary>Unmaps an image. Succeeds also if it is not mapped.</summary>
-    public void Remove(string image, bool force = false) => _ = Call("map_remove", json =>
+    /// <param name="cluster">Uuid of the cluster that the caller means; null = any.</param>
+    public void Remove(string image, bool force = false, string? cluster = null) => _ = Call("map_remove", json =>
     {
         json.WriteString("image", image);
         json.WriteBoolean("force", force);
+        if (cluster is not null) { json.WriteString("cluster", cluster); }
     }, _ => true);
 
     public List<MapRow> List() =>

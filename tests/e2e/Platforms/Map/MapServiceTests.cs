@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Linq;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Management;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Integration.FrontEnd;
@@ -75,6 +76,24 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
     }
 
     [Fact]
+    public void An_unmap_for_another_cluster_leaves_the_device_of_that_name()
+    {
+        MapRequest image = Create("twin");
+        using MapMachine a = new(_cluster, "a");
+        SocketKernel.Disk disk = a.Map(image);
+        string own = Path.Combine(_cluster.Root, "fastblock.key"), other = Path.Combine(_cluster.Root, "other.key");
+        File.WriteAllText(other, KeyText.ToPem(KeyReader.Read(own, out _) with { Cluster = Guid.NewGuid() }));
+        File.SetUnixFileMode(other, UnixFileMode.UserRead);
+        Unmap(image.Image, other).Refused(5, "belongs to cluster");
+        _ = Unmap("vol/unmapped", other).Ok();
+        _ = disk.Write(1).Ok();
+        _ = Unmap(image.Image, own).Ok();
+        AssertNothingLeft(a, image);
+
+        CommandResult Unmap(string name, string key) => _cluster.Cli("unmap", name, "--key", key, "--socket", a.Socket);
+    }
+
+    [Fact]
     public void The_first_write_of_an_incoming_host_ends_the_old_device_for_good()
     {
         MapRequest image = Create("moved");
@@ -106,6 +125,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         MapRequest image = Create("shared", "--writers", "2") with { Shared = true };
         using MapMachine a = new(_cluster, "a"), b = new(_cluster, "b");
         SocketKernel.Disk one = a.Map(image), other = b.Map(image);
+        Assert.Equal(ErrorCode.Differs, a.Refusal(image with { Shared = false }));
         _ = one.Write(1).Ok();
         Assert.Equal(1, other.Read());
         _ = _cluster.Cli("image", "detach", image.Image, "--host", "a").Ok();
