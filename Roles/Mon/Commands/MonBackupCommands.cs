@@ -30,6 +30,7 @@ internal static class MonBackupCommands
         return backup.Does(parsed =>
         {
             string path = parsed.GetRequiredValue(file);
+            if (path.Length == 0) { throw new OperatorException(ExitCode.Usage, "the name of the file is empty"); }
             string target = new FileInfo(path) is { LinkTarget: not null } link
                 ? link.ResolveLinkTarget(returnFinalTarget: true)!.FullName : Path.GetFullPath(path);
             if (!Directory.Exists(Path.GetDirectoryName(target) ?? target))

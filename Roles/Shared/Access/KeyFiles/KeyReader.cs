@@ -18,6 +18,7 @@ internal static class KeyReader
         byte[] bytes = new byte[KeyText.MaxBytes + 1];
         int length = 0;
         isOpen = false;
+        if (path.Length == 0) { throw new OperatorException(ExitCode.Usage, "the name of the key file is empty"); }
         if (Directory.Exists(path))
         {
             throw new OperatorException(ExitCode.Usage, $"key file '{path}' is a folder: name the file in it");

@@ -25,6 +25,12 @@ public sealed class ProgramTests(ProgramCluster rig) : IClassFixture<ProgramClus
     public void Every_command_answers_a_wrong_option_with_a_code() => Assert.All(Below(Program.CreateRoot()),
         command => rig.Fails($"{CommandText.PathOf(command)["fastblock ".Length..]} --no-such-option", 2, "usage"));
 
+    [Theory]
+    [InlineData("mon", "backup")]
+    [InlineData("auth", "refresh")]
+    public void An_empty_file_name_is_refused(string group, string command) =>
+        rig.Cluster.Cli(group, command, "", "--json").Refused(2, "file is empty");
+
     /// <summary>Takes the first example that names no file, socket or host.</summary>
     [Fact]
     public void Every_command_about_images_has_a_code_without_monitors()
