@@ -120,8 +120,8 @@ class Cluster:
 
     def status(self):
         try:
-            return json.loads(self.cli("status", "--json", "--timeout", "5", check=False))
-        except ValueError:
+            return json.loads(self.cli("status", "--json", "--timeout", "5"))
+        except RuntimeError:
             return {}
 
     def is_whole(self):

@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Linq;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -33,7 +34,9 @@ public sealed class DoctorTests
         Assert.Matches(@"mon\.0 .* large=1 round_trip_us=[1-9]", File.ReadAllText($"{record}/measured/cluster"));
 
         CommandResult recorded = Shell.Fastblock("doctor", "--json", "--strict", "--root", record);
-        Assert.Equal((1, live.Output), (recorded.Code, recorded.Output));
+        JsonObject report = JsonNode.Parse(recorded.Output)!.AsObject();
+        Assert.True(report.Remove("error"));
+        Assert.Equal((1, $"{JsonNode.Parse(live.Output)}"), (recorded.Code, $"{report}"));
         lab.Cluster.Cli("doctor", "--record", record).Refused(4, "name a new or an empty folder");
 
         void On(string node, params string[] command) =>

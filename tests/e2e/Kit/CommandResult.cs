@@ -1,5 +1,6 @@
 using System;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Kit;
@@ -20,7 +21,11 @@ internal sealed record CommandResult(string Line, int Code, string Output, strin
         Assert.True(Code == code, $"{Line}\nexit code {Code} instead of {code}\n{Output}{Error}");
         Assert.Contains(text, Error, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", Error, StringComparison.Ordinal);
-        Assert.Equal("", Output);
+        if (Regex.IsMatch(Line, " --json(?! false)"))
+        {
+            Assert.Equal("error", Assert.Single(JsonElement.Parse(Output).EnumerateObject()).Name);
+        }
+        else { Assert.Equal("", Output); }
     }
 
     /// <summary>The output as JSON; progress and errors must not be in it.</summary>
