@@ -34,11 +34,17 @@ internal static unsafe partial class MountCalls
 
     public static Errno Unmount(string path) => umount2(path, UMOUNT_NOFOLLOW) == 0 ? Errno.None : Libc.LastErrno;
 
+    /// <summary>Puts a folder in the place of an empty one, whose mounts in other namespaces end.</summary>
+    public static Errno Replace(string path, string fresh) => rename(fresh, path) == 0 ? Errno.None : Libc.LastErrno;
+
     public static Errno Measure(string path, out Room room) => statvfs(path, out room) == 0 ? Errno.None
         : Libc.LastErrno;
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int umount2(string path, int flags);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int rename(string from, string to);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int statvfs(string path, out Room room);

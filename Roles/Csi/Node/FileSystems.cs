@@ -22,11 +22,16 @@ internal static class FileSystems
     /// <returns>Null if the device has no complete file system of these kinds.</returns>
     public static string? Recognise(string device)
     {
-        Span<byte> block = stackalloc byte[Units.BlockBytes];
-        using FileStream file = new(device, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
-        file.ReadExactly(block);
+        ReadOnlySpan<byte> block = FirstBlock(device);
         return block.StartsWith("XFSB"u8) ? (block[XfsInProgressOffset] == 0 ? VolumeUse.Xfs : null)
             : block[ExtMagicOffset..] is [0x53, 0xEF, ..] ? VolumeUse.Ext4 : null;
+    }
+
+    /// <summary>True if an interrupted mkfs can have left the first block.</summary>
+    public static bool MayBeUnfinished(string device)
+    {
+        ReadOnlySpan<byte> block = FirstBlock(device);
+        return block.StartsWith("XFSB"u8) ? block[XfsInProgressOffset] != 0 : !block.ContainsAnyExcept((byte)0);
     }
 
     public static void Make(string type, string device)
@@ -51,6 +56,14 @@ internal static class FileSystems
     /// <summary>Lets a mounted file system fill its device. The journal makes that safe from crashes.</summary>
     public static void Grow(MountEntry mount, string device) => _ = mount.Type == VolumeUse.Xfs
         ? Tool.Run("xfs_growfs", ["-d", mount.Point]) : Tool.Run("resize2fs", [device]);
+
+    private static byte[] FirstBlock(string device)
+    {
+        byte[] block = new byte[Units.BlockBytes];
+        using FileStream file = new(device, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
+        file.ReadExactly(block);
+        return block;
+    }
 
     /// <summary>Before 6.5, the defaults of xfsprogs suit Linux 6.1. Version 6.1 cannot read its own list.</summary>
     private static bool HasNewXfs() =>

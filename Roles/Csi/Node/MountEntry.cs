@@ -44,6 +44,24 @@ internal sealed record MountEntry(string Number, string Root, string Point, stri
         if (error != Errno.None) { throw OperatorException.FromErrno(error, $"{path} was not unmounted"); }
     }
 
+    /// <summary>Ends the copies of a mount in containers that no unmount reaches, such as those with a private view of
+    /// the node's root. The kernel drops them with their folder, so that is replaced, if it is empty.</summary>
+    public static void DropCopies(string path)
+    {
+        if (!Directory.Exists(path)) { return; }
+        string fresh = $"{path}.fastblock";
+        try
+        {
+            // In one step: without the folder, kubelet takes a block volume as unstaged.
+            Directory.CreateDirectory(fresh, File.GetUnixFileMode(path));
+            if (MountCalls.Replace(path, fresh) != Errno.None) { Directory.Delete(fresh); }
+        }
+        catch (IOException)
+        {
+            // A node with a full disk must still unstage. If a copy is left, the map service refuses.
+        }
+    }
+
     /// <summary>Compares the folders themselves: links and bind mounts give kubelet's folder several paths.</summary>
     public bool IsAt(string path) => Point == path || (Path.GetFileName(Point) == Path.GetFileName(path)
         && Libc.stat(Path.GetDirectoryName(Point) ?? "", out FileStatus own) == 0

@@ -48,7 +48,12 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
         NodeDevice? device = devices.Find(call.Volume);
         if (device is not null) { Release(device, path); }
         NodeDevices.UnmountOrphan(path);
-        if (device is not null) { devices.Unmap(call.Volume); }
+        if (device is null && MountEntry.At(path) is not null)
+        {
+            throw Refusal.WrongState($"{path} is mounted, but not from {call.Volume}: undo any renaming of the image");
+        }
+        // Also without a device: the service may still work on a request whose time has run out.
+        if (CsiNames.Volume(call.Volume) is not null) { devices.Unmap(call.Volume); }
         return new Nothing();
     }
 
@@ -101,6 +106,7 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
             throw Refusal.WrongState($"the volume is still mounted at {other.Point}");
         }
         while (device.MountAt(path) is not null) { MountEntry.Unmount(path); }
+        MountEntry.DropCopies(path);
         device.RemoveView();
     }
 
@@ -111,7 +117,8 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
         if (isReadOnly) { throw Refusal.WrongState($"{volume.Spec} has no file system, and is read-only"); }
         string type = use.FsType.Length > 0 ? use.FsType : VolumeUse.Ext4;
         string mark = $"{volume.Pool.RecoveredAt}"; // a recovery can bring an old label back, and lose a superblock
-        if (!volume.Labels.TryGetValue(CsiLabels.Formatting, out string? found) || found != mark)
+        if (!volume.Labels.TryGetValue(CsiLabels.Formatting, out string? found) || found != mark
+            || !FileSystems.MayBeUnfinished(device.Device))
         {
             using VolumeContents contents = VolumeContents.Open(cluster, volume, ImageOpenMode.ReadOnly, keys);
             if (contents.Ranges(0, 1).Count > 0)

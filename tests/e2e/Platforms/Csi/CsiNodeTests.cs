@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -51,7 +52,19 @@ public sealed class CsiNodeTests(CsiCluster rig) : IClassFixture<CsiCluster>
         rig.Cli("image", "label", volume, "csi.formatting=0");
         node.Stage(volume, Files());
         Assert.Equal("kept", File.ReadAllText($"{node.StagingOf(volume)}/file"));
-        node.Release(volume, a);
+        // The map service lists a renamed image under another name than the call has.
+        node.Driver.Refuses(FailedPrecondition, "NodeUnstageVolume", At("k8s/old", node.StagingOf(volume)), "renaming");
+        // As a pod with the node's root as its hostPath: it has a copy of the mount, which no unmount reaches.
+        using (Process watcher = Shell.Start("unshare", "--mount", "sleep", "300"))
+        {
+            try
+            {
+                Shell.Until("the copy of the mount", () => File.ReadAllText($"/proc/{watcher.Id}/comm") == "sleep\n");
+                node.Release(volume, a);
+            }
+            finally { watcher.Kill(); }
+        }
+        Assert.Equal(node.StagingOf(volume), Assert.Single(Directory.GetDirectories($"{node.Folder}/{volume}")));
         node.Release(volume, a);
 
         node.Stage(volume, Files(mode: AccessMode.NodesRead));
@@ -134,6 +147,12 @@ public sealed class CsiNodeTests(CsiCluster rig) : IClassFixture<CsiCluster>
             Assert.False(File.Exists($"{node.Map.Links}/{one}"));
             node.Release(one);
         }
+
+        // An mkfs was given up, and the image has got other contents since.
+        rig.Cli("image", "label", clone, "csi.formatting=0");
+        rig.Io(clone, "write -P 9 0 4k");
+        Refused(FailedPrecondition, () => node.Stage(clone, Files()), "holds data");
+        node.Release(clone);
 
         // The device reads as zeros from the kernel's cache, and the cluster cannot say what it holds.
         node.Stage(volume, Block());
