@@ -227,6 +227,7 @@ def shutdown(host: MapHost) -> str:
     for server in "osd.0", "mon.0":
         host.cluster.kill(server)
     host.run("systemd-run --property=After=remote-fs.target --property=After=mnt-early.mount sync /mnt/early/dirty")
+    host.run("echo 1 | tee /sys/class/nvme/*/reset_controller")  # as the kernel does after 30 s without an answer
     host.reboot("echo '<0>going down' > /dev/kmsg; systemctl reboot")
     *_, began, ended = re.findall(r"([\d.]+)\] (?:going down|reboot: Restarting)",
                                   host.console.read_text(errors="replace"))

@@ -121,6 +121,9 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
         if (only is null) { boot.Stop(); }
         List<MappedVolume> volumes = [.. devices.Target.Volumes.Where(one => only is null || one.Entry.Nqn == only)];
         volumes.ForEach(one => one.End("'fastblock map shutdown' has ended it"));
+        // After a reconnect, writes wait for a sign of the kernel. It gives none while it deletes a controller.
+        volumes.ForEach(one => one.IsDenied = true);
+        devices.Target.Publish();
         KernelDevice?[] found = await devices.LookAsync(volumes);
         List<ReactorTask> drops = [.. volumes.Where((_, i) => found[i] is null).Select(mapper.DropAsync)];
         foreach (ReactorTask drop in drops) { await devices.TolerateAsync(drop, mayFail: true); }

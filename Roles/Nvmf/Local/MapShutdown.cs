@@ -31,8 +31,14 @@ internal static class MapShutdown
         Dictionary<string, string> controllers = Chosen();
         new DeviceLinks().Remove([.. controllers.Values.Select(controller => $"/dev/{sysfs.DiskOf(controller)}")]);
         TimeSpan left = FlushLimit + DeleteLimit - Stopwatch.GetElapsedTime(began);
-        List<string> kept =
-            ForAll(controllers, left, (nqn, controller) => KernelCall.DeleteHere(controller, nqn) == "");
+        List<string> kept = ForAll(controllers, left, (nqn, controller) =>
+        {
+            for (int looks = 0; looks < 50 && NvmeSysfs.Read(sysfs.PathOf(controller, "state")) == "live"; looks++)
+            {
+                Thread.Sleep(100); // until the kernel has noticed that the service has closed the connections
+            }
+            return KernelCall.DeleteHere(controller, nqn) == "";
+        });
         Tell(socket, only, seconds: 5);
         if (unflushed.Count > 0)
         {

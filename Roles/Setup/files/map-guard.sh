@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Deletes the controllers of mapped images whose I/O stands still, for fastblock-map-guard.service. It needs neither
 # the server nor the cluster. A device that is idle, or only slow, stays.
-patience=30
+patience=25
 
 # Sets $moved to the sectors that a controller has moved. Succeeds if it has no connection, or requests in flight.
 waits() {

@@ -67,13 +67,13 @@ public sealed partial class UnitFileTests
                 wait
                 for n in 0 1 2 3 4; do [ ! -e nvme$n/gone ] || { echo $n $now >&2; rm -r nvme$n; }; done
                 now=$((now + 1))
-                { count 1 $((now < 28 ? 0 : now)) 7; count 2 0 1; count 4 0 1; } 2> /dev/null
+                { count 1 $((now < 23 ? 0 : now)) 7; count 2 0 1; count 4 0 1; } 2> /dev/null
                 [ $now != 41 ] || echo connecting > nvme3/state
                 [ $now != 90 ]
             }
 
             """;
-        Assert.Equal("2 31\n3 45\n", Shell.Run("sh", "-c",
+        Assert.Equal("2 26\n3 45\n", Shell.Run("sh", "-c",
             fakes + Read("map-guard.sh").Replace("/sys/class/nvme", ".", StringComparison.Ordinal)).Ok().Error);
     }
 

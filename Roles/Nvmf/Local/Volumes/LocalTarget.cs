@@ -109,7 +109,7 @@ internal sealed class LocalTarget : IVolumeBackend
     /// <summary>Tells the gateway of the volumes and their sizes.</summary>
     public void Publish()
     {
-        _gateway.Serve([.. Volumes.Select(one => new SubsystemInfo
+        _gateway.Serve([.. Volumes.Where(one => !one.IsDenied).Select(one => new SubsystemInfo
         {
             Nqn = one.Entry.Nqn,
             Serial = $"map-{one.Entry.Volume.Image.Value:x}-{one.Entry.Volume.Snapshot:x}",

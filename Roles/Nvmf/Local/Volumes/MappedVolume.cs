@@ -56,6 +56,9 @@ internal sealed class MappedVolume : IVolume, IImageFaultListener
     /// <summary>True once the device is being removed: it gets no link any more.</summary>
     public bool IsLeaving { get; set; }
 
+    /// <summary>True once the target denies the subsystem, which ends the kernel's connections.</summary>
+    public bool IsDenied { get; set; }
+
     public bool IsOpen { get; private set; }
     public bool HasEnded => Entry.Ended.Length > 0;
 
