@@ -38,6 +38,7 @@ internal sealed class AttachmentScenario(SimWorld world) : FamilyScenario(world,
         Do("the volume is made", async () =>
             _volume = (await MakeAsync(AnyPool(), 600, parent: null, isEncrypted: false, isShared ? 3u : 1))!);
         _checker = new AttachmentChecker(_volume);
+        Do("the first snapshot, which needs all servers", async () => _ = await SnapshotAsync(_volume));
         for (int i = 0; i < 3; i++)
         {
             _hosts.Add(new AttachedHost(this, _volume, _checker, $"node{i}", isShared));

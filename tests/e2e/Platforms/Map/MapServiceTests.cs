@@ -1,6 +1,5 @@
 using System;
 using System.IO;
-using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Management;

@@ -66,7 +66,7 @@ internal sealed class LinkWatch(OsdLinks links, OsdLink link) : TimerEntry
         if (_probedNanos is not null || link.Ensure(nowNanos) != LinkState.Up) { Trust.OnProbeFailed(); }
         else { Probe(nowNanos); }
         if (!isUp || !Trust.IsWorthReporting(nowNanos)) { return; }
-        foreach (ImageRouter user in link.Users) { user.Image.Meter!.OnCutOff(link.Osd); } // for the next renewal
+        foreach (ImageRouter user in link.Users) { user.Image.Meter?.OnCutOff(link.Osd); } // for the next renewal
         if (_isLogged) { return; }
         _isLogged = true;
         Reached.Mark("client: cut off from an OSD");
