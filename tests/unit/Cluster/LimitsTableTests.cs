@@ -31,6 +31,7 @@ public sealed class LimitsTableTests
         ("writers of an image", Number(ClusterLimits.MaxWriters)),
         ("labels of an image or snapshot", Number(LabelRules.MaxLabels)),
         ("bytes of these labels", Number(LabelRules.MaxBytes)),
+        ("hosts that attach an image for reading", Number(ClusterLimits.MaxReadingHosts)),
         ("groups", Number(ClusterLimits.MaxGroups)),
         ("images of a group, or of one moment", Number(ClusterLimits.MaxGroupImages)),
         ("schedules", Number(ClusterLimits.MaxSchedules)),

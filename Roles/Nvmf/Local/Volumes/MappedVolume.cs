@@ -205,10 +205,9 @@ internal sealed class MappedVolume : IVolume, IImageFaultListener
         if (!_mon.Map.TryGetImage(Entry.Volume.Image, out ImageInfo? info) || !info.IsNamed
             || (spec.Snapshot is not null && !info.Snapshots.IsReadable(Entry.Volume.Snapshot)))
         {
-            // A key that has lost its rights sees no pool, and may get them back.
-            string unseen = info is null ? _mon.Unseen($"--write {spec.Pool}") : "";
-            if (unseen.Length == 0 || _mon.Map.TryGetPool(spec.Pool, out _)) { Lose($"it was removed{unseen}"); }
-            return new(Errno.NotFound, $"it was removed{unseen}");
+            // A key that has lost its rights may get them back.
+            if (info is not null || _mon.CodeOfMissing(spec.Pool) != ErrorCode.Permission) { Lose("it was removed"); }
+            return new(Errno.NotFound, $"it was removed{_mon.Unseen($"--write {spec.Pool}")}");
         }
         AttachmentRecord? attachment = info.Attachments.Find(Entry.Attachment);
         if (attachment is null && spec.Snapshot is null) { Lose(ImageAttachments.EndedText); } // a recovered store

@@ -243,7 +243,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         _ = _cluster.Cli("auth", "add", "node", "--write", "vol", "--out", key).Ok();
         using MapMachine a = new(_cluster, "a", key: key);
         SocketKernel.Disk disk = a.Map(Create("rights"));
-        _ = _cluster.Cli("auth", "rights", "node", "--may", "add-osds").Ok();
+        _ = _cluster.Cli("auth", "rights", "node", "--read", Create("unrelated").Image).Ok();
         UntilItWaits("this key may not");
         HostIo write = disk.BeginWrite(1);
         _ = _cluster.Cli("auth", "rights", "node", "--write", "vol").Ok();
