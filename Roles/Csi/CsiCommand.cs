@@ -55,7 +55,8 @@ internal static class CsiCommand
 
     private static ExitCode Serve(ParseResult parsed)
     {
-        (string endpoint, string? node) = (parsed.GetValue(Endpoint) ?? "", parsed.GetValue(NodeName));
+        string endpoint = parsed.GetValue(Endpoint) ?? Environment.GetEnvironmentVariable("CSI_ENDPOINT") ?? "";
+        string? node = parsed.GetValue(NodeName);
         string? wrong = !endpoint.StartsWith(Scheme + "/", StringComparison.Ordinal) ? "give --endpoint unix:///PATH"
             : node is "" || (node is null && !parsed.GetValue(IsController)) ? "give --controller, --node NODE, or both"
             : node is null && parsed.GetValue(MapSocket) is not null ? "--map-socket goes with --node" : null;

@@ -114,6 +114,7 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
             }
             consumed += NbdWire.OptionHeaderBytes;
             _skipBytes = (int)length;
+            if (option == NbdWire.OPT_SET_META_CONTEXT) { (HasAllocation, Bitmap) = (false, null); }
             Reply(option, NbdWire.REP_ERR_TOO_BIG);
             return HandshakeStep.More;
         }

@@ -84,7 +84,7 @@ internal sealed class HostCalls(ClusterSession session, MapServeOptions options,
             Mode = mode,
             OnlyExisting = request.OnlyAttached,
         });
-        ClusterSession.Require(reply, $"host {options.Settings.Host} is not attached");
+        ClusterSession.Require(reply, $"attaching host {options.Settings.Host}");
         return reply.Attachment.Number;
     }
 
