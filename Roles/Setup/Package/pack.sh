@@ -34,7 +34,7 @@ fi
 [ -f "$licence" ] && [ -f "$notices" ] || fail "the licence of the .NET runtime is missing: run 'dotnet restore'"
 kestrel=$(printf '%s\n' "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/microsoft.aspnetcore.app.runtime.linux-*/* |
     sort -V | tail -n 1)/THIRD-PARTY-NOTICES.TXT
-[ -f "$kestrel" ] || kestrel=/dev/null # the notices of an SDK that has its own copy cover it
+[ -f "$kestrel" ] || kestrel=$notices
 mkdir -p "$3"
 out=$(realpath "$3")
 shift 3
@@ -74,8 +74,9 @@ copy "$top/docs" share/doc/fastblock/docs
 put "$top/README.md" share/doc/fastblock/README.md
 put "$top/fastblock.toml" share/doc/fastblock/fastblock.toml
 put "$top/LICENSE" share/doc/fastblock/LICENSE
+put "$kestrel" share/fastblock/aspnetcore-notices.txt
 # Slim images keep only the file of this name.
-cat "$here/copyright" "$licence" "$notices" "$kestrel" > "$root/usr/share/doc/fastblock/copyright"
+cat "$here/copyright" "$licence" "$notices" > "$root/usr/share/doc/fastblock/copyright"
 "$writer" manual "$root/usr/share/man" > /dev/null
 gzip -9nr "$root/usr/share/man"
 mkdir -p "$root/etc/fastblock" "$root/var/lib/fastblock"
