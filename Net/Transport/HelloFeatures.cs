@@ -42,7 +42,7 @@ internal enum HelloFeatures : ulong
     /// <summary>Never writes plain text to an encrypted image, or hides it from such clients.</summary>
     EncryptedImages = 1UL << 11,
 
-    /// <summary>Knows snapshots, clones, several writers, limits and quotas.</summary>
+    /// <summary>Knows snapshots, clones, several writers, limits, quotas, labels, attachments.</summary>
     Snapshots = 1UL << 12,
 
     /// <summary>Lists objects.</summary>

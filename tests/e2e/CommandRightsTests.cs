@@ -68,6 +68,9 @@ public sealed class CommandRightsTests
         ("?image du vol/read", "read manage admin"),
         ("?image watchers vol/read", "read manage admin"),
         ("?image fence vol/write", "write manage admin"),
+        ("?image attach vol/write --host h", "manage admin"),
+        ("?image detach vol/write --host h", "manage admin"),
+        ("?image label vol/write k=v", "write manage admin"),
         ("?image key ls vol/read", "read manage admin"),
         // the image is not encrypted: who sees it hears that
         ("?image key add vol/read --new-key FOLDER/new", "read manage admin"),
@@ -160,6 +163,9 @@ public sealed class CommandRightsTests
         ("doctor", Offline), // it reports a refusal as something that it could not check
         ("inspect", Offline),
         ("fsck", Offline),
+        ("csi", Offline), ("csi manifests", Offline), ("map serve", Offline),
+        // they use the key of the service
+        ("map", Offline), ("map boot", Offline), ("map ls", Offline), ("map shutdown", Offline), ("unmap", Offline),
         ("init", Offline), ("join", Offline), ("leave", Offline), ("restart", Offline), // they use the key of the host
     ];
 
