@@ -38,6 +38,14 @@ internal ref struct DataReply
     /// clone inherits blocks, a second such bitmap names them. A Read has only that one.</summary>
     public ReadOnlySpan<byte> Map;
 
+    /// <summary>WrongPg, and Ok of OpenSession, CloseSession and ListObjects: the depth of the replica's range, or 0 if
+    /// it has never split. It takes the place of <see cref="OwnerGeneration"/>.</summary>
+    public int Depth
+    {
+        readonly get => (int)Math.Min(OwnerGeneration, byte.MaxValue);
+        set => OwnerGeneration = (ulong)value;
+    }
+
     /// <summary>Serialises the reply.</summary>
     /// <returns>The number of bytes written.</returns>
     public readonly int Write(Span<byte> body)
@@ -83,7 +91,8 @@ internal ref struct DataReply
         reply.Epoch = new Epoch(epoch);
         if (!reader.TryU32List(crcCount, out reply.BlockCrcs)) { return false; }
         if (!reader.TryBytes(mapBytes, out reply.Map) || reader.Remaining != 0) { return false; }
-        if (reply.Status > DataStatus.Last || mapBytes > DataLimits.MaxMapBytes) { return false; }
+        if (reply.Status is > DataStatus.Inherited and not DataStatus.WrongPg) { return false; }
+        if (mapBytes > DataLimits.MaxMapBytes) { return false; }
         return crcCount <= DataLimits.MaxBlocks && payloadBytes == crcCount * Units.BlockBytes;
     }
 }

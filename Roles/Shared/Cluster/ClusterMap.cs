@@ -104,6 +104,14 @@ internal sealed class ClusterMap
     public ReadOnlySpan<PgInfo?> PgsOf(PoolId pool) =>
         _pools.TryGetValue(pool.Value, out PoolPgs? entry) ? entry.Pgs : default(ReadOnlySpan<PgInfo?>);
 
+    /// <summary>Returns the PG that holds an object. A child that is still forking counts as its parent.</summary>
+    public PgId PgOf(PoolInfo pool, ObjectId target)
+    {
+        PgId deeper = new(pool.Id, Placement.PgNumber(target, pool.PgCount * 2));
+        return TryGetPg(deeper, out PgInfo? pg) && pg.State is not PgState.Forking ? deeper
+            : new PgId(pool.Id, deeper.Number % (uint)pool.PgCount);
+    }
+
     /// <summary>Returns the sum of the sizes of a pool's images, without the trash.</summary>
     public long ProvisionedBytesOf(PoolId pool) => _provisioned.GetValueOrDefault(pool.Value);
 

@@ -10,14 +10,22 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>One pool as the map knows it.</summary>
 internal sealed record PoolInfo
 {
+    private readonly int _firstPgCount;
+
     public PoolId Id { get; init; }
     public string Name { get; init; } = "";
 
     /// <summary>Number of replicas: 1, 3 or 5.</summary>
     public int Replicas { get; init; }
 
-    /// <summary>Number of PGs, a power of two.</summary>
+    /// <summary>Number of PGs, a power of two. It doubles when all of them have split.</summary>
     public int PgCount { get; init; }
+
+    /// <summary>Number of PGs when the pool was made. Whoever raises <see cref="PgCount"/> keeps this.</summary>
+    public int FirstPgCount { get => _firstPgCount == 0 ? PgCount : _firstPgCount; init => _firstPgCount = value; }
+
+    /// <summary>True if only clients that know splits and own shards can use the pool.</summary>
+    public bool NeedsSplits { get; init; }
 
     /// <summary>Size of an object: the slice of an image that lies in one PG.</summary>
     public int ObjectBytes { get; init; }
@@ -65,6 +73,7 @@ internal sealed record PoolInfo
         if (record.Id is 0 or >= ClusterLimits.IdsEnd || !Names.IsValid(record.Name)) { return false; }
         if (record.Replicas is not (1 or 3 or 5)) { return false; }
         if (record.PgCount > ClusterLimits.MaxPgsPerPool || !BitOperations.IsPow2(record.PgCount)) { return false; }
+        if (record.FirstPgCount > record.PgCount || BitOperations.PopCount(record.FirstPgCount) > 1) { return false; }
         if (!IsValidObjectBytes(record.ObjectBytes) || !IsValid(record.FailureDomain)) { return false; }
         info = new PoolInfo
         {
@@ -72,6 +81,8 @@ internal sealed record PoolInfo
             Name = record.Name,
             Replicas = (int)record.Replicas,
             PgCount = (int)record.PgCount,
+            FirstPgCount = (int)record.FirstPgCount,
+            NeedsSplits = record.NeedsSplits,
             ObjectBytes = (int)record.ObjectBytes,
             FailureDomain = (FailureDomain)record.FailureDomain,
             DeviceClass = record.DeviceClass,
@@ -88,6 +99,9 @@ internal sealed record PoolInfo
         };
         return true;
     }
+
+    /// <summary>Returns the objects of one of its PGs. A parent covers its child until that is active.</summary>
+    public PgRange RangeOf(PgInfo pg) => new(pg.Id.Number, pg.Depth > 0 ? pg.Depth : PgRange.DepthOf(FirstPgCount));
 
     /// <summary>True if the OSD has the class that this pool asks for.</summary>
     public bool Admits(OsdInfo osd) => DeviceClass.Length == 0 || DeviceClass == osd.DeviceClass;
@@ -106,6 +120,8 @@ internal sealed record PoolInfo
         Name = Name,
         Replicas = (uint)Replicas,
         PgCount = (uint)PgCount,
+        FirstPgCount = (uint)_firstPgCount,
+        NeedsSplits = NeedsSplits,
         ObjectBytes = (uint)ObjectBytes,
         FailureDomain = (FailureDomainKind)FailureDomain,
         DeviceClass = DeviceClass,
