@@ -12,7 +12,7 @@ internal sealed record ClusterInfo
 {
     public Guid Uuid { get; init; }
 
-    /// <summary>Number of shards of every OSD.</summary>
+    /// <summary>Default number of shards of new OSDs.</summary>
     public int Shards { get; init; }
 
     /// <summary>Switches of the operator: ClusterFlag values.</summary>

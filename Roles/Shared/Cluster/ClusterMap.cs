@@ -112,6 +112,11 @@ internal sealed class ClusterMap
             : new PgId(pool.Id, deeper.Number % (uint)pool.PgCount);
     }
 
+    /// <summary>Returns the shard on which an OSD holds a PG, or would.</summary>
+    public int ShardOf(PgInfo pg, OsdId osd) =>
+        TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pool.Deals is { } deals && TryGetOsd(osd, out OsdInfo? info)
+            ? deals.ShardOf(pg.Id, osd, info.Shards) : pg.Shard;
+
     /// <summary>Returns the sum of the sizes of a pool's images, without the trash.</summary>
     public long ProvisionedBytesOf(PoolId pool) => _provisioned.GetValueOrDefault(pool.Value);
 

@@ -38,7 +38,7 @@ internal sealed record PgInfo
     /// durable counter, never re-used.</summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>Shard of the PG, the same on every one of its OSDs.</summary>
+    /// <summary>Shard of the PG unless its pool has deals: ask <see cref="ClusterMap.ShardOf"/>.</summary>
     public int Shard { get; init; }
 
     public PgState State { get; init; }

@@ -27,6 +27,9 @@ internal sealed record PoolInfo
     /// <summary>True if only clients that know splits and own shards can use the pool.</summary>
     public bool NeedsSplits { get; init; }
 
+    /// <summary>Shards of the PGs on each OSD; null = each PG has the same shard on all OSDs.</summary>
+    public ShardDeals? Deals { get; init; }
+
     /// <summary>Size of an object: the slice of an image that lies in one PG.</summary>
     public int ObjectBytes { get; init; }
 
@@ -75,6 +78,7 @@ internal sealed record PoolInfo
         if (record.PgCount > ClusterLimits.MaxPgsPerPool || !BitOperations.IsPow2(record.PgCount)) { return false; }
         if (record.FirstPgCount > record.PgCount || BitOperations.PopCount(record.FirstPgCount) > 1) { return false; }
         if (!IsValidObjectBytes(record.ObjectBytes) || !IsValid(record.FailureDomain)) { return false; }
+        if (!ShardDeals.TryRead(record.Deals, out ShardDeals? deals)) { return false; }
         info = new PoolInfo
         {
             Id = new PoolId(record.Id),
@@ -94,6 +98,7 @@ internal sealed record PoolInfo
             MaxProvisionedBytes = Math.Max(0, record.MaxProvisionedBytes),
             MaxUsedBytes = Math.Max(0, record.MaxUsedBytes),
             IsFull = record.Full,
+            Deals = deals,
             CreatedMillis = record.CreatedMs,
             Changed = changed,
         };
@@ -133,6 +138,7 @@ internal sealed record PoolInfo
         MaxProvisionedBytes = MaxProvisionedBytes,
         MaxUsedBytes = MaxUsedBytes,
         Full = IsFull,
+        Deals = { Deals?.Records ?? [] },
         CreatedMs = CreatedMillis,
     }.ToByteArray();
 }
