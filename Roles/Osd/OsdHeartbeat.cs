@@ -241,6 +241,8 @@ internal sealed class OsdHeartbeat
             OpenMetrics = _options.HasOpenMetrics,
             Features = (ulong)_options.Features,
             Metrics = _options.Metrics?.Invoke(),
+            MemoryLimitBytes = _options.Memory.Bytes,
+            MemoryOfMachine = _options.Memory.IsOfMachine,
             Load = RecentLoad(),
             Condition = TakeCondition(),
             WritesOnce = Array.TrueForAll(_latest, static report => report is { WritesOnce: true }),
@@ -250,7 +252,9 @@ internal sealed class OsdHeartbeat
             beat.UsedBytes += report?.UsedBytes ?? 0;
             beat.StoreFull |= report is { HasNoRoom: true };
             beat.Corruptions += (uint)(report?.Corruptions ?? 0);
+            if (report?.Records is { } records) { beat.ShardRecords.Add(records); }
         }
+        if (beat.ShardRecords.Count < _latest.Length) { beat.ShardRecords.Clear(); }
         DeviceRoom room = _latest[0]?.Room ?? default;
         (beat.RoomSource, beat.RoomWantedBytes, beat.RoomFreeBytes) = (room.Source, room.WantedBytes, room.FreeBytes);
         AddPeers(beat);

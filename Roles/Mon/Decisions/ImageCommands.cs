@@ -25,6 +25,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (LabelCommands.WhyNotStore(facts, request.Labels) is { } refusal) { return refusal; }
         if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
         if (QuotaCommands.WhyNotProvision(Map, pool.Id, request.SizeBytes) is { } over) { return over; }
+        if (RequestChecks.WhyNoRoom(facts, "images") is { } full) { return full; }
         if (Map.ImageCount >= ClusterLimits.MaxImages)
         {
             return Refuse(ControlStatus.StatusFailed,

@@ -29,6 +29,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return Refuse(ControlStatus.StatusExists, $"there is a pool {request.Name} already");
         }
+        if (RequestChecks.WhyNoRoom(facts, "pools") is { } full) { return full; }
         int replicas = request.Replicas == 0 ? 3 : (int)Math.Min(request.Replicas, 1000);
         if (WhyNotReplicas(replicas) is { } why) { return Invalid(why); }
         uint objectBytes = request.ObjectBytes == 0 ? ClusterLimits.DefaultObjectBytes : request.ObjectBytes;

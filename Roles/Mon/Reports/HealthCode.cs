@@ -201,6 +201,21 @@ internal sealed class HealthCode
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
         "{0} OSDs are nearly full", "remove snapshots or images, trim file systems, or add OSDs");
 
+    public static readonly HealthCode OsdRecords = new("OSD_RECORDS", HealthLevel.HealthWarn,
+        "{0} OSDs are short of room for the records of images and objects",
+        "remove images and empty the trash, add OSDs, or replace these with larger ones; every image costs each PG "
+            + "of its pool a session, so put further images into a pool with fewer PGs");
+
+    public static readonly HealthCode OsdMemory = new("OSD_MEMORY", HealthLevel.HealthWarn,
+        "{0} hosts or OSDs need over half of their memory for the records of images and objects",
+        "give them more memory, add OSDs on other hosts, or remove images and empty the trash; an OSD that runs out "
+            + "of memory ends");
+
+    public static readonly HealthCode MonStore = new("MON_STORE", HealthLevel.HealthWarn,
+        "the leading monitor's store is short of room",
+        "remove snapshots, labels or images; or replace one monitor after the other: 'fastblock mon add' with a "
+            + "larger --size, up to 4G, then 'fastblock mon rm'");
+
     public static readonly HealthCode PoolQuota = new("POOL_QUOTA", HealthLevel.HealthWarn,
         "{0} pools have used 85 % of their quota or more; a full one takes no new data",
         "remove snapshots or images, empty the trash, trim file systems, or raise it: 'fastblock pool set POOL "

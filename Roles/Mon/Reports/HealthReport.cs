@@ -45,6 +45,9 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         await CheckDamageAsync(result);
         CheckRecovered(result);
         await CheckSpaceAsync(result, nowNanos);
+        AddItem(result, HealthCode.OsdRecords, RecordHealth.OfLogs(facts));
+        AddItem(result, HealthCode.OsdMemory, RecordHealth.OfMemory(facts));
+        AddItem(result, HealthCode.MonStore, RecordHealth.OfStore(facts));
         AddItem(result, HealthCode.PoolQuota, await upkeep.FullPools.ListNearAsync(view));
         await CheckImagesAsync(result, view, nowNanos);
         await CheckGatewaysAsync(result, view, nowNanos);

@@ -59,6 +59,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Returns false if the monitor's log is too small for further snapshots.</summary>
     public Func<bool> HasRoomForSnapshots { get; set; } = () => true;
 
+    /// <summary>Returns the bytes of this monitor's records, and the size of the log that holds them.</summary>
+    public Func<(long RecordBytes, long LogBytes)> MeasureStore { get; set; } = () => default;
+
     public LockClock Locks { get; } = new(store);
 
     /// <summary>Revision and time at which this leadership began.</summary>

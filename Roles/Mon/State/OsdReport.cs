@@ -60,6 +60,12 @@ internal sealed class OsdReport
     /// and the bytes that are free there for all users. Source 0 = all storage of the device is allocated.</summary>
     public (ulong Source, long WantedBytes, long FreeBytes) Room { get; set; }
 
+    /// <summary>Room that the records take, by shard; empty = not heard yet, or an older version.</summary>
+    public IReadOnlyList<ShardRecords> Records { get; set; } = [];
+
+    /// <summary>Most memory that the OSD can use, and whether that is its machine's limit; 0 = not told.</summary>
+    public (long Bytes, bool IsOfMachine) Memory { get; set; }
+
     /// <summary>Epoch of the map whose keys and rights are in force at the OSD.</summary>
     public ulong Epoch { get; set; }
 

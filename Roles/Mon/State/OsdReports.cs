@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
@@ -74,6 +75,8 @@ internal sealed class OsdReports
         report.UsedBytes = Math.Clamp(request.UsedBytes, 0, report.SizeBytes);
         report.Room = (request.RoomSource, Math.Clamp(request.RoomWantedBytes, 0, ClusterLimits.MaxDeviceBytes),
             Math.Clamp(request.RoomFreeBytes, 0, ClusterLimits.MaxDeviceBytes));
+        report.Records = [.. request.ShardRecords.Take(ClusterLimits.MaxShards).Select(Checked)];
+        report.Memory = (Math.Max(0, request.MemoryLimitBytes), request.MemoryOfMachine);
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
         report.HasOpenMetrics = request.OpenMetrics;
@@ -123,6 +126,16 @@ internal sealed class OsdReports
         _hasNews = false;
         return hadNews;
     }
+
+    /// <summary>Bounds the figures, so that sums over all shards cannot overflow.</summary>
+    private static ShardRecords Checked(ShardRecords told) => new()
+    {
+        LogBytes = Math.Clamp(told.LogBytes, 1, Units.TiB),
+        RecordBytes = Math.Clamp(told.RecordBytes, 0, Units.TiB),
+        SessionBytes = Math.Clamp(told.SessionBytes, 0, Units.TiB),
+        Sessions = Math.Clamp(told.Sessions, 0, Units.TiB),
+        MemoryBytes = Math.Clamp(told.MemoryBytes, 0, Units.TiB),
+    };
 
     private static bool IsNews(PgStat? before, PgStat now) => before is null || now.Membership is not null
         || (before.Role, before.Durable, before.Term) != (now.Role, now.Durable, now.Term)

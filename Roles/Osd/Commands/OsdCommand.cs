@@ -113,6 +113,7 @@ internal static class OsdCommand
             Disk = DiskFacts.Of(device, out string deviceClass),
             DeviceClass = deviceClass,
             Secrets = KernelSecrets.Instance,
+            Memory = (MemoryLimit.Own.PlannedBytes, MemoryLimit.Own.IsOfMachine),
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, osd.MetricsKeys),
             TakesNewMonitors = parsed.GetValue(NewMonitorsOption),
             TakesNewMonitorsOnce = id => NewMonitorsMark.TryTake(config.Cluster.MonsFile, id),

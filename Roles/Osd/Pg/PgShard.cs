@@ -16,6 +16,7 @@ using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
@@ -113,7 +114,7 @@ internal abstract class PgShard
 
     /// <summary>True while a PG may record another image. Every PG keeps a record of each image that was ever opened
     /// for writing. The limit protects the images in use.</summary>
-    public bool HasRoomForImages => Kv.LogBytes <= SharedLog.TotalBytes / 4;
+    public bool HasRoomForImages => Kv.LogBytes <= RecordBudget.ForImages(SharedLog.TotalBytes);
 
     /// <summary>True if large writes may take new places before the log releases the old ones. They must never fill
     /// the shard that way.</summary>

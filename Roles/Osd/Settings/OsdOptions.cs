@@ -57,6 +57,9 @@ internal sealed record OsdOptions
     /// <summary>True if everybody who reaches this OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
 
+    /// <summary>Most memory that the process can use, and whether that is its machine's limit; 0 = unknown.</summary>
+    public (long Bytes, bool IsOfMachine) Memory { get; init; }
+
     /// <summary>Returns the place of this OSD's metrics, or null if it serves none.</summary>
     public Func<MetricsTarget?>? Metrics { get; init; }
 

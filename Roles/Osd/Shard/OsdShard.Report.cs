@@ -91,6 +91,7 @@ internal sealed partial class OsdShard
         {
             HasNoRoom = IsFull,
             WritesOnce = Objects.WritesOnce,
+            Records = RecordMeter.Measure(this, Replicas.Values),
             Room = _room,
             Position = Copies.Own.Now,
             Runs = Copies.Own.Runs,

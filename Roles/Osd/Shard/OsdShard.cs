@@ -14,6 +14,7 @@ using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Metrics;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Log.Records;
@@ -254,7 +255,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     /// removal.</summary>
     public override bool IsFull =>
         ((IsAtReserve || IsHostFull) && !Sabotage.Is(SabotageKind.NoStoreReserve))
-        || Kv.LogBytes > SharedLog.TotalBytes / 3;
+        || Kv.LogBytes > RecordBudget.FullFrom(SharedLog.TotalBytes);
 
     /// <summary>True if a write may take a new place before the log releases the old one. Writes must never fill the
     /// shard that way. A store that writes once sees to that itself.</summary>
