@@ -287,6 +287,12 @@ internal enum SabotageKind
     /// <summary>The new owner of an image goes to work when the first PG knows of it.</summary>
     SessionsHalfOpen,
 
+    /// <summary>A client does not learn from the answer to its OpenSession that the PG has split.</summary>
+    DepthOfOpenIgnored,
+
+    /// <summary>The monitors count the gate of a PG that has split during the round.</summary>
+    SplitInRoundIgnored,
+
     /// <summary>A gateway executes writes that waited for a volume, although their host may have given them
     /// up.</summary>
     HostsUnproven,

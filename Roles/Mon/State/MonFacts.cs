@@ -25,6 +25,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public MonOptions Options { get; set; } = options;
 
     public OsdReports OsdReports { get; init; } = new();
+    public GatedPools GatedPools { get; } = new();
     public ImageUsers ImageUsers { get; } = new(options.OwnerTtlNanos);
     public ImageLoads ImageLoads { get; } = new(options.OwnerTtlNanos);
     public GatewayTimes Gateways { get; } = new(options.OwnerTtlNanos);

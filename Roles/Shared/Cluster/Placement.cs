@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Shared.Cluster;
@@ -10,6 +11,29 @@ internal static class Placement
     /// count.</summary>
     /// <param name="pgCount">A power of two.</param>
     public static uint PgNumber(ObjectId target, int pgCount) => PgRange.HashOf(target) & (uint)(pgCount - 1);
+
+    /// <summary>Returns the number of a pool's PGs, without those that are still forking.</summary>
+    public static int CountPgs(ClusterMap map, PoolInfo pool)
+    {
+        int count = pool.PgCount;
+        foreach (PgInfo? pg in map.PgsOf(pool.Id))
+        {
+            if (pg is { State: not PgState.Forking } && pg.Id.Number >= pool.PgCount) { count++; }
+        }
+        return count;
+    }
+
+    /// <summary>Returns the PGs that objects of an image belong to, each once.</summary>
+    public static IEnumerable<PgId> PgsOf(ClusterMap map, PoolInfo pool, ImageInfo image)
+    {
+        HashSet<PgId> seen = []; // never iterated
+        int all = CountPgs(map, pool);
+        for (uint index = 0; (long)index * pool.ObjectBytes < image.SizeBytes && seen.Count < all; index++)
+        {
+            PgId id = map.PgOf(pool, new ObjectId(image.Id, index));
+            if (seen.Add(id)) { yield return id; }
+        }
+    }
 
     public static PgId PgOf(PoolInfo pool, ObjectId target) => new(pool.Id, PgNumber(target, pool.PgCount));
 }

@@ -27,6 +27,8 @@ internal sealed partial class PgRequests : TimerEntry
 
     /// <summary>Time at which the requests that wait for room are sent again.</summary>
     private long _unparkNanos = long.MaxValue;
+
+    /// <summary>The record of the PG, or of an ancestor while the map lacks it.</summary>
     private PgInfo? _info;
     private OsdId _target;
     private OsdLink? _link;
@@ -48,16 +50,27 @@ internal sealed partial class PgRequests : TimerEntry
     private Epoch _needsEpoch;
     private int _failures;
 
-    public PgRequests(ImageRouter router, PgId id, SequenceWindow window)
+    public PgRequests(ImageRouter router, PgRange range, SequenceWindow window)
     {
         (_router, _image) = (router, router.Image);
-        Id = id;
+        (Id, Range, FirstDepth) = (new PgId(router.Pool!.Id, range.Number), range, range.Depth);
         Window = window;
         _timeoutNanos = router.Options.RequestTimeoutNanos;
         _lostNanos = router.Options.RequestLostNanos;
     }
 
     public PgId Id { get; }
+
+    /// <summary>The objects that this client sends here. The PG may have split further.</summary>
+    public PgRange Range { get; private set; }
+
+    /// <summary>Depth with which the PG began.</summary>
+    public int FirstDepth { get; }
+
+    /// <summary>For a child: the newest epoch that was known when the client learned of it.</summary>
+    public Epoch KnownSince { get; private init; }
+
+    private int KnownSplits => Range.Depth - FirstDepth;
 
     /// <summary>Numbers the writes. Each ownership has a window of its own.</summary>
     public SequenceWindow Window { get; set; }
@@ -153,12 +166,16 @@ internal sealed partial class PgRequests : TimerEntry
     }
 
     /// <summary>Applies a change of the map.</summary>
-    public void OnRoutesChanged()
+    public void OnRoutesChanged(PgInfo? info, bool wasPoolRecovered)
     {
-        if (!_router.Map.TryGetPg(Id, out PgInfo? info)) { return; }
+        if (info is null) { return; }
         if (!ReferenceEquals(info, _info))
         {
-            if (_info is not null && info.Incarnation != _info.Incarnation) { _image.Stored.Invalidate(); }
+            // The first record of a child does not show whether it has been recovered.
+            if (_info is not null && (info.Id == _info.Id ? info.Incarnation != _info.Incarnation : wasPoolRecovered))
+            {
+                _image.Stored.Invalidate();
+            }
             bool keepTarget = _info is not null && info.Has(_target) && info.Shard == _info.Shard;
             _info = info;
             if (!keepTarget)
@@ -174,6 +191,44 @@ internal sealed partial class PgRequests : TimerEntry
             _pausedUntilNanos = 0;
         }
         Pump();
+    }
+
+    /// <summary>Halves the range, and returns the child with the requests for its objects. These keep their sequences,
+    /// since the child has a copy of the session. Sends nothing.</summary>
+    public PgRequests Split(Epoch epoch)
+    {
+        PgRequests child = new(_router, Range.Child, Window.ChildAfter(KnownSplits))
+        {
+            IsOpen = IsOpen,
+            HasSession = HasSession,
+            KnownSince = epoch,
+            _info = _info,
+            _unparkNanos = _unparkNanos,
+        };
+        child.Aim(_target); // the parent's leader campaigns there first
+        Range = Range.Kept;
+        HandOver(_sent, child);
+        HandOver(_queue, child);
+        HandOver(_parked, child);
+        return child;
+    }
+
+    /// <summary>Moves the child's requests. Each sequence ends in the other half's window, so that neither PG waits for
+    /// the other.</summary>
+    private void HandOver(ObjectOpList list, PgRequests child)
+    {
+        for (ObjectOp? op = list.First, next; op is not null; op = next)
+        {
+            next = op.Next;
+            bool moves = !op.IsSessionOp && op.Op != DataOp.ListObjects
+                && child.Range.Covers(new ObjectId(_image.Id, op.ObjectIndex));
+            (moves ? this : child).FinishSequences(op);
+            if (!moves) { continue; }
+            if (op.State == ObjectOpState.Sent) { Requeue(op); }
+            (list == _parked ? _parked : _queue).Remove(op);
+            (list == _parked ? child._parked : child._queue).AddLast(op);
+            (op.Pg, op.Generation) = (child, unchecked(op.Generation + 1)); // replies of the parent no longer count
+        }
     }
 
     /// <summary>Ends all requests with an error and sends nothing more.</summary>
@@ -208,6 +263,7 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Called when a sign of life, an answer, a pause or a connection is due.</summary>
     public override void OnTimer(long nowNanos)
     {
+        if (Window.Splits > KnownSplits) { _router.OnSplit(this, FirstDepth + Window.Splits, default); }
         if (nowNanos >= _unparkNanos) { AskForRoomAgain(); }
         RepeatOverdue(nowNanos);
         LogLongWait(nowNanos);
@@ -218,8 +274,7 @@ internal sealed partial class PgRequests : TimerEntry
     private bool MaySend(ObjectOp op)
     {
         if (op.IsSessionOp) { return true; }
-        return IsOpen && (!op.NeedsSequence || op.Sequence != 0
-            || Window.HasRoomFor(op.Op == DataOp.CompareAndWrite ? 2 : 1));
+        return IsOpen && (!op.NeedsSequence || op.Sequence != 0 || Window.HasRoomFor(op.Sequences));
     }
 
     /// <summary>Requests go in order. A parked one, also of another core, may keep the window full for long: requests
@@ -423,10 +478,15 @@ internal sealed partial class PgRequests : TimerEntry
 
     private void EndSequence(ObjectOp op)
     {
-        if (op.Sequence == 0) { return; }
-        Window.Finish(op.Sequence);
-        if (op.Op == DataOp.CompareAndWrite) { Window.Finish(op.Sequence + 1); }
+        FinishSequences(op);
         op.Sequence = 0;
+    }
+
+    private void FinishSequences(ObjectOp op)
+    {
+        if (op.Sequence == 0) { return; }
+        Window.Finish(op.Sequence, KnownSplits);
+        if (op.Sequences == 2) { Window.Finish(op.Sequence + 1, KnownSplits); }
     }
 
     /// <summary>Arms the timer for the next event that can come due. A timer that fires
