@@ -478,6 +478,18 @@ internal enum SabotageKind
     /// <summary>A start does not mark the pages of histories.</summary>
     RebuildWithoutHistories,
 
+    /// <summary>A fork renames objects whose blocks are still in the parent's log.</summary>
+    ForkBeforeHome,
+
+    /// <summary>A fork renames objects without their histories.</summary>
+    ForkLeavesSheets,
+
+    /// <summary>A fork changes the sums of place pages like those of checksum pages.</summary>
+    ForkShiftsPlaceSum,
+
+    /// <summary>A replay applies entries to objects that a split has given away.</summary>
+    ReplayOutsideRange,
+
     /// <summary>A record names history pages that are not durable.</summary>
     HistoryNotFlushed,
 

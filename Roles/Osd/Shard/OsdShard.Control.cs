@@ -9,7 +9,7 @@ using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Objects;
-using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -91,11 +91,7 @@ internal sealed partial class OsdShard
                 result.AllocatedBytes += one.UsedBytes;
                 result.Objects += (ulong)one.Objects;
             }
-            if (Objects.History.Catalog.CountsOf(pg.Id.Value, image.Value) is not { } counts) { continue; }
-            foreach (KeptCounts.Line line in counts.Lines)
-            {
-                kept[line.Stamp] = kept.GetValueOrDefault(line.Stamp) + ((long)line.Blocks * Units.BlockBytes);
-            }
+            Objects.History.Catalog.AddKeptBytes(new ImageKey(pg.Id, image), kept);
         }
         foreach ((ulong stamp, long bytes) in kept)
         {
