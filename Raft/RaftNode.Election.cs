@@ -14,6 +14,11 @@ internal sealed partial class RaftNode
     /// <summary>Longest delay of a campaign that a slow device causes.</summary>
     private const long MaxSpreadNanos = 10 * Units.NanosPerSecond;
 
+    /// <summary>Pause between the first campaigns in a forked group, whose other replicas are about to exist.</summary>
+    private const long HurryNanos = 5 * Units.NanosPerMilli;
+
+    private long _hurriesUntil = long.MinValue;
+
     /// <summary>Time at which the newest term or vote went to the device.</summary>
     private long _savingSince;
 
@@ -51,6 +56,15 @@ internal sealed partial class RaftNode
 
     /// <summary>Notes that the current leader was heard from by other means than a message of this group.</summary>
     public void OnHeard(long at) => _heardAt = Math.Max(_heardAt, at);
+
+    /// <summary>Lets a node of a forked group vote at once. It has a term, but has promised no leader anything.
+    /// </summary>
+    /// <param name="campaigns">True for the one node that does not wait for an election timeout.</param>
+    public void BeginForked(bool campaigns, long now)
+    {
+        _noVoteBefore = long.MinValue;
+        if (campaigns) { (_deadline, _hurriesUntil) = (now, now + _electionTimeout); }
+    }
 
     private bool MayCampaign =>
         !_isRetiring && !_needsState && !_lostLog && _voteFloor == default && (_members.IsVoter(_self) || IsNotOutYet);
@@ -179,6 +193,7 @@ internal sealed partial class RaftNode
         foreach (Progress peer in _peers) { peer.HasPreVoted = false; }
         _checking = false;
         _deadline = now + (_electionTimeout / 4) + _prng.Between(0, _electionTimeout / 2);
+        if (now < _hurriesUntil) { _deadline = now + HurryNanos; }
         if (Wins(preVote: true))
         {
             Campaign(transfer: false, now, effects);

@@ -631,6 +631,27 @@ internal enum SabotageKind
     /// <summary>A fence of one writer lifts the bans of others.</summary>
     OnlyOneBan,
 
+    /// <summary>A replica serves reads of the objects that a split has given away.</summary>
+    SplitServesOldRange,
+
+    /// <summary>A write to the child's half is acknowledged, although its entry lies behind the split.</summary>
+    WriteBehindSplit,
+
+    /// <summary>The number of the pool's PGs decides which one clears the object at the end of a cut.</summary>
+    CutByPoolCount,
+
+    /// <summary>The child of a split gets no sessions.</summary>
+    ForkWithoutSessions,
+
+    /// <summary>A shard follows the record of a PG that one of its replicas has yet to fork.</summary>
+    JoinUnderParent,
+
+    /// <summary>A new replica begins without its PG's depth, and so repeats old splits.</summary>
+    JoinerForks,
+
+    /// <summary>A replica that misses the entry of a split makes no child.</summary>
+    TransferDropsChild,
+
     /// <summary>A detach ends with the monitors' record, and leaves the PGs alone.</summary>
     DetachTellsNoPg,
 

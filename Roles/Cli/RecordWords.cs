@@ -163,6 +163,10 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
                 _ = row.With("record", "aside").With("reason", aside.Reason.ToString())
                     .With("incarnation", aside.Incarnation);
                 return true;
+            case (1, 'f') when ForkRecord.TryRead(value, out ForkRecord fork):
+                _ = row.With("record", "fork").With("depth", fork.Depth).With("split_index", fork.At.Index.Value)
+                    .With("finished", fork.Child is null ? "yes" : "no");
+                return true;
             case (1, 'm'):
                 _ = row.With("record", "scrub");
                 return false;

@@ -70,16 +70,18 @@ internal sealed class ShardLayout
     /// <summary>True if the shard has the format in which small writes are written once.</summary>
     public bool WritesOnce => (Superblock.RefuseFeatures & ShardSuperblock.WriteOnce) != 0;
 
-    /// <summary>Switches the shard to that format, for good. Both pairs of the superblock get the feature before it is
-    /// used, since damage may destroy the newer one.</summary>
+    /// <summary>Switches the shard to that format, for good.</summary>
     /// <param name="more">Refuse features that are set with it.</param>
-    public async ReactorTask<Errno> SwitchToWriteOnceAsync(ulong more = 0)
+    public ReactorTask<Errno> SwitchToWriteOnceAsync(ulong more = 0) => RefuseAsync(ShardSuperblock.WriteOnce | more);
+
+    /// <summary>Sets refuse features. Both pairs of the superblock get them before they are used, since damage may
+    /// destroy the newer one.</summary>
+    public async ReactorTask<Errno> RefuseAsync(ulong features)
     {
         Errno status = Errno.None;
         for (int pair = 0; pair < 2 && status is Errno.None; pair++)
         {
-            status = await UpdateAsync(
-                old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.WriteOnce | more });
+            status = await UpdateAsync(old => old with { RefuseFeatures = old.RefuseFeatures | features });
         }
         return status;
     }

@@ -27,7 +27,10 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: entries and sessions may have stamps, and objects may have histories.</summary>
     public const ulong Snapshots = 8;
 
-    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots;
+    /// <summary>Refuse feature: PGs may have split.</summary>
+    public const ulong Depths = 1UL << 25;
+
+    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths;
     public const ulong KnownReadOnly = 0;
 
     internal const int DeviceAt = 16;

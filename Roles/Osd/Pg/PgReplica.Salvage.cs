@@ -44,6 +44,7 @@ internal sealed partial class PgReplica
     public async ReactorTask<Errno> SalvageAsync()
     {
         _isSalvaged = true;
+        await Splits.RemoveStraysAsync();
         Errno status = await _shard.AllowLostMarksAsync();
         if (status == Errno.None) { status = await ApplyLeftAsync(); }
         if (status == Errno.None) { status = await _shard.MoveHomeAsync(Id); }
@@ -132,7 +133,7 @@ internal sealed partial class PgReplica
                     await _shard.Reactor.Delay(1);
                     if (_isRemoved || _shard.Host.Failure != Errno.None) { return Errno.Canceled; }
                 }
-                if (Placement.PgOf(pool, obj) != Id) { continue; }
+                if (!Range.Covers(obj)) { continue; }
                 if (_shard.Objects.MarkHoles(Id, obj, version, BlocksIn(image, index)) == 0) { continue; }
                 Reached.Mark("osd: blocks that may be lost marked");
                 sinceRest += MarkedAtOnce / 16;

@@ -362,6 +362,11 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.NotLeader);
             return;
         }
+        if (IsGivenAway(op))
+        {
+            Finish(op, DataStatus.WrongPg);
+            return;
+        }
         if (IsMergeOld(op))
         {
             Reached.Mark("osd: image cut behind the back of a merge");
@@ -488,8 +493,14 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         if (--_givenUp == 0 && _unproposed > 0) { _shard.PumpLater(_pg); }
     }
 
+    /// <summary>True if a split has come first. The operation may have read holes, and its entry changes no data.
+    /// </summary>
+    private bool IsGivenAway(WriteOp op) =>
+        op.Header.Blocks > 0 && _pg.Splits.HasGiven(op.Header.ObjectId) && !Sabotage.Is(SabotageKind.WriteBehindSplit);
+
     private void Finish(WriteOp op, DataStatus status, in ServerTimes times = default)
     {
+        if (IsGivenAway(op)) { status = DataStatus.WrongPg; }
         if (op.Link is not null) { _pg.Answer(op.Link, op.Tag, status, op.Header.ImageId, in times); }
         BlockRewrite? rewrite = op.Rewrite;
         Remove(op);

@@ -279,6 +279,22 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
         }
     }
 
+    /// <summary>Returns the state of a PG that begins behind <paramref name="applied"/>. None of it is stored.
+    /// </summary>
+    public PgSessions Copy(ulong applied)
+    {
+        PgSessions copy = new(blocksPerObject) { Applied = applied, PurgeEpoch = PurgeEpoch };
+        Span<byte> bytes = stackalloc byte[ImageSession.MaxStoredBytes];
+        foreach (ImageSession session in Images)
+        {
+            bool isSound = ImageSession.TryLoad(bytes[..session.Store(bytes, applied)], out ImageSession twin);
+            Invariant.Require(isSound);
+            copy.LoadImage(twin);
+            copy.MarkDirty(twin);
+        }
+        return copy;
+    }
+
     private void MarkDirty(ImageSession session)
     {
         if (session.IsDirty) { return; }

@@ -4,8 +4,9 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Storage.Label;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
+using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -80,6 +81,11 @@ internal sealed partial class OsdShard
                 + $"{pg.Group.LastTerm}");
         while (!IsGone(pg) && pg.Refounds is not null)
         {
+            if (!pg.Splits.TryReach(new ForkRecord(pg.Refounds.Depth)))
+            {
+                await Reactor.Delay(Units.NanosPerMilli);
+                continue;
+            }
             bool isDamaged = pg.Group!.IsRecovering || pg.Group.IsCorrupted;
             if (isDamaged && pg.Refounds.Recovery is not { IsDamaged: true })
             {

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
@@ -74,6 +75,8 @@ internal sealed partial class OsdShard
 
     public override bool TryKeepSnapshots() => _format.TryKeepSnapshots();
 
+    public override bool TryKeepDepths() => _format.TryKeepDepths();
+
     /// <summary>Notes a changed PG if it concerns this shard.</summary>
     private void NoteChanged(PgId id)
     {
@@ -101,6 +104,7 @@ internal sealed partial class OsdShard
             if (!Map.TryGetPg(id, out PgInfo? info)) { LeaveDeleted(id); }
             else if (info.Has(Identity.Id, Identity.Device)) { TakeOver(info); }
             else { Leave(info); }
+            if (Replicas.TryGetValue(id, out PgReplica? pg)) { pg.Splits.Tend(); }
         }
         NoteEpochs();
         if (_toSettle.Count > 0) { Reactor.Arm(_settleOn, Reactor.NowNanos); }
@@ -223,6 +227,8 @@ internal sealed partial class OsdShard
     private PgReplica? TryBegin(PgInfo info)
     {
         if (!Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)) { return null; }
+        ForkRecord depth = new(Sabotage.Is(SabotageKind.JoinerForks) ? 0 : info.Depth);
+        if (depth != default && !TryKeepDepths()) { return null; }
         int blocks = pool.ObjectBytes / Units.BlockBytes;
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
         PgKeys.Meta(info.Id, key);
@@ -230,8 +236,30 @@ internal sealed partial class OsdShard
         new PgMeta { BlocksPerObject = (uint)blocks, FollowedEpoch = info.Changed.Value }.Write(meta);
         _metaBatch.Clear();
         _ = _metaBatch.TryPut(key, meta);
-        return Kv.Commit(_metaBatch, null, out _) == Errno.None
-            ? new PgReplica(this, info.Id, blocks) { Info = info, FollowedEpoch = info.Changed.Value } : null;
+        if (depth != default) { depth.AddTo(_metaBatch, info.Id); }
+        if (Kv.Commit(_metaBatch, null, out _) != Errno.None) { return null; }
+        PgReplica pg = new(this, info.Id, blocks) { Info = info, FollowedEpoch = info.Changed.Value };
+        pg.Splits.Load(depth);
+        return pg;
+    }
+
+    public override Errno ClearForFork(PgId child) => SharedLog.TryGetGroup(child, out _) || HasObjectsWithoutLog(child)
+        ? Errno.Exists : TryClear(child) ? Errno.None : Errno.Again;
+
+    public override PgReplica OpenFork(StoredGroup child)
+    {
+        string? wrong = OpenGroup(child);
+        Invariant.Require(wrong is null);
+        _ = _lost.Remove(child.Id);
+        return Replicas.GetValueOrDefault(child.Id)!;
+    }
+
+    public override void OnForked(PgReplica parent, PgId child, long tookNanos)
+    {
+        _log.Info($"pg {parent.Id}: has split off pg {child} in {tookNanos / Units.NanosPerMilli} ms");
+        _ = _toSettle.Add(child);
+        SettlePgs();
+        ReportSoon();
     }
 
     /// <summary>Handles a PG whose pool is gone. A replica is dropped only if the map is newer than the records
@@ -240,7 +268,9 @@ internal sealed partial class OsdShard
     {
         _ = _lost.Remove(id);
         if (!Replicas.TryGetValue(id, out PgReplica? pg)) { return; }
-        if (Map.Epoch.Value > pg.FollowedEpoch) { Drop(pg, "its pool was deleted"); }
+        // A map that 'mon recover' has made may lack the newest children.
+        bool isForgotten = pg.Splits.Depth > 0 && Map.TryGetPool(id.Pool, out _);
+        if (Map.Epoch.Value > pg.FollowedEpoch && !isForgotten) { Drop(pg, "its pool was deleted"); }
         else { _ = _unsettled.Add(id); }
     }
 
@@ -275,11 +305,15 @@ internal sealed partial class OsdShard
         {
             if (!Replicas.ContainsKey(id) && !_unopened.Contains(id)) { _ = _leftovers.TryAdd(id, 0UL); }
         }
+        foreach (PgReplica pg in Replicas.Values)
+        {
+            if (ReplicaFork.UnfinishedOf(Kv, pg.Id) is { } child) { _ = _leftovers.Remove(child); }
+        }
     }
 
     private void Drop(PgReplica pg, string why)
     {
-        if (Host.RemoveGroup(pg.Id, null) != Errno.None)
+        if (!pg.Splits.TryLetGo() || Host.RemoveGroup(pg.Id, null) != Errno.None)
         {
             RetrySoon(pg.Id);
             return;
@@ -289,6 +323,7 @@ internal sealed partial class OsdShard
         _removedPgs.Add(pg.Id);
         pg.OnRemoved();
         Scrubs.Forget(pg.Id);
+        if (_unsettled.Count > 0) { RetrySoon(); } // PGs in its range may have waited
         // Records whose removal finds no room now are found and dropped at the next start.
         _ = TryDropLeftovers(pg.Id);
         _log.Info($"pg {pg.Id}: {why}; the replica is removed");

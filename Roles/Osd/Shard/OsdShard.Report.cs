@@ -74,6 +74,7 @@ internal sealed partial class OsdShard
         List<PgStat> stats = [];
         foreach (PgReplica pg in Replicas.Values)
         {
+            pg.Splits.Tend();
             PgStat? stat = pg.MakeStat(all);
             if (stat is not null) { stats.Add(stat); }
         }

@@ -4,6 +4,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Outliers;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Records;
@@ -157,7 +158,9 @@ internal sealed partial class OsdShard
     /// incomplete without them.</summary>
     private async ReactorTask<Errno> SettleRefusedAsync()
     {
-        Errno status = await Host.MarkIncompleteAsync(Objects.IsIncomplete);
+        // The child of an unfinished fork gets the mark from its parent.
+        Errno status = await Host.MarkIncompleteAsync(id => Objects.IsIncomplete(id)
+            || (ReplicaFork.UnfinishedOf(Kv, id) is { } child && Objects.IsIncomplete(child)));
         if (status == Errno.None) { status = await Objects.DeleteRefusedAsync(); }
         return status == Errno.NoSpace ? Errno.None : status; // the next start finds the same records again
     }

@@ -203,6 +203,18 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     public override ReactorTask<Errno> TidyAsync(PgId group, ObjectId obj, MoveKind kind) =>
         _mover!.TidyAsync(group, obj, kind);
 
+    public override ObjectFork NewObjectFork(PgId parent, PgRange child) => new(Objects, _mover!, parent, child);
+
+    public override void OnForkWaits(PgReplica parent, Errno status) =>
+        _log.Warn($"pg {parent.Id}: its split waits for blocks that cannot leave the log ({ErrnoText.Of(status)})");
+
+    public override void OnForkServes(PgReplica child, long pauseNanos)
+    {
+        Counters.SplitPause.Record(pauseNanos);
+        _log.Info($"pg {child.Id}: serves after a pause of {pauseNanos / Units.NanosPerMilli} ms for its split");
+        ReportSoon();
+    }
+
     /// <summary>Applies the settings that can change at run time.</summary>
     public void Tune(OsdOptions options)
     {

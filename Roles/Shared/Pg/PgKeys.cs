@@ -11,6 +11,7 @@ namespace Fastblock.Roles.Shared.Pg;
 /// - "i" and the image (8 bytes, big-endian): one session
 /// - "r" and an index (8 bytes, big-endian): refused entries
 /// - "m": the progress of the scrub
+/// - "f": the depth, and an unfinished fork
 /// - "x": the mark of a replica that is set aside
 /// docs/internals/on-disk-format.md, "PG state".</summary>
 internal static class PgKeys
@@ -41,6 +42,12 @@ internal static class PgKeys
     {
         Prefix(pg, key);
         key[PrefixBytes] = (byte)'m';
+    }
+
+    public static void Fork(PgId pg, Span<byte> key)
+    {
+        Prefix(pg, key);
+        key[PrefixBytes] = (byte)'f';
     }
 
     public static void Aside(PgId pg, Span<byte> key)

@@ -267,6 +267,46 @@ internal sealed partial class RaftGroup : IHeartbeatView
         return false;
     }
 
+    // ---- forks ----
+
+    /// <summary>False while the replica is not durable, waits for its witnesses, or is suspended.</summary>
+    public bool TakesPart => _takesPart;
+
+    public RaftMembers AppliedMembers => _node.MembersAt(_applied, out _);
+
+    /// <inheritdoc cref="RaftNode.LeaderCommit"/>
+    public LogIndex LeaderCommit => _node.LeaderCommit;
+
+    /// <summary>Called when <see cref="IStateMachine.IsPaused"/> has become false.</summary>
+    public void ResumeApplying() => _host.MarkReady(this);
+
+    /// <inheritdoc cref="RaftNode.TellCommit"/>
+    public void TellCommit()
+    {
+        if (!_node.IsLeader) { return; }
+        Effects effects = BeginStep();
+        _node.TellCommit(effects);
+        EndStep(effects);
+    }
+
+    /// <inheritdoc cref="RaftNode.TryCommit"/>
+    public bool TryCommit(LogEnd entry)
+    {
+        Effects effects = BeginStep();
+        bool isDone = _node.TryCommit(entry, effects);
+        EndStep(effects);
+        _host.MarkReady(this);
+        return isDone;
+    }
+
+    /// <summary>Lets a durable group of <see cref="ForkedGroup"/> take part.</summary>
+    /// <inheritdoc cref="RaftNode.BeginForked"/>
+    public void BeginForked(bool campaigns)
+    {
+        _node.BeginForked(campaigns, _host.Reactor.NowNanos);
+        BecomeDurable();
+    }
+
     // ---- the log's room ----
 
     /// <summary>Releases entries up to <paramref name="upTo"/>: the state is durable without them. Never beyond

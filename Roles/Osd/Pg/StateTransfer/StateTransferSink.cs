@@ -133,11 +133,16 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             Answer(StateTransferOp.Begin, message.Pg, Errno.Stale);
             return;
         }
-        _base = RaftSnapshotMetadata.Decode(message.Items, new LogIndex(message.Index), new Term(message.Term),
-            new LogIndex(message.Version));
+        _base = RaftSnapshotMetadata.Decode(message.Items[message.Count..], new LogIndex(message.Index),
+            new Term(message.Term), new LogIndex(message.Version));
         if (_base is null)
         {
             Answer(StateTransferOp.Begin, message.Pg, Errno.BadMessage);
+            return;
+        }
+        if (!pg.Splits.TryReach(message.Split))
+        {
+            Answer(StateTransferOp.Begin, message.Pg, Errno.Again);
             return;
         }
         if (!shard.Recovery.TryBeginIn(message.IsUrgent))
@@ -238,6 +243,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
                 _deletable = ObjectStore.DeletedAtOnce;
             }
             if (line is not { } listed) { break; }
+            if (pg.Splits.HasGiven(listed.Object)) { continue; } // a restarted leader may not have forked yet
             if (shard.Objects.HomeVersionOf(pg.Id, listed.Object) != listed.Version)
             {
                 wanted[i / 8] |= (byte)(1 << (i % 8));

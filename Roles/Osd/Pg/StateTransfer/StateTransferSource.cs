@@ -36,6 +36,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private readonly PgReplica _pg;
     private readonly NodeId _peer;
     private readonly Term _leaderTerm;
+    private readonly int _depth;
     private readonly bool _isUrgent;
     private readonly StateTransferChanges _changes;
     private readonly ReactorSignal<bool> _up = new();
@@ -66,6 +67,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     {
         (_shard, _pg, _peer, _isUrgent, _changes) = (shard, pg, peer, isUrgent, changes);
         _leaderTerm = pg.Group!.Term;
+        _depth = pg.Splits.Depth;
         _timer = new TickTimer(this);
         _stream = new StateTransferStream(shard, pg, this);
     }
@@ -216,6 +218,12 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         StateTransferMessage message = MessageOf(op, flags, count);
         message.Items = items;
         if (op == StateTransferOp.Begin) { (message.Version, message.PurgeEpoch) = (_lastIndex, _purgeEpoch); }
+        if (op == StateTransferOp.Begin && _depth > 0)
+        {
+            byte[] withSplit = [.. _pg.Splits.Newest.ToBytes(), .. items];
+            message.Count = (ushort)(withSplit.Length - items.Length);
+            message.Items = withSplit;
+        }
         if (op == StateTransferOp.Objects && message.HasChanges)
         {
             message.Version = (ulong)_shard.Objects.Options.BlocksPerAu;
@@ -251,8 +259,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     // ---- for the stream of objects ----
 
     /// <summary>True if the connection is up, and this node still leads in the term in which the state transfer
-    /// began.</summary>
-    private bool IsAlive => !_isClosed && _pg.Group is { IsLeader: true } group && group.Term == _leaderTerm;
+    /// began. A split ends it, too: the objects of the child turn into holes.</summary>
+    private bool IsAlive => !_isClosed && _pg.Group is { IsLeader: true } group && group.Term == _leaderTerm
+        && _pg.Splits.Depth == _depth && !_pg.Splits.IsForking;
 
     /// <summary>True if the next attempt can send only the changed parts of an object.</summary>
     private bool TellsChanges => (_connection!.PeerHello.Features & HelloFeatures.ObjectChanges) != 0
