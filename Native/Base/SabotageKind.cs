@@ -628,6 +628,9 @@ internal enum SabotageKind
     /// <summary>A new writer leaves the sessions of ended writers open.</summary>
     SuccessorEndsNobody,
 
+    /// <summary>The planner passes over a pool of which only some PGs have split.</summary>
+    HalfSplitUnplanned,
+
     /// <summary>A fence of one writer lifts the bans of others.</summary>
     OnlyOneBan,
 

@@ -141,7 +141,7 @@ internal static class PgCommand
                     $"--offset {offset} is beyond the end of '{spec}' ({image.SizeBytes} bytes)");
             }
             objectIndex = (uint)(offset / pool.ObjectBytes);
-            id = Placement.PgOf(pool, new ObjectId(image.Id, objectIndex));
+            id = map.PgOf(pool, new ObjectId(image.Id, objectIndex));
         }
         if (!map.TryGetPg(id, out PgInfo? pg))
         {

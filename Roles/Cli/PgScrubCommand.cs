@@ -110,7 +110,7 @@ internal static class PgScrubCommand
         SortedDictionary<ulong, PgStatus> stats = [];
         foreach (PgStatus status in reply.PgStatsResult.Pgs)
         {
-            if (pg is null || status.Pg == pg.Value.Value) { stats[status.Pg] = status; }
+            if (pg is null ? status.State != "forking" : status.Pg == pg.Value.Value) { stats[status.Pg] = status; }
         }
         return stats;
     }

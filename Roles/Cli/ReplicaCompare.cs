@@ -40,7 +40,7 @@ internal sealed class ReplicaCompare(ClusterSession session)
         List<PgInfo> pgs = [];
         foreach (PgInfo pg in map.Pgs)
         {
-            if (pool is null || pg.Id.Pool == pool.Id) { pgs.Add(pg); }
+            if (pg.State is not PgState.Forking && (pool is null || pg.Id.Pool == pool.Id)) { pgs.Add(pg); }
         }
         await CompareAllAsync(map, pgs);
         CommandOutput.Print(session.Json, WriteJson, WriteText);

@@ -259,6 +259,10 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
                     {
                         _ = unknown.Add($"pool {new PgId(pg).Pool.Value}");
                     }
+                    else if (!_store.Map.TryGetPg(new PgId(pg), out _))
+                    {
+                        _ = unknown.Add($"split PGs of pool {new PgId(pg).Pool.Value}");
+                    }
                 }
             }
         }

@@ -374,6 +374,11 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         {
             return SnapshotSwitch.TooOld($"mon.{peer.NodeId}");
         }
+        if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard
+            && GrowthSwitch.WhyTooOld(_store.Map.Cluster, peer.Features, $"mon.{peer.NodeId}") is { } tooOld)
+        {
+            return tooOld;
+        }
         // A monitor that is not a member, or no longer one, may ask for the list of members.
         return peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && _roster.Find(peer.NodeId) is null
             ? $"mon.{peer.NodeId} is not a member of this cluster" : null;

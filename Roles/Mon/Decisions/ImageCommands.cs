@@ -99,12 +99,9 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             image.MayHaveData ? FreedBehind(image, "lay beyond") : ""));
     }
 
-    public string FreedBehind(ImageInfo image, string what)
-    {
-        _ = Map.TryGetPool(image.Pool, out PoolInfo? pool);
-        return $"what {what} is freed in the background by {pool!.PgCount} PGs; 'fastblock status' shows how far "
-            + $"they are";
-    }
+    public string FreedBehind(ImageInfo image, string what) =>
+        $"what {what} is freed in the background by {Map.CountPgs(image.Pool)} PGs; 'fastblock status' shows how far "
+            + "they are";
 
     public MonVerdict Rename(ImageRenameRequest request)
     {

@@ -179,6 +179,10 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             return Refuse(ControlStatus.StatusPermission, SnapshotSwitch.TooOld($"osd.{request.Id}"));
         }
+        if (GrowthSwitch.WhyTooOld(Map.Cluster, (HelloFeatures)request.Features, $"osd.{request.Id}") is { } old)
+        {
+            return Refuse(ControlStatus.StatusPermission, old);
+        }
         if (await votes.WhyUnreachableAsync(osd!, publicAddress, clusterAddress, nowNanos) is { } why)
         {
             return Refuse(ControlStatus.StatusWrongState, why);

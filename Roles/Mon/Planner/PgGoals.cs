@@ -91,7 +91,10 @@ internal sealed class PgGoals(MonFacts facts)
         List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
         bool isCramped = PlannerInput.CountDomains(osds) < pool.Replicas;
         List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);
-        if (pgs.Count != pool.PgCount) { return new PoolPlan(pool, isCramped, [], []); }
+        if (pgs.Count < pool.PgCount || (pgs.Count > pool.PgCount && Sabotage.Is(SabotageKind.HalfSplitUnplanned)))
+        {
+            return new PoolPlan(pool, isCramped, [], []);
+        }
         PgMember[][] goals = new PgMember[pgs.Count][];
         if (osds.Count == 0)
         {

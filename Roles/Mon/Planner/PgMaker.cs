@@ -125,6 +125,7 @@ internal sealed class PgMaker(MonFacts facts)
             Members = members,
             Incarnation = changes.Take(StoreKeys.NextIncarnation, first: 1),
             Shard = pg.Shard,
+            Depth = PgForks.Complete(changes, Map, pg),
             State = PgState.Creating,
             PreferredLeader = members[0].Osd,
             Recovery = pg.State is PgState.Creating ? null : new PgRecovery(wallMillis, FromIncarnation: 0),

@@ -18,7 +18,7 @@ internal sealed partial class PgPlanner
         {
             if (Goals.PlanOf(pool) is not { AreLeadersSpread: false } plan) { continue; }
             List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);
-            if (pgs.Count != pool.PgCount || await IsUnderWayAsync(pgs)) { continue; }
+            if (pgs.Count < pool.PgCount || await IsUnderWayAsync(pgs)) { continue; }
             int before = left;
             left = await SpreadLeadersAsync(changes, pgs, left);
             plan.AreLeadersSpread = left == before;
@@ -46,7 +46,7 @@ internal sealed partial class PgPlanner
         foreach (PgInfo pg in pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (IsUnderWay(pg)) { return true; }
+            if (pg.State is PgState.Forking || IsUnderWay(pg)) { return true; }
         }
         return false;
     }

@@ -25,6 +25,7 @@ internal sealed partial class PgPlanner
             AddRecoveries(load, pg, pg.Members, 1);
             bool isUrgent = MissesReplica(pg) || WaitsForRoom(pg, room);
             if (!isUrgent && Goals.MoveOf(pg) is null) { continue; }
+            if (Map.ForkingChildOf(pg) is not null) { continue; } // the child is founded with these members
             (isUrgent ? urgent : others).Add(pg);
         }
         int left = MonLimits.PgsPerTransaction;

@@ -33,6 +33,14 @@ internal sealed class HealthCode
         "{0} pools could be safer with the hosts that the cluster has now",
         "each line has its command; with --check it shows how much would be copied");
 
+    public static readonly HealthCode PoolFewPgs = new("POOL_FEW_PGS", HealthLevel.HealthOk,
+        "{0} pools have too few PGs for their OSDs or their data", "each line says why the pool gets no more");
+
+    // For information: a half-split pool is as safe as any other.
+    public static readonly HealthCode SplitWaits = new("SPLIT_WAITS", HealthLevel.HealthOk,
+        "the splits of {0} pools wait",
+        "they go on when the PG is clean; a log gets room if you add OSDs or remove images");
+
     public static readonly HealthCode MonChanging = new("MON_CHANGING", HealthLevel.HealthWarn,
         "{0} monitors are joining or leaving",
         "takes seconds; if it stays: start the one that joins, or bring a majority of the others back");

@@ -45,6 +45,7 @@ internal sealed class StopCheck(MonFacts facts, SortedSet<uint> osds, SortedSet<
 
     private void CheckPg(PgInfo pg)
     {
+        if (pg.State is PgState.Forking && facts.LeaderStat(pg) is null) { return; } // its parent stands for it
         if (!IsConcerned(pg)) { return; }
         _result.Pgs++;
         int elsewhere = 0;

@@ -105,12 +105,13 @@ internal sealed class UsageReport(MonFacts facts)
         Dictionary<(uint Osd, int Shard), int> heldByShard = [];
         foreach (PgInfo? pg in Map.PgsOf(pool.Id))
         {
-            if (pg is null) { continue; }
+            if (pg is null or { State: PgState.Forking }) { continue; }
+            int parts = ClusterLimits.MaxPgsPerPool >> pool.RangeOf(pg).Depth;
             foreach (PgMember member in pg.Members)
             {
-                held[member.Osd.Value] = held.GetValueOrDefault(member.Osd.Value) + 1;
+                held[member.Osd.Value] = held.GetValueOrDefault(member.Osd.Value) + parts;
                 (uint, int) shard = (member.Osd.Value, pg.Shard);
-                heldByShard[shard] = heldByShard.GetValueOrDefault(shard) + 1;
+                heldByShard[shard] = heldByShard.GetValueOrDefault(shard) + parts;
             }
         }
         long available = long.MaxValue;
@@ -147,7 +148,7 @@ internal sealed class UsageReport(MonFacts facts)
 
         void LimitTo(long freeBytes, int replicas)
         {
-            Int128 room = (Int128)Math.Max(0, freeBytes) * pool.PgCount / replicas;
+            Int128 room = (Int128)Math.Max(0, freeBytes) * ClusterLimits.MaxPgsPerPool / replicas;
             if (room < available) { available = (long)room; }
         }
     }

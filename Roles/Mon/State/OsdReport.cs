@@ -116,6 +116,10 @@ internal sealed class OsdReport
     /// just be adding the replica. Restored replicas that wait to be replaced count, too.</summary>
     public SortedDictionary<ulong, ulong> Strangers { get; } = [];
 
+    /// <summary>Incarnations of the replicas whose pool the map has, but not their PG. At most
+    /// <see cref="ClusterLimits.MaxPgsPerPool"/>.</summary>
+    public SortedDictionary<PgId, ulong> Unlisted { get; } = [];
+
     /// <summary>Another device that claimed this OSD's id; Guid.Empty = none.</summary>
     public Guid Impostor { get; private set; }
 
@@ -141,6 +145,7 @@ internal sealed class OsdReport
         Impostor = Guid.Empty;
         Pgs = new OrderedTable<ulong, PgStat>();
         Strangers.Clear();
+        Unlisted.Clear();
         (Version, WritesOnce) = ("", null);
         HasStats = false;
         IsBack = true;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Metrics;
 
@@ -95,6 +96,7 @@ internal sealed class OsdReports
         {
             report.Pgs = new OrderedTable<ulong, PgStat>();
             report.Strangers.Clear();
+            report.Unlisted.Clear();
         }
         foreach (PgStat stat in request.Pgs)
         {
@@ -103,6 +105,7 @@ internal sealed class OsdReports
             if (stat.Removed || !map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg) || !DataHolders.Contain(pg, report.Id))
             {
                 _ = report.Pgs.Remove(stat.Pg, out _);
+                NoteUnlisted(report, stat, map);
                 NoteStranger(report, stat, map);
                 continue;
             }
@@ -140,6 +143,18 @@ internal sealed class OsdReports
     private static bool IsNews(PgStat? before, PgStat now) => before is null || now.Membership is not null
         || (before.Role, before.Durable, before.Term) != (now.Role, now.Durable, now.Term)
         || (before.PurgedImages.Count, before.CutImages.Count) != (now.PurgedImages.Count, now.CutImages.Count);
+
+    private static void NoteUnlisted(OsdReport report, PgStat stat, ClusterMap map)
+    {
+        PgId id = new(stat.Pg);
+        _ = report.Unlisted.Remove(id);
+        if (stat is { Removed: false, Durable: true, Aside: PgAside.None, Incarnation: > 0 }
+            && report.Features.HasFlag(HelloFeatures.Splits) && report.Unlisted.Count < ClusterLimits.MaxPgsPerPool
+            && id.Number < ClusterLimits.MaxPgsPerPool && map.TryGetPool(id.Pool, out _) && !map.TryGetPg(id, out _))
+        {
+            report.Unlisted[id] = stat.Incarnation;
+        }
+    }
 
     private static void NoteStranger(OsdReport report, PgStat stat, ClusterMap map)
     {

@@ -24,6 +24,18 @@ internal sealed record PoolInfo
     /// <summary>Number of PGs when the pool was made. Whoever raises <see cref="PgCount"/> keeps this.</summary>
     public int FirstPgCount { get => _firstPgCount == 0 ? PgCount : _firstPgCount; init => _firstPgCount = value; }
 
+    /// <summary>PGs split until there are this many; 0 = an older version has made the pool.</summary>
+    public int WantedPgCount { get; init; }
+
+    public bool IsSplitting => WantedPgCount > PgCount;
+
+    /// <summary>True if the monitors raise <see cref="WantedPgCount"/> themselves.</summary>
+    public bool HasAutoPgs { get; init; }
+
+    /// <summary>True if clients without splits may depend on the pool. Only a command then sets
+    /// <see cref="NeedsSplits"/>.</summary>
+    public bool IsHeld { get; init; } = true;
+
     /// <summary>True if only clients that know splits and own shards can use the pool.</summary>
     public bool NeedsSplits { get; init; }
 
@@ -86,6 +98,9 @@ internal sealed record PoolInfo
             Replicas = (int)record.Replicas,
             PgCount = (int)record.PgCount,
             FirstPgCount = (int)record.FirstPgCount,
+            WantedPgCount = (int)Math.Min(record.WantedPgCount, ClusterLimits.MaxPgsPerPool),
+            HasAutoPgs = record.AutoPgs,
+            IsHeld = !record.Unheld,
             NeedsSplits = record.NeedsSplits,
             ObjectBytes = (int)record.ObjectBytes,
             FailureDomain = (FailureDomain)record.FailureDomain,
@@ -126,6 +141,9 @@ internal sealed record PoolInfo
         Replicas = (uint)Replicas,
         PgCount = (uint)PgCount,
         FirstPgCount = (uint)_firstPgCount,
+        WantedPgCount = (uint)WantedPgCount,
+        AutoPgs = HasAutoPgs,
+        Unheld = !IsHeld,
         NeedsSplits = NeedsSplits,
         ObjectBytes = (uint)ObjectBytes,
         FailureDomain = (FailureDomainKind)FailureDomain,

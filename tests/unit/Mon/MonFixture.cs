@@ -57,6 +57,9 @@ internal sealed class MonFixture
     /// <summary>The peer that asks: one without a key.</summary>
     public Caller Caller { get; set; } = new(PeerRole.Client, 0, "", default, Guid.Empty, false);
 
+    /// <summary>What OSDs announce.</summary>
+    public HelloFeatures OsdFeatures { get; set; }
+
     /// <summary>What every complete replica has.</summary>
     public long PgBytes { get; set; } = 4096;
 
@@ -113,7 +116,7 @@ internal sealed class MonFixture
         {
             uint id = (uint)Map.OsdCount;
             Do(new ControlRequest { OsdNew = NewOsd(id, $"h{id / perHost}") });
-            Do(new ControlRequest { OsdBoot = BootOf(id) });
+            Do(new ControlRequest { OsdBoot = new(BootOf(id)) { Features = (ulong)OsdFeatures } });
         }
         return this;
     }
@@ -157,6 +160,7 @@ internal sealed class MonFixture
             SizeBytes = Units.GiB,
             UsedBytes = Units.MiB,
             Full = true,
+            Features = (ulong)OsdFeatures,
         };
         foreach (PgInfo pg in Map.Pgs)
         {
