@@ -299,7 +299,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         {
             reply.Status = scripted.Value;
         }
-        else if (Splits.RefusalOf(in request) is { } refusal) { reply.Status = refusal; }
+        else if (Splits.RefusalOf(in request, frame.Connection) is { } refusal) { reply.Status = refusal; }
         else if (Leaders[request.Pg.Number % PgCount] != frame.Connection.Osd
             && (request.Flags & DataFlags.AnyReplica) == 0)
         {

@@ -74,8 +74,13 @@ internal sealed class FakeSplits(FakeCluster cluster)
         return Stalled.Contains(request.Pg.Number);
     }
 
-    public DataStatus? RefusalOf(in DataRequest request)
+    public DataStatus? RefusalOf(in DataRequest request, FakeConnection connection)
     {
+        _ = cluster.Map.TryGetPg(IdOf(request.Pg.Number % FakeCluster.PgCount), out PgInfo? first);
+        if (connection.PeerHello.Shard != cluster.Map.ShardOf(first!, new OsdId(connection.Osd)))
+        {
+            return DataStatus.NoSuchPg;
+        }
         if (request.Op is DataOp.OpenSession or DataOp.CloseSession or DataOp.ListObjects
             || Ranges[request.Pg.Number].Covers(request.Object))
         {

@@ -236,6 +236,37 @@ public sealed class SplitRoutingTests
     }
 
     [Fact]
+    public void Each_osd_is_asked_at_its_own_shard()
+    {
+        Open();
+        PoolInfo pool = Cluster.Map.Pools.Single() with { Deals = ShardDeals.First(FakeCluster.PgCount) };
+        Assert.True(Cluster.Map.TryPut(MapKeys.Pool(pool.Id), pool.ToBytes(), Cluster.Map.Epoch));
+        foreach (OsdInfo osd in Cluster.Map.Osds.Select(osd => osd with { Shards = 2 + (int)osd.Id.Value }).ToArray())
+        {
+            Assert.True(Cluster.Map.TryPut(MapKeys.Osd(osd.Id), osd.ToBytes(), Cluster.Map.Epoch));
+        }
+        Cluster.NotifyMapChanged();
+        for (uint leader = 0; leader < 3; leader++)
+        {
+            Splits.GrowTo(2 * Splits.Ranges.Count);
+            Array.Fill(Cluster.Leaders, leader);
+            WriteAll(seed: (int)leader);
+        }
+        Assert.Equal(2 + 3 + 4, _bench.Links.Count);
+    }
+
+    [Fact]
+    public void A_child_is_asked_until_its_fork_has_ended()
+    {
+        Open();
+        Splits.Split(0);
+        int refusals = 0;
+        Cluster.Script = (_, _, _) => Splits.Asked.Contains(4) && refusals++ < 20 ? DataStatus.NoSuchPg : null;
+        Finish(StartWrite(OffsetIn(4), seed: 1), 1);
+        Assert.Equal(1, Splits.Misrouted);
+    }
+
+    [Fact]
     public void A_depth_that_no_pool_can_have_is_ignored()
     {
         Splits.Ranges[0] = new PgRange(0, 200);

@@ -186,9 +186,10 @@ internal sealed class ImageRouter
         Options.Place is { } place && Map.TryGetOsd(osd, out OsdInfo? info) ? place.DistanceTo(info)
             : ClientLocation.Elsewhere;
 
-    /// <summary>Returns the link to one shard of one OSD, which the image uses from now on.</summary>
-    public OsdLink LinkOf(OsdId osd, int shard)
+    /// <summary>Returns the link to a PG's shard on one OSD, which the image uses from now on.</summary>
+    public OsdLink LinkOf(OsdId osd, PgInfo pg)
     {
+        int shard = Map.ShardOf(pg, osd);
         if (!_usedIndex.TryGetValue((osd.Value, shard), out OsdLink? link))
         {
             link = _links.Use(this, osd, shard);

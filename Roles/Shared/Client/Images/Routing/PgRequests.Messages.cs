@@ -332,9 +332,7 @@ internal sealed partial class PgRequests
                 PauseAbout(_router.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
                 break;
             default:
-                _failures++;
-                PauseAbout(BackOff.After(_failures, _router.Options.BackOffMinNanos,
-                    _router.Options.BackOffMaxNanos));
+                PauseAfter(++_failures);
                 break;
         }
     }

@@ -19,6 +19,9 @@ namespace Fastblock.Roles.Shared.Client.Images.Routing;
 /// means "unknown", never "failed". Any reply that is not final only leads to another sending.</summary>
 internal sealed partial class PgRequests : TimerEntry
 {
+    /// <summary>A new child refuses requests until its fork has ended. Pauses stay short for this time.</summary>
+    private const long ForkNanos = 300 * Units.NanosPerMilli, ForkPauseNanos = 3 * Units.NanosPerMilli;
+
     private readonly ImageRouter _router;
     private readonly OpenImage _image;
     private readonly ObjectOpList _queue = new();
@@ -45,6 +48,7 @@ internal sealed partial class PgRequests : TimerEntry
     private StallPace? _stall;
 
     private long _pausedUntilNanos;
+    private long _forksUntilNanos = long.MinValue;
     private bool _waitsForLink;
     private long _timeoutNanos;
     private Epoch _needsEpoch;
@@ -176,13 +180,18 @@ internal sealed partial class PgRequests : TimerEntry
             {
                 _image.Stored.Invalidate();
             }
-            bool keepTarget = _info is not null && info.Has(_target) && info.Shard == _info.Shard;
+            bool keepTarget = _info is not null && info.Has(_target);
             _info = info;
             if (!keepTarget)
             {
                 RequeueAll(); // the old OSD will never answer them
                 Aim(info.Has(info.PreferredLeader) ? info.PreferredLeader : info.Members[0].Osd);
             }
+        }
+        if (_link is not null && _link.Shard != _router.Map.ShardOf(info, _target))
+        {
+            RequeueAll();
+            Aim(_target);
         }
         FindNearest(info);
         if (_router.Map.Epoch >= _needsEpoch && _needsEpoch != default)
@@ -204,6 +213,7 @@ internal sealed partial class PgRequests : TimerEntry
             KnownSince = epoch,
             _info = _info,
             _unparkNanos = _unparkNanos,
+            _forksUntilNanos = _router.Reactor.NowNanos + ForkNanos,
         };
         child.Aim(_target); // the parent's leader campaigns there first
         Range = Range.Kept;
@@ -358,7 +368,7 @@ internal sealed partial class PgRequests : TimerEntry
         // At most one round through the members, then a pause is due.
         while (now >= _pausedUntilNanos)
         {
-            _link ??= _router.LinkOf(_target, _info.Shard);
+            _link ??= _router.LinkOf(_target, _info);
             LinkState state = _link.Ensure(now);
             if (state == LinkState.Unreachable || _link.IsSuspect) { _link.Watch.Trust.OnFailed(now, now); }
             switch (IsAvoided(_link, now) ? LinkState.Unreachable : state)
@@ -422,7 +432,7 @@ internal sealed partial class PgRequests : TimerEntry
         if (_info is null) { return; }
         _failures++;
         if (hasHint && hint != _target && _info.Has(hint)
-            && !IsAvoided(_router.LinkOf(hint, _info.Shard), _router.Reactor.NowNanos))
+            && !IsAvoided(_router.LinkOf(hint, _info), _router.Reactor.NowNanos))
         {
             Aim(hint);
         }
@@ -435,11 +445,13 @@ internal sealed partial class PgRequests : TimerEntry
             }
             Aim(_info.Holders[next].Osd);
         }
-        if (_failures >= _info.Holders.Count)
-        {
-            PauseAbout(BackOff.After(_failures - _info.Holders.Count, _router.Options.BackOffMinNanos,
-                _router.Options.BackOffMaxNanos));
-        }
+        if (_failures >= _info.Holders.Count) { PauseAfter(_failures - _info.Holders.Count); }
+    }
+
+    private void PauseAfter(int failures)
+    {
+        long nanos = BackOff.After(failures, _router.Options.BackOffMinNanos, _router.Options.BackOffMaxNanos);
+        PauseAbout(_router.Reactor.NowNanos < _forksUntilNanos ? Math.Min(nanos, ForkPauseNanos) : nanos);
     }
 
     private void Aim(OsdId target)
