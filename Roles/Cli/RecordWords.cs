@@ -167,6 +167,9 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
                 _ = row.With("record", "fork").With("depth", fork.Depth).With("split_index", fork.At.Index.Value)
                     .With("finished", fork.Child is null ? "yes" : "no");
                 return true;
+            case (1, 't') when IndexTimes.IsSound(value):
+                _ = row.With("record", "times").With("samples", value.Length / IndexTimes.SampleBytes);
+                return true;
             case (1, 'm'):
                 _ = row.With("record", "scrub");
                 return false;

@@ -41,7 +41,8 @@ internal sealed class UsageReport(MonFacts facts)
         result.SizeBytes = shared.Correct(result.SizeBytes, result.UsedBytes);
         foreach (PoolInfo pool in Map.Pools)
         {
-            pools.Add(pool.Id.Value, new PoolUsage { Id = pool.Id.Value, Name = pool.Name });
+            pools.Add(pool.Id.Value,
+                new PoolUsage { Id = pool.Id.Value, Name = pool.Name, IdleDayBytes = 0, IdleWeekBytes = 0 });
         }
         foreach (ImageInfo image in Map.Images)
         {
@@ -80,6 +81,7 @@ internal sealed class UsageReport(MonFacts facts)
         PgStat? leaderStat = facts.LeaderStat(pg, out OsdId leader);
         if (leaderStat is not null && osds.TryGetValue(leader.Value, out OsdUsage? leading)) { leading.PgsLeading++; }
         if (!pools.TryGetValue(pg.Id.Pool.Value, out PoolUsage? pool)) { return; }
+        IdleUsage.Add(facts, pg, leaderStat, pool);
         pool.SnapshotBytes = Units.SaturatingAdd(pool.SnapshotBytes, leaderStat?.SnapshotBytes ?? 0);
         long largest = leaderStat?.UsedBytes ?? 0;
         foreach (PgMember member in pg.Holders)

@@ -119,6 +119,7 @@ internal sealed partial class PgReplica
         for (int i = 0; i < count; i++) { stat.MembersSeen.Add(seen[i].Value); }
         if (Group.IsLeader) { Followers.AddPutOff(stat); }
         Followers.AddLacking(stat);
+        Ages.AddTo(stat);
         if (IsServing) { Images.AddFreed(stat); }
         return stat;
     }

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Clones;
+using Fastblock.Roles.Osd.Pg.Idle;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Osd.Pg.StateTransfer;
@@ -43,6 +44,7 @@ internal sealed partial class PgReplica : IStateMachine
 
     public PgWrites Writes { get; }
     public PgReads Reads { get; }
+    public PgAges Ages => field ??= new PgAges(this, _shard);
     public PgImages Images { get; }
 
     public PgStamps Stamps { get; }

@@ -8,6 +8,7 @@ using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Clones;
+using Fastblock.Roles.Osd.Pg.Idle;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Pg.Shares;
@@ -78,6 +79,7 @@ internal abstract class PgShard
     public OpPool<WriteOp> WriteOps { get; }
     public OpPool<ReadOp> ReadOps { get; }
     public StallWatch Stalls { get; }
+    public IdleCensus Census => field ??= new IdleCensus(this);
     public FairGate Shares { get; }
 
     public SnapshotLists Snapshots { get; }

@@ -62,6 +62,7 @@ internal sealed partial class OsdShard
         MeasureRoom();
         ProposePurges();
         RegainRoom();
+        Census.Tend();
         TendPages();
         _format.Follow(_options.WriteOnce);
         Copies.Tend();

@@ -111,6 +111,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     {
         FrameType.Vitals => Outliers.OnVitals(link, in frame),
         FrameType.DataRequest => _forwarded.OnRequest(link, connection, in frame),
+        FrameType.IndexTimes => Census.OnFrame(link, in frame),
         FrameType.DataReply => _forwarder.OnReply(link, in frame),
         _ => false,
     };

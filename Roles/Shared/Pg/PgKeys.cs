@@ -10,6 +10,7 @@ namespace Fastblock.Roles.Shared.Pg;
 /// - "c": the record that is needed to open the PG
 /// - "i" and the image (8 bytes, big-endian): one session
 /// - "r" and an index (8 bytes, big-endian): refused entries
+/// - "t": the times of some indexes
 /// - "m": the progress of the scrub
 /// - "f": the depth, and an unfinished fork
 /// - "x": the mark of a replica that is set aside
@@ -36,6 +37,12 @@ internal static class PgKeys
     {
         Prefix(pg, key);
         key[PrefixBytes] = (byte)'c';
+    }
+
+    public static void Times(PgId pg, Span<byte> key)
+    {
+        Prefix(pg, key);
+        key[PrefixBytes] = (byte)'t';
     }
 
     public static void Scrub(PgId pg, Span<byte> key)
