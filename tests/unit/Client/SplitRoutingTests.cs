@@ -273,15 +273,4 @@ public sealed class SplitRoutingTests
         Open();
         Assert.Equal(FakeCluster.PgCount, Splits.Asked.Count);
     }
-
-    [Fact]
-    public void The_image_ends_if_a_recovery_has_undone_a_known_split()
-    {
-        Splits.Split(0);
-        Open();
-        PoolInfo pool = Cluster.Map.Pools.Single() with { RecoveredAt = 20 };
-        Assert.True(Cluster.Map.TryPut(MapKeys.Pool(pool.Id), pool.ToBytes(), new Epoch(20)));
-        Cluster.NotifyMapChanged();
-        Assert.Equal(Errno.Stale, _bench.Write(OffsetIn(4), new byte[Block]));
-    }
 }

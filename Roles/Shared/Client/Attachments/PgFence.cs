@@ -62,8 +62,6 @@ internal sealed class PgFence : IRequestListener, IRouteListener
 
     void IRequestListener.OnRemoved() => _round.End(Errno.NotFound);
 
-    void IRequestListener.OnSplitUndone(string text) => _round.End(Errno.Again);
-
     void IRequestListener.OnStale(string text) => _round.End(Errno.Protocol);
 
     void IRequestListener.OnParked(ObjectOp op) => op.Pg.Unpark(op, Errno.Protocol);

@@ -237,8 +237,6 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     void IRequestListener.OnRemoved() => Fence(Errno.NotFound, "the image was removed");
 
-    void IRequestListener.OnSplitUndone(string text) => Fence(Errno.Stale, text);
-
     void IOwnershipListener.OnTakenOver(string text) => FaultListener?.OnImageFault(Errno.Stale, text);
 
     void IOwnershipListener.Fence(Errno status, string text) => Fence(status, text);

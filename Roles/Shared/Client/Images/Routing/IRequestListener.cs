@@ -18,9 +18,6 @@ internal interface IRequestListener
     /// <summary>Called when a PG knows that the image was removed.</summary>
     void OnRemoved();
 
-    /// <summary>Called when a PG that the client routes to has ceased to exist.</summary>
-    void OnSplitUndone(string text);
-
     /// <summary>Called before a read or a map of a clone is finished.</summary>
     /// <param name="blocks">Bitmap of its inherited blocks.</param>
     void OnInherited(ObjectOp op, ReadOnlySpan<byte> blocks);

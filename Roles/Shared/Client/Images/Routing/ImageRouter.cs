@@ -122,34 +122,28 @@ internal sealed class ImageRouter
 
     /// <summary>Follows the splits of a PG that an OSD or another core has told of. The children begin to
     /// send.</summary>
-    /// <param name="epoch">Of the teller's map.</param>
-    public void OnSplit(PgRequests pg, int depth, Epoch epoch)
+    public void OnSplit(PgRequests pg, int depth)
     {
         int first = Pgs.Length;
-        Deepen(pg, depth, epoch > Map.Epoch ? epoch : Map.Epoch);
+        Deepen(pg, depth);
         FollowRecords(first);
     }
 
-    private void Deepen(PgRequests pg, int depth, Epoch epoch)
+    private void Deepen(PgRequests pg, int depth)
     {
-        while (pg.Range.Depth < depth) { _pgs.Add(pg.Split(epoch)); }
+        while (pg.Range.Depth < depth) { _pgs.Add(pg.Split()); }
     }
 
     /// <summary>Applies the map to the PGs from <paramref name="first"/> on.</summary>
     private void FollowRecords(int first)
     {
-        ulong recoveredAt = Map.TryGetPool(Pool!.Id, out PoolInfo? pool) ? pool.RecoveredAt : 0;
+        bool wasRecovered = Map.TryGetPool(Pool!.Id, out PoolInfo? pool) && pool.RecoveredAt != 0;
         // A request that ends here may let the image close, which must take no link after that.
         for (int i = first; i < Pgs.Length && Image.Fault == Errno.None; i++)
         {
             PgRequests pg = Pgs[i];
-            if (Map.TryGetPg(pg.Id, out PgInfo? info)) { Deepen(pg, info.Depth, Map.Epoch); }
-            else if (i >= Windows.Length && recoveredAt > pg.KnownSince.Value)
-            {
-                Listener.OnSplitUndone($"'pg recover' has undone the split that made PG {pg.Id}: open the image again");
-                return;
-            }
-            pg.OnRoutesChanged(info ?? RecordOfAncestor(pg.Id), wasPoolRecovered: recoveredAt != 0);
+            if (Map.TryGetPg(pg.Id, out PgInfo? info)) { Deepen(pg, info.Depth); }
+            pg.OnRoutesChanged(info ?? RecordOfAncestor(pg.Id), wasRecovered || info?.Recovery is not null);
         }
     }
 

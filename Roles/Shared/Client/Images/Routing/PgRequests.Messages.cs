@@ -287,7 +287,7 @@ internal sealed partial class PgRequests
             return true;
         }
         uint use = op.Generation;
-        _router.OnSplit(this, reply.Depth, reply.Epoch);
+        _router.OnSplit(this, reply.Depth);
         return op.Generation == use;
     }
 

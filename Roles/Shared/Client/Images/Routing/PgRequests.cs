@@ -71,9 +71,6 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Depth with which the PG began.</summary>
     public int FirstDepth { get; }
 
-    /// <summary>For a child: the newest epoch that was known when the client learned of it.</summary>
-    public Epoch KnownSince { get; private init; }
-
     private int KnownSplits => Range.Depth - FirstDepth;
 
     /// <summary>Numbers the writes. Each ownership has a window of its own.</summary>
@@ -170,13 +167,13 @@ internal sealed partial class PgRequests : TimerEntry
     }
 
     /// <summary>Applies a change of the map.</summary>
-    public void OnRoutesChanged(PgInfo? info, bool wasPoolRecovered)
+    public void OnRoutesChanged(PgInfo? info, bool mayBeRecovered)
     {
         if (info is null) { return; }
         if (!ReferenceEquals(info, _info))
         {
-            // The first record of a child does not show whether it has been recovered.
-            if (_info is not null && (info.Id == _info.Id ? info.Incarnation != _info.Incarnation : wasPoolRecovered))
+            // A child's incarnation cannot be compared with its parent's.
+            if (_info is not null && (info.Id == _info.Id ? info.Incarnation != _info.Incarnation : mayBeRecovered))
             {
                 _image.Stored.Invalidate();
             }
@@ -204,13 +201,12 @@ internal sealed partial class PgRequests : TimerEntry
 
     /// <summary>Halves the range, and returns the child with the requests for its objects. These keep their sequences,
     /// since the child has a copy of the session. Sends nothing.</summary>
-    public PgRequests Split(Epoch epoch)
+    public PgRequests Split()
     {
         PgRequests child = new(_router, Range.Child, Window.ChildAfter(KnownSplits))
         {
             IsOpen = IsOpen,
             HasSession = HasSession,
-            KnownSince = epoch,
             _info = _info,
             _unparkNanos = _unparkNanos,
             _forksUntilNanos = _router.Reactor.NowNanos + ForkNanos,
@@ -273,7 +269,7 @@ internal sealed partial class PgRequests : TimerEntry
     /// <summary>Called when a sign of life, an answer, a pause or a connection is due.</summary>
     public override void OnTimer(long nowNanos)
     {
-        if (Window.Splits > KnownSplits) { _router.OnSplit(this, FirstDepth + Window.Splits, default); }
+        if (Window.Splits > KnownSplits) { _router.OnSplit(this, FirstDepth + Window.Splits); }
         if (nowNanos >= _unparkNanos) { AskForRoomAgain(); }
         RepeatOverdue(nowNanos);
         LogLongWait(nowNanos);
