@@ -17,7 +17,7 @@ public sealed class IdleDataTests
     [InlineData(1ul, 1)]
     [InlineData(2ul, 1)]
     [InlineData(3ul, 3)]
-    public void Ages_survive_power_cuts_and_the_move_of_all_replicas(ulong seed, int replicas)
+    public void Ages_survive_power_cuts_the_move_of_all_replicas_and_splits(ulong seed, int replicas)
     {
         using Week week = new(seed, replicas);
         week.Write(0, 1, 2, 3);
@@ -32,6 +32,8 @@ public sealed class IdleDataTests
         week.CutPower();
         week.Expect(day: 3, week: 2);
         week.MoveAway();
+        week.Expect(day: 3, week: 2);
+        week.Split();
         week.Expect(day: 3, week: 2);
     }
 
@@ -115,6 +117,12 @@ public sealed class IdleDataTests
             OsdNode[] old = [.. Osds.Where(osd => OnePg.ShardOf(osd).Pgs.Count > 0)];
             _ = _admin.Command("osd out", new() { OsdMark = new() { Ids = { old.Select(osd => osd.Id!.Value) } } });
             Await("the move", () => old.All(osd => OnePg.ShardOf(osd).Pgs.Count == 0), 120 * Second);
+        }
+
+        public void Split()
+        {
+            _ = _admin.Command("pool set", new() { PoolSet = new() { Name = PoolName, Pgs = 4 } });
+            Await("the splits", () => Leaders().Count == 4, 120 * Second);
         }
 
         /// <summary>Compares numbers of objects, after the next full report.</summary>

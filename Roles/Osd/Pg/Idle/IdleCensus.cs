@@ -58,6 +58,13 @@ internal sealed class IdleCensus(PgShard shard)
         pg.Ages.CountSoon();
     }
 
+    /// <summary>Gives a new child the samples of its parent, which has applied nothing behind the split.</summary>
+    public void OnForked(PgReplica parent, PgId child)
+    {
+        Store(child, Stored(parent.Id).ToArray());
+        parent.Ages.Forget();
+    }
+
     /// <summary>Sends the samples to the other members.</summary>
     public void Tell(PgReplica pg, long now)
     {

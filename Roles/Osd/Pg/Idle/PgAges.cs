@@ -32,7 +32,9 @@ internal sealed class PgAges(PgReplica pg, PgShard shard)
     /// <returns>False if the count has to go on.</returns>
     public bool Tend(long now, ref int work)
     {
-        if (!pg.IsWhole)
+        // After a start, the objects lack the entries that are not applied again yet.
+        if (!pg.IsWhole || (pg.Group!.Applied < pg.LastIndexAtStart && pg.Group.Applied < pg.Group.LastIndex)
+            || pg.Splits.IsForking)
         {
             Forget();
             return true;

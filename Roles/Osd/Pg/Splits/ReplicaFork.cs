@@ -169,6 +169,7 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
         };
         if (!ForkedGroup.TryStore(shard.Host, stored, record.At, _batch)) { return null; }
         PgReplica child = shard.OpenFork(stored);
+        shard.Census.OnForked(parent, Id);
         (child.Aside, child.IsDurable) = (aside, false);
         return child;
     }
