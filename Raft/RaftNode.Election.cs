@@ -49,6 +49,9 @@ internal sealed partial class RaftNode
     /// <summary>True if the state here is incomplete: only a state transfer from the leader helps.</summary>
     public bool NeedsState => _needsState;
 
+    /// <summary>True if <see cref="VoteEnd"/> covers all that was ever acknowledged here.</summary>
+    public bool KnowsEnd { get; private set; }
+
     public NodeId Preferred => _preferred;
 
     /// <summary>Sets the preferred leader. Takes effect with the next deadline.</summary>
@@ -77,7 +80,7 @@ internal sealed partial class RaftNode
 
     /// <summary>True if the candidate's log allows a vote. Membership plays no part: this node's configuration may be
     /// out of date, and the candidate does the counting (docs/internals/membership.md).</summary>
-    private bool MayVoteFor(in RaftMessage request) => !_lostLog && _log.IsUpToDate(request.Index, request.LogTerm) &&
+    private bool MayVoteFor(in RaftMessage request) => KnowsEnd && _log.IsUpToDate(request.Index, request.LogTerm) &&
         new LogEnd(request.LogTerm, request.Index) >= _voteFloor;
 
     private bool IsAlone => _members.All.Length == 1 && _members.IsVoter(_self);

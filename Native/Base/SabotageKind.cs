@@ -177,6 +177,9 @@ internal enum SabotageKind
     /// <summary>A PG that continues from a damaged replica takes blocks whose place is unknown for holes.</summary>
     LostBlocksUnmarked,
 
+    /// <summary>A damaged replica votes by an end that it had logged before the lost batches.</summary>
+    EndsBeforeGap,
+
     /// <summary>A damaged replica applies its entries again while newer blocks are still in the log.</summary>
     SalvagedOverNewerBlocks,
 

@@ -136,6 +136,7 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         _ = row.With("recovery", state).With("recovery_incarnation", NumberAt(value, 1))
             .With("vote_floor_term", recovery.VoteFloor.Term.Value)
             .With("vote_floor_index", recovery.VoteFloor.Index.Value);
+        if (recovery.KnowsEnd) { _ = row.With("knows_end", "yes"); }
         return true;
     }
 

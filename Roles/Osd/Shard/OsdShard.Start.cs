@@ -75,7 +75,9 @@ internal sealed partial class OsdShard
             return $"shard {Index}: the device cannot be read";
         }
         Errno placed = await SharedLog.UsePlacesAsync(Objects);
-        if (placed == Errno.None) { placed = await Copies.Own.BeginRunAsync(); }
+        // Replicas that vote by their ends must not be those of an old copy.
+        bool mayLackTail = SharedLog.IsDamaged && !replay.Ends.FollowDamageOf(SharedLog);
+        if (placed == Errno.None) { placed = await Copies.Own.BeginRunAsync(mayLackTail); }
         if (placed != Errno.None) { return $"shard {Index}: its superblock cannot be written ({placed})"; }
         if (loaded.Damaged > 0)
         {
@@ -178,6 +180,7 @@ internal sealed partial class OsdShard
         ElectionTimeoutNanos = _options.ElectionTimeoutNanos,
         HeartbeatNanos = _options.RaftHeartbeatNanos,
         Lease = _options.Lease,
+        LogsEnds = true,
         ClockMayStop = _options.ClockMayStop,
     };
 
@@ -221,6 +224,7 @@ internal sealed partial class OsdShard
         Outliers.Stop();
         Host.Stop();
         for (int i = _clients.Count - 1; i >= 0; i--) { _clients[i].Close(); }
+        Host.LogEnds();
         _ = await SharedLog.CloseAsync();
     }
 }

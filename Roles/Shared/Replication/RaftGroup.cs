@@ -97,8 +97,8 @@ internal sealed partial class RaftGroup : IHeartbeatView
     /// <summary>Bytes in the log of entries that are not applied yet.</summary>
     internal long UnappliedBytes => _uncommittedBytes;
 
-    /// <summary>True if the log lost acknowledged entries of this replica. It neither votes nor acknowledges until it
-    /// has received the whole state. Durable.</summary>
+    /// <summary>True if the log lost acknowledged entries of this replica. Until it has received the whole state, it
+    /// acknowledges nothing, and votes only if it knows where its log ended. Durable.</summary>
     public bool IsCorrupted => _isCorrupted;
 
     /// <summary>Number of messages that only corruption or a bug can explain.</summary>

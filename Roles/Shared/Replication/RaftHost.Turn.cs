@@ -220,6 +220,7 @@ internal sealed partial class RaftHost
             link.Beat(now, _beatBytes, _changes);
         }
         TendReadHere();
+        _ends?.Tend(_groups.Values, now);
         TendKeys(now);
         if (hasFailed) { WakeResting(); } // once, even if all fail together, as after a pause of the process
         if (_groups.Count > 0 || _links.Count > 0)

@@ -28,6 +28,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     private readonly OrderedTable<NodeId, PeerLink> _links = new();
     private readonly List<StoredGroup> _stored = [];
     private readonly RaftReplay _replay;
+    private readonly EndsWriter? _ends;
     private readonly KvBatch _batch = new();
 
     /// <param name="log">An open log, whose records went to <paramref name="replay"/> while it opened.</param>
@@ -41,6 +42,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         log.OnFailed = OnLogFailed;
         Kv = kv;
         _replay = replay;
+        _ends = options.LogsEnds ? new EndsWriter(log, kv) : null;
         Options = options;
         ElectionTimeoutNanos = options.ElectionTimeoutNanos;
         Prng = prng;
@@ -208,6 +210,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             Preferred = config.Preferred,
             NeedsState = stored.Recovering,
             LostLog = stored.LostLog,
+            KnowsEnd = stored.KnowsEnd,
             VoteFloor = stored.VoteFloor,
         };
         group = new RaftGroup(this, id, config, machine, start, applied, stored.MembersIndex);
