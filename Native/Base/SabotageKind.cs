@@ -177,6 +177,12 @@ internal enum SabotageKind
     /// <summary>A PG that continues from a damaged replica takes blocks whose place is unknown for holes.</summary>
     LostBlocksUnmarked,
 
+    /// <summary>An object in a lost range gets no marks of its own when it is changed.</summary>
+    ChangeEndsLostRange,
+
+    /// <summary>A trimmed object is forgotten, but stays in its lost range.</summary>
+    TrimLeavesLostRange,
+
     /// <summary>A damaged replica votes by an end that it had logged before the lost batches.</summary>
     EndsBeforeGap,
 

@@ -10,6 +10,7 @@ using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
 
@@ -50,6 +51,13 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         if (key is [SnapshotCatalog.EpochKey] && value.Length == sizeof(ulong))
         {
             _ = row.With("record", "trimmed").With("epoch", NumberAt(value, 0));
+            return true;
+        }
+        if (LostRanges.TryReadKey(key, out ImageKey name)
+            && LostImage.TryRead(name, value, CrcPageFormat.MaxBlocks, out LostImage? lost))
+        {
+            _ = row.With("record", "lost_ranges").With("pg", new PgId(name.Group).ToString()).With("image", name.Image)
+                .With("version", lost.Version).With("depth", lost.Depth).With("ranges", lost.RangeCount);
             return true;
         }
         if (OnodeRecord.TryReadKey(key, out ObjectKey obj))

@@ -20,6 +20,9 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: there are records of lost blocks.</summary>
     public const ulong LostBlocks = 2;
 
+    /// <summary>Refuse feature: there are records of lost ranges.</summary>
+    public const ulong LostRanges = 1UL << 27;
+
     /// <summary>Refuse feature: small writes go to single pages. Objects may have patches and place pages, and entries
     /// may have hashed payloads.</summary>
     public const ulong WriteOnce = 4;
@@ -30,7 +33,7 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: PGs may have split.</summary>
     public const ulong Depths = 1UL << 25;
 
-    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths;
+    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths | LostRanges;
     public const ulong KnownReadOnly = 0;
 
     internal const int DeviceAt = 16;

@@ -159,7 +159,8 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
             AnswerObjectList(op);
             return;
         }
-        if (_shard.Objects.VersionOf(_pg.Id, op.Target) == 0)
+        if (_shard.Objects.VersionOf(_pg.Id, op.Target) == 0
+            && _shard.Objects.LostRanges.BlocksOf(_pg.Id, op.Target, op.Stamp) == 0)
         {
             if (op.Inherits) { AnswerClone(op, own: default, crcs: default); }
             else { AnswerRead(op, DataReplyFlags.Zeroes, default); }

@@ -280,9 +280,12 @@ internal sealed partial class PgReplica : IStateMachine
 
     /// <summary>Frees the objects that lie entirely beyond the new size, up to the limit of this step. The object that
     /// contains the new end is in the entry's range, if it belongs to this PG and loses any block.</summary>
-    private void CutObjects(in PgOpHeader op, ulong version) =>
-        _shard.Objects.ShrinkImage(Id, op.ImageId, Math.Max(Images.FirstBeyond(op.ImageBytes), op.FirstFreed), version,
-            op.Stamp);
+    private void CutObjects(in PgOpHeader op, ulong version)
+    {
+        uint first = Images.FirstBeyond(op.ImageBytes);
+        _shard.Objects.LostRanges.Cut(Id, op.ImageId, first, version, op.Stamp);
+        _shard.Objects.ShrinkImage(Id, op.ImageId, Math.Max(first, op.FirstFreed), version, op.Stamp);
+    }
 
     private void ApplyToObject(in PgOpHeader op, in AppliedEntry entry)
     {

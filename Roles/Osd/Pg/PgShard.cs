@@ -245,6 +245,9 @@ internal abstract class PgShard
     /// <summary>Lets the store mark lost blocks, which older versions do not know.</summary>
     public abstract ReactorTask<Errno> AllowLostMarksAsync();
 
+    /// <summary>The same for marks and lost ranges.</summary>
+    public abstract ReactorTask<Errno> AllowLostRangesAsync();
+
     /// <summary>Returns true if the shard may store stamps and histories: its superblock keeps older versions out, and
     /// small writes are written once. Otherwise begins to write that superblock.</summary>
     public abstract bool TryKeepSnapshots();

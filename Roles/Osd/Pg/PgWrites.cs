@@ -164,10 +164,18 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     private bool LacksRoom(in DataRequest request, in PgOpHeader header)
     {
         if (request.Op is DataOp.OpenSession or DataOp.Fill && !HasRoomFor(header.ImageId)) { return true; }
+        if (request.IsMutation && LacksRoomForMarks(in header)) { return true; }
         bool isFull = request.PayloadBlocks > 0 ? IsFull || IsOverQuota
             : request.Op == DataOp.Mask && IsFull && _shard.Objects.VersionOf(_pg.Id, request.Object) == 0;
         return isFull && !MayOverwrite(in header);
     }
+
+    /// <summary>True if a change in a lost range would add records to a log that is full of them. The discard of a
+    /// whole stored object adds none.</summary>
+    private bool LacksRoomForMarks(in PgOpHeader header) =>
+        _shard.Objects.LostRanges.BlocksOf(_pg.Id, header.ObjectId) > 0
+        && _shard.Kv.LogBytes > RecordBudget.FullFrom(_shard.SharedLog.TotalBytes)
+        && (header.Blocks < _pg.BlocksPerObject || _shard.Objects.VersionOf(_pg.Id, header.ObjectId) == 0);
 
     private bool IsOverQuota => _shard.Map.TryGetPool(_pg.Id.Pool, out PoolInfo? pool) && pool.IsFull;
 
@@ -230,10 +238,11 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     {
         _pg.Stamps.Choose(ref header);
         ObjectKey key = new(_pg.Id, header.ObjectId);
+        int lost = _shard.Objects.LostRanges.BlocksOf(_pg.Id, header.ObjectId); // their rows take room
         for (int block = header.FirstBlock; block < header.FirstBlock + header.Blocks; block++)
         {
-            if (_shard.Objects.History.Keeper.MayKeep(key, header.Stamp, block, 1)
-                && _shard.Objects.Locate(_pg.Id, header.ObjectId, block).Source is not ObjectRead.Source.Hole)
+            if (_shard.Objects.History.Keeper.MayKeep(key, header.Stamp, block, 1) && (block < lost
+                || _shard.Objects.Locate(_pg.Id, header.ObjectId, block).Source is not ObjectRead.Source.Hole))
             {
                 return true;
             }

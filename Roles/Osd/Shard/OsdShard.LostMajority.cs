@@ -123,6 +123,18 @@ internal sealed partial class OsdShard
         return status;
     }
 
+    /// <summary>Always writes both pairs of superblocks: a crash may have left the feature in only one.</summary>
+    public override async ReactorTask<Errno> AllowLostRangesAsync()
+    {
+        Errno status = await AllowLostMarksAsync();
+        for (int pair = 0; pair < 2 && status == Errno.None; pair++)
+        {
+            status = await Layout.UpdateAsync(
+                static old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.LostRanges });
+        }
+        return status;
+    }
+
     private bool IsGone(PgReplica pg) =>
         !Replicas.TryGetValue(pg.Id, out PgReplica? other) || other != pg || Host.Failure != Errno.None;
 

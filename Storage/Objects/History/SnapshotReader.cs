@@ -54,6 +54,7 @@ internal sealed class SnapshotReader(ObjectStore store)
             if (status is not Errno.None) { return (status, blocks); }
         }
         _ = store.GetBlockMap(group, obj, live);
+        store.LostRanges.AddTo(ref live, group, obj, snapshot);
         for (int block = 0; block < _rows.Length; block++)
         {
             if (_rows[block].Stamp == 0 ? live.Has(block) : _rows[block].Page != HistoryRow.Hole) { blocks.Add(block); }
@@ -74,6 +75,11 @@ internal sealed class SnapshotReader(ObjectStore store)
             Errno status = await LoadAsync(key, since, 0, _rows.Length);
             _ = _waiting.Remove(key);
             if (status is not Errno.None) { return (status, blocks); }
+        }
+        (PgId group, ObjectId obj) = (new PgId(key.Group), new ObjectId(new ImageId(key.Image), key.Index));
+        if (store.LostRanges.BlocksOf(group, obj, until) == 0)
+        {
+            store.LostRanges.AddTo(ref blocks, group, obj, since); // a cut between the two has left no rows
         }
         foreach (HistoryRow row in _rows)
         {

@@ -85,17 +85,22 @@ internal sealed class ObjectFork(ObjectStore store, ObjectMover mover, PgId pare
                 status = await store.Durability.WaitAsync(earlier);
                 (earlier, _batches) = (_sequence, 0);
             }
-            if (ObjectStore.Permanent(status) is not Errno.None || (status is Errno.NoSpace && !waitsForRoom))
-            {
-                return status;
-            }
+            if (IsFinal(status, waitsForRoom)) { return status; }
             if (status is not Errno.None) { next = from; }
+        }
+        while ((status = store.LostRanges.TryFork(parent, child, ref _sequence)) is not Errno.None)
+        {
+            if (IsFinal(status, waitsForRoom)) { return status; }
+            if (!await TryRestAsync()) { return Errno.Canceled; }
         }
 
         // A start has nothing to remove, unless its log was damaged.
         if (waitsForRoom) { status = await store.FlushAsync(); }
         return status is Errno.None ? await store.Durability.WaitAsync(_sequence) : status;
     }
+
+    private static bool IsFinal(Errno status, bool waitsForRoom) =>
+        ObjectStore.Permanent(status) is not Errno.None || (status is Errno.NoSpace && !waitsForRoom);
 
     private async ReactorTask<bool> TryRestAsync(long nanos = ObjectStore.RetryNanos)
     {

@@ -151,7 +151,7 @@ internal ref struct StateTransferMessage
         StateTransferOp.Begin => payloadBytes == 0 && Items.Length - Count <= RaftSnapshotMetadata.MaxBytes
             && (Count == 0 || Split != default),
         StateTransferOp.End => payloadBytes == 0 && Items.Length == 0,
-        StateTransferOp.Sessions => payloadBytes == 0,
+        StateTransferOp.Sessions or StateTransferOp.LostRanges => payloadBytes == 0,
         StateTransferOp.Objects => payloadBytes == 0 && Count <= MaxListItems && Items.Length == Count * ListItemBytes,
         StateTransferOp.Data => Count <= DataLimits.MaxBlocks && Items.Length == Count * BlockItemBytes
             && payloadBytes == Count * Units.BlockBytes && Version != 0 && HasSoundBlocks(),

@@ -68,6 +68,9 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             case StateTransferOp.Data when _pg is not null:
                 if (!_objects!.TryTake(in message, frame.Payload)) { connection.Close(Errno.Protocol); }
                 break;
+            case StateTransferOp.LostRanges when _pg is not null:
+                RunBusy(TakeLostRangesAsync(_pg, message.Items.ToArray()));
+                break;
             case StateTransferOp.End when _pg is not null && _objects!.IsIdle:
                 RunBusy(EndAsync());
                 break;
@@ -183,6 +186,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
         }
         // The arriving sessions replace those of earlier attempts. What is stored stays until the end.
         pg.Received.Clear();
+        if (!IsGone(pg)) { shard.Objects.LostRanges.RemoveAll(pg.Id); }
         pg.Received.LoadPurgeEpoch(new Epoch(_purgeEpoch));
         Answer(StateTransferOp.Begin, pg.Id, status);
         return status;
@@ -298,6 +302,15 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             _listedUpTo = next[0].Object;
         }
         return true;
+    }
+
+    private async ReactorTask<Errno> TakeLostRangesAsync(PgReplica pg, byte[] page)
+    {
+        Errno status = await shard.AllowLostRangesAsync();
+        if (_isClosed || IsGone(pg)) { return Errno.Canceled; }
+        if (status == Errno.None) { status = LostRangePages.Unpack(page, pg, shard.Objects.LostRanges); }
+        Answer(StateTransferOp.LostRanges, pg.Id, status);
+        return status;
     }
 
     private async ReactorTask<Errno> EndAsync()

@@ -103,6 +103,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
                 // A follower that does not understand the state would refuse it, and ask again immediately.
                 bool isTooOld = _base.Length > 0
                     && (_connection!.PeerHello.Features & HelloFeatures.MemberChanges) == 0;
+                isTooOld |= (_connection!.PeerHello.Features & HelloFeatures.Splits) == 0
+                    && _shard.Objects.LostRanges.Of(_pg.Id).Count > 0;
                 _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + TickNanos);
                 status = isTooOld ? Errno.NotSupported : await SendStateAsync(sessions);
                 _shard.Reactor.Disarm(_timer);
@@ -140,6 +142,11 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         }
         if (status == Errno.None) { status = await SendObjectsAsync(); }
         if (status == Errno.None) { status = await _stream.DrainAsync(); }
+        int pageBytes = _body.Length - StateTransferMessage.HeaderBytes;
+        foreach (byte[] page in LostRangePages.Pack(_shard.Objects.LostRanges.Of(_pg.Id), pageBytes))
+        {
+            if (status == Errno.None) { status = await AskAsync(StateTransferOp.LostRanges, 0, 0, page); }
+        }
         return status == Errno.None ? await AskAsync(StateTransferOp.End, 0, 0, []) : status;
     }
 
@@ -194,6 +201,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         // Asked now, to include what has changed while the objects before this one were sent.
         bool isKnown = _changes.TryFind(listed.Object, theirs, _shard.Objects.VersionOf(_pg.Id, listed.Object),
             out ulong units);
+        // The first change in a lost range has marked blocks in all units.
+        if (theirs <= _shard.Objects.LostRanges.Find(_pg.Id, listed.Object.Image)?.Version) { isKnown = false; }
         if (isKnown) { Reached.Mark("osd: state transfer sends only what has changed"); }
         if (Sabotage.Is(SabotageKind.RowsListedBeforeBlocks)) { _hadHistory = HasHistory(listed.Object); }
         return _stream.SendObjectAsync(listed.Object, listed.Version, isKnown ? units : null);
