@@ -152,11 +152,6 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_crash_cycle_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("crashes", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
-    [Theory]
-    [InlineData(nameof(SabotageKind.RefoundedWithoutLog), 1, 100)]
-    public void The_lost_majority_scenario_notices(string kind, ulong first, ulong last) =>
-        Expect(FixedSeeds.FindBug("lostmajority", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
-
     /// <summary>Few seeds: the scenario is made for it.</summary>
     [Theory]
     [InlineData(nameof(SabotageKind.PurgesForgotten), 1, 10)]

@@ -2,10 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Text.RegularExpressions;
+using Fastblock.Tests.E2e;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.E2e.Packages;
 using Xunit;
 
-namespace Fastblock.Tests.E2e.Packages;
+namespace Fastblock.Tests.Soak;
 
 /// <summary>The life of one host with the package, under a real systemd. One test, since a boot is dear.</summary>
 [Collection(E2eCollection.Guests)]
