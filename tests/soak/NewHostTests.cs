@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Text.RegularExpressions;
-using Fastblock.Tests.E2e;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.E2e.Packages;
 using Xunit;

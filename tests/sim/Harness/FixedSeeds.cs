@@ -6,6 +6,7 @@ using Fastblock.Tests.Sim.Attachments;
 using Fastblock.Tests.Sim.Clones;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Groups;
+using Fastblock.Tests.Sim.Growth;
 using Fastblock.Tests.Sim.Lanes;
 using Fastblock.Tests.Sim.Links;
 using Fastblock.Tests.Sim.Nvmf;
@@ -81,6 +82,8 @@ internal static class FixedSeeds
         ["clones"] = new Entry(16, world => new CloneScenario(world), TakesShortRoom: false),
         ["writers"] = new Entry(12, world => new WriterScenario(world), TakesShortRoom: false),
         ["attachments"] = new Entry(8, world => new AttachmentScenario(world), TakesShortRoom: false),
+        ["splits"] = new Entry(26, SplitScenarios.Create, TakesShortRoom: false),
+        ["growth"] = new Entry(4, world => new GrowthScenario(world), TakesShortRoom: false),
     };
 
     /// <summary>Seeds beyond the ranges that reach rare cases.</summary>
