@@ -667,6 +667,9 @@ internal enum SabotageKind
     /// <summary>A detach ends with the monitors' record, and leaves the PGs alone.</summary>
     DetachTellsNoPg,
 
+    /// <summary>A request runs on behind the end of a piece of a device that has grown.</summary>
+    SeamCrossed,
+
     /// <summary>A detach ends the writers of the moment, on whichever host.</summary>
     DetachFencesOwner,
 

@@ -92,7 +92,7 @@ internal static class PgRecoverCommand
                 throw new OperatorException(ExitCode.Usage,
                     "there is no terminal to ask for a confirmation: nothing was done; --yes does it without asking");
             }
-            uint? wanted = parsed.GetValue(from) is { } name ? OsdAdminSubcommands.ParseId(name) : null;
+            uint? wanted = parsed.GetValue(from) is { } name ? OsdName.Parse(name) : null;
             return Run(parsed, pgs, new Wish(wanted, parsed.GetValue(damaged), discards), accepts, asks);
         });
     }

@@ -71,6 +71,9 @@ internal sealed class OsdHeartbeat
     /// <summary>The OSD's key; null = it has none.</summary>
     public OwnKeyKeeper? OwnKey { get; init; }
 
+    /// <summary>Measures the device; null = its growth is not reported.</summary>
+    public SpareRoom? Spare { get; init; }
+
     /// <summary>Exchanges positions with the monitors; null = none are exchanged.</summary>
     public MonWitness? Witness { get; init; }
 
@@ -192,6 +195,7 @@ internal sealed class OsdHeartbeat
                 Features = (ulong)_options.Features,
             },
         };
+        Spare?.AddTo(request.OsdBoot);
         ControlReply reply = await _mons.RequestAsync(request, 5 * Units.NanosPerSecond);
         if (reply.Status == ControlStatus.StatusOk && reply.OsdBootResult is not null)
         {
@@ -237,6 +241,7 @@ internal sealed class OsdHeartbeat
             Epoch = KnownEpoch().Value,
             Version = ThisAssembly.Version,
             SizeBytes = TotalSize(),
+            SpareBytes = Spare?.Measure() ?? 0,
             Full = !_isComplete.AsSpan().Contains(false),
             OpenMetrics = _options.HasOpenMetrics,
             Features = (ulong)_options.Features,

@@ -121,8 +121,8 @@ internal static class LabelledDevice
         if (deviceBytes < label.DeviceBytes)
         {
             return Refuse(LabelStatus.TooSmall,
-                $"the device of {whose} has {deviceBytes} bytes but had {label.DeviceBytes} when it was formatted: "
-                    + $"it was cut off");
+                $"the device of {whose} has {deviceBytes} bytes but had {label.DeviceBytes} when it was "
+                    + $"{(label.Extensions.Count > 0 ? "enlarged" : "formatted")}: it was cut off");
         }
         return new LabelResult(LabelStatus.Ok, label, "");
     }

@@ -23,6 +23,7 @@ internal sealed class ShardLayout
         Part = part;
         Label = label;
         Superblock = superblock;
+        DataBytes = superblock.DataBytes + label.AddedBytes;
     }
 
     /// <summary>The whole part; offsets below, and every <see cref="LogLocation"/>, are relative to it.</summary>
@@ -42,14 +43,14 @@ internal sealed class ShardLayout
     /// The size is 0 on a monitor.</summary>
     public long DataOffset => Superblock.DataOffset;
 
-    public long DataBytes => Superblock.DataBytes;
+    public long DataBytes { get; }
 
     /// <summary>Reads the superblock of a part and checks that it belongs to this device and shard. Writes nothing: the
     /// opening is recorded when the log has been replayed.</summary>
     public static async ReactorTask<ShardLayoutResult> OpenAsync(Reactor reactor,
         IBlockDevice part, DeviceLabel label, int shard)
     {
-        if (part.SizeBytes < label.PartBytes)
+        if (part.SizeBytes < label.PartBytes + label.AddedBytes)
         {
             return new ShardLayoutResult(LabelStatus.TooSmall, null, $"the part of shard {shard} is cut off");
         }

@@ -17,6 +17,9 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: entries of the log may have their payload in the data region.</summary>
     public const ulong PlacedPayloads = 1;
 
+    /// <summary>Refuse feature: the data region continues in the extensions of the label.</summary>
+    public const ulong Extended = 1 << 29;
+
     /// <summary>Refuse feature: there are records of lost blocks.</summary>
     public const ulong LostBlocks = 2;
 
@@ -33,7 +36,8 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: PGs may have split.</summary>
     public const ulong Depths = 1UL << 25;
 
-    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths | LostRanges;
+    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths | LostRanges
+        | Extended;
     public const ulong KnownReadOnly = 0;
 
     internal const int DeviceAt = 16;

@@ -53,6 +53,7 @@ public sealed class CommandRightsTests
         ("osd reweight 99 1", "admin"),
         ("osd move 99 --host x", "admin"),
         ("osd rm 99", "admin"),
+        ("osd grow 0", "admin"),
         ("osd clear-mark 99", "admin"),
         ("osd mkfs --device FOLDER/osd --size 300M", "add admin"),
         ("cluster set norebalance", "admin"),

@@ -188,7 +188,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             return Refuse(ControlStatus.StatusWrongState, why);
         }
         MonChanges changes = new(facts.Store);
-        osd = RunningOn(osd!, request);
+        osd = Grown(RunningOn(osd!, request), request);
         OsdInfo booted = osd with
         {
             PublicAddress = publicAddress,
@@ -213,6 +213,15 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         OsdBootResult result = new() { Boots = booted.Boots, Positions = facts.Witness.Of(osd.Id) };
         return Do(changes, new ControlReply { OsdBootResult = result });
     }
+
+    /// <summary>Raises the weight by the factor by which the device has grown. That waits for a later boot while an
+    /// older monitor could forget that it was done.</summary>
+    private OsdInfo Grown(OsdInfo osd, OsdBootRequest request) =>
+        request.GrownBytes <= osd.GrownBytes || WhyNotAllMons(facts, HelloFeatures.Splits) is not null ? osd : osd with
+        {
+            Weight = osd.WeightFor(request.GrownBytes, Math.Max(osd.GrownBytes, request.FormattedBytes)),
+            GrownBytes = request.GrownBytes,
+        };
 
     /// <summary>Notes the machine on which an OSD has booted. Only then is it known which machine its host and rack
     /// were meant for.</summary>

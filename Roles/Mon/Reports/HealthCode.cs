@@ -121,6 +121,10 @@ internal sealed class HealthCode
         "their replicas are made again from the others; a PG without a majority of others waits for 'fastblock pg "
             + "recover'; then 'fastblock osd clear-mark ID'");
 
+    public static readonly HealthCode OsdCouldGrow = new("OSD_COULD_GROW", HealthLevel.HealthOk,
+        "{0} OSDs do not use all of their enlarged device",
+        "'fastblock osd grow ID' takes the room, or says what prevents that");
+
     public static readonly HealthCode OsdCorruption = new("OSD_CORRUPTION", HealthLevel.HealthWarn,
         "{0} OSDs found damaged data on their devices since they were started",
         "it is repaired by itself if another replica has it; check the device (dmesg, smartctl) and replace "

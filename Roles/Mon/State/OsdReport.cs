@@ -74,6 +74,9 @@ internal sealed class OsdReport
 
     public uint Corruptions { get; set; }
 
+    /// <summary>Room that was added to the device, and is not in use.</summary>
+    public long SpareBytes { get; set; }
+
     /// <summary>True if all shards have the format that writes small writes once; null = not heard yet.</summary>
     public bool? WritesOnce { get; set; }
 

@@ -78,6 +78,7 @@ internal sealed class OsdReports
             Math.Clamp(request.RoomFreeBytes, 0, ClusterLimits.MaxDeviceBytes));
         report.Records = [.. request.ShardRecords.Take(ClusterLimits.MaxShards).Select(Checked)];
         report.Memory = (Math.Max(0, request.MemoryLimitBytes), request.MemoryOfMachine);
+        report.SpareBytes = request.SpareBytes;
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
         report.HasOpenMetrics = request.OpenMetrics;

@@ -54,6 +54,9 @@ internal sealed record OsdOptions
     /// <summary>Tells by the OSD's id whether this one start is like one with <see cref="TakesNewMonitors"/>.</summary>
     public Func<uint, bool> TakesNewMonitorsOnce { get; init; } = _ => false;
 
+    /// <summary>True if this start takes the room that was added to the device.</summary>
+    public bool Grows { get; init; }
+
     /// <summary>True if everybody who reaches this OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
 

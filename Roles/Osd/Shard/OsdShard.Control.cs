@@ -68,6 +68,8 @@ internal sealed partial class OsdShard
             CommandRight.None => request.Probe is not { CountDevice: true }, // which shows the load of other clients
             CommandRight.Read => Map.TryGetImage(new ImageId(request.ImageUsage?.Image ?? 0), out ImageInfo? image)
                 && client.Allows(AuthLevel.Read, image.Pool, image.Id),
+            CommandRight.Admin when request.OsdGrow is not null => client.Has(AuthRight.Host)
+                && Map.TryGetOsd(Identity.Id, out OsdInfo? self) && HostClients.HostOf(client.Name) == self.Host,
             _ => false,
         };
     }

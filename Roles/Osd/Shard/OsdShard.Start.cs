@@ -30,16 +30,15 @@ internal sealed partial class OsdShard
     {
         Reactor.Buffers.GuaranteeShares();
         DeviceMeter meter = new(Reactor, Device, _owner.Trials);
-        Part = new DevicePartition(Reactor, meter, label.PartOffset(Index), label.PartBytes);
+        Part = new DevicePartition(Reactor, meter, label.PiecesOf(Index));
         ShardLayoutResult layout = await ShardLayout.OpenAsync(Reactor, Part, label, Index);
         if (layout.Status != LabelStatus.Ok) { return layout.Text; }
         Layout = layout.Layout!;
-        if (Index == 0 && Device.SizeBytes > label.DeviceBytes)
+        if (Index == 0 && DeviceGrowth.SpareBytes(label, Device.SizeBytes) > 0)
         {
             _log.Warn(
-                $"the device has grown to {Device.SizeBytes / Units.MiB} MiB, and this OSD continues with the "
-                    + $"{label.DeviceBytes / Units.MiB} MiB that it was made with: to use all of it, empty it and "
-                    + $"make a new OSD of it");
+                $"the device has grown to {Device.SizeBytes / Units.MiB} MiB, and this OSD continues with "
+                    + $"{label.UsedBytes / Units.MiB} MiB of it: see 'fastblock osd grow {label.NodeId}'");
         }
         Errno marked = await _format.MarkNewAsync(_options.WriteOnce);
         if (marked != Errno.None) { return $"shard {Index}: its superblock cannot be written ({marked})"; }

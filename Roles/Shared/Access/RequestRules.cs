@@ -121,6 +121,8 @@ internal static class RequestRules
 
         Case.ImageUsage => new(Right.Read, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.LogLevel => new(Right.Admin, By.Any, Needs.None, TakesId: false, ListsPeers: false),
+        // The host of the OSD may send OsdGrow, too.
+        Case.OsdGrow => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.PgDigest => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.PgScrub => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.PgReplica => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),

@@ -106,7 +106,8 @@ internal sealed class OsdNode : ISimNode
 
     public SimDisk Disk => _disk;
 
-    public long DiskBytes { get; }
+    /// <summary>Size of the disk when it was formatted.</summary>
+    public long DiskBytes { get; private set; }
 
     /// <summary>Where things are on the device.</summary>
     public DeviceGeometry Geometry
@@ -123,7 +124,10 @@ internal sealed class OsdNode : ISimNode
     public bool WritesOnce => IsStarted && Server!.Shards.All(shard => shard.Objects.WritesOnce);
 
     /// <summary>Converts an address within a shard's part to an offset on the disk.</summary>
-    public static long OffsetOf(OsdShard shard, long address) => shard.Layout.Label.PartOffset(shard.Index) + address;
+    public static long OffsetOf(OsdShard shard, long address) => shard.Part.Locate(address, out _);
+
+    /// <summary>Enlarges the disk. The OSD takes the room at its next start.</summary>
+    public void Grow(long diskBytes) => _disk.Enlarge(diskBytes);
 
     public void Start()
     {
@@ -252,6 +256,7 @@ internal sealed class OsdNode : ISimNode
             MaxAnswerBytes = MaxAnswerBytes,
             ScrubIntervalNanos = _scenario.ScrubIntervalNanos,
             ScrubBytesPerSecond = _scenario.ScrubBytesPerSecond,
+            Grows = _disk.SizeBytes > DiskBytes,
             Features = Features,
             Secrets = _scenario.SecretsOf(Host),
             MoveObjects = _scenario.Draw.MoveObjects,
@@ -326,6 +331,7 @@ internal sealed class OsdNode : ISimNode
 
     private async ReactorTask MakeAsync(SimSeat seat, SimDiskPort port)
     {
+        DiskBytes = port.SizeBytes;
         var mon = new MonClient(seat.Reactor, seat.Transport, _scenario.ClientOptions(), seat.Reactor.Prng.Fork());
         mon.Start();
         while (_id == null)

@@ -45,7 +45,7 @@ internal sealed partial class SimDisk
         public bool IsDirty;
     }
 
-    private readonly BlockState[] _blocks;
+    private BlockState[] _blocks;
     private readonly List<int> _dirty = [];
     private readonly SortedSet<int> _unreadable = [];
     private readonly SortedSet<int> _dead = [];
@@ -74,6 +74,9 @@ internal sealed partial class SimDisk
     /// <summary>Requests served so far, for tests that cut power after the n-th.</summary>
     public long ServedCount { get; private set; }
 
+    /// <summary>Writes that were submitted so far, served or not.</summary>
+    public long BegunWrites { get; set; }
+
     /// <summary>Newest completed write.</summary>
     internal ulong Sequence => _sequence;
 
@@ -83,6 +86,14 @@ internal sealed partial class SimDisk
         var port = new SimDiskPort(this, seat, offsetBytes, sizeBytes ?? SizeBytes - offsetBytes);
         _ports.Add(port);
         return port;
+    }
+
+    /// <summary>Adds room at the end. Ports that are open keep their size.</summary>
+    public void Enlarge(long sizeBytes)
+    {
+        Invariant.Require(sizeBytes >= SizeBytes && sizeBytes % Units.BlockBytes == 0);
+        Array.Resize(ref _blocks, BlockOf(sizeBytes));
+        Array.Resize(ref _hasPlace, _blocks.Length);
     }
 
     /// <summary>The end of the run: its memory serves the next one.</summary>
