@@ -126,7 +126,7 @@ internal static class PgScrubCommand
         ControlReply reply = await OsdCall.AskAsync(
             session, NodeKeys.NameOf(PeerRole.Osd, status.Leader), osd.PublicAddress,
             new ControlRequest { PgScrub = new PgScrubRequest { Pg = status.Pg } },
-            (ushort)info.Shard);
+            (ushort)map.ShardOf(info, osd.Id));
         if (reply.Status is ControlStatus.StatusPermission) { ClusterSession.Require(reply, "pg scrub"); }
         return reply.Status is ControlStatus.StatusOk ? null
             : reply.Text.Length > 0 ? reply.Text : reply.Status.ToString();

@@ -102,7 +102,8 @@ internal sealed class PgGoals(MonFacts facts)
             return new PoolPlan(pool, isCramped, pgs, goals);
         }
         PlansMade++;
-        OsdId[][] plan = await Rebalancer.PlanAsync(osds, PlannerInput.Convert(pgs), pool.Replicas, Map.Cluster!.Shards,
+        PoolShards shards = PoolShards.Of(Map, pool, pgs, osds.ConvertAll(osd => osd.Id));
+        OsdId[][] plan = await Rebalancer.PlanAsync(osds, PlannerInput.Convert(pgs), pool.Replicas, shards,
             id => Map.TryGetOsd(id, out OsdInfo? osd) ? PlannerInput.DomainOf(osd, pool.FailureDomain) : null, Steps);
         for (int i = 0; i < goals.Length; i++)
         {

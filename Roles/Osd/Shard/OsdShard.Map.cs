@@ -36,6 +36,9 @@ internal sealed partial class OsdShard
     private readonly SortedDictionary<PgId, ulong> _leftovers = [];
 
     private readonly KvBatch _metaBatch = new();
+    private StoredDeals? _deals;
+
+    private StoredDeals Deals => _deals ??= new StoredDeals(this);
 
     /// <summary>The map's last record of this OSD before the restart; null if none was stored.</summary>
     public OsdInfo? LastSelf { get; private set; }
@@ -50,7 +53,9 @@ internal sealed partial class OsdShard
     /// every opened image changes it, and clients wait meanwhile.</summary>
     public void OnMapChanged(MapDelta delta)
     {
+        Deals.OnMapChanged(delta);
         TellPeers(delta);
+        Host.FollowDirectory();
         MapCopy?.OnMapChanged(delta);
         if (Keys is not null && (delta.Full || delta.Cluster || delta.Clients.Count > 0)) { RecheckClients(); }
         if (Map.Cluster?.Has(ClusterFlag.Snapshots) is true) { _ = TryKeepSnapshots(); }
@@ -80,8 +85,8 @@ internal sealed partial class OsdShard
     /// <summary>Notes a changed PG if it concerns this shard.</summary>
     private void NoteChanged(PgId id)
     {
-        bool isOurs = Map.TryGetPg(id, out PgInfo? info) && info.Shard == Index
-            && info.Has(Identity.Id, Identity.Device);
+        bool isOurs = Map.TryGetPg(id, out PgInfo? info) && info.Has(Identity.Id, Identity.Device)
+            && Map.ShardOf(info, Identity.Id) == Index;
         if (isOurs || Replicas.ContainsKey(id) || _lost.Contains(id)) { _ = _toSettle.Add(id); }
     }
 
@@ -132,7 +137,7 @@ internal sealed partial class OsdShard
     {
         if (osd.ClusterAddress is null) { return; }
         RememberPeer(osd);
-        if (osd.Id != Identity.Id) { Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device); }
+        Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device, osd.Shards);
     }
 
     /// <summary>Stores a peer's address on the device. After a power cut, PGs then find their peers
@@ -184,9 +189,11 @@ internal sealed partial class OsdShard
             if (osd.Id == Identity.Id) { LastSelf = osd; }
             else
             {
-                Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device);
+                Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device, osd.Shards);
             }
         }
+        Deals.Recall();
+        Host.FollowDirectory();
     }
 
     private void Create(PgInfo info)

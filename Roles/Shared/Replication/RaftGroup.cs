@@ -227,7 +227,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
     {
         NodeId preferred = Config.Preferred;
         bool isPassedOver = preferred == _node.Self ? _host.IsShunned
-            : _host.FindLink(preferred) is { Condition.MayBePreferred: false };
+            : FindLink(preferred) is { Condition.MayBePreferred: false };
         _node.SetPreferred(isPassedOver ? NodeId.None : preferred);
         _node.IsShunned = _host.IsShunned;
         Arm();

@@ -218,6 +218,7 @@ internal sealed partial class RaftHost
         {
             hasFailed |= link.Watch(now);
             link.Beat(now, _beatBytes, _changes);
+            link.KnockIfAcross();
         }
         TendReadHere();
         _ends?.Tend(_groups.Values, now);

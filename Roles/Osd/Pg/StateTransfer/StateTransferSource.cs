@@ -122,8 +122,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         {
             return Errno.NotFound;
         }
+        int shard = _shard.Host.Directory.ShardOf(_pg.Id, _peer);
         _connection = _shard.Transport.Connect(osd.ClusterAddress,
-            _shard.Host.OwnHello() with { Features = HelloFeatures.StateTransferLink }, this);
+            _shard.Host.HelloTo(shard) with { Features = HelloFeatures.StateTransferLink }, this);
         bool isConnected = await _up;
         _shard.OnPeerDialed(_peer, isConnected);
         return isConnected ? Errno.None : Errno.NotConnected;
