@@ -230,6 +230,18 @@ internal enum SabotageKind
     /// <summary>An OSD takes every position that a witness names for its own.</summary>
     PositionsIgnored,
 
+    /// <summary>A witness keeps one position for all shards of a peer.</summary>
+    ShardsSharePosition,
+
+    /// <summary>A shard that starts looks for all members at its own index, until it has a map.</summary>
+    DealsForgotten,
+
+    /// <summary>A shard waits until a shard with another index dials by itself.</summary>
+    OtherShardNeverKnocked,
+
+    /// <summary>A new deal also applies to OSDs that have replicas.</summary>
+    BootedOsdsDealtAgain,
+
     /// <summary>Runs of a log have ascending numbers, which a copy reaches again.</summary>
     RunsCounted,
 

@@ -34,12 +34,18 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         {
             return TryAddPgRecord(row.With("pg", pg.ToString()), key[PgKeys.PrefixBytes..], value);
         }
-        if (key is [(byte)'w', _, _, _, _] && value.Length >= LogPosition.SizeBytes)
+        if (key is [(byte)'w', ..] && key.Length is 5 or 6 && value.Length >= LogPosition.SizeBytes)
         {
             LogPosition position = LogPosition.Read(value);
             _ = row.With("record", "position").With("osd", BinaryPrimitives.ReadUInt32BigEndian(key[1..]))
                 .With("line", position.Line).With("run", position.Run).With("batch", position.Batch)
                 .With("left_behind", value[LogPosition.SizeBytes..] is [1, ..] ? "yes" : "no");
+            if (key.Length == 6) { _ = row.With("osd_shard", (uint)key[5]); }
+            return true;
+        }
+        if (key is [(byte)'d', _, _, _, _])
+        {
+            _ = row.With("record", "deals").With("pool", BinaryPrimitives.ReadUInt32BigEndian(key[1..]));
             return true;
         }
         if (key is [(byte)'n'] && value.Length >= 8)

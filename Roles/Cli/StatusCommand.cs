@@ -65,7 +65,8 @@ internal static class StatusCommand
         output.WriteLine($"    mon:     {Count(status.Mons.Count, "monitor")}, {inQuorum} in quorum{quorum}");
         output.WriteLine(
             $"    osd:     {Count(status.Osds, "osd")}: {status.OsdsUp} up, {status.OsdsIn} in; "
-                + $"{Count(status.Shards, "shard")} each");
+                + (status.ShardCounts is [var least, .., var most] ? $"{least} to {most} shards each"
+                    : $"{Count(status.ShardCounts is [var only] ? only : status.Shards, "shard")} each"));
         if (status.Gateways > 0)
         {
             output.WriteLine($"    nvmf:    {Count(status.Gateways, "gateway")}, {status.GatewaysAlive} running");

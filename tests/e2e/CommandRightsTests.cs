@@ -57,6 +57,7 @@ public sealed class CommandRightsTests
         ("osd clear-mark 99", "admin"),
         ("osd mkfs --device FOLDER/osd --size 300M", "add admin"),
         ("cluster set norebalance", "admin"),
+        ("osd default-shards 1", "admin"),
         ("cluster unset norebalance", "admin"),
         ("pool create vol", "admin"),
         ("pool ls", Known),

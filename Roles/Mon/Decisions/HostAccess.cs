@@ -18,7 +18,7 @@ internal static class HostAccess
         return request.CommandCase switch
         {
             ControlRequest.CommandOneofCase.HostJoin => request.HostJoin.Host == host,
-            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host
+            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host && !request.OsdNew.DropOldClients
                 && !IsOthers(map, host, request.OsdNew),
             ControlRequest.CommandOneofCase.OsdMark =>
                 AreOwn(map, host, [.. request.OsdMark.Ids, .. request.OsdMark.ClearRestored]),

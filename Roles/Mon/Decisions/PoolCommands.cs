@@ -66,6 +66,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             return Refuse(ControlStatus.StatusFailed, $"a cluster has at most {ClusterLimits.MaxPools} pools");
         }
         pool = pool with { Id = new PoolId((uint)number), PgCount = pgCount, WantedPgCount = pgCount };
+        pool = ShardCounts.ForNew(Map, pool);
         changes.Put(pool);
         // A PG is created on a majority of its OSDs. Those that are down get their replicas when they are back.
         List<PlacementOsd> up = osds.FindAll(osd => Map.TryGetOsd(osd.Id, out OsdInfo? info) && info.Up);

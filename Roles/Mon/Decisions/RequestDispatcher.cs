@@ -190,7 +190,9 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.Overview => Answer(
                 new ControlReply { OverviewResult = await _reports.Overview.MakeAsync(nowNanos) }),
             ControlRequest.CommandOneofCase.MonMetrics => NoteMetrics(request.MonMetrics),
-            ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew),
+            ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew, nowNanos),
+            ControlRequest.CommandOneofCase.DefaultShards =>
+                ShardCounts.SetDefault(_facts, request.DefaultShards, nowNanos),
             ControlRequest.CommandOneofCase.OsdBoot => await _osds.BootAsync(request.OsdBoot, nowNanos),
             ControlRequest.CommandOneofCase.OsdHeartbeat => _osds.Heartbeat(request.OsdHeartbeat, nowNanos),
             ControlRequest.CommandOneofCase.OsdStop => _osds.Stop(request.OsdStop),

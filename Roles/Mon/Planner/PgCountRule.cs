@@ -38,16 +38,20 @@ internal static class PgCountRule
     {
         List<long> shardBytes = [];
         long shards = 0;
+        int even = 1;
         foreach (OsdInfo osd in map.Osds)
         {
-            if (osd is not { In: true, Weight: > 0, Shards: > 0 } || !pool.Admits(osd)) { continue; }
+            if (osd is not { In: true, Weight: > 0, Shards: > 0 }) { continue; }
+            // The first boot deals the PGs out to the shards, and only then tells the class.
+            if (pool.Admits(osd) || osd.Boots == 0) { even = Math.Max(even, ShardDeals.EvenCount(1, osd.Shards)); }
+            if (!pool.Admits(osd)) { continue; }
             shards += osd.Shards;
             shardBytes.Add(osd.SizeBytes / osd.Shards);
         }
         shardBytes.Sort();
         int count = Math.Max(pool.PgCount, pool.HasAutoPgs ? LeastPgs : 1);
         while (count < ClusterLimits.MaxPgsPerPool && 2L * count * pool.Replicas <= MostPerShard * shards
-            && (count * pool.Replicas < LeastPerShard * shards
+            && (count * pool.Replicas < LeastPerShard * shards || count < even
                 || bytes / count > shardBytes[shardBytes.Count / 2] / PartsOfShard))
         {
             count *= 2;

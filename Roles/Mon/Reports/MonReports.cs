@@ -41,6 +41,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
             SplitsLeft = (uint)Map.Pools.Where(pool => pool.IsSplitting)
                 .Sum(pool => Math.Max(0, pool.WantedPgCount - Map.CountPgs(pool.Id))),
             Shards = (uint)Map.Cluster.Shards,
+            ShardCounts = { new SortedSet<uint>(Map.Osds.ConvertAll(osd => (uint)osd.Shards)) },
             Epoch = Map.Epoch.Value,
             Recovery = await RecoveryAsync(),
         };

@@ -41,7 +41,7 @@ internal static class GrowthSwitch
     }
 
     /// <returns>Null if no older client has an image of the pool open, otherwise the refusal.</returns>
-    public static ControlReply? WhyNotClients(MonFacts facts, PoolInfo pool, long nowNanos)
+    public static ControlReply? WhyNotClients(MonFacts facts, PoolInfo pool, long nowNanos, string force = "--force")
     {
         if (pool.NeedsSplits) { return null; }
         foreach (ImageInfo image in facts.Map.Images)
@@ -64,7 +64,7 @@ internal static class GrowthSwitch
 
         ControlReply Refuse(ImageId image, string client) => ControlCodec.Reply(ControlStatus.StatusWrongState,
             $"{client} has {facts.Map.FullName(image)} open with an older version, which would lose the pool: "
-                + "upgrade and restart it, or end its I/O with --force", ErrorCode.UpgradeNeeded);
+                + $"upgrade and restart it, or end its I/O with {force}", ErrorCode.UpgradeNeeded);
     }
 
     /// <summary>True if the monitors may switch the pool without a command.</summary>

@@ -19,7 +19,8 @@ namespace Fastblock.Roles.Osd.Commands;
 internal static class OsdMkfs
 {
     /// <summary>Place of a new OSD, sent to the monitors once.</summary>
-    internal sealed record Place(string Host, string Rack, ulong Weight);
+    /// <param name="Shards">0 = the cluster's default.</param>
+    internal sealed record Place(string Host, string Rack, ulong Weight, int Shards = 0, bool DropsOldClients = false);
 
     /// <summary>An OSD that the monitors know, and that is not on its device yet.</summary>
     /// <param name="Key">Its key; null if the cluster has given it no certificate.</param>
@@ -78,6 +79,8 @@ internal static class OsdMkfs
         Rack = place.Rack,
         Machine = HostName.Full,
         Weight = place.Weight,
+        Shards = (uint)place.Shards,
+        DropOldClients = place.DropsOldClients,
         SizeBytes = sizeBytes,
     };
 

@@ -271,7 +271,10 @@ internal sealed class OutlierWatch
     {
         foreach (PeerVitals peer in _peers.Values)
         {
-            if (peer.HasSay && figure(peer.Told) > 0) { _figures.Add(peer.Link.Id.Value, peer.Host, figure(peer.Told)); }
+            if (peer.HasSay && figure(peer.Told) > 0)
+            {
+                _figures.Add(peer.Link.Id.Value, peer.Host, figure(peer.Told));
+            }
         }
         return _figures.TakeMedian();
     }

@@ -85,10 +85,14 @@ internal sealed partial class OsdShard
     /// <summary>Notes a changed PG if it concerns this shard.</summary>
     private void NoteChanged(PgId id)
     {
-        bool isOurs = Map.TryGetPg(id, out PgInfo? info) && info.Has(Identity.Id, Identity.Device)
-            && Map.ShardOf(info, Identity.Id) == Index;
+        bool isOurs = Map.TryGetPg(id, out PgInfo? info) && info.Has(Identity.Id, Identity.Device) && IsDealtHere(info);
         if (isOurs || Replicas.ContainsKey(id) || _lost.Contains(id)) { _ = _toSettle.Add(id); }
     }
+
+    /// <summary>True if this is the PG's shard. Deals do not hold for an OSD that was removed.</summary>
+    private bool IsDealtHere(PgInfo info) => Map.ShardOf(info, Identity.Id) == Index
+        && (Map.TryGetOsd(Identity.Id, out _) || !Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)
+            || pool.Deals is null);
 
     /// <summary>Checks unsettled PGs again after a change that may help them.</summary>
     private void SettleAgain()

@@ -32,6 +32,7 @@ internal static class RequestRules
         Case.OsdMove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.OsdRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ClusterFlags => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.DefaultShards => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ClusterElection => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonAdd => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Shared.Cluster;
 
-/// <summary>The cluster itself. Fixed when the cluster is created, except for its monitors and switches.</summary>
+/// <summary>The cluster itself. Fixed when the cluster is created, except for its monitors and settings.</summary>
 internal sealed record ClusterInfo
 {
     public Guid Uuid { get; init; }

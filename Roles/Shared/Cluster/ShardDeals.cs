@@ -10,9 +10,6 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// two replicas of one PG (docs/decisions/own-shards.md).</summary>
 internal sealed class ShardDeals
 {
-    /// <summary>PGs for each shard from which one more matters little.</summary>
-    private const int EnoughPgs = 4;
-
     /// <summary>By ascending number of PGs, which limits the length. The first one applies to all OSDs.</summary>
     private readonly ShardDealRecord[] _deals;
 
@@ -23,8 +20,12 @@ internal sealed class ShardDeals
     /// <summary>Returns the deal by which a pool was made.</summary>
     public static ShardDeals First(int pgCount) => new([new ShardDealRecord { PgCount = (uint)pgCount }]);
 
-    /// <summary>True if no shard gets a quarter more than its share of a deal.</summary>
-    public static bool IsEven(int pgCount, int shards) => pgCount % shards == 0 || pgCount >= EnoughPgs * shards;
+    /// <summary>True if no shard gets more than five quarters of its share of a deal.</summary>
+    public static bool IsEven(int pgCount, int shards) => (pgCount + shards - 1) / shards * shards * 4 <= pgCount * 5;
+
+    /// <summary>Doubles a number of PGs until it <see cref="IsEven"/>.</summary>
+    public static int EvenCount(int pgCount, int shards) =>
+        IsEven(pgCount, shards) ? pgCount : EvenCount(2 * pgCount, shards);
 
     /// <param name="deals">Null if there are no records.</param>
     /// <returns>False if the records are not valid.</returns>

@@ -58,6 +58,7 @@ internal sealed class OsdNode : ISimNode
         Prng prng = scenario.World.Prng;
         Host = scenario.World.AddHost($"osd{number}", prng.Between(-scenario.Draw.DriftPpm, scenario.Draw.DriftPpm));
         ClusterDraw draw = scenario.Draw;
+        Shards = draw is { HasOwnShards: true, SmallDiskBytes: 0 } ? 1 + (int)(_storeDraw / 1000 % 4) : draw.Shards;
         bool isSmall = number < draw.SmallOsds || (number >= draw.Osds && draw.SmallDiskBytes > 0);
         DiskBytes = isSmall ? draw.SmallDiskBytes : 96 * Units.MiB;
         _disk = Host.AddDisk(DiskBytes);
@@ -66,6 +67,10 @@ internal sealed class OsdNode : ISimNode
     }
 
     public SimHost Host { get; }
+
+    /// <summary>Set it before the first start, or after <see cref="SwapDevice"/>.</summary>
+    public int Shards { get; set; }
+
     public OsdServer? Server { get; private set; }
 
     /// <summary>It has opened its shards at least once in this life.</summary>
@@ -131,7 +136,7 @@ internal sealed class OsdNode : ISimNode
 
     public void Start()
     {
-        SimProcess process = Host.Start(_scenario.Draw.Shards, Buffers);
+        SimProcess process = Host.Start(Shards, Buffers);
         Server = null;
         process.Seats[0].Do(() => StartAsync(process).Forget());
     }
@@ -323,7 +328,7 @@ internal sealed class OsdNode : ISimNode
         Kind = NodeKind.Osd,
         NodeId = _id ?? 0,
         Device = _device,
-        Shards = _scenario.Draw.Shards,
+        Shards = Shards,
         LogBytes = _scenario.Draw.LogBytes,
         SegmentBytes = (int)(_scenario.Draw.LogBytes / 16),
         Force = true,
@@ -343,7 +348,8 @@ internal sealed class OsdNode : ISimNode
                     DeviceUuid = UuidBytes.ToBytes(_device),
                     Host = Host.Name,
                     SizeBytes = DiskBytes,
-                    Shards = (uint)_scenario.Draw.Shards,
+                    Shards = (uint)Shards,
+                    DropOldClients = Shards != _scenario.Draw.Shards,
                 },
             }, 10 * Units.NanosPerSecond);
             if (reply.Status == ControlStatus.StatusOk) { _id = reply.OsdNewResult.Id; }

@@ -12,6 +12,7 @@ using Fastblock.Tests.Sim.Links;
 using Fastblock.Tests.Sim.Nvmf;
 using Fastblock.Tests.Sim.Protocol;
 using Fastblock.Tests.Sim.Restores;
+using Fastblock.Tests.Sim.Shards;
 using Fastblock.Tests.Sim.Shares;
 using Fastblock.Tests.Sim.Snapshots;
 using Fastblock.Tests.Sim.World;
@@ -63,6 +64,7 @@ internal static class FixedSeeds
             draw => draw with { Mons = 1, Osds = 3, Replicas = 3, LongOperationsPerSecond = 22 })),
         ["images"] = new Entry(45, world => new ImagesScenario(world)),
         ["rebalance"] = new Entry(14, world => new RebalanceScenario(world)),
+        ["shards"] = new Entry(4, world => new OwnShardsScenario(world)),
         ["poolset"] = new Entry(10, world => new PoolSetScenario(world)),
         ["mixed"] = new Entry(12, world => new MixedScenario(world)),
         ["latemaps"] = new Entry(6, world => new LateMapScenario(world)),

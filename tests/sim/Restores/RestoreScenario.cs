@@ -6,6 +6,7 @@ using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Restores;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Replication.Wire;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.Cluster;
@@ -306,9 +307,13 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         {
             foreach (OsdShard shard in witness.Server!.Shards)
             {
-                OsdShard own = reverted.Server!.Shards[shard.Index];
-                LogPosition later = own.Copies.Own.Now with { Batch = own.Copies.Own.Batch + 1 };
-                witness.Host.Process!.Seats[shard.Index].Do(() => new PeerPositions(shard).Remember(own.Self, later));
+                foreach (OsdShard own in reverted.Server!.Shards)
+                {
+                    PeerShard end = new(own.Self, own.Index);
+                    if (shard.Host.FindLink(end) is null) { continue; }
+                    LogPosition later = own.Copies.Own.Now with { Batch = own.Copies.Own.Batch + 1 };
+                    witness.Host.Process!.Seats[shard.Index].Do(() => new PeerPositions(shard).Remember(end, later));
+                }
             }
         }
         Wait(100, 200);

@@ -200,7 +200,7 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
     {
         OsdNode osd = Osds[World.Prng.Below(Osds.Count)];
         if (!osd.IsStarted) { return; }
-        OsdShard shard = osd.Server!.Shards[World.Prng.Below(Draw.Shards)];
+        OsdShard shard = osd.Server!.Shards[World.Prng.Below(osd.Shards)];
         (PgId pg, ObjectId obj) = AnyObject();
         osd.Host.Process!.Seats[shard.Index].Do(() =>
         {

@@ -19,6 +19,10 @@ internal sealed record ClusterDraw
 
     public required int Osds { get; init; }
     public required int Shards { get; init; }
+
+    /// <summary>True if each OSD has one to four shards, unless the scenario sizes the devices.</summary>
+    public bool HasOwnShards { get; init; }
+
     public required uint Replicas { get; init; }
     public required uint PgCount { get; init; }
     public required int Images { get; init; }

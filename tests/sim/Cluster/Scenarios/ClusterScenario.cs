@@ -46,6 +46,7 @@ internal partial class ClusterScenario : Scenario
             Draw = Draw.ForLong(world.TroubleSeconds);
             _plan = _plan.ForLong(world.Prng);
         }
+        if (world.HasOwnShards) { Draw = Draw with { HasOwnShards = true }; }
         if (world.IsRoomShort) { Draw = Draw.WithShortRoom(lives: KeepsImages ? 1 : 2); }
         ClusterUuid = GroupsScenario.NewGuid(world.Prng);
         for (int i = 0; i < Draw.Mons + Draw.SpareMons; i++)

@@ -322,7 +322,8 @@ internal class RebalanceScenario : ClusterScenario
             {
                 foreach (PgInfo pg in _mon!.Map.Pgs)
                 {
-                    if (pg.Has(new OsdId(osd.Id!.Value), osd.Device) && pg.Shard == shard.Index) { continue; }
+                    OsdId id = new(osd.Id!.Value);
+                    if (pg.Has(id, osd.Device) && _mon.Map.ShardOf(pg, id) == shard.Index) { continue; }
                     if (shard.TryGetPg(pg.Id, out _)) { return $"{osd.Host.Name} still has pg {pg.Id}"; }
                     if (shard.Objects.UsedBytesOf(pg.Id) > 0)
                     {
