@@ -45,6 +45,9 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     /// <summary>Sessions that have changed since they were stored.</summary>
     public IReadOnlyList<ImageSession> Dirty => _dirty;
 
+    /// <summary>True if the records of removed sessions are still to be deleted.</summary>
+    public bool HasRemoved => _gone.Count > 0;
+
     /// <summary>Entries, at or below Applied, that changed no data.</summary>
     public RefusedEntries Refused { get; } = new();
 

@@ -6,6 +6,7 @@ using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -62,6 +63,7 @@ internal sealed partial class OsdShard
         MeasureRoom();
         ProposePurges();
         RegainRoom();
+        DeleteRemovedSessions();
         Census.Tend();
         TendPages();
         _format.Follow(_options.WriteOnce);
@@ -126,6 +128,22 @@ internal sealed partial class OsdShard
         // The newest segment stays, and accounts for no more than its own size.
         if (held > SharedLog.SegmentBytes && held != _heldByLog) { SharedLog.CleanOnce(); }
         _heldByLog = held;
+    }
+
+    /// <summary>Lets PGs store their state early in a crowded log. Otherwise removed images would keep their room
+    /// until the log wraps around, which an idle one never does.</summary>
+    private void DeleteRemovedSessions()
+    {
+        if (Kv.LogBytes <= RecordBudget.WarnFrom(SharedLog.TotalBytes) || !SharedLog.HasRoomForEntries) { return; }
+        long bytes = 0;
+        foreach (PgReplica pg in Replicas.Values)
+        {
+            if (!pg.Sessions.HasRemoved || !pg.IsWhole) { continue; }
+            _ = pg.Group!.WantRelease(pg.Group.Applied);
+            // These records may use the cleaner's room, so each report allows only a few.
+            bytes += Units.BlockBytes + ((long)pg.Sessions.Dirty.Count * RecordBudget.OpenSessionBytes);
+            if (bytes >= SharedLog.SegmentBytes / 2) { return; }
+        }
     }
 
     private PgStat LostStat(PgId id)
