@@ -96,6 +96,12 @@ internal sealed class CopyRoom
     {
         if (PgMembership.Contains(pg.Voters, member) || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return false; }
         if (!pg.IsTarget(member)) { return LeftOn(osd, pg, beside) < _facts.BytesTo(pg, member); }
+        return CannotGoOn(pg, member, osd);
+    }
+
+    /// <summary>True if the member has no room for the rest of a copy that has begun.</summary>
+    public bool CannotGoOn(PgInfo pg, PgMember member, OsdInfo osd)
+    {
         return osd.Full || (SpacesOf(osd.Id) is { } spaces && _facts.BytesTo(pg, member) > 0
             && (ShardOf(spaces, pg).IsOverbooked || spaces.Source is { IsOverbooked: true }));
     }

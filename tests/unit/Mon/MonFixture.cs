@@ -23,9 +23,10 @@ internal sealed class MonFixture
     private ulong _sequence;
 
     /// <param name="secrets">Null = the cluster cannot have keys.</param>
-    public MonFixture(int shards = 2, ulong seed = 1, ISecretSource? secrets = null)
+    /// <param name="placeBytes">0 = small PGs move as few at a time as large ones.</param>
+    public MonFixture(int shards = 2, ulong seed = 1, ISecretSource? secrets = null, long placeBytes = 0)
     {
-        Options = new MonOptions { MovesPgs = true, Secrets = secrets };
+        Options = new MonOptions { MovesPgs = true, Secrets = secrets, PlaceBytes = placeBytes };
         Facts = new MonFacts(Store, Options);
         Upkeep = new MonUpkeep(Facts);
         Reports = new MonReports(Facts, Upkeep);
