@@ -119,7 +119,7 @@ internal sealed partial class RaftNode
     {
         long half = _electionTimeout / 2;
         long first = _electionTimeout * PreferredPercent / 100;
-        if (IsShunned) { return (2 * _electionTimeout) + _prng.Between(0, half); }
+        if (IsShunned || _gaveWayIn == _term) { return (2 * _electionTimeout) + _prng.Between(0, half); }
         if (_preferred.IsNone) { return _prng.Between(0, half); }
         return _preferred == _self ? _prng.Between(0, first) : _prng.Between(first, half);
     }

@@ -688,6 +688,12 @@ internal enum SabotageKind
     /// <summary>A server whose attachment has ended gets the image again.</summary>
     EndedAttachmentReturns,
 
+    /// <summary>Writes never wait for a state transfer that they outrun.</summary>
+    TransferUnpaced,
+
+    /// <summary>A leader proposes new data beyond the room that its voters have granted.</summary>
+    GrantsIgnored,
+
     /// <summary>The first write of an incoming host leaves the older attachments.</summary>
     SupersededHostStays,
 

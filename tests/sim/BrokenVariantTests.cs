@@ -25,6 +25,12 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_lanes_scenario_notices(string kind, ulong last) =>
         Expect(FixedSeeds.FindBug("lanes", System.Enum.Parse<SabotageKind>(kind), 1, last), kind);
 
+    [Theory]
+    [InlineData("busy", nameof(SabotageKind.TransferUnpaced), 2)]
+    [InlineData("small", nameof(SabotageKind.GrantsIgnored), 12)]
+    public void A_scenario_with_a_weak_replica_notices(string scenario, string kind, ulong first) =>
+        Expect(FixedSeeds.FindBug(scenario, System.Enum.Parse<SabotageKind>(kind), first, first + 40), kind);
+
     /// <summary>Figure 8 of the Raft paper, which the scenario is made for.</summary>
     [Theory]
     [InlineData(nameof(SabotageKind.CommitWithoutCurrentTerm), 500)]

@@ -129,6 +129,7 @@ internal sealed class OutlierWatch
         peer.OnVitals(in vitals, now, isTimed: now - _lookedAt < 2 * LookNanos);
         Follow(peer, now);
         link.TakesOverwrites = vitals.Has(VitalFlags.SenderTakesOverwrites);
+        link.GrantBlocks = vitals.GrantBlocks;
         if (vitals.Has(VitalFlags.IsAnswer)) { return true; }
         Span<byte> body = stackalloc byte[Vitals.SizeBytes];
         Own(peer, vitals.Stamp, VitalFlags.IsAnswer).Write(body);
@@ -306,6 +307,7 @@ internal sealed class OutlierWatch
             | (Trouble is OsdTrouble.Slow or OsdTrouble.Lagging ? VitalFlags.SenderIsSlow : VitalFlags.None)
             | (Host.TakesOverwrites ? VitalFlags.SenderTakesOverwrites : VitalFlags.None)
             | (_isEnding ? VitalFlags.SenderIsEnding : VitalFlags.None),
+        GrantBlocks = Host.Grants.OwnBlocks,
         Stamp = stamp,
         Run = _run,
         ReadNanos = _device.ReadNanos,

@@ -50,7 +50,7 @@ internal sealed partial class PgReplica
         ulong index = Group!.CommittedMembersIndex.Value;
         if (index <= _hastened || !IsServing || Info is null || index <= (Info.Reported?.Index ?? 0)) { return; }
         _hastened = index;
-        _shard.ReportSoon();
+        _shard.ReportSoon(Id);
     }
 
     /// <param name="always">True to report even if only indexes and space have changed since the last report.</param>

@@ -293,6 +293,9 @@ internal abstract class PgShard
     /// <summary>Reports to the monitors before the next regular time.</summary>
     public abstract void ReportSoon();
 
+    /// <summary>The same for one PG alone.</summary>
+    public abstract void ReportSoon(PgId pg);
+
     public abstract void OnPgCorrupted(PgReplica pg);
 
     /// <summary>Called when a salvage has left out entries that are lost or unreadable.</summary>

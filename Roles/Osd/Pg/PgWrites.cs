@@ -388,6 +388,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.Again);
             return;
         }
+        if (op.Link is not null && op.Header.Blocks > 0 && !TryAdmit(op)) { return; }
+        long freeBytes = _shard.Objects.FreeBytes;
         _pg.Stamps.Choose(ref op.Header);
         ReadOnlySpan<byte> header = op.Fellows is null ? op.Header.Bytes : op.Header.WithFellows(op.Fellows);
         Errno status = _pg.Group.TryPropose(header, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
@@ -397,6 +399,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             case Errno.None:
                 op.Stage = WriteOp.OpStage.Proposed;
                 _pg.Stamps.OnProposed(in op.Header);
+                _pg.Followers.Pace?.Spend(op.Header.FirstBlock, op.Header.Blocks);
+                _shard.Host.Grants.Charge(_pg.Group, freeBytes - _shard.Objects.FreeBytes);
                 op.ProposedNanos = _shard.Reactor.NowNanos;
                 _unproposed--;
                 if (op.NeedsMerge && _unproposed > 0 && IsFollowed(op)) { _shard.PumpLater(_pg); }
@@ -414,6 +418,17 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
                 Finish(op, DataStatus.Again);
                 break;
         }
+    }
+
+    /// <summary>Asks whether the followers can take a client's change now.</summary>
+    /// <returns>False if the operation waits, or has ended for lack of room.</returns>
+    private bool TryAdmit(WriteOp op)
+    {
+        bool lacksGrant = op.Header.Kind == PgOpKind.Write && !op.IsMask && _shard.Host.Grants.AreSpent(_pg.Group!)
+            && (!MayOverwrite(in op.Header) || (_shard.Objects.History.Catalog.Epoch != 0 && KeepsBlocks(op.Header)));
+        if (!lacksGrant && !_pg.Followers.HoldsWritesBack) { return true; }
+        if (lacksGrant && IsFull) { Finish(op, DataStatus.NoSpace); } else { _shard.PumpLater(_pg); }
+        return false;
     }
 
     /// <summary>Continues the waiting operations, in order of arrival.</summary>

@@ -20,6 +20,10 @@ internal sealed partial class OsdShard
     private bool _reportAll = true;
     private long _heldByLog;
     private PeerWatch? _peerWatch;
+    private ShardReport? _lastReport;
+
+    /// <summary>PGs whose new members are about to be reported.</summary>
+    private readonly SortedSet<PgId> _hastyPgs = [];
 
     public override void OnPeerDialed(NodeId peer, bool isConnected) =>
         _peerWatch?.OnDialed(peer.Value, isConnected, Reactor.NowNanos);
@@ -32,6 +36,28 @@ internal sealed partial class OsdShard
     {
         long soon = Reactor.NowNanos + ReportSoonNanos;
         if (_reportTimer.IsArmed && _reportTimer.DueNanos > soon) { Reactor.Arm(_reportTimer, soon); }
+    }
+
+    public override void ReportSoon(PgId pg)
+    {
+        if (_hastyPgs.Add(pg) && _hastyPgs.Count == 1) { ReportHastyAsync().Start(); }
+    }
+
+    /// <summary>Reports only the PGs that have asked for it. A look at thousands of others would take most of the
+    /// shard's time while PGs move.</summary>
+    private async ReactorTask ReportHastyAsync()
+    {
+        await Reactor.Delay(ReportSoonNanos);
+        if (_reportTimer.IsArmed && _lastReport is not null)
+        {
+            List<PgStat> stats = [];
+            foreach (PgId id in _hastyPgs)
+            {
+                if (TryGetPg(id, out PgReplica? pg) && pg.MakeStat(always: false) is { } stat) { stats.Add(stat); }
+            }
+            _owner.OnShardReport(_lastReport with { Pgs = stats, Condition = TakeCondition() });
+        }
+        _hastyPgs.Clear();
     }
 
     private const long ReportSoonNanos = 5 * Units.NanosPerMilli;
@@ -66,6 +92,7 @@ internal sealed partial class OsdShard
         DeleteRemovedSessions();
         Census.Tend();
         TendPages();
+        Host.Grants.Tend();
         _format.Follow(_options.WriteOnce);
         Copies.Tend();
         if (_awaitsVoters)
@@ -106,6 +133,7 @@ internal sealed partial class OsdShard
             Peers = (_peerWatch ??= new PeerWatch(Host, _options.PeerSilentNanos)).Look(Map, Reactor.NowNanos),
         };
         _owner.OnShardReport(report);
+        _lastReport = report with { IsFull = false, Pgs = [] };
         _reportAll = false;
         Reactor.Arm(_reportTimer, Reactor.NowNanos + _options.HeartbeatNanos);
     }

@@ -171,6 +171,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         if (_withWaitingReads.Count > 0) { BeginWaitingReads(); }
         Host.IsStoreFull = IsFull;
         Host.TakesOverwrites = !Host.IsStoreFull || CanCleanLog;
+        Host.Grants.Offer(FreeBytes - (FullReserveBytes / 2));
         // free space again: all entries that were taken beyond the room now have theirs
         if (_beyondRoomBytes > 0 && Objects.FreeBytes > 0) { _beyondRoomBytes = 0; }
         if (_toPump.Count == 0) { return; }

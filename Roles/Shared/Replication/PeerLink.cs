@@ -79,6 +79,12 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// versions never say so.</summary>
     public bool TakesOverwrites { get; set; }
 
+    /// <summary>Blocks of new data that may be on their way to the peer; 0 = it sets no limit.</summary>
+    public uint GrantBlocks { get; set; }
+
+    /// <summary>Upper bound of the new data on its way, kept by <see cref="RoomGrants"/>.</summary>
+    public long ChargedBytes { get; set; }
+
     /// <summary>True if the peer is about to end and takes no leadership, by its last
     /// message on this connection.</summary>
     public bool IsEnding { get; set; }
@@ -237,6 +243,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         if (_writer.IsEmpty) { return; }
         _writer.SenderIsFull = _host.IsStoreFull;
         _writer.SenderTakesOverwrites = _host.TakesOverwrites;
+        _writer.GrantBlocks = _host.Grants.OwnBlocks;
         _writer.SenderIsEnding = _host.IsRetiring;
         _writer.SenderIsShort = ToldShort = _host.TellsShort();
         Errno status = _connection is { } connection && IsUp

@@ -79,6 +79,12 @@ internal sealed partial class RaftGroup
     public void SetKnownMembers(LogIndex index)
     {
         _known = index;
+        PlanSoon();
+    }
+
+    /// <summary>Looks for the next step of a change in the next turn, without waiting for the timer.</summary>
+    public void PlanSoon()
+    {
         _planAt = long.MinValue;
         if (!_isTargetReached) { _host.MarkReady(this); }
     }

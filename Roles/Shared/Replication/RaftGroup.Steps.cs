@@ -117,6 +117,7 @@ internal sealed partial class RaftGroup
         _node.AllowStandstillUntil(_host.LogDueAt);
         _node.OnTimer(now, effects);
         EndStep(effects);
+        TendFullVoters(now);
         if (_target is not null && !_isTargetReached && _node.IsLeader) { _host.MarkReady(this); }
     }
 

@@ -79,7 +79,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     public bool WasRefused { get; private set; }
 
     /// <summary>Bytes of the log that the entries kept for this state transfer may take.</summary>
-    private long PinLimit => _shard.SharedLog.TotalBytes / PinnedParts / Math.Max(1, _shard.Recovery.Out);
+    public long PinLimit => _shard.SharedLog.TotalBytes / PinnedParts / Math.Max(1, _shard.Recovery.Out);
 
     /// <summary>Runs the whole state transfer.</summary>
     /// <returns>None = the follower holds everything up to the returned index.</returns>
@@ -338,6 +338,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
             connection.Close(Errno.Protocol);
             return;
         }
+        _pg.Followers.OnProgress(1);
         Array.Clear(_wanted);
         answer.Wanted.CopyTo(_wanted);
         Array.Clear(_versions);

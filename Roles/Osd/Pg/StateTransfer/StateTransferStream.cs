@@ -94,6 +94,7 @@ internal sealed class StateTransferStream
     public bool TryTakeAnswer(uint tag, Errno status)
     {
         if (tag >= MaxParts || !_parts[tag].IsUsed || !_parts[tag].IsSent) { return false; }
+        _pg.Followers.OnProgress(Math.Max(1, _parts[tag].Count / _shard.Objects.Options.BlocksPerAu));
         End(_parts[tag]);
         if (status != Errno.None) { Fail(status); }
         // the last part is answered when the whole object is durable

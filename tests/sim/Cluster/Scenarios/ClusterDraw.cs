@@ -81,6 +81,9 @@ internal sealed record ClusterDraw
 
     public int MaxRecoveries { get; init; } = 2;
 
+    /// <summary>Size from which a PG counts as a whole recovery. The default makes the tiny PGs here queue.</summary>
+    public long PlaceBytes { get; init; }
+
     /// <summary>Outcomes of commands that monitors keep.</summary>
     public ulong RememberedRequests { get; init; } = MonLimits.RememberedRequests;
 
