@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
@@ -18,15 +19,36 @@ public sealed class RecordRoomTests
         Assert.True(Reported(world) is { Sessions: 1, SessionBytes: RecordBudget.ClosedSessionBytes });
         world.Do(shard => shard.Host.FindGroup(OneShard.Pg)!.WantRelease(new(ulong.MaxValue)));
         Assert.Equal(RecordBudget.OpenSessionBytes - sizeof(ulong), Reported(world).SessionBytes); // it has no stamp
-        for (byte i = 0; world.Shard!.Kv.LogBytes <= RecordBudget.WarnFrom(world.Shard.SharedLog.TotalBytes); i++)
+        Fill(world, RecordBudget.WarnFrom(world.Shard!.SharedLog.TotalBytes));
+        world.Do(shard => OneClient.PutImage(shard, OneClient.Image with { State = ImageState.Purging }, epoch: 9));
+        ShardRecords left = Reported(world);
+        Assert.Equal((0, 0, world.Shard.Kv.LogBytes), (left.Sessions, left.SessionBytes, left.RecordBytes));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_trim_of_a_lost_object_adds_no_record_to_a_full_log(bool isFull)
+    {
+        using OneShard world = new(82);
+        OneClient client = new(world);
+        world.Do(shard => shard.Objects.LostRanges.Put(
+            new(new(OneShard.Pg, OneClient.Image.Id), depth: 0, version: 1, blocks: 2048, blocksPerObject: 1024)));
+        if (isFull) { Fill(world, RecordBudget.FullFrom(world.Shard!.SharedLog.TotalBytes)); }
+        world.Do(shard => client.DiscardObject(shard, sequence: 1));
+        world.Require(() => client.Answers.Count == 2, "the trim is answered");
+        Assert.Equal(isFull ? DataStatus.NoSpace : DataStatus.Ok, client.Answers[2]);
+        Assert.Equal(isFull, world.Shard!.Objects.IsLost(OneShard.Pg, new ObjectId(OneClient.Image.Id, 1), 0));
+    }
+
+    private static void Fill(OneShard world, long bytes)
+    {
+        for (byte i = 0; world.Shard!.Kv.LogBytes <= bytes; i++)
         {
             KvBatch batch = new();
             Assert.True(batch.TryPut([(byte)'z', i], new byte[30_000]));
             world.Do(shard => Assert.Equal(Errno.None, shard.Kv.Commit(batch, null, out _)));
         }
-        world.Do(shard => OneClient.PutImage(shard, OneClient.Image with { State = ImageState.Purging }, epoch: 9));
-        ShardRecords left = Reported(world);
-        Assert.Equal((0, 0, world.Shard.Kv.LogBytes), (left.Sessions, left.SessionBytes, left.RecordBytes));
     }
 
     private static ShardRecords Reported(OneShard world)
