@@ -30,8 +30,8 @@ internal static class ObjectCheck
         ObjectAuditResult result = await new ObjectAudit(store).CheckAsync(bad);
         await bad.JudgeAsync(log, kv);
         long damages = (loaded?.Damaged ?? 1) + result.Damages - bad.Moving - bad.LeftOver
-            + CountLostRanges(store, log, print)
-            + await new PlacedPayloadCheck(reactor, volume, log, store).RunAsync(print);
+            + CountLostRanges(store, log, print) + RangeCheck.Run(kv, log, store, print)
+            + await new PlacedPayloadCheck(reactor, volume, log, store).RunAsync(kv, print);
         print(new InspectRow("objects").With("shard", volume.Shard).With("objects", result.Objects)
             .With("blocks", result.Blocks)
             .With("damages", damages).With("moving", bad.Moving)

@@ -65,12 +65,11 @@ internal sealed class ObjectFork(ObjectStore store, ObjectMover mover, PgId pare
     }
 
     /// <summary>Renames the child's objects durably, without touching the data region. All records of an object
-    /// change in one batch. Reservations of the parent's entries end.</summary>
+    /// change in one batch. Reservations of the parent's entries end. A full log makes the call wait.</summary>
     /// <param name="dropsUnhomed">True if the child will get a state transfer. Objects that are not at home are then
     /// removed.</param>
-    /// <param name="waitsForRoom">False if the log's cleaner is not running.</param>
-    /// <returns>None; NoSpace = the log is full, and the call must not wait; Canceled; Io.</returns>
-    public async ReactorTask<Errno> RenameAsync(bool dropsUnhomed = false, bool waitsForRoom = true)
+    /// <returns>None; Canceled; Io.</returns>
+    public async ReactorTask<Errno> RenameAsync(bool dropsUnhomed = false)
     {
         List<uint> chosen = [];
         (Errno status, ulong earlier) = (Errno.None, 0);
@@ -85,22 +84,17 @@ internal sealed class ObjectFork(ObjectStore store, ObjectMover mover, PgId pare
                 status = await store.Durability.WaitAsync(earlier);
                 (earlier, _batches) = (_sequence, 0);
             }
-            if (IsFinal(status, waitsForRoom)) { return status; }
+            if (ObjectStore.Permanent(status) is not Errno.None) { return status; }
             if (status is not Errno.None) { next = from; }
         }
         while ((status = store.LostRanges.TryFork(parent, child, ref _sequence)) is not Errno.None)
         {
-            if (IsFinal(status, waitsForRoom)) { return status; }
+            if (ObjectStore.Permanent(status) is not Errno.None) { return status; }
             if (!await TryRestAsync()) { return Errno.Canceled; }
         }
-
-        // A start has nothing to remove, unless its log was damaged.
-        if (waitsForRoom) { status = await store.FlushAsync(); }
+        status = await store.FlushAsync();
         return status is Errno.None ? await store.Durability.WaitAsync(_sequence) : status;
     }
-
-    private static bool IsFinal(Errno status, bool waitsForRoom) =>
-        ObjectStore.Permanent(status) is not Errno.None || (status is Errno.NoSpace && !waitsForRoom);
 
     private async ReactorTask<bool> TryRestAsync(long nanos = ObjectStore.RetryNanos)
     {

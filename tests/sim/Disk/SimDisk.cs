@@ -71,6 +71,9 @@ internal sealed partial class SimDisk
     /// <summary>What the disk tells the product. Writes that are not durable can be lost either way.</summary>
     public bool HasWriteCache { get; set; } = true;
 
+    /// <summary>Gets the offset of each request that is served, except flushes.</summary>
+    public Action<long>? OnRequest { get; set; }
+
     /// <summary>Requests served so far, for tests that cut power after the n-th.</summary>
     public long ServedCount { get; private set; }
 
@@ -154,6 +157,7 @@ internal sealed partial class SimDisk
     internal Errno Serve(IoRequest request, long offsetBytes, ulong flushUpTo, byte[][]? early)
     {
         ServedCount++;
+        if (request.Kind is not IoKind.Flush) { OnRequest?.Invoke(offsetBytes); }
         if (Faults.ErrorPerMillion > 0 && Prng.Chance(Faults.ErrorPerMillion)) { return Errno.Io; }
         switch (request.Kind)
         {

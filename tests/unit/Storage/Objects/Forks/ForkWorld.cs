@@ -1,6 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Raft;
+using Fastblock.Roles.Cli;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Objects;
@@ -40,7 +43,7 @@ internal sealed class ForkWorld : IDisposable
     /// <summary>True if a start renames before it replays and rebuilds.</summary>
     public bool ResumesEarly { get; set; }
 
-    private bool IsRecorded => Shard.Kv.TryGet("fork"u8, out _);
+    private bool IsRecorded => RangeCheck.RangeOf(Shard.Kv, Parent) == Kept;
 
     private bool HasChildLog => Shard.Log!.TryGetGroup(Child, out LogGroupInfo info) && info.BaseIndex > 0;
 
@@ -80,10 +83,11 @@ internal sealed class ForkWorld : IDisposable
     }
 
     /// <summary>Records the fork, and narrows the parent.</summary>
-    public void Record()
+    public void Record(bool isFinished = false)
     {
         KvBatch batch = new();
-        Assert.True(batch.TryPut("fork"u8, [1]));
+        ForkChild child = new(1, 1, new RaftMembers([new NodeId(1)]), IsWhole: true);
+        new ForkRecord(1, default, isFinished ? null : child).AddTo(batch, Parent);
         Shard.RunUntil(() => Shard.Kv.Commit(batch, null, out _) is Errno.None);
         (_index, Shard[0].Range) = (Shard[0].Applied, Kept);
     }
@@ -120,6 +124,7 @@ internal sealed class ForkWorld : IDisposable
         Shard[0].Range = IsRecorded ? Kept : default;
         if (HasChildLog && Shard[1].LastIndex == 0) { Shard[1].Inherit(Shard[0], _index, Given); }
         if (!IsRecorded || !ResumesEarly) { return; }
-        Assert.True(Shard.Run(NewFork().RenameAsync(waitsForRoom: false)) is Errno.None or Errno.NoSpace);
+        NewFork().RenameAsync().Forget();
+        Shard.Iterate(50);
     }
 }

@@ -1,17 +1,16 @@
 using System;
 using System.Collections.Generic;
-using System.Diagnostics;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Device;
+using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
-using Xunit.Abstractions;
 using static Fastblock.Tests.Unit.Storage.Objects.Forks.ForkWorld;
 using static Fastblock.Tests.Unit.Storage.Objects.History.HistoryWorld;
 
@@ -19,7 +18,7 @@ namespace Fastblock.Tests.Unit.Storage.Objects.Forks;
 
 /// <summary>Goal: a fork changes the names of objects and nothing else, whatever runs or fails meanwhile. Method: the
 /// real log, store and background work on a device that loses its power, beside a model.</summary>
-public sealed class ObjectForkTests(ITestOutputHelper output)
+public sealed class ObjectForkTests
 {
     /// <summary>FASTBLOCK_SEEDS chooses more seeds.</summary>
     public static TheoryData<int> Seeds() => [.. Enumerable.Range(1,
@@ -63,9 +62,9 @@ public sealed class ObjectForkTests(ITestOutputHelper output)
     [Fact]
     public void Many_objects_are_renamed_in_short_steps()
     {
-        using ForkWorld world = new(1, writesOnce: true, segments: 400);
-        MarkLost(world, 16_384);
-        (int writes, long began) = (world.Shard.Device.Writes, Stopwatch.GetTimestamp());
+        using ForkWorld world = new(1, writesOnce: true, segments: 100);
+        MarkLost(world, 4096);
+        int writes = world.Shard.Device.Writes;
         ReactorTask<Errno> rename = world.NewFork().RenameAsync();
         long renamed = world.Store.Statistics.RecordsWritten;
         world.Shard.RunUntil(() =>
@@ -74,10 +73,9 @@ public sealed class ObjectForkTests(ITestOutputHelper output)
             renamed = world.Store.Statistics.RecordsWritten;
             return rename.IsCompleted;
         });
-        output.WriteLine($"{Stopwatch.GetElapsedTime(began)}, {world.Shard.Device.Writes - writes} writes");
         Assert.Equal(Errno.None, rename.TakeResult());
-        Assert.InRange(world.Shard.Device.Writes - writes, 1, 400);
-        Assert.Equal(0, CountLeft(world, 16_384));
+        Assert.InRange(world.Shard.Device.Writes - writes, 1, 100);
+        Assert.Equal(0, CountLeft(world, 4096));
     }
 
     [Fact]
@@ -86,15 +84,14 @@ public sealed class ObjectForkTests(ITestOutputHelper output)
         const int Objects = 1500;
         using ForkWorld world = new(2, writesOnce: true);
         MarkLost(world, Objects);
-        HashSet<Errno> early = [];
         world.Shard.OnLoaded = () =>
         {
-            _ = CountLeft(world, Objects);
-            if (early.Count > 0) { return; }
-            _ = early.Add(world.Shard.Run(world.NewFork().RenameAsync(waitsForRoom: false)));
+            world.Shard.OnLoaded = null;
+            world.NewFork().RenameAsync().Forget();
+            world.Shard.Iterate(2000);
+            Assert.InRange(CountLeft(world, Objects), 1, Objects / 2); // no cleaner runs yet
         };
         world.Snapshots.Restart();
-        Assert.Equal([Errno.NoSpace], early);
         for (int n = 1; CountLeft(world, Objects) > 0; n++)
         {
             Assert.InRange(n, 1, 100);
@@ -211,6 +208,48 @@ public sealed class ObjectForkTests(ITestOutputHelper output)
         fork.Cancel();
         Assert.Equal(Errno.Canceled, world.Shard.Run(rename));
         Assert.False(world.Store.HasGroup(Child));
+    }
+
+    [Fact]
+    public void Fsck_finds_objects_that_a_finished_fork_has_left()
+    {
+        using ForkWorld world = AtHome(writesOnce: true);
+        world.Record(isFinished: true);
+        world.Shard.Settle();
+        List<InspectRow> problems = ProblemsOf(world);
+        Assert.All(problems, row => Assert.Contains(("what", "OutsideRange"), row.Fields));
+        Assert.Equal(Enumerable.Range(0, world.Shard.Objects).Count(i => Given.Covers(Obj((uint)i))), problems.Count);
+    }
+
+    [Fact]
+    public unsafe void Fsck_finds_a_bad_checksum_page_of_a_child_without_a_log()
+    {
+        using ForkWorld world = AtHome(writesOnce: true);
+        uint page = world.Store.History.Find(KeyOf(WithTables(world)))->Crcs.Page;
+        world.Shard.Device.Media[world.Shard.OffsetOf(new(world.Store.Blobs.Geometry.AddressOfPage(page)))] ^= 1;
+        Assert.Equal(Errno.None, world.Shard.Log!.TryAppendRemove(Child, null, out _));
+        world.Record();
+        Assert.Equal(Errno.None, world.Shard.Run(world.NewFork().RenameAsync()));
+        Assert.Contains(ProblemsOf(world), row => row.Fields.Contains(("cause", "checksum_page")));
+    }
+
+    [Fact]
+    public void Fsck_lets_the_child_overwrite_a_payload_of_its_parent_in_the_older_format()
+    {
+        using ForkWorld world = new(1, writesOnce: false);
+        Assert.NotEqual(default, world.Shard.Write(0, GivenFrom(0), 0, 2));
+        world.Shard.Settle();
+        world.Split();
+        _ = world.Shard.Write(1, GivenFrom(0), 1, 1);
+        world.Snapshots.MoveHome();
+        world.Restart();
+        world.Snapshots.Check();
+    }
+
+    private static List<InspectRow> ProblemsOf(ForkWorld world)
+    {
+        world.Shard.Crash(onlyProcess: false);
+        return world.Shard.Fsck().FindAll(row => row.Kind == "problem");
     }
 
     /// <summary>Splits while the cleaner, the tidier and the trimmer work, and with a write behind the split.</summary>
