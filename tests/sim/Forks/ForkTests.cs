@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
@@ -7,9 +8,11 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.Restores;
 using Xunit;
 using static Fastblock.Tests.Sim.Forks.ForkBench;
 
@@ -174,6 +177,56 @@ public sealed class ForkTests
         }
         bench.RequireAllWritten();
         bench.CutPowerAndCheck(survivor);
+    }
+
+    [Fact]
+    public void A_follower_without_room_gets_its_child_from_the_others()
+    {
+        using ForkBench bench = new(osds: 3, WriteOnceMode.None);
+        OsdNode full = bench.Followers[0];
+        SpaceAllocator space = OnePg.ShardOf(full).Objects.Blobs;
+        while (space.TryAllocateAus(1) != BlobGeometry.None) { }
+        bench.Split(2);
+        bench.Until("the follower forks", () => On(full, 1) is { IsDurable: true });
+        Assert.True(On(full, 1)!.Group!.IsRecovering);
+        bench.CutPowerAndCheck(full);
+        full.Start();
+        bench.RequireRest();
+    }
+
+    /// <summary>Two OSDs and the monitor go back to before the splits. The third OSD comes late.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Replicas_that_have_split_and_diverged_can_be_chosen_or_given_up(bool areChosen)
+    {
+        using ForkBench bench = new(osds: 3);
+        List<ISimNode> restored = [.. bench.Followers, bench.Mons[0]];
+        bench.World.RunFor(Units.NanosPerSecond);
+        List<byte[]?[]> copies = restored.ConvertAll(node => node.Host.Disks[0].Copy());
+        bench.Split(4);
+        if (areChosen) { bench.Write(Given); }
+        bench.World.RunFor(3 * Units.NanosPerSecond); // the witnesses hear of it
+        bench.Admin.Stop();
+        bench.Leader.Host.CutPower();
+        foreach ((ISimNode node, byte[]?[] copy) in restored.Zip(copies))
+        {
+            node.Host.CutPower();
+            node.Host.Disks[0].PutBack(copy);
+            if (node is OsdNode osd) { osd.WasRestored = true; }
+        }
+        restored.ForEach(node => node.Start());
+        bench.World.RunFor(8 * Units.NanosPerSecond);
+        bench.Leader.Start();
+        RestoreOperator admin = new(bench);
+        admin.AwaitCode("PG_DIVERGED");
+        admin.AwaitMonitors();
+        bench.World.RunFor(10 * Units.NanosPerSecond);
+        if (areChosen) { admin.Recover(bench.Leader); } else { admin.Discard(); }
+        admin.AwaitHealth(areChosen ? ["PG_DATA_LOSS_ACCEPTED"] : []);
+        bench.Admin.Start();
+        bench.Until("the map arrives", () => bench.Admin.Map.PgCount > 0);
+        bench.RequireRest();
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Fastblock.Tests.Sim.Attachments;
 using Fastblock.Tests.Sim.Clones;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.Snapshots;
 using Fastblock.Tests.Sim.World;
 
@@ -25,6 +26,24 @@ internal static class SplitScenarios
             9 => new MixedScenario(world),
             10 => new RebalanceScenario(world, WithManyObjects),
             _ => new ClusterScenario(world, WithManyObjects),
+        };
+        scenario.Splitter = new PoolSplitter(scenario);
+        return scenario;
+    }
+
+    /// <summary>Splits beside lost majorities, old copies, damage and lack of room. The splitter would outlive restored
+    /// monitors, and give them away.</summary>
+    public static ClusterScenario CreateHard(SimWorld world)
+    {
+        ClusterScenario scenario = (world.Seed % 17) switch
+        {
+            < 6 when !RestoreScenario.RestoresMonitors(world.Seed) => new RestoreScenario(world),
+            < 9 => new LostMajorityScenario(world),
+            < 13 => new DamageScenario(world),
+            13 => new TightScenario(world),
+            14 => new SmallOsdScenario(world),
+            15 => new LateMapScenario(world),
+            _ => new EmptiedOsdScenario(world),
         };
         scenario.Splitter = new PoolSplitter(scenario);
         return scenario;

@@ -85,6 +85,7 @@ internal static class FixedSeeds
         ["writers"] = new Entry(12, world => new WriterScenario(world), TakesShortRoom: false),
         ["attachments"] = new Entry(8, world => new AttachmentScenario(world), TakesShortRoom: false),
         ["splits"] = new Entry(26, SplitScenarios.Create, TakesShortRoom: false),
+        ["hardsplits"] = new Entry(0, SplitScenarios.CreateHard, TakesShortRoom: false),
         ["growth"] = new Entry(4, world => new GrowthScenario(world), TakesShortRoom: false),
     };
 

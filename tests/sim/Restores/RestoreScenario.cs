@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
+using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Pg;
@@ -22,6 +23,9 @@ namespace Fastblock.Tests.Sim.Restores;
 internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, draw => Shape(draw, world.Seed))
 {
     public const int Stories = 11;
+
+    /// <summary>True if the story of this seed puts the monitors' devices back, too.</summary>
+    public static bool RestoresMonitors(ulong seed) => seed % Stories is 4 or 5 or 7;
 
     private readonly LossChecker _losses = new();
     private readonly List<(ISimNode Node, byte[]?[] Medium)> _copies = [];
@@ -373,7 +377,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
     /// <summary>Reads everything, which must be one prefix of its history, and starts the clients again.</summary>
     private void LearnWhatIsLeft()
     {
-        PoolInfo pool = new() { Id = new PoolId(1), PgCount = (int)Draw.PgCount };
+        PoolInfo pool = new() { Id = new PoolId(1), PgCount = (int)BitOperations.RoundUpToPowerOf2(AllPgs) };
         _losses.BeginLearning((image, sector) => Placement.PgOf(pool,
             new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes))));
         ReadAllBack();

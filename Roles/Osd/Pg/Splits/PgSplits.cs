@@ -112,8 +112,8 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
         if (IsForking || pg.IsRemoved || !TryFindChild(out PgInfo? child)) { return; }
         bool appliesNothing = pg.Group!.IsSuspended || pg.Group.IsRecovering;
         if (_offered.Depth > Depth || (appliesNothing && child.State is not PgState.Forking)) { ForkByMap(child); }
-        else if (appliesNothing || child.State is not PgState.Forking || _early is not null) { return; }
-        else if (_prepared < child.Depth) { PrepareAsync(child.Depth).Start(); }
+        else if (appliesNothing || !IsAskedFor(child) || _early is not null) { return; }
+        else if (_prepared <= Range.Depth) { PrepareAsync(Range.Depth + 1).Start(); }
         else { Propose(child); }
     }
 
@@ -176,6 +176,11 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
         shard.Map.TryGetPg(new PgId(pg.Id.Pool, Range.Child.Number), out child) && child.Depth > Range.Depth
         && shard.Map.TryGetPool(pg.Id.Pool, out _) && shard.Map.TryGetOsd(shard.Identity.Id, out _);
 
+    /// <summary>True if the split has yet to be logged. A leader meets an active child if its PG has gone on from old
+    /// copies, and 'mon recover' has brought the newer map back.</summary>
+    private bool IsAskedFor(PgInfo child) =>
+        child.State is PgState.Forking || (child.State is PgState.Active && pg.IsServing && !IsMadeAgain(child));
+
     /// <summary>True if this OSD is a member of an active PG in the replica's range.</summary>
     private bool IsCountedOn()
     {
@@ -205,15 +210,16 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     private void Propose(PgInfo child)
     {
         RaftGroup group = pg.Group!;
-        if (!pg.IsServing || _proposed == (child.Depth, group.Term) || child.Depth != Range.Depth + 1
-            || group.IsChanging || !group.Members.IsSame(PgShard.MembersOf(child.Members, [])))
+        int depth = Range.Depth + 1;
+        if (!pg.IsServing || _proposed == (depth, group.Term) || group.IsChanging
+            || !group.Members.IsSame(PgShard.MembersOf(child.Voters, [])))
         {
             return;
         }
-        PgOpHeader header = PgOpHeader.ForSplit(child.Depth, child.Incarnation, child.Changed);
+        PgOpHeader header = PgOpHeader.ForSplit(depth, child.Incarnation, child.Changed);
         if (group.TryPropose(header.Bytes, null, 0, default, null, out _) is Errno.None)
         {
-            _proposed = (child.Depth, group.Term);
+            _proposed = (depth, group.Term);
         }
     }
 
@@ -241,14 +247,14 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     private ulong IncarnationFor(PgInfo child)
     {
         if (child.Recovery is { IsPending: true, From: not null } pending) { return pending.FromIncarnation; }
-
-        // The mark of a recovery may also be inherited, from before the split.
-        bool isMadeAgain = child.State is PgState.Creating || (child.Recovery is { } mark
-            && (mark.FromIncarnation > pg.Group!.Config.Incarnation
-                || (mark.From is null && mark.AtMillis != pg.Info?.Recovery?.AtMillis)));
-        bool belongs = !isMadeAgain && (child.IsReported(Self) || pg.Group!.IsSuspended);
+        bool belongs = !IsMadeAgain(child) && (child.IsReported(Self) || pg.Group!.IsSuspended);
         return belongs ? child.Incarnation : child.Incarnation - 1;
     }
+
+    /// <summary>True if a child has had a recovery of its own. It may also have inherited the mark of one.</summary>
+    private bool IsMadeAgain(PgInfo child) => child.State is PgState.Creating || (child.Recovery is { } mark
+        && (mark.FromIncarnation > pg.Group!.Config.Incarnation
+            || (mark.From is null && mark.AtMillis != pg.Info?.Recovery?.AtMillis)));
 
     private void Begin(ForkRecord record, ulong storable)
     {
