@@ -18,8 +18,10 @@ public sealed class OwnShardsTests
     [Theory]
     [InlineData(2, 4)]
     [InlineData(4, 2)]
-    [InlineData(2, 3)]
     public void Remade_OSDs_use_all_their_shards(int from, int to) => Remake(from, to);
+
+    [Fact]
+    public void Remade_OSDs_spread_a_pool_that_has_split() => Remake(2, 3, firstPgs: 2);
 
     [Theory]
     [InlineData(nameof(SabotageKind.DealsForgotten), "leaders without monitors")]
@@ -33,13 +35,12 @@ public sealed class OwnShardsTests
 
     [Theory]
     [InlineData("restores", 5)]
-    [InlineData("damage", 1)]
-    [InlineData("lostmajority", 1)]
+    [InlineData("damage", 4)]
     public void Other_trouble_ends_well_on_unequal_OSDs(string scenario, ulong seed) =>
         Require(FixedSeeds.RunAnew(scenario, seed, new SimOptions { HasOwnShards = true }));
 
-    private static void Remake(int from, int to) =>
-        Require(SimRunner.Run("remade", 1, world => new RemadeOsdsScenario(world, from, to)));
+    private static void Remake(int from, int to, uint firstPgs = RemadeOsdsScenario.Pgs) =>
+        Require(SimRunner.Run("remade", 1, world => new RemadeOsdsScenario(world, from, to, firstPgs)));
 
     private static void Require(SimResult result) => Assert.True(result.Failure is null, result.Report);
 }

@@ -11,14 +11,14 @@ namespace Fastblock.Tests.Sim.Shards;
 
 /// <summary>Three OSDs are made again with another number of shards, one after the other, under load. After the first,
 /// all lose power and start without monitors. In the end all shards have their share of replicas and leaders.</summary>
-internal sealed class RemadeOsdsScenario(SimWorld world, int from, int to) : ClusterScenario(world,
+internal sealed class RemadeOsdsScenario(SimWorld world, int from, int to, uint firstPgs) : ClusterScenario(world,
     draw => draw.WithSmallEntries() with
     {
         Mons = 1,
         Osds = 3,
         Replicas = 3,
         Shards = from,
-        PgCount = Pgs,
+        PgCount = firstPgs,
         MovesPgs = true,
         EmptyOneOsd = false,
         KillClients = false,
@@ -27,13 +27,17 @@ internal sealed class RemadeOsdsScenario(SimWorld world, int from, int to) : Clu
         OperationsPerSecond = 20,
     })
 {
-    private const int Pgs = 16;
+    public const int Pgs = 16;
     private const long Patience = 60 * Units.NanosPerSecond;
+
+    protected override uint AllPgs => Pgs;
 
     protected override void MakeTrouble()
     {
         AdminNode admin = new(this);
         admin.Start();
+        _ = admin.Command("pool set", new ControlRequest { PoolSet = new() { Name = PoolName, Pgs = Pgs } });
+        Await("all PGs", () => admin.Map.Pools.Any(pool => pool.PgCount == Pgs), Patience, State);
         foreach (OsdNode osd in Osds)
         {
             uint old = osd.Id!.Value;
