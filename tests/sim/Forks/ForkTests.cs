@@ -194,6 +194,21 @@ public sealed class ForkTests
         bench.RequireRest();
     }
 
+    [Fact]
+    public void A_lone_replica_without_room_serves_and_splits_later()
+    {
+        using ForkBench bench = new(osds: 1, WriteOnceMode.None);
+        SpaceAllocator space = OnePg.ShardOf(bench.Leader).Objects.Blobs;
+        while (space.TryAllocateAus(1) != BlobGeometry.None) { }
+        bench.BeginSplit(2);
+        bench.World.RunFor(3 * Units.NanosPerSecond);
+        bench.RequireAllWritten();
+        bench.CutPowerAndCheck(bench.Leader);
+        bench.Leader.Start();
+        _ = bench.LeaderOf(1);
+        bench.RequireRest();
+    }
+
     /// <summary>Two OSDs and the monitor go back to before the splits. The third OSD comes late.</summary>
     [Theory]
     [InlineData(true)]

@@ -35,6 +35,9 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
     /// <summary>Longest pause between two commands.</summary>
     public int PauseMillis { get; init; } = 2500;
 
+    /// <summary>False if only the scenario may stop and start servers.</summary>
+    public bool Strikes { get; init; } = true;
+
     /// <summary>True from the first command on. Clients that know no splits are then given up.</summary>
     public bool HasAsked { get; private set; }
 
@@ -51,7 +54,7 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
     /// <summary>In one seed of four, an OSD begins with a version that knows no splits.</summary>
     public void ChooseVersions()
     {
-        if (_prng.Below(4) > 0) { return; }
+        if (!Strikes || _prng.Below(4) > 0) { return; }
         _older.Add(scenario.Osds[_prng.Below(scenario.Osds.Count)]);
         _older[0].Features &= ~HelloFeatures.Splits;
     }
@@ -79,7 +82,7 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
                 throw new SimFailure($"pg {id} forks on an OSD whose version knows no splits");
             }
             scenario.Burst();
-            if (_isStriking || _prng.Below(3) == 0) { continue; }
+            if (!Strikes || _isStriking || _prng.Below(3) == 0) { continue; }
             _isStriking = true;
             _world.Schedule(_prng.Between(1, Units.NanosPerMilli << _prng.Below(6)), () => Strike(pg));
         }
@@ -102,6 +105,10 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
                 3600 * Units.NanosPerSecond);
             scenario.Note(seat.Process.Host, _answer = $"{count} PGs for {pool.Name}: {reply.Status} {reply.Text}");
             if (reply.Status is ControlStatus.StatusOk) { _wanted[pool.Name] = count; }
+
+            // The version of an OSD whose device was swapped stays unknown, until the scenario's end removes it.
+            bool isOneGone = _mon.Map.Osds.Any(known => scenario.Osds.All(osd => osd.Id != known.Id.Value));
+            if (_isOver && isOneGone && reply.Code is ErrorCode.UpgradeNeeded) { break; }
         }
         _isIdle = true;
     }

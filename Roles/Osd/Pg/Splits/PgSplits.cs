@@ -201,8 +201,12 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     {
         _early = shard.NewObjectFork(pg.Id, Range.Child);
         while (!shard.TryKeepDepths() && shard.Host.IsStarted) { await shard.Reactor.Delay(Units.NanosPerMilli); }
-        _ = await _early.MoveHomeAsync();
-        (_early, _prepared) = (null, depth);
+        Errno moved = await _early.MoveHomeAsync();
+        _early = null;
+
+        // A lone replica that cannot fork would stop its PG. The next report tries again.
+        if (moved is not Errno.None && pg.Group!.Members.Voters.Length == 1) { return; }
+        _prepared = depth;
         if (shard.Host.IsStarted) { Tend(); }
     }
 
@@ -232,8 +236,8 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
         bool isWhole = group.IsSuspended && pg.IsWhole;
         _ = group.TryGetTerm(group.Applied, out Term term);
         LogEnd at = isWhole ? new LogEnd(term, group.Applied) : depth == _offered.Depth ? _offered.At : default;
-        ForkChild child =
-            new(IncarnationFor(info), info.Changed.Value - 1, PgShard.MembersOf(info.Voters, []), isWhole);
+        ulong epoch = ulong.Max(info.Changed.Value, 1) - 1; // the child has yet to follow this record
+        ForkChild child = new(IncarnationFor(info), epoch, PgShard.MembersOf(info.Voters, []), isWhole);
         Begin(new ForkRecord(depth, at, child), storable: ulong.MaxValue);
     }
 
@@ -248,7 +252,7 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     {
         if (child.Recovery is { IsPending: true, From: not null } pending) { return pending.FromIncarnation; }
         bool belongs = !IsMadeAgain(child) && (child.IsReported(Self) || pg.Group!.IsSuspended);
-        return belongs ? child.Incarnation : child.Incarnation - 1;
+        return belongs ? child.Incarnation : ulong.Max(child.Incarnation, 1) - 1;
     }
 
     /// <summary>True if a child has had a recovery of its own. It may also have inherited the mark of one.</summary>
