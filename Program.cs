@@ -60,7 +60,8 @@ internal static class Program
             LeaveCommand.Create(), HostCommand.Create(), AuthCommand.Create(), ClusterCommand.Create(),
             ConfigCommand.Create()]),
         new("Servers", [MonAdminCommands.AddTo(MonCommand.Create()),
-            OsdListCommands.AddTo(OsdCommand.Create().With([OsdGrowCommand.Create()])),
+            OsdListCommands.AddTo(OsdCommand.Create().With(
+                [OsdGrowCommand.Create(), OsdRemakeCommand.Create(OsdMkfs.RemakeAsync, VstartOsd.Find)])),
             VhostCommand.Create(), NvmfCommand.Create(), NbdCommand.Create(), RestartCommand.Create(),
             OkToStopCommand.Create(), CsiCommand.Create()]),
         new("Images", [PoolCommand.Create(), ImageCommand.Create().With(CopyCommands.OfImage()),

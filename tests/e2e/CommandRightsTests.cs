@@ -54,6 +54,7 @@ public sealed class CommandRightsTests
         ("osd move 99 --host x", "admin"),
         ("osd rm 99", "admin"),
         ("osd grow 0", "admin"),
+        ("osd remake 0 --check", "admin"),
         ("osd clear-mark 99", "admin"),
         ("osd mkfs --device FOLDER/osd --size 300M", "add admin"),
         ("cluster set norebalance", "admin"),

@@ -25,6 +25,9 @@ internal static class HostAccess
             ControlRequest.CommandOneofCase.OsdRemove =>
                 request.OsdRemove is { Force: false, AllowDataLoss: false, Running: false }
                 && AreOwn(map, host, [request.OsdRemove.Id]),
+            ControlRequest.CommandOneofCase.OsdRemake =>
+                request.OsdRemake is { AllowLessSafety: false, Successor.DropOldClients: false }
+                && AreOwn(map, host, [request.OsdRemake.Id]),
             ControlRequest.CommandOneofCase.MonAdd => client.NewMon > 0 && !HasSpentMonitor(map.Cluster!, client)
                 && HostClients.LacksMonitors(map.Cluster!)
                 && NetAddress.TryParse(request.MonAdd.Address, 0, out NetAddress? address)

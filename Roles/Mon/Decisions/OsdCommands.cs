@@ -101,7 +101,9 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
                 $"osd.{known.Id.Value} has run with device {known.Device}: a device that is made again needs a new "
                     + $"uuid");
         }
-        OsdInfo renewed = known with
+        // The successor of an OSD keeps what it has, also if a plain mkfs finishes it.
+        shards = known.Predecessor is null ? shards : (uint)known.Shards;
+        OsdInfo renewed = known.Predecessor is not null ? known : known with
         {
             Host = HostOf(request),
             Rack = request.Rack,
@@ -222,7 +224,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
     /// <summary>Raises the weight by the factor by which the device has grown. That waits for a later boot while an
     /// older monitor could forget that it was done.</summary>
     private OsdInfo Grown(OsdInfo osd, OsdBootRequest request) =>
-        request.GrownBytes <= osd.GrownBytes || WhyNotAllMons(facts, HelloFeatures.Splits) is not null ? osd : osd with
+        request.GrownBytes <= osd.GrownBytes || !GrowthSwitch.AllMonsKnow(facts) ? osd : osd with
         {
             Weight = osd.WeightFor(request.GrownBytes, Math.Max(osd.GrownBytes, request.FormattedBytes)),
             GrownBytes = request.GrownBytes,

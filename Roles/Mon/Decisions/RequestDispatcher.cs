@@ -199,6 +199,8 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.OsdMark => _osdAdmin.Mark(request.OsdMark, nowNanos),
             ControlRequest.CommandOneofCase.OsdReweight => _osdAdmin.Reweight(request.OsdReweight),
             ControlRequest.CommandOneofCase.OsdMove => _osdAdmin.Move(request.OsdMove),
+            ControlRequest.CommandOneofCase.OsdRemake =>
+                await new OsdRemaking(_facts, _osds).DecideAsync(request.OsdRemake, nowNanos),
             ControlRequest.CommandOneofCase.OsdRemove =>
                 await _osdRemoval.RemoveAsync(request.OsdRemove, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ClusterFlags => _cluster.SetFlags(request.ClusterFlags),

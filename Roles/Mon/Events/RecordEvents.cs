@@ -123,10 +123,11 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
                 : $"{name} is down: {(now.DownReason.Length > 0 ? now.DownReason : "it is silent")}",
                 isClean ? HealthOk : HealthWarn);
         }
-        if (old.In != now.In && (old.Boots > 0 || request?.OsdMark is not null))
+        bool isMarked = request is { OsdMark: not null } or { OsdRemake: not null };
+        if (old.In != now.In && (old.Boots > 0 || isMarked))
         {
             (string code, string text) = now.In ? ("OSD_IN", $"{name} is in") : ("OSD_OUT", $"{name} is out");
-            if (request?.OsdMark is not null) { Add(code, text); }
+            if (isMarked) { Add(code, text); }
             else if (now.In) { AddOfServer(subject, code, text); }
             else { AddOfServer(subject, code, $"{text}: it was silent for too long", HealthWarn); }
         }

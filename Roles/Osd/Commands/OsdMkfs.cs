@@ -72,6 +72,21 @@ internal static class OsdMkfs
         _ = await session.AskAsync(new ControlRequest { OsdNew = request }, "osd mkfs");
     }
 
+    /// <summary>Overwrites a device with an OSD that the monitors know, and that has never run. It gets a new key.
+    /// </summary>
+    public static async ReactorTask RemakeAsync(ClusterSession session, IBlockDevice device, OsdInfo osd)
+    {
+        Place place = new(osd.Host, osd.Rack, osd.Weight);
+        Registered made = await RegisterAsync(session, osd.Device, device.SizeBytes, place, force: true);
+        Errno status = await MkfsMark.WriteAsync(device, NodeKind.Osd, made.Format.Cluster, osd.Device);
+        if (status is Errno.None)
+        {
+            await FormatAsync(session.Reactor, device, made);
+            status = await MkfsMark.ClearAsync(device);
+        }
+        if (status is not Errno.None) { throw OperatorException.FromErrno(status, "the device cannot be written"); }
+    }
+
     private static OsdNewRequest RequestOf(Guid device, long sizeBytes, Place place) => new()
     {
         DeviceUuid = UuidBytes.ToBytes(device),

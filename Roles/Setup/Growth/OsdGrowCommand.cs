@@ -83,7 +83,7 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
         });
         if (after.Extensions > 0 && _osd.GrownBytes < after.UsedBytes)
         {
-            ClusterCalls.Tell($"the weight of {_name} follows at its first start after all monitors are upgraded");
+            ClusterCalls.Tell($"the weight of {_name} follows at its next start with all monitors up and upgraded");
         }
         return ExitCode.Ok;
     }

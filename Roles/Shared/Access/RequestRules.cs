@@ -30,6 +30,7 @@ internal static class RequestRules
         Case.OsdMark => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.OsdReweight => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.OsdMove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdRemake => new(Right.Admin, By.Leader, Needs.Splits, TakesId: true, ListsPeers: false),
         Case.OsdRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ClusterFlags => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.DefaultShards => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

@@ -60,6 +60,9 @@ internal sealed record OsdInfo
     /// <summary>Size of the device for which the weight stands; 0 = that of its mkfs.</summary>
     public long GrownBytes { get; init; }
 
+    /// <summary>The OSD that 'osd remake' has replaced by this one; null = none.</summary>
+    public OsdId? Predecessor { get; init; }
+
     /// <summary>Number of boots, by which a late heartbeat of an earlier one is recognised.</summary>
     public ulong Boots { get; init; }
 
@@ -129,6 +132,7 @@ internal sealed record OsdInfo
             In = record.In,
             SizeBytes = record.SizeBytes,
             GrownBytes = record.GrownBytes,
+            Predecessor = record.Predecessor == 0 ? null : new OsdId(record.Predecessor - 1),
             Boots = record.Boots,
             Full = record.Full,
             NearFull = record.NearFull,
@@ -162,6 +166,7 @@ internal sealed record OsdInfo
         In = In,
         SizeBytes = SizeBytes,
         GrownBytes = GrownBytes,
+        Predecessor = (Predecessor?.Value + 1) ?? 0,
         Boots = Boots,
         Full = Full,
         NearFull = NearFull,
