@@ -54,7 +54,7 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
     /// <summary>In one seed of four, an OSD begins with a version that knows no splits.</summary>
     public void ChooseVersions()
     {
-        if (!Strikes || _prng.Below(4) > 0) { return; }
+        if (!Strikes || _prng.Below(4) > 0 || scenario.Draw.HasOwnShards) { return; }
         _older.Add(scenario.Osds[_prng.Below(scenario.Osds.Count)]);
         _older[0].Features &= ~HelloFeatures.Splits;
     }
