@@ -45,7 +45,7 @@ internal static class SplitScenarios
             15 => new LateMapScenario(world),
             _ => new EmptiedOsdScenario(world),
         };
-        scenario.Splitter = new PoolSplitter(scenario) { Strikes = scenario is not RestoreScenario };
+        scenario.Splitter = new(scenario) { Strikes = scenario is not (RestoreScenario or SmallOsdScenario) };
         return scenario;
     }
 

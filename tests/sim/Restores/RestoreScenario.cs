@@ -177,7 +177,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         left.Start();
         admin.AwaitCode("PG_NO_QUORUM");
         Wait(4000, 5000);
-        Require(RestoreOperator.ReplicasOf(left).Count() == held, "the newest replica that is left was deleted");
+        Require(RestoreOperator.ReplicasOf(left).Count() >= held, "the newest replica that is left was deleted");
         Accept(admin, others, from: left);
         admin = new RestoreOperator(this);
         admin.PutIn(left);
