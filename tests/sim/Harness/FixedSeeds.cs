@@ -103,6 +103,7 @@ internal static class FixedSeeds
         ["restores"] = [10996, 20687, 21469], // the recovered map does not name a PG's leader
         ["stalls"] = [101004, 101091], // a shortage begins long after the stall; PGs stall in turn
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
+        ["splits"] = [3291], // a fence ends two fills that one write waits for
     };
 
     private static readonly ConcurrentDictionary<(string Name, ulong Seed), Lazy<SimResult>> Results = new();
