@@ -254,6 +254,7 @@ def busy(kind: str, options: argparse.Namespace) -> None:
         rig.watcher.join(170)
         if rig.ended is None or fio.poll() is not None:
             raise SystemExit(f"{kind}: the replica did not get in sync under {alone:.0f} writes per second")
+        rig.cluster.kill("fio")
         took = rig.ended - rig.began
         copied = rig.cluster.metric("osd.3", "fastblock_osd_recovered_bytes_total")
         print(f"{kind}: {options.mib} MiB in sync after {took:.1f} s and {copied / MIB:.0f} MiB of copies; writes per "

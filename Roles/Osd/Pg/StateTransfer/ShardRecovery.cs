@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -18,7 +19,7 @@ internal sealed class ShardRecovery : IRunnable
     /// If it does not, the follower no longer needs a state transfer.</summary>
     private const long ForgetNanos = 5 * Units.NanosPerSecond;
 
-    /// <summary>Pause before a busy follower is asked again, while its state transfers are short.</summary>
+    /// <summary>Pause before a wait is judged again, where its reason may end soon.</summary>
     private const long BriefNanos = 20 * Units.NanosPerMilli;
 
     private readonly PgShard _shard;
@@ -146,12 +147,17 @@ internal sealed class ShardRecovery : IRunnable
 
     /// <summary>Waits until the given number of bytes may be copied.</summary>
     /// <param name="isUrgent">True = does not wait at all; others wait for it.</param>
-    public async ReactorTask PayAsync(long bytes, bool isUrgent)
+    /// <param name="mayWait">Asked now and then; false ends the wait.</param>
+    public async ReactorTask PayAsync(long bytes, bool isUrgent, Func<bool>? mayWait = null)
     {
         long wait = _pace.Take(bytes, _shard.Reactor.NowNanos, isUrgent);
         if (wait <= 0) { return; }
         Reached.Mark("osd: state transfer held back for clients");
-        await _shard.Reactor.Delay(wait);
+        long until = _shard.Reactor.NowNanos + wait;
+        for (; wait > 0 && mayWait?.Invoke() is not false; wait = until - _shard.Reactor.NowNanos)
+        {
+            await _shard.Reactor.Delay(mayWait is null ? wait : long.Min(wait, BriefNanos));
+        }
     }
 
     /// <summary>Queues a count of what a follower lacks, behind those that were asked for before.</summary>
