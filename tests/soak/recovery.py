@@ -232,7 +232,7 @@ def small(kind, options):
 
 def busy(kind: str, options: argparse.Namespace) -> None:
     """Moves one PG under small random writes."""
-    rig = Rig(kind, f"{2 * options.mib + 512}M", 1, f"{options.mib}M")
+    rig = Rig(kind, f"{3 * options.mib + 512}M", 1, f"{options.mib}M")
 
     def writes() -> float:
         return sum(rig.cluster.metric(f"osd.{i}", "fastblock_osd_writes_total") for i in range(4))
