@@ -42,7 +42,7 @@ internal sealed class RangeChecker(IReadOnlyList<OsdNode> osds)
             }
         }
         if (!group.IsLeader || !group.IsReady || pg.Info is null) { return; }
-        ulong life = Mix.Fold(Mix.Bits(pg.Id.Value), group.Config.Incarnation);
+        ulong life = Mix.Pair(pg.Id.Value, group.Config.Incarnation);
         _leaders.OnLeader(life, group.Term.Value, osd.Id!.Value);
         (int depth, ulong applied) = _deepest.GetValueOrDefault(life);
         if (pg.Range.Depth > depth) { _deepest[life] = (pg.Range.Depth, group.Applied.Value); }

@@ -24,7 +24,7 @@ internal class CloneScenario(SimWorld world, Func<ClusterDraw, ClusterDraw>? sha
     private readonly List<ScenarioKeys> _keys = [];
 
     protected override bool KeepsItsWord => World.Seed % 4 != 3;
-    private bool HasKeys => World.Seed % 4 == 0;
+    protected virtual bool HasKeys => World.Seed % 4 == 0;
 
     public override ISecretSource? SecretsOf(SimHost host) => HasKeys ? Secrets : null;
 

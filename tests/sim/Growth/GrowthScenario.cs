@@ -28,6 +28,9 @@ internal sealed class GrowthScenario : CloneScenario
 
     protected override int PauseFactor => 3;
 
+    /// <summary>Simulated OSDs cannot join a cluster that requires keys.</summary>
+    protected override bool HasKeys => false;
+
     private ClusterMap Map => Seat.Mon.Map;
 
     public override bool IsRetired(OsdNode osd) => _retired.Contains(osd);
@@ -48,7 +51,12 @@ internal sealed class GrowthScenario : CloneScenario
 
         base.BeginDamage();
         AddHosts(6);
+        OsdNode grown = Osds[World.Prng.Below(3)];
+        grown.Grow(2 * grown.DiskBytes);
+        if (grown.Host.IsRunning) { grown.Host.Kill(); }
+        grown.Start();
         Trouble();
+        Until("a larger device", () => grown.Server?.Shards[0].Layout.Label.Extensions.Count == 1);
 
         List<OsdNode> leaving = [.. Osds.Where(osd => osd != Damage?.Victim)];
         while (leaving.Count > 6) { _ = leaving.Remove(Operator.Any(leaving)); }
@@ -67,6 +75,7 @@ internal sealed class GrowthScenario : CloneScenario
         Replicas = 1,
         PgCount = 1,
         MovesPgs = true,
+        PlaceBytes = draw.Depth % 2 == 0 ? 256 * Units.MiB : draw.PlaceBytes,
         OutAfterNanos = 0,
         LossyFrames = false,
         TroubleNanos = 3 * Units.NanosPerSecond,
@@ -77,6 +86,7 @@ internal sealed class GrowthScenario : CloneScenario
         for (int i = 0; i < count; i++)
         {
             OsdNode osd = new(this, Osds.Count);
+            if (World.Prng.Below(2) == 0) { osd.Shards = 1 + World.Prng.Below(4); }
             AddOsd(osd);
             osd.Start();
         }
