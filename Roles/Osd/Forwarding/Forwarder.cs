@@ -94,7 +94,7 @@ internal sealed class Forwarder(PgShard shard)
         }
     }
 
-    private PeerLink? LeaderOf(PgReplica pg) =>
+    private static PeerLink? LeaderOf(PgReplica pg) =>
         pg.Group is { LeaderHint: { IsNone: false } id } && pg.Group.FindLink(id) is { IsUp: true } link
             && !link.Condition.IsAway && (link.Features & HelloFeatures.HalfFailures) > 0 ? link : null;
 

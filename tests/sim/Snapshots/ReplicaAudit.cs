@@ -5,7 +5,6 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 
