@@ -51,8 +51,8 @@ class Snapshots:
         self.digests: dict[str, str] = {}
 
     def digest(self, snapshot: str) -> str:
-        command = [BINARY, "image", "export", snapshot, "-", "--config", self.cluster.config]
-        return hashlib.sha256(subprocess.run(command, check=True, capture_output=True).stdout).hexdigest()
+        command = [BINARY, "image", "export", snapshot, "-", "--timeout", "120", "--config", self.cluster.config]
+        return hashlib.sha256(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout).hexdigest()
 
     def after(self, step: str) -> None:
         took = time.monotonic() - self.began
