@@ -77,7 +77,6 @@ internal sealed partial class RaftNode
         _preferred = start.Preferred;
         _needsState = start.NeedsState || start.LostLog;
         _lostLog = start.LostLog;
-        KnowsEnd = !start.LostLog || start.KnowsEnd;
         _voteFloor = start.VoteFloor;
         DropReachedFloor();
         Invariant.Require(_commit <= _log.LastIndex);
@@ -271,7 +270,7 @@ internal sealed partial class RaftNode
         _commit = index;
         _matched = index;
         _needsState = false;
-        (_lostLog, KnowsEnd) = (false, true);
+        _lostLog = false;
         _voteFloor = voteFloor;
         DropReachedFloor();
         _ackDue = !_leader.IsNone;
@@ -331,8 +330,8 @@ internal sealed partial class RaftNode
         _deniedTerm = default; // a replica that needs the state has nothing left to defend
     }
 
-    /// <summary>Reports that acknowledged entries are gone from this node's log. The node acknowledges nothing until
-    /// <see cref="OnStateInstalled"/>. It still votes, since its memory has the log's end.</summary>
+    /// <summary>Reports that acknowledged entries are gone from this node's log. As after damage found at the start,
+    /// the node neither votes nor acknowledges until <see cref="OnStateInstalled"/>.</summary>
     public void OnLogLost(long now, Effects effects)
     {
         _lostLog = true;

@@ -53,7 +53,7 @@ internal static class FsckCommand
             {
                 RowPrinter printer = new(json);
                 // The sum must follow the last row.
-                using (printer) { await CheckAsync(offline, printer.Print); }
+                using (printer) { await CheckAsync(offline, printer); }
                 if (printer.Problems > 0)
                 {
                     Console.Error.WriteLine($"fastblock: {text}: {printer.Problems} problems");
@@ -63,29 +63,29 @@ internal static class FsckCommand
         });
     }
 
-    internal static async ReactorTask CheckAsync(OfflineDevice offline, Action<InspectRow> print)
+    private static async ReactorTask CheckAsync(OfflineDevice offline, RowPrinter printer)
     {
-        foreach (InspectRow row in await LabelInspector.LabelsAsync(offline.Device)) { Check(row, print); }
+        foreach (InspectRow row in await LabelInspector.LabelsAsync(offline.Device)) { Check(row, printer); }
         DeviceLabel label = await offline.LabelAsync();
         for (int shard = 0; shard < label.Shards; shard++)
         {
             ShardLayoutResult opened = await offline.ShardAsync(label, shard);
             if (opened.Layout is not ShardLayout layout)
             {
-                print(new InspectRow("problem").With("shard", shard).With("what", opened.Text));
+                printer.Print(new InspectRow("problem").With("shard", shard).With("what", opened.Text));
                 continue;
             }
             using KvStore kv = new();
-            LogCheck found = await LogInspector.CheckAsync(offline.Reactor, layout, kv, print,
+            LogCheck found = await LogInspector.CheckAsync(offline.Reactor, layout, kv, printer.Print,
                 new RecordWords(label.Kind));
             if (found is { IsSound: true, Log: { } log } && label.Kind is NodeKind.Osd)
             {
                 await ObjectCheck.RunAsync(offline.Reactor, layout, kv, log, ObjectStoreOptions.For(layout),
-                    print);
+                    printer.Print);
             }
             else if (label.Kind is NodeKind.Osd)
             {
-                print(new InspectRow("objects_not_checked").With("shard", shard));
+                printer.Print(new InspectRow("objects_not_checked").With("shard", shard));
             }
             found.Log?.Abandon();
         }
@@ -93,14 +93,14 @@ internal static class FsckCommand
 
     /// <summary>Prints a row, and a problem for each bad copy in it. A bad copy is a problem
     /// even if another copy is good.</summary>
-    private static void Check(InspectRow row, Action<InspectRow> print)
+    private static void Check(InspectRow row, RowPrinter printer)
     {
-        print(row);
+        printer.Print(row);
         foreach ((string name, string value) in row.Fields)
         {
             if (name == "state" && value != nameof(BlockState.Valid))
             {
-                print(new InspectRow("problem").With("what", $"{row.Kind} copy is {value}"));
+                printer.Print(new InspectRow("problem").With("what", $"{row.Kind} copy is {value}"));
             }
         }
     }

@@ -20,7 +20,6 @@ internal static class OsdListCommands
     {
         foreach (Command command in Create()) { osd.Subcommands.Add(command); }
         foreach (Command command in OsdAdminSubcommands.Create()) { osd.Subcommands.Add(command); }
-        osd.Subcommands.Add(DefaultShardsCommand.Create());
         return osd;
     }
 

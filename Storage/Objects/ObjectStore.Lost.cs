@@ -23,12 +23,11 @@ internal sealed unsafe partial class ObjectStore
     /// <summary>True if the shard's superblock keeps out versions that do not know the marks.</summary>
     public bool CanMarkLost { get; set; }
 
-    /// <summary>True if the block has a mark, or is a hole in a lost range.</summary>
+    /// <summary>True if the block has a mark.</summary>
     public bool IsLost(PgId group, ObjectId obj, int block)
     {
         uint number = _onodes.Find(new ObjectKey(group, obj));
-        return (number != ChunkedSlab.None && IsLost(_onodes[number], block))
-            || (block < LostRanges.BlocksOf(group, obj) && Locate(group, obj, block).Source is ObjectRead.Source.Hole);
+        return number != ChunkedSlab.None && IsLost(_onodes[number], block);
     }
 
     /// <summary>Marks every block of the object that has no contents, and lets the object exist.</summary>
@@ -39,35 +38,26 @@ internal sealed unsafe partial class ObjectStore
     {
         Invariant.Require(CanMarkLost);
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
-        int count = MarkHolesOf(number, blocks);
-        if (count == 0)
-        {
-            Settle(number);
-            return 0;
-        }
-        Touch(number, version);
-        MarkDirty(number);
-        return count;
-    }
-
-    /// <summary>Marks the holes among an object's first blocks, in memory.</summary>
-    /// <returns>The number of new marks.</returns>
-    internal int MarkHolesOf(uint number, int blocks)
-    {
         Onode* onode = _onodes[number];
-        BlockSet holes = default;
+        ulong[] holes = new ulong[_onodes.MapWords];
         int count = 0;
         for (int block = 0; block < blocks; block++)
         {
             bool hasData = _onodes.IsAtHome(onode, block)
                 || (onode->OverlayCount > 0 && _overlay.Find(number, block) != ChunkedSlab.None);
             if (hasData || IsLost(onode, block)) { continue; }
-            holes.Add(block);
+            holes[block >> 6] |= 1UL << (block & 63);
             count++;
         }
-        if (count == 0) { return 0; }
-        AddLost(onode, holes[.._onodes.MapWords]);
+        if (count == 0)
+        {
+            Settle(number);
+            return 0;
+        }
+        Touch(number, version);
+        AddLost(onode, holes);
         _onodes.Collections[onode->Collection]->MayHaveEmpty = true;
+        MarkDirty(number);
         return count;
     }
 
@@ -97,7 +87,6 @@ internal sealed unsafe partial class ObjectStore
         {
             Collection* collection = _onodes.Collections[at];
             last = Math.Max(last, collection->PurgedAt);
-            last = Math.Max(last, LostRanges.Find(group, new ImageId(collection->Image))?.Version ?? 0);
             for (uint number = collection->FirstOnode; number != ChunkedSlab.None;)
             {
                 last = Math.Max(last, _onodes[number]->Version);

@@ -52,7 +52,7 @@ internal static class MonMkfsCommand
         };
         Option<int> shards = new("--shards")
         {
-            Description = "Shards of new OSDs: as many cores can serve one OSD.",
+            Description = "Shards of every OSD: as many cores can serve one OSD. Fixed forever.",
             HelpName = "N",
             DefaultValueFactory = _ => DefaultShards,
         };
@@ -150,8 +150,8 @@ internal static class MonMkfsCommand
     }
 
     internal static string ShardsText(int shards) =>
-        $"a new OSD of this cluster will have {shards} shards, so that up to {shards} cores can serve it; "
-        + "'fastblock osd default-shards N' changes that";
+        $"every OSD of this cluster will have {shards} shards, so that up to {shards} cores can serve it, forever; "
+        + $"--shards N makes it another number";
 
     private static async ReactorTask<LabelResult> MakeAsync(Reactor reactor, UringDevice device, string path,
         MonMkfs what, bool force, string who)

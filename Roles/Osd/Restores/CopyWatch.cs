@@ -39,7 +39,7 @@ internal sealed class CopyWatch : ILinkGate
     private readonly PgShard _shard;
     private readonly Log _log;
     private readonly PeerPositions _remembered;
-    private readonly OrderedTable<PeerShard, Peer> _peers = new();
+    private readonly OrderedTable<NodeId, Peer> _peers = new();
     private readonly List<RaftGroup> _held = [];
     private readonly CallbackTimer _patience;
     private long _confirmedAt = long.MinValue;
@@ -81,7 +81,6 @@ internal sealed class CopyWatch : ILinkGate
     public void Start()
     {
         _remembered.ForgetRemoved();
-        foreach (PeerShard peer in _remembered.OtherShards()) { _ = Host.LinkIfKnown(peer); } // each word has a link
         _startedAt = _shard.Reactor.NowNanos;
         foreach (PgReplica pg in _shard.Pgs) { _held.Add(pg.Group!); }
         if (_held.Count > 0) { _shard.Reactor.Arm(_patience, _startedAt + PatienceNanos); }
@@ -105,9 +104,9 @@ internal sealed class CopyWatch : ILinkGate
         _hasServed = true;
         foreach (PeerLink link in Host.Links)
         {
-            if (_peers.GetValueOrDefault(link.End) is not { HasConfirmed: true } && !_remembered.Of(link.End).IsNone)
+            if (_peers.GetValueOrDefault(link.Id) is not { HasConfirmed: true } && !_remembered.Of(link.Id).IsNone)
             {
-                _remembered.SetLeftBehind(link.End, true);
+                _remembered.SetLeftBehind(link.Id, true);
             }
         }
     }
@@ -119,7 +118,7 @@ internal sealed class CopyWatch : ILinkGate
         if (IsRemoved) { return true; } // its peers refuse it
         foreach (NodeId id in group.Members.All)
         {
-            if (group.Members.IsVoter(id) && group.FindLink(id) is { IsUp: false } link && MustHear(link)
+            if (group.Members.IsVoter(id) && Host.FindLink(id) is { IsUp: false } link && MustHear(link)
                 && _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && (osd.Up || osd.In))
             {
                 return Sabotage.Is(SabotageKind.DeletedBeforeAsking);
@@ -136,7 +135,7 @@ internal sealed class CopyWatch : ILinkGate
         foreach (NodeId id in group.Members.All)
         {
             bool isSound = _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && osd.Up && !osd.IsRestored
-                && _peers.GetValueOrDefault(group.ShardOf(id)) is not { HasNewLine: true };
+                && _peers.GetValueOrDefault(id) is not { HasNewLine: true };
             if (!isSound && id != _shard.Self && group.Members.IsVoter(id)) { return true; }
         }
         return false;
@@ -172,7 +171,7 @@ internal sealed class CopyWatch : ILinkGate
                 + $"that the device is no old copy");
     }
 
-    public void OnConnected(PeerShard peer)
+    public void OnConnected(NodeId peer)
     {
         PeerLink link = Host.Link(peer);
         if (!_peers.TryGetValue(peer, out Peer? state)) { _peers.Add(peer, state = new Peer(link)); }
@@ -182,7 +181,7 @@ internal sealed class CopyWatch : ILinkGate
         else { Send(state); }
     }
 
-    public bool OnPosition(PeerShard peer, ReadOnlySpan<byte> body)
+    public bool OnPosition(NodeId peer, ReadOnlySpan<byte> body)
     {
         if (!PositionFrame.TryRead(body, out PositionFrame frame)) { return false; }
         Peer state = _peers.GetValueOrDefault(peer)!;
@@ -208,7 +207,7 @@ internal sealed class CopyWatch : ILinkGate
 
     /// <summary>True if this shard has a word on the peer, and the peer is not known to run an older version.</summary>
     private bool MustHear(PeerLink link) =>
-        (link.Features & HelloFeatures.Positions) is not 0 && !_remembered.Of(link.End).IsNone;
+        (link.Features & HelloFeatures.Positions) is not 0 && !_remembered.Of(link.Id).IsNone;
 
     /// <summary>Takes the next step with a peer.</summary>
     private void Answer(Peer peer)
@@ -232,7 +231,7 @@ internal sealed class CopyWatch : ILinkGate
         if (!OwnPosition.IsForeign(Own.Runs, word, peer.Told.Batch)) { return WordVerdict.Passed; }
         if (peer.Verdict is WordVerdict.Overruled) { return WordVerdict.Overruled; }
         if (Own.IsLeaving) { return WordVerdict.Disputed; }
-        if (!HasWorkingPg && !_remembered.IsLeftBehind(peer.Link.End))
+        if (!HasWorkingPg && !_remembered.IsLeftBehind(peer.Link.Id))
         {
             OnCopyFound?.Invoke(word.Line + 1);
             return WordVerdict.Disputed;
@@ -251,29 +250,27 @@ internal sealed class CopyWatch : ILinkGate
     /// <returns>False if the log has no room now.</returns>
     private bool TryGiveWay(Peer peer)
     {
-        SortedSet<PeerShard> unshared = [], ofOthers = [];
+        SortedSet<uint> unshared = [], ofOthers = [];
         foreach (PgReplica pg in _shard.Pgs)
         {
-            bool isShared = pg.Group!.Members.IsMember(peer.Link.Id) && pg.Group.FindLink(peer.Link.Id) == peer.Link;
+            bool isShared = pg.Group!.Members.IsMember(peer.Link.Id);
             if (isShared && !Sabotage.Is(SabotageKind.OverruledReplicaVotes)) { Aside.SetDiverged(pg); }
-            foreach (NodeId id in pg.Group.Members.All)
-            {
-                _ = (isShared ? unshared : ofOthers).Add(pg.Group.ShardOf(id));
-            }
+            foreach (NodeId id in pg.Group.Members.All) { _ = (isShared ? unshared : ofOthers).Add(id.Value); }
         }
         if (!Aside.TrySave()) { return false; }
-        _remembered.Remember(peer.Link.End, default);
+        _remembered.Remember(peer.Link.Id, default);
         peer.Judged = WordVerdict.Disputed;
         // Words that guard no replica any more. Overruled later, they would hit those that the operator has chosen.
         // Some are on former peers, whose PGs have moved away and may come back.
-        foreach (PeerLink link in Host.Links)
+        foreach (OsdInfo osd in _shard.Map.Osds)
         {
-            if (!_remembered.Of(link.End).IsNone) { _ = unshared.Add(link.End); }
+            if (!_remembered.Of(new NodeId(osd.Id.Value)).IsNone) { _ = unshared.Add(osd.Id.Value); }
         }
         unshared.ExceptWith(ofOthers);
-        foreach (PeerShard other in unshared)
+        foreach (uint id in unshared)
         {
-            if (other == peer.Link.End || Host.FindLink(other) is { IsUp: true }) { continue; }
+            NodeId other = new(id);
+            if (other == peer.Link.Id || Host.FindLink(other) is { IsUp: true }) { continue; }
             _remembered.Remember(other, default);
             if (_peers.TryGetValue(other, out Peer? state)) { Send(state); }
         }
@@ -291,14 +288,14 @@ internal sealed class CopyWatch : ILinkGate
         bool tells = peer.Verdict is WordVerdict.Passed;
         if (tells) { peer.Told = Own.Now; }
         Span<byte> body = stackalloc byte[PositionFrame.SizeBytes];
-        new PositionFrame(peer.Verdict, _remembered.Of(peer.Link.End), tells ? peer.Told : default).Write(body);
+        new PositionFrame(peer.Verdict, _remembered.Of(peer.Link.Id), tells ? peer.Told : default).Write(body);
         peer.Link.SendPosition(body);
     }
 
     private void Open(Peer peer)
     {
         peer.HasConfirmed = true;
-        _remembered.SetLeftBehind(peer.Link.End, false);
+        _remembered.SetLeftBehind(peer.Link.Id, false);
         peer.Link.Open();
         Release();
     }
@@ -324,7 +321,7 @@ internal sealed class CopyWatch : ILinkGate
         foreach (NodeId id in group.Members.All)
         {
             if (id == _shard.Self || !group.Members.IsVoter(id)) { continue; }
-            Peer? peer = _peers.GetValueOrDefault(group.ShardOf(id));
+            Peer? peer = _peers.GetValueOrDefault(id);
             if (peer is { HasConfirmed: true }) { continue; }
             if (peer is { Word: not null, Link.IsConnected: true }) { return false; }
             byVoters = false;

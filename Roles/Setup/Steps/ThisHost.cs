@@ -70,11 +70,8 @@ internal sealed class ThisHost : IDisposable
 
     public bool Json => _parsed.GetValue(CommonOptions.Json);
 
-    public HostServers Servers => ServersOf(Files, State);
-
-    public static HostServers ServersOf(HostLayout files, HostState state) =>
-        state.IsDetached || !files.IsSystem || !SystemdServers.IsPresent
-            ? new DetachedServers(files, state.Host) : new SystemdServers(files);
+    public HostServers Servers => State.IsDetached || !Files.IsSystem || !SystemdServers.IsPresent
+        ? new DetachedServers(Files, State.Host) : new SystemdServers(Files);
 
     public static HostLayout FilesOf(ParseResult parsed)
     {

@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
@@ -18,13 +17,12 @@ namespace Fastblock.Tests.Sim.Clones;
 /// <summary>Clones, at least three deep, are written, cut, flattened, cloned and removed, while every party crashes,
 /// stands still or hears late. In one seed of four a medium rots. In another, each machine has a key for one pool
 /// only.</summary>
-internal class CloneScenario(SimWorld world, Func<ClusterDraw, ClusterDraw>? shape = null)
-    : FamilyScenario(world, shape ?? (draw => draw))
+internal sealed class CloneScenario(SimWorld world) : FamilyScenario(world, draw => draw)
 {
     private readonly List<ScenarioKeys> _keys = [];
 
     protected override bool KeepsItsWord => World.Seed % 4 != 3;
-    protected virtual bool HasKeys => World.Seed % 4 == 0;
+    private bool HasKeys => World.Seed % 4 == 0;
 
     public override ISecretSource? SecretsOf(SimHost host) => HasKeys ? Secrets : null;
 

@@ -71,20 +71,11 @@ internal sealed class OneShard : IShardOwner, IDisposable
     /// <summary>Else the test calls <see cref="Boot"/>.</summary>
     public bool IsBootedAtStart { get; set; } = true;
 
-    /// <inheritdoc cref="OsdOptions.Grows"/>
-    public bool Grows { get; set; }
-
-    /// <summary>Starts the process, and waits for nothing.</summary>
-    public void BeginStart()
+    public void Start()
     {
         Shard = null;
         SimSeat seat = _host.Start().Seats[0];
         seat.Do(() => OpenAsync(seat).Forget());
-    }
-
-    public void Start()
-    {
-        BeginStart();
         Require(() => Shard is not null, "the shard opens");
         if (IsBootedAtStart) { Boot(); }
     }
@@ -281,8 +272,8 @@ internal sealed class OneShard : IShardOwner, IDisposable
             if (made.Status != LabelStatus.Ok) { throw new SimFailure(made.Text); }
             _isFormatted = true;
         }
-        LabelResult label = await DeviceGrowth.OpenAsync(seat.Reactor, device, Grows);
-        if (label.Status != LabelStatus.Ok) { throw new SimFailure(label.Text); }
+        LabelResult label = await LabelledDevice.OpenAsync(seat.Reactor,
+            device, new DeviceExpectation { Kind = NodeKind.Osd });
         var options = new OsdOptions
         {
             Mons = [],

@@ -65,7 +65,6 @@ internal sealed partial class GroupsScenario : Scenario
     {
         Self = new NodeId(node.Id),
         Instance = node.Member.Instance,
-        LogsEnds = true,
         Role = PeerRole.Osd,
         Cluster = Cluster,
         Lease = Draw.Lease,

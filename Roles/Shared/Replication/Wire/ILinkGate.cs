@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Raft;
 
 namespace Fastblock.Roles.Shared.Replication.Wire;
 
@@ -8,10 +9,10 @@ namespace Fastblock.Roles.Shared.Replication.Wire;
 internal interface ILinkGate
 {
     /// <summary>Called when a link has a new connection.</summary>
-    void OnConnected(PeerShard peer);
+    void OnConnected(NodeId peer);
 
     /// <returns>False if the frame is malformed.</returns>
-    bool OnPosition(PeerShard peer, ReadOnlySpan<byte> body);
+    bool OnPosition(NodeId peer, ReadOnlySpan<byte> body);
 
     /// <summary>Called when a batch with entries or votes is durable, before any peer hears of them.</summary>
     void OnPromised(ulong batch, bool hasVote);

@@ -177,10 +177,7 @@ internal sealed class HistoryWorld(LoggedObjectWorld shard) : IDisposable
         (bool[] changed, ulong until) = (new bool[contents.Length], After(snapshot));
         for (ulong at = shard[g].Applied; at > 0 && shard[g][at] is var entry && entry.Follows >= snapshot; at--)
         {
-            if (entry.Object != Obj(index) || entry.Follows >= until || !shard[g].Range.Covers(Obj(index)))
-            {
-                continue;
-            }
+            if (entry.Object != Obj(index) || entry.Follows >= until) { continue; }
             for (int b = entry.First; b < entry.First + entry.Blocks; b++)
             {
                 changed[b] |= entry.Kind == PgOpKind.Write || contents[b] != 0;
@@ -189,7 +186,7 @@ internal sealed class HistoryWorld(LoggedObjectWorld shard) : IDisposable
         return changed;
     }
 
-    public KeptCounts.Line ExpectedLine(int g, ulong snapshot)
+    private KeptCounts.Line ExpectedLine(int g, ulong snapshot)
     {
         (uint blocks, uint holes) = (0, 0);
         for (uint index = 0; index < shard.Objects; index++)
