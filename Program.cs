@@ -17,6 +17,7 @@ using Fastblock.Roles.Nvmf.Service;
 using Fastblock.Roles.Osd.Commands;
 using Fastblock.Roles.Setup;
 using Fastblock.Roles.Setup.Doctor;
+using Fastblock.Roles.Setup.Growth;
 using Fastblock.Roles.Setup.Manual;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -58,7 +59,9 @@ internal static class Program
         new("Set-up", [VstartCommand.Create(), InitCommand.Create(), JoinCommand.CreateToken(), JoinCommand.Create(),
             LeaveCommand.Create(), HostCommand.Create(), AuthCommand.Create(), ClusterCommand.Create(),
             ConfigCommand.Create()]),
-        new("Servers", [MonAdminCommands.AddTo(MonCommand.Create()), OsdListCommands.AddTo(OsdCommand.Create()),
+        new("Servers", [MonAdminCommands.AddTo(MonCommand.Create()),
+            OsdListCommands.AddTo(OsdCommand.Create().With(
+                [OsdGrowCommand.Create(), OsdRemakeCommand.Create(OsdMkfs.RemakeAsync, VstartOsd.Find)])),
             VhostCommand.Create(), NvmfCommand.Create(), NbdCommand.Create(), RestartCommand.Create(),
             OkToStopCommand.Create(), CsiCommand.Create()]),
         new("Images", [PoolCommand.Create(), ImageCommand.Create().With(CopyCommands.OfImage()),

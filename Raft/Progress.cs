@@ -86,6 +86,9 @@ internal sealed class Progress
     /// <summary>Time at which the member last reported that it has no room, or long.MinValue.</summary>
     public long RefusedAt { get; private set; }
 
+    /// <summary>Time of the first such report since Match last moved, or long.MaxValue.</summary>
+    public long RefusesSince { get; private set; }
+
     /// <summary>True if the member reported that its state is incomplete. It can neither
     /// lead nor be fed from the log.</summary>
     public bool NeedsState { get; set; }
@@ -124,6 +127,7 @@ internal sealed class Progress
         RetryAt = now;
         HasNoRoom = false;
         RefusedAt = long.MinValue;
+        RefusesSince = long.MaxValue;
         NeedsState = false;
         AgreesAtMost = default;
         SnapshotAskedAt = long.MinValue;
@@ -194,6 +198,7 @@ internal sealed class Progress
             Match = match;
             LastAdvance = now;
             MovedAt = now;
+            RefusesSince = long.MaxValue;
         }
         while (!_inflight.IsEmpty && _inflight[0].Last <= Match) { InflightBytes -= _inflight.PopFront().Bytes; }
         if (Next <= Match) { Next = Match.Next; }
@@ -224,6 +229,7 @@ internal sealed class Progress
         _windowEntries = 1;
         HasNoRoom = true;
         RefusedAt = now;
+        RefusesSince = long.Min(RefusesSince, now);
         ProbeOut = true;
         RetryAt = now + retryNanos;
     }

@@ -14,6 +14,11 @@ internal sealed partial class RaftNode
     /// <summary>Longest delay of a campaign that a slow device causes.</summary>
     private const long MaxSpreadNanos = 10 * Units.NanosPerSecond;
 
+    /// <summary>Pause between the first campaigns in a forked group, whose other replicas are about to exist.</summary>
+    private const long HurryNanos = 5 * Units.NanosPerMilli;
+
+    private long _hurriesUntil = long.MinValue;
+
     /// <summary>Time at which the newest term or vote went to the device.</summary>
     private long _savingSince;
 
@@ -44,6 +49,9 @@ internal sealed partial class RaftNode
     /// <summary>True if the state here is incomplete: only a state transfer from the leader helps.</summary>
     public bool NeedsState => _needsState;
 
+    /// <summary>True if <see cref="VoteEnd"/> covers all that was ever acknowledged here.</summary>
+    public bool KnowsEnd { get; private set; }
+
     public NodeId Preferred => _preferred;
 
     /// <summary>Sets the preferred leader. Takes effect with the next deadline.</summary>
@@ -51,6 +59,15 @@ internal sealed partial class RaftNode
 
     /// <summary>Notes that the current leader was heard from by other means than a message of this group.</summary>
     public void OnHeard(long at) => _heardAt = Math.Max(_heardAt, at);
+
+    /// <summary>Lets a node of a forked group vote at once. It has a term, but has promised no leader anything.
+    /// </summary>
+    /// <param name="campaigns">True for the one node that does not wait for an election timeout.</param>
+    public void BeginForked(bool campaigns, long now)
+    {
+        _noVoteBefore = long.MinValue;
+        if (campaigns) { (_deadline, _hurriesUntil) = (now, now + _electionTimeout); }
+    }
 
     private bool MayCampaign =>
         !_isRetiring && !_needsState && !_lostLog && _voteFloor == default && (_members.IsVoter(_self) || IsNotOutYet);
@@ -63,7 +80,7 @@ internal sealed partial class RaftNode
 
     /// <summary>True if the candidate's log allows a vote. Membership plays no part: this node's configuration may be
     /// out of date, and the candidate does the counting (docs/internals/membership.md).</summary>
-    private bool MayVoteFor(in RaftMessage request) => !_lostLog && _log.IsUpToDate(request.Index, request.LogTerm) &&
+    private bool MayVoteFor(in RaftMessage request) => KnowsEnd && _log.IsUpToDate(request.Index, request.LogTerm) &&
         new LogEnd(request.LogTerm, request.Index) >= _voteFloor;
 
     private bool IsAlone => _members.All.Length == 1 && _members.IsVoter(_self);
@@ -102,7 +119,7 @@ internal sealed partial class RaftNode
     {
         long half = _electionTimeout / 2;
         long first = _electionTimeout * PreferredPercent / 100;
-        if (IsShunned) { return (2 * _electionTimeout) + _prng.Between(0, half); }
+        if (IsShunned || _gaveWayIn == _term) { return (2 * _electionTimeout) + _prng.Between(0, half); }
         if (_preferred.IsNone) { return _prng.Between(0, half); }
         return _preferred == _self ? _prng.Between(0, first) : _prng.Between(first, half);
     }
@@ -179,6 +196,7 @@ internal sealed partial class RaftNode
         foreach (Progress peer in _peers) { peer.HasPreVoted = false; }
         _checking = false;
         _deadline = now + (_electionTimeout / 4) + _prng.Between(0, _electionTimeout / 2);
+        if (now < _hurriesUntil) { _deadline = now + HurryNanos; }
         if (Wins(preVote: true))
         {
             Campaign(transfer: false, now, effects);

@@ -37,7 +37,12 @@ internal sealed partial class RaftNode
     /// <summary>Tells peers the commit index without waiting for the timer, if the group is set to.</summary>
     private void AnnounceCommit(Effects effects)
     {
-        if (!_config.AnnouncesCommits) { return; }
+        if (_config.AnnouncesCommits) { TellCommit(effects); }
+    }
+
+    /// <summary>Leader: sends the commit index now, to the followers that lack it.</summary>
+    public void TellCommit(Effects effects)
+    {
         foreach (Progress peer in _peers)
         {
             peer.NeedsRound |= peer.State == ProgressState.Replicate && peer.SentCommit < _commit;

@@ -16,11 +16,29 @@ internal sealed partial class RaftNode
     private LogIndex _durableSeen;
     private long _durableSeenAt;
 
+    /// <summary>Term in which this node has given way. It campaigns late until the next one.</summary>
+    private Term? _gaveWayIn;
+
     /// <summary>True if this node should lead only where no other voter can. It then campaigns late.</summary>
     public bool IsShunned { get; set; }
 
     /// <summary>Stops this node from campaigning. It still votes and takes entries.</summary>
     public void Retire() => _isRetiring = true;
+
+    /// <summary>Leader: steps down, because no majority has room for its uncommitted entries. It drops those of its own
+    /// term, as in <see cref="TryDropUnreadable"/>. Older ones may be committed. Only a leader that is elected without
+    /// them can remove those, so the others campaign first.</summary>
+    public void GiveWay(long now, Effects effects)
+    {
+        Invariant.Require(_role == RaftRole.Leader);
+        if (IsReady)
+        {
+            CutOff(_commit.Next, now, effects);
+            effects.TruncateFrom = _commit.Next;
+        }
+        else { _gaveWayIn = _term; }
+        BecomeFollower(_term, NodeId.None, now, effects);
+    }
 
     /// <summary>Lets a standstill of the log count only from a time on: until then the device is merely slow.</summary>
     public void AllowStandstillUntil(long at) => _durableSeenAt = Math.Max(_durableSeenAt, at);

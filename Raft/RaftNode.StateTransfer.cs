@@ -66,6 +66,23 @@ internal sealed partial class RaftNode
         return true;
     }
 
+    /// <summary>Follower: the newest commit index that its leader has sent.</summary>
+    public LogIndex LeaderCommit => _leaderCommit;
+
+    /// <summary>Follower: commits an entry that is committed elsewhere, if this log has it. The leader's log may no
+    /// longer reach back to it.</summary>
+    /// <returns>False while the entry is here, but not durable.</returns>
+    public bool TryCommit(LogEnd entry, Effects effects)
+    {
+        if (IsLeader || entry.Index <= _commit || !_log.TryTerm(entry.Index, out Term term) || term != entry.Term)
+        {
+            return true;
+        }
+        if (entry.Index > _durable) { return false; }
+        (_commit, effects.CommitMoved) = (entry.Index, true);
+        return true;
+    }
+
     /// <summary>Reports the end of the role's state transfer to a peer. After a success the peer's log begins after
     /// <paramref name="index"/>.</summary>
     public void OnStateTransferEnded(int peerIndex, bool success, LogIndex index, long now, Effects effects)

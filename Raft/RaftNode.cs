@@ -77,6 +77,7 @@ internal sealed partial class RaftNode
         _preferred = start.Preferred;
         _needsState = start.NeedsState || start.LostLog;
         _lostLog = start.LostLog;
+        KnowsEnd = !start.LostLog || start.KnowsEnd;
         _voteFloor = start.VoteFloor;
         DropReachedFloor();
         Invariant.Require(_commit <= _log.LastIndex);
@@ -270,7 +271,7 @@ internal sealed partial class RaftNode
         _commit = index;
         _matched = index;
         _needsState = false;
-        _lostLog = false;
+        (_lostLog, KnowsEnd) = (false, true);
         _voteFloor = voteFloor;
         DropReachedFloor();
         _ackDue = !_leader.IsNone;
@@ -330,8 +331,8 @@ internal sealed partial class RaftNode
         _deniedTerm = default; // a replica that needs the state has nothing left to defend
     }
 
-    /// <summary>Reports that acknowledged entries are gone from this node's log. As after damage found at the start,
-    /// the node neither votes nor acknowledges until <see cref="OnStateInstalled"/>.</summary>
+    /// <summary>Reports that acknowledged entries are gone from this node's log. The node acknowledges nothing until
+    /// <see cref="OnStateInstalled"/>. It still votes, since its memory has the log's end.</summary>
     public void OnLogLost(long now, Effects effects)
     {
         _lostLog = true;

@@ -32,6 +32,9 @@ internal sealed record RaftStart
     /// until a state transfer has ended.</summary>
     public bool LostLog { get; init; }
 
+    /// <summary>True if <see cref="VoteFloor"/> covers what was lost, so that the node votes all the same.</summary>
+    public bool KnowsEnd { get; init; }
+
     /// <summary>Returns the start of a replica that is created to join a group, perhaps under the number of an
     /// earlier member. It must ignore leaders from before its predecessor was removed. It may vote only for logs that
     /// hold everything that its predecessor may have acknowledged. All of this must be durable before the replica takes

@@ -177,6 +177,15 @@ internal enum SabotageKind
     /// <summary>A PG that continues from a damaged replica takes blocks whose place is unknown for holes.</summary>
     LostBlocksUnmarked,
 
+    /// <summary>An object in a lost range gets no marks of its own when it is changed.</summary>
+    ChangeEndsLostRange,
+
+    /// <summary>A trimmed object is forgotten, but stays in its lost range.</summary>
+    TrimLeavesLostRange,
+
+    /// <summary>A damaged replica votes by an end that it had logged before the lost batches.</summary>
+    EndsBeforeGap,
+
     /// <summary>A damaged replica applies its entries again while newer blocks are still in the log.</summary>
     SalvagedOverNewerBlocks,
 
@@ -220,6 +229,18 @@ internal enum SabotageKind
 
     /// <summary>An OSD takes every position that a witness names for its own.</summary>
     PositionsIgnored,
+
+    /// <summary>A witness keeps one position for all shards of a peer.</summary>
+    ShardsSharePosition,
+
+    /// <summary>A shard that starts looks for all members at its own index, until it has a map.</summary>
+    DealsForgotten,
+
+    /// <summary>A shard waits until a shard with another index dials by itself.</summary>
+    OtherShardNeverKnocked,
+
+    /// <summary>A new deal also applies to OSDs that have replicas.</summary>
+    BootedOsdsDealtAgain,
 
     /// <summary>Runs of a log have ascending numbers, which a copy reaches again.</summary>
     RunsCounted,
@@ -286,6 +307,12 @@ internal enum SabotageKind
 
     /// <summary>The new owner of an image goes to work when the first PG knows of it.</summary>
     SessionsHalfOpen,
+
+    /// <summary>A client does not learn from the answer to its OpenSession that the PG has split.</summary>
+    DepthOfOpenIgnored,
+
+    /// <summary>The monitors count the gate of a PG that has split during the round.</summary>
+    SplitInRoundIgnored,
 
     /// <summary>A gateway executes writes that waited for a volume, although their host may have given them
     /// up.</summary>
@@ -472,6 +499,18 @@ internal enum SabotageKind
     /// <summary>A start does not mark the pages of histories.</summary>
     RebuildWithoutHistories,
 
+    /// <summary>A fork renames objects whose blocks are still in the parent's log.</summary>
+    ForkBeforeHome,
+
+    /// <summary>A fork renames objects without their histories.</summary>
+    ForkLeavesSheets,
+
+    /// <summary>A fork changes the sums of place pages like those of checksum pages.</summary>
+    ForkShiftsPlaceSum,
+
+    /// <summary>A replay applies entries to objects that a split has given away.</summary>
+    ReplayOutsideRange,
+
     /// <summary>A record names history pages that are not durable.</summary>
     HistoryNotFlushed,
 
@@ -610,17 +649,50 @@ internal enum SabotageKind
     /// <summary>A new writer leaves the sessions of ended writers open.</summary>
     SuccessorEndsNobody,
 
+    /// <summary>The planner passes over a pool of which only some PGs have split.</summary>
+    HalfSplitUnplanned,
+
     /// <summary>A fence of one writer lifts the bans of others.</summary>
     OnlyOneBan,
 
+    /// <summary>A replica serves reads of the objects that a split has given away.</summary>
+    SplitServesOldRange,
+
+    /// <summary>A write to the child's half is acknowledged, although its entry lies behind the split.</summary>
+    WriteBehindSplit,
+
+    /// <summary>The number of the pool's PGs decides which one clears the object at the end of a cut.</summary>
+    CutByPoolCount,
+
+    /// <summary>The child of a split gets no sessions.</summary>
+    ForkWithoutSessions,
+
+    /// <summary>A shard follows the record of a PG that one of its replicas has yet to fork.</summary>
+    JoinUnderParent,
+
+    /// <summary>A new replica begins without its PG's depth, and so repeats old splits.</summary>
+    JoinerForks,
+
+    /// <summary>A replica that misses the entry of a split makes no child.</summary>
+    TransferDropsChild,
+
     /// <summary>A detach ends with the monitors' record, and leaves the PGs alone.</summary>
     DetachTellsNoPg,
+
+    /// <summary>A request runs on behind the end of a piece of a device that has grown.</summary>
+    SeamCrossed,
 
     /// <summary>A detach ends the writers of the moment, on whichever host.</summary>
     DetachFencesOwner,
 
     /// <summary>A server whose attachment has ended gets the image again.</summary>
     EndedAttachmentReturns,
+
+    /// <summary>Writes never wait for a state transfer that they outrun.</summary>
+    TransferUnpaced,
+
+    /// <summary>A leader proposes new data beyond the room that its voters have granted.</summary>
+    GrantsIgnored,
 
     /// <summary>The first write of an incoming host leaves the older attachments.</summary>
     SupersededHostStays,

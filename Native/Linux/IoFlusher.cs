@@ -5,7 +5,7 @@ namespace Fastblock.Native.Linux;
 
 /// <summary>Marks a process on which the kernel depends to write memory back: PR_SET_IO_FLUSHER of prctl(2). The
 /// kernel then never makes its allocations wait for such writes.</summary>
-internal static unsafe class IoFlusher
+internal static class IoFlusher
 {
     private const int PR_CAP_AMBIENT = 47, PR_SET_IO_FLUSHER = 57;
     private const uint PR_CAP_AMBIENT_IS_SET = 1, PR_CAP_AMBIENT_LOWER = 3, CAP_SYS_RESOURCE = 24;
@@ -25,18 +25,7 @@ internal static unsafe class IoFlusher
         {
             return;
         }
-        byte[] line = File.ReadAllBytes("/proc/self/cmdline");
-        nint[] arguments = new nint[line.AsSpan().Count((byte)0) + 1];
-        fixed (byte* text = line)
-        fixed (nint* argv = arguments)
-        {
-            for (int i = 0, at = 0; i < arguments.Length - 1; i++)
-            {
-                argv[i] = (nint)(text + at);
-                at += line.AsSpan(at).IndexOf((byte)0) + 1;
-            }
-            _ = Libc.execv(Environment.ProcessPath!, (byte**)argv);
-        }
+        OwnProgram.StartAnew(OwnProgram.ReadArguments());
         throw new IOException($"{Environment.ProcessPath} cannot be started again without CAP_SYS_RESOURCE");
     }
 }

@@ -16,6 +16,9 @@ internal sealed record MemoryLimit(long Bytes, string Source)
     /// down, but lets it live.</summary>
     public long PlannedBytes { get; private init; } = Bytes;
 
+    /// <summary>True if <see cref="PlannedBytes"/> is the limit of the whole machine.</summary>
+    public bool IsOfMachine => PlannedBytes == Bytes && Source.Contains("this machine", StringComparison.Ordinal);
+
     /// <summary>The limit of this process when it is first asked for.</summary>
     public static MemoryLimit Own => field ??= Read("");
 

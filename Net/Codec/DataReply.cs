@@ -11,6 +11,10 @@ internal ref struct DataReply
 {
     public const int HeaderBytes = 48;
 
+    /// <summary>The owner generation and the depth share eight bytes.</summary>
+    private const int GenerationBits = 56;
+    private const ulong MaxGeneration = (1UL << GenerationBits) - 1;
+
     /// <summary>Tag of the request.</summary>
     public ulong Tag;
 
@@ -38,6 +42,9 @@ internal ref struct DataReply
     /// clone inherits blocks, a second such bitmap names them. A Read has only that one.</summary>
     public ReadOnlySpan<byte> Map;
 
+    /// <summary>Depth of the replica's range; 0 = it has never split. The reply speaks only for that range.</summary>
+    public int Depth;
+
     /// <summary>Serialises the reply.</summary>
     /// <returns>The number of bytes written.</returns>
     public readonly int Write(Span<byte> body)
@@ -50,7 +57,7 @@ internal ref struct DataReply
         writer.U32(LeaderHint.Value);
         writer.U64(Pg.Value);
         writer.U64(Epoch.Value);
-        writer.U64(OwnerGeneration);
+        writer.U64(Math.Min(OwnerGeneration, MaxGeneration) | ((ulong)Depth << GenerationBits));
         writer.U16((ushort)Map.Length);
         Times.Write(ref writer);
         writer.U32List(BlockCrcs);
@@ -73,7 +80,7 @@ internal ref struct DataReply
         _ = reader.TryU32(out uint hint);
         _ = reader.TryU64(out ulong pg);
         _ = reader.TryU64(out ulong epoch);
-        _ = reader.TryU64(out reply.OwnerGeneration);
+        _ = reader.TryU64(out ulong generation);
         _ = reader.TryU16(out ushort mapBytes);
         _ = ServerTimes.TryRead(ref reader, out reply.Times);
         reply.Status = (DataStatus)status;
@@ -81,9 +88,11 @@ internal ref struct DataReply
         reply.LeaderHint = new OsdId(hint);
         reply.Pg = new PgId(pg);
         reply.Epoch = new Epoch(epoch);
+        (reply.OwnerGeneration, reply.Depth) = (generation & MaxGeneration, (int)(generation >> GenerationBits));
         if (!reader.TryU32List(crcCount, out reply.BlockCrcs)) { return false; }
         if (!reader.TryBytes(mapBytes, out reply.Map) || reader.Remaining != 0) { return false; }
-        if (reply.Status > DataStatus.Last || mapBytes > DataLimits.MaxMapBytes) { return false; }
+        if (reply.Status is > DataStatus.Inherited and not DataStatus.WrongPg) { return false; }
+        if (mapBytes > DataLimits.MaxMapBytes) { return false; }
         return crcCount <= DataLimits.MaxBlocks && payloadBytes == crcCount * Units.BlockBytes;
     }
 }

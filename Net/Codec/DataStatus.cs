@@ -60,5 +60,8 @@ internal enum DataStatus : byte
     /// <summary>Again, after a Fill: the request needs the contents of a block that a clone inherits.</summary>
     Inherited = 17,
 
-    Last = Inherited,
+    /// <summary>Again, elsewhere: the object is not in this PG. See <see cref="DataReply.Depth"/>.</summary>
+    WrongPg = 25,
+
+    Last = WrongPg,
 }

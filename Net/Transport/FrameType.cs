@@ -39,6 +39,9 @@ internal enum FrameType : byte
     /// <summary>Shard to shard: the times of the sender's device, and its opinion of the receiver.</summary>
     Vitals = 36,
 
+    /// <summary>Replica to replica: the times by which some entries of a PG were applied.</summary>
+    IndexTimes = 40,
+
     /// <summary>State transfer of replicated state to a follower that the log no longer reaches.</summary>
     RecoveryRequest = 48,
     RecoveryReply = 49,

@@ -20,6 +20,9 @@ internal readonly record struct Hello
     /// <summary>Shard that this connection is for.</summary>
     public ushort Shard { get; init; }
 
+    /// <summary>Shard of the OSD that has made the connection; null = the same as <see cref="Shard"/>.</summary>
+    public ushort? FromShard { get; init; }
+
     /// <summary>Optional features; unknown bits are ignored.</summary>
     public HelloFeatures Features { get; init; }
 

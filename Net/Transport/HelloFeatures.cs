@@ -66,6 +66,9 @@ internal enum HelloFeatures : ulong
     /// <summary>Sends and takes reports about versions and settings.</summary>
     Reports = 1UL << 24,
 
+    /// <summary>Knows PGs that split, and OSDs with their own numbers of shards.</summary>
+    Splits = 1UL << 25,
+
     /// <summary>Begins a connection with the positions of both logs.</summary>
     Positions = 1UL << 29,
 
@@ -95,7 +98,7 @@ internal static class AnnouncedFeatures
             or ObjectLists or Positions or HalfFailures => [PeerRole.Osd],
         RaisedRevisions or FabricsRecords or KeyRecords or DeviceClasses or Reports => [PeerRole.Mon],
         EncryptedImages => [PeerRole.Mon, PeerRole.Client],
-        Snapshots => [PeerRole.Mon, PeerRole.Osd, PeerRole.Client],
+        Snapshots or Splits => [PeerRole.Mon, PeerRole.Osd, PeerRole.Client],
     };
 #pragma warning restore CS8524
 

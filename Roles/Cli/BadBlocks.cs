@@ -69,7 +69,7 @@ internal sealed class BadBlocks(Reactor reactor, ObjectStore store, Action<Inspe
             {
                 await CompareAsync(log, group, objects, BlocksPerObject(kv, group.Group));
             }
-            else { LeftOver += TakeAll(objects); }
+            else if (!RangeCheck.IsBeingForked(kv, objects[0].Group)) { LeftOver += TakeAll(objects); }
             foreach (Marked marked in objects) { await PrintAsync(marked); }
         }
     }

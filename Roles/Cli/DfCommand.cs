@@ -55,18 +55,20 @@ internal static class DfCommand
     private static void WritePools(TextWriter output, DfResult df)
     {
         TextTable pools = new("POOL", ">ID", ">IMAGES", ">PROVISIONED", ">STORED", ">USED", ">MAX AVAIL",
-            ">SNAPSHOTS", ">IN SNAPSHOTS", df.Pools.Any(pool => QuotasOf(pool).Length > 0) ? "QUOTAS" : "");
+            ">SNAPSHOTS", ">IN SNAPSHOTS", ">IDLE DAY", ">IDLE WEEK",
+            df.Pools.Any(pool => QuotasOf(pool).Length > 0) ? "QUOTAS" : "");
         foreach (PoolUsage pool in df.Pools)
         {
             pools.Add(pool.Name, Text(pool.Id), Text(pool.Images), SizeText.Format(pool.ProvisionedBytes),
                 SizeText.Format(pool.StoredBytes), SizeText.Format(pool.UsedBytes),
                 SizeText.Format(pool.AvailableBytes), Text(pool.Snapshots), SizeText.Format(pool.SnapshotBytes),
-                QuotasOf(pool));
+                pool.HasIdleDayBytes ? SizeText.Format(pool.IdleDayBytes) : "unknown",
+                pool.HasIdleWeekBytes ? SizeText.Format(pool.IdleWeekBytes) : "unknown", QuotasOf(pool));
         }
         pools.WriteTo(output);
     }
 
-    private static void WriteJson(Utf8JsonWriter json, DfResult df)
+    internal static void WriteJson(Utf8JsonWriter json, DfResult df)
     {
         json.WriteStartObject();
         json.WriteNumber("size_bytes", df.SizeBytes);
@@ -86,6 +88,8 @@ internal static class DfCommand
             json.WriteNumber("snapshot_bytes", pool.SnapshotBytes);
             json.WriteNumber("max_provisioned_bytes", pool.MaxProvisionedBytes);
             json.WriteNumber("max_used_bytes", pool.MaxUsedBytes);
+            WriteIfKnown(json, "idle_day_bytes", pool.HasIdleDayBytes, pool.IdleDayBytes);
+            WriteIfKnown(json, "idle_week_bytes", pool.HasIdleWeekBytes, pool.IdleWeekBytes);
             json.WriteEndObject();
         }
         json.WriteEndArray();
@@ -103,6 +107,11 @@ internal static class DfCommand
         }
         json.WriteEndArray();
         json.WriteEndObject();
+    }
+
+    private static void WriteIfKnown(Utf8JsonWriter json, string name, bool isKnown, long bytes)
+    {
+        if (isKnown) { json.WriteNumber(name, bytes); } else { json.WriteNull(name); }
     }
 
     private static string QuotasOf(PoolUsage pool)

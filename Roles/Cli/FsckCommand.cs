@@ -53,7 +53,7 @@ internal static class FsckCommand
             {
                 RowPrinter printer = new(json);
                 // The sum must follow the last row.
-                using (printer) { await CheckAsync(offline, printer); }
+                using (printer) { await CheckAsync(offline, printer.Print); }
                 if (printer.Problems > 0)
                 {
                     Console.Error.WriteLine($"fastblock: {text}: {printer.Problems} problems");
@@ -63,29 +63,29 @@ internal static class FsckCommand
         });
     }
 
-    private static async ReactorTask CheckAsync(OfflineDevice offline, RowPrinter printer)
+    internal static async ReactorTask CheckAsync(OfflineDevice offline, Action<InspectRow> print)
     {
-        foreach (InspectRow row in await LabelInspector.LabelsAsync(offline.Device)) { Check(row, printer); }
+        foreach (InspectRow row in await LabelInspector.LabelsAsync(offline.Device)) { Check(row, print); }
         DeviceLabel label = await offline.LabelAsync();
         for (int shard = 0; shard < label.Shards; shard++)
         {
             ShardLayoutResult opened = await offline.ShardAsync(label, shard);
             if (opened.Layout is not ShardLayout layout)
             {
-                printer.Print(new InspectRow("problem").With("shard", shard).With("what", opened.Text));
+                print(new InspectRow("problem").With("shard", shard).With("what", opened.Text));
                 continue;
             }
             using KvStore kv = new();
-            LogCheck found = await LogInspector.CheckAsync(offline.Reactor, layout, kv, printer.Print,
+            LogCheck found = await LogInspector.CheckAsync(offline.Reactor, layout, kv, print,
                 new RecordWords(label.Kind));
             if (found is { IsSound: true, Log: { } log } && label.Kind is NodeKind.Osd)
             {
                 await ObjectCheck.RunAsync(offline.Reactor, layout, kv, log, ObjectStoreOptions.For(layout),
-                    printer.Print);
+                    print);
             }
             else if (label.Kind is NodeKind.Osd)
             {
-                printer.Print(new InspectRow("objects_not_checked").With("shard", shard));
+                print(new InspectRow("objects_not_checked").With("shard", shard));
             }
             found.Log?.Abandon();
         }
@@ -93,14 +93,14 @@ internal static class FsckCommand
 
     /// <summary>Prints a row, and a problem for each bad copy in it. A bad copy is a problem
     /// even if another copy is good.</summary>
-    private static void Check(InspectRow row, RowPrinter printer)
+    private static void Check(InspectRow row, Action<InspectRow> print)
     {
-        printer.Print(row);
+        print(row);
         foreach ((string name, string value) in row.Fields)
         {
             if (name == "state" && value != nameof(BlockState.Valid))
             {
-                printer.Print(new InspectRow("problem").With("what", $"{row.Kind} copy is {value}"));
+                print(new InspectRow("problem").With("what", $"{row.Kind} copy is {value}"));
             }
         }
     }

@@ -6,6 +6,8 @@ using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Lost;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Cli;
 
@@ -28,7 +30,8 @@ internal static class ObjectCheck
         ObjectAuditResult result = await new ObjectAudit(store).CheckAsync(bad);
         await bad.JudgeAsync(log, kv);
         long damages = (loaded?.Damaged ?? 1) + result.Damages - bad.Moving - bad.LeftOver
-            + await new PlacedPayloadCheck(reactor, volume, log, store).RunAsync(print);
+            + CountLostRanges(store, log, print) + RangeCheck.Run(kv, log, store, print)
+            + await new PlacedPayloadCheck(reactor, volume, log, store).RunAsync(kv, print);
         print(new InspectRow("objects").With("shard", volume.Shard).With("objects", result.Objects)
             .With("blocks", result.Blocks)
             .With("damages", damages).With("moving", bad.Moving)
@@ -37,5 +40,39 @@ internal static class ObjectCheck
             .With("write_once", volume.WritesOnce ? "yes" : "no").With("patches", store.Onodes.PatchCount)
             .With("scattered_pages", store.Scattered.Count).With("histories", store.History.Count)
             .With("snapshot_bytes", store.Budget.Kept * Units.BlockBytes));
+    }
+
+    /// <summary>Prints one problem for each image and PG with blocks in a lost range. It names the first.</summary>
+    private static int CountLostRanges(ObjectStore store, DiskLog log, Action<InspectRow> print)
+    {
+        int count = 0;
+        foreach (PgId group in log.Groups)
+        {
+            foreach (LostImage image in store.LostRanges.Of(group))
+            {
+                if (FirstLost(store, group, image) is not (uint index, int block)) { continue; }
+                print(new InspectRow("problem").With("what", nameof(ObjectDamage.BadBlock))
+                    .With("group", group.ToString()).With("image", image.Key.Image).With("object", index)
+                    .With("block", block).With("cause", "lost_range"));
+                count++;
+            }
+        }
+        return count;
+    }
+
+    private static (uint Object, int Block)? FirstLost(ObjectStore store, PgId group, LostImage image)
+    {
+        BlockSet stored = default;
+        uint end = image.EndIn(snapshot: 0);
+        for (uint index = image.Next(0, end); index != LostImage.None; index = image.Next(index + 1, end))
+        {
+            ObjectId obj = new(new ImageId(image.Key.Image), index);
+            _ = store.GetBlockMap(group, obj, stored);
+            for (int block = 0, blocks = store.LostRanges.BlocksOf(group, obj); block < blocks; block++)
+            {
+                if (!stored.Has(block)) { return (index, block); }
+            }
+        }
+        return null;
     }
 }

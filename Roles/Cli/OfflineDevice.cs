@@ -36,11 +36,11 @@ internal sealed class OfflineDevice(Reactor reactor, IDeviceFile file)
 
     /// <summary>Returns one shard's part of the device.</summary>
     public IBlockDevice PartOf(DeviceLabel label, int shard) =>
-        label.PartOffset(shard) + label.PartBytes <= Device.SizeBytes
-        ? new DevicePartition(Reactor, Device, label.PartOffset(shard), label.PartBytes)
+        label.PiecesOf(shard)[^1].EndBytes <= Device.SizeBytes
+        ? new DevicePartition(Reactor, Device, label.PiecesOf(shard))
         : throw new OperatorException(DeviceFile.CodeOf(LabelStatus.TooSmall),
             $"{Path}: the device is cut short: shard {shard} ends at byte "
-            + $"{label.PartOffset(shard) + label.PartBytes}, the device at {Device.SizeBytes}");
+            + $"{label.PiecesOf(shard)[^1].EndBytes}, the device at {Device.SizeBytes}");
 
     /// <summary>Opens one shard for reading. If that fails, the text of the result says why.</summary>
     public ReactorTask<ShardLayoutResult> ShardAsync(DeviceLabel label, int shard) =>

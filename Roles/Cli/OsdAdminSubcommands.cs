@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
-using System.Globalization;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -43,7 +42,7 @@ internal static class OsdAdminSubcommands
         return clear.Does(parsed =>
         {
             OsdMarkRequest request = new();
-            foreach (string id in parsed.GetRequiredValue(ids)) { request.ClearRestored.Add(ParseId(id)); }
+            foreach (string id in parsed.GetRequiredValue(ids)) { request.ClearRestored.Add(OsdName.Parse(id)); }
             return ClusterSession.Run(parsed, async session =>
             {
                 ClusterMap map = await session.MapAsync();
@@ -84,7 +83,7 @@ internal static class OsdAdminSubcommands
         return mark.Does(parsed =>
         {
             OsdMarkRequest request = new() { In = isIn };
-            foreach (string id in parsed.GetRequiredValue(ids)) { request.Ids.Add(ParseId(id)); }
+            foreach (string id in parsed.GetRequiredValue(ids)) { request.Ids.Add(OsdName.Parse(id)); }
             return ClusterSession.Run(parsed, async session =>
             {
                 ControlReply reply = await session.AskAsync(new ControlRequest { OsdMark = request }, $"osd {name}");
@@ -130,7 +129,7 @@ internal static class OsdAdminSubcommands
         {
             OsdReweightRequest request = new()
             {
-                Id = ParseId(parsed.GetRequiredValue(id)),
+                Id = OsdName.Parse(parsed.GetRequiredValue(id)),
                 Weight = parsed.GetRequiredValue(weight),
             };
             if (request.Weight > ClusterLimits.MaxWeight)
@@ -188,7 +187,7 @@ internal static class OsdAdminSubcommands
             }
             OsdMoveRequest request = new() { Host = name ?? "", Rack = place ?? "", SetRack = place is not null };
             request.DeviceClass = kind;
-            foreach (string id in parsed.GetRequiredValue(ids)) { request.Ids.Add(ParseId(id)); }
+            foreach (string id in parsed.GetRequiredValue(ids)) { request.Ids.Add(OsdName.Parse(id)); }
             return ClusterSession.Run(parsed, session => MoveAsync(session, request));
         });
     }
@@ -256,7 +255,7 @@ internal static class OsdAdminSubcommands
         {
             OsdRemoveRequest request = new()
             {
-                Id = ParseId(parsed.GetRequiredValue(id)),
+                Id = OsdName.Parse(parsed.GetRequiredValue(id)),
                 Force = parsed.GetValue(force),
                 AllowDataLoss = parsed.GetValue(loss),
                 Running = parsed.GetValue(running),
@@ -288,14 +287,5 @@ internal static class OsdAdminSubcommands
             foreach (string text in lost) { output.WriteLine($"  lost: {text}"); }
         });
         return ExitCode.Ok;
-    }
-
-    /// <summary>Parses "3" or "osd.3".</summary>
-    public static uint ParseId(string text)
-    {
-        ReadOnlySpan<char> digits = text.StartsWith("osd.", StringComparison.Ordinal) ? text.AsSpan(4) : text;
-        return uint.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out uint id)
-            && id < ClusterLimits.IdsEnd
-            ? id : throw new OperatorException(ExitCode.Usage, $"'{text}' is not an OSD: write 3 or osd.3");
     }
 }

@@ -20,6 +20,7 @@ internal static class OsdListCommands
     {
         foreach (Command command in Create()) { osd.Subcommands.Add(command); }
         foreach (Command command in OsdAdminSubcommands.Create()) { osd.Subcommands.Add(command); }
+        osd.Subcommands.Add(DefaultShardsCommand.Create());
         return osd;
     }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -81,7 +82,7 @@ internal static class PgCommand
             {
                 _ = map.TryGetPg(new PgId(status.Pg), out PgInfo? pg);
                 table.Add(new PgId(status.Pg).ToString(), pg?.Recovery is null ? status.State
-                    : $"{status.State}, RECOVERED", pg is null ? "?" : pg.Shard.ToString(CultureInfo.InvariantCulture),
+                    : $"{status.State}, RECOVERED", pg is null ? "?" : Shards(map, pg),
                     status.HasLeader ? $"osd.{status.Leader}" : "none", Members(pg), MovesFrom(pg),
                     status.BytesLeft > 0 ? SizeText.Format(status.BytesLeft) : "-",
                     status.Term.ToString(CultureInfo.InvariantCulture),
@@ -114,7 +115,7 @@ internal static class PgCommand
         json.WriteNumber("term", status.Term);
         json.WriteNumber("commit", status.Commit);
         json.WriteNumber("used_bytes", status.UsedBytes);
-        if (map.TryGetPg(new PgId(status.Pg), out PgInfo? pg)) { WritePlace(json, pg); }
+        if (map.TryGetPg(new PgId(status.Pg), out PgInfo? pg)) { WritePlace(json, map, pg); }
         json.WriteNumber("scrubbed_ms", status.ScrubbedMs);
         json.WriteNumber("scrub_objects", status.ScrubObjects);
         json.WriteNumber("damaged_blocks", status.DamagedBlocks);
@@ -141,7 +142,7 @@ internal static class PgCommand
                     $"--offset {offset} is beyond the end of '{spec}' ({image.SizeBytes} bytes)");
             }
             objectIndex = (uint)(offset / pool.ObjectBytes);
-            id = Placement.PgOf(pool, new ObjectId(image.Id, objectIndex));
+            id = map.PgOf(pool, new ObjectId(image.Id, objectIndex));
         }
         if (!map.TryGetPg(id, out PgInfo? pg))
         {
@@ -153,13 +154,13 @@ internal static class PgCommand
             json.WriteNumber("epoch", map.Epoch.Value);
             json.WriteString("pg", id.ToString());
             if (spec is not null) { json.WriteNumber("object", objectIndex); }
-            WritePlace(json, pg);
+            WritePlace(json, map, pg);
             json.WriteEndObject();
         }, output =>
         {
             string what = spec is null ? "" : $"image '{spec}' object {objectIndex} -> ";
             output.WriteLine(
-                $"epoch {map.Epoch.Value}: {what}pg {id} -> {Members(pg)}, shard {pg.Shard}, "
+                $"epoch {map.Epoch.Value}: {what}pg {id} -> {Members(pg)}, shard {Shards(map, pg)}, "
                     + $"{ConfigKey.Lower(pg.State)}");
             if (pg.Recovery is { } recovery)
             {
@@ -196,6 +197,14 @@ internal static class PgCommand
         return $"[{string.Join(",", members)}]";
     }
 
+    /// <summary>Returns "1", or "1,3,1" in the order of <see cref="Members"/> if they differ.</summary>
+    private static string Shards(ClusterMap map, PgInfo pg)
+    {
+        int[] shards = [.. pg.Members.OrderBy(member => member.Osd != pg.PreferredLeader)
+            .Select(member => map.ShardOf(pg, member.Osd))];
+        return string.Join(',', Array.TrueForAll(shards, shard => shard == shards[0]) ? shards[..1] : shards);
+    }
+
     /// <summary>Returns the current voters while they differ from the members; "-" when
     /// no change is in progress.</summary>
     private static string MovesFrom(PgInfo? pg)
@@ -206,9 +215,10 @@ internal static class PgCommand
         return $"[{string.Join(",", voters)}]";
     }
 
-    private static void WritePlace(Utf8JsonWriter json, PgInfo pg)
+    private static void WritePlace(Utf8JsonWriter json, ClusterMap map, PgInfo pg)
     {
-        json.WriteNumber("shard", pg.Shard);
+        json.WriteNumber("shard", map.ShardOf(pg, pg.PreferredLeader));
+        WriteNumbers(json, "member_shards", pg.Members.Select(member => (uint)map.ShardOf(pg, member.Osd)));
         json.WriteNumber("preferred_leader", pg.PreferredLeader.Value);
         json.WriteNumber("incarnation", pg.Incarnation);
         json.WriteStartArray("members");

@@ -92,7 +92,7 @@ internal static class PgRecoverCommand
                 throw new OperatorException(ExitCode.Usage,
                     "there is no terminal to ask for a confirmation: nothing was done; --yes does it without asking");
             }
-            uint? wanted = parsed.GetValue(from) is { } name ? OsdAdminSubcommands.ParseId(name) : null;
+            uint? wanted = parsed.GetValue(from) is { } name ? OsdName.Parse(name) : null;
             return Run(parsed, pgs, new Wish(wanted, parsed.GetValue(damaged), discards), accepts, asks);
         });
     }
@@ -171,7 +171,7 @@ internal static class PgRecoverCommand
         PgRecoverRequest look = new() { Pg = pg.Value, CheckOnly = true, Damaged = wish.TakesDamaged };
         ControlReply reply = await session.AskAsync(new ControlRequest { PgRecover = look }, "pg recover");
         PgRecoverPlan plan = new(pg, reply.PgRecoverResult);
-        int shard = session.Mon.Map.TryGetPg(pg, out PgInfo? info) ? info.Shard : 0;
+        ClusterMap map = session.Mon.Map;
         ControlRequest question = new() { PgReplica = new PgReplicaRequest { Pg = pg.Value } };
         foreach (PgRecoverMember member in plan.Members)
         {
@@ -179,6 +179,7 @@ internal static class PgRecoverCommand
             {
                 continue;
             }
+            int shard = map.TryGetPg(pg, out PgInfo? info) ? map.ShardOf(info, new OsdId(member.Osd)) : 0;
             ControlReply answer = await OsdCall.AskAsync(session, NodeKeys.NameOf(PeerRole.Osd, member.Osd), address,
                 question, (ushort)shard, Math.Min(ReplicaPatienceNanos, session.LeftNanos / 2));
             if (answer.PgReplicaResult is { } replica) { plan.Replicas[member.Osd] = replica; }

@@ -6,6 +6,7 @@ using Fastblock.Raft;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Inspect;
+using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Objects;
@@ -14,7 +15,8 @@ namespace Fastblock.Roles.Cli;
 
 /// <summary>The part of <c>fastblock fsck</c> that checks payloads in the data region which no object has taken over
 /// yet. Neither a replay nor the audit of objects reads them.</summary>
-/// <remarks>A block does not count if a later entry writes it again: the older format overwrites in place.</remarks>
+/// <remarks>A block does not count if a later entry writes it again, or if a split has given its object away:
+/// the older format overwrites in place.</remarks>
 internal sealed class PlacedPayloadCheck(Reactor reactor, ShardLayout layout, DiskLog log, ObjectStore store)
 {
     private readonly LogEntryBuffer _entry = new();
@@ -24,16 +26,20 @@ internal sealed class PlacedPayloadCheck(Reactor reactor, ShardLayout layout, Di
 
     /// <param name="print">Called with a row for each bad block.</param>
     /// <returns>Number of bad blocks.</returns>
-    public async ReactorTask<long> RunAsync(Action<InspectRow> print)
+    public async ReactorTask<long> RunAsync(KvStore kv, Action<InspectRow> print)
     {
         long count = 0;
         using AlignedMemory block = new(Units.BlockBytes);
         foreach (PgId group in log.Groups)
         {
             _ = log.TryGetGroup(group, out LogGroupInfo info);
+            PgRange range = RangeCheck.RangeOf(kv, group);
             for (ulong index = info.BaseIndex + 1; index <= info.LastIndex; index++)
             {
-                if (await ReadWriteAsync(group, index) is { } write) { await CheckAsync(write, block); }
+                if (await ReadWriteAsync(group, index) is { } write && range.Covers(write.ObjectId))
+                {
+                    await CheckAsync(write, block);
+                }
             }
             foreach (((ulong image, uint obj, int at), ulong index) in _bad)
             {

@@ -39,7 +39,7 @@ internal static class PoolCommand
         };
         Option<uint> pgs = new("--pgs")
         {
-            Description = "Placement groups, a power of two; 0 = chosen from the number of OSDs (default).",
+            Description = "A fixed number of placement groups, a power of two; 0 = it grows as needed (default).",
             HelpName = "N",
         };
         Option<string?> objectSize = new("--object-size")
@@ -53,7 +53,7 @@ internal static class PoolCommand
             HelpName = "rack|host|osd",
             DefaultValueFactory = _ => "host",
         };
-        ManualCommand create = new("create", "Make a pool.", "fastblock pool create vol --replicas 3 --pgs 64",
+        ManualCommand create = new("create", "Make a pool.", "fastblock pool create vol --replicas 3",
             "fastblock pool create scratch --replicas 1 --failure-domain osd");
         create.Arguments.Add(name);
         create.Options.Add(replicas);
@@ -158,16 +158,18 @@ internal static class PoolCommand
     private static void WriteText(TextWriter output, ClusterMap map)
     {
         TextTable table = new("POOL", ">ID", ">REPLICAS", ">PGS", ">OBJECT SIZE", "FAILURE DOMAIN", ">IMAGES",
-            "CLASS", ">GRACE", ">MAX LOCK", ">MAX PROVISIONED", ">MAX USED");
+            "CLASS", ">GRACE", ">MAX LOCK", ">MAX PROVISIONED", ">MAX USED", "SPLITS");
         foreach (PoolInfo pool in map.Pools)
         {
             table.Add(pool.Name, pool.Id.Value.ToString(CultureInfo.InvariantCulture),
                 pool.Replicas.ToString(CultureInfo.InvariantCulture),
-                pool.PgCount.ToString(CultureInfo.InvariantCulture), SizeText.Format(pool.ObjectBytes),
+                map.CountPgs(pool.Id).ToString(CultureInfo.InvariantCulture), SizeText.Format(pool.ObjectBytes),
                 ConfigKey.Lower(pool.FailureDomain), ImagesOf(map, pool).ToString(CultureInfo.InvariantCulture),
                 pool.DeviceClass.Length > 0 ? pool.DeviceClass : "any", PeriodText.Format(pool.GraceMillis),
                 PeriodText.Format(pool.MaxLockMillis), LimitText.OfQuota(pool.MaxProvisionedBytes),
-                LimitText.OfQuota(pool.MaxUsedBytes) + (pool.IsFull ? ", full" : ""));
+                LimitText.OfQuota(pool.MaxUsedBytes) + (pool.IsFull ? ", full" : ""),
+                pool.IsSplitting ? $"to {pool.WantedPgCount}" : !pool.HasAutoPgs ? "-"
+                    : pool.IsHeld ? "held" : "auto");
         }
         table.WriteTo(output);
     }
@@ -181,7 +183,10 @@ internal static class PoolCommand
             json.WriteNumber("id", pool.Id.Value);
             json.WriteString("name", pool.Name);
             json.WriteNumber("replicas", pool.Replicas);
-            json.WriteNumber("pgs", pool.PgCount);
+            json.WriteNumber("pgs", map.CountPgs(pool.Id));
+            json.WriteNumber("pgs_wanted", int.Max(pool.PgCount, pool.WantedPgCount));
+            json.WriteBoolean("pgs_auto", pool.HasAutoPgs);
+            json.WriteBoolean("held", pool.IsHeld);
             json.WriteNumber("object_bytes", pool.ObjectBytes);
             json.WriteString("failure_domain", ConfigKey.Lower(pool.FailureDomain));
             json.WriteString("class", pool.DeviceClass);

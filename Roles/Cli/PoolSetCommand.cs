@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.Globalization;
+using System.IO;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Cli.Snapshots;
@@ -8,8 +10,8 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock pool set</c>: changes the placement of a pool, its grace time, its longest lock or its
-/// quotas.</summary>
+/// <summary><c>fastblock pool set</c>: changes the placement of a pool, its PGs, its grace time, its longest
+/// lock or its quotas.</summary>
 internal static class PoolSetCommand
 {
     public static Command Create()
@@ -26,6 +28,12 @@ internal static class PoolSetCommand
         {
             Description = "Confirm fewer replicas, or a narrower failure domain.",
         };
+        Option<string?> pgs = new("--pgs")
+        {
+            Description = "Split the PGs up to this power of two, for good; auto = whenever the pool needs more.",
+            HelpName = "N|auto",
+        };
+        Option<bool> force = new("--force") { Description = "Split although that ends the I/O of older clients." };
         Option<bool> check = new("--check") { Description = "Only show how much would be copied." };
         Option<string?> grace = PeriodText.Option("--grace",
             "Time for which 'image rm' keeps images in the trash, such as 7d; 0 = it frees them at once.");
@@ -33,9 +41,11 @@ internal static class PoolSetCommand
             "Longest lock that a snapshot may get, such as 90d; 0 = none. Present locks stay.");
         ManualCommand set = new("set", "Change a pool while it is in use. Its data move as needed.",
             "fastblock pool set vol --replicas 3 --failure-domain host", "fastblock pool set vol --class nvme --check",
-            "fastblock pool set vol --grace 7d --max-lock 90d", "fastblock pool set vol --max-used 2T");
+            "fastblock pool set vol --grace 7d --max-lock 90d", "fastblock pool set vol --max-used 2T",
+            "fastblock pool set vol --pgs auto");
         set.Arguments.Add(name);
-        foreach (Option option in (Option[])[replicas, domain, deviceClass, lessSafety, check, grace, maxLock])
+        foreach (Option option in
+            (Option[])[replicas, domain, deviceClass, lessSafety, pgs, force, check, grace, maxLock])
         {
             set.Options.Add(option);
         }
@@ -52,21 +62,24 @@ internal static class PoolSetCommand
                 DeviceClass = PoolCommand.ParseClass(parsed.GetValue(deviceClass)),
                 AllowLessSafety = parsed.GetValue(lessSafety),
                 CheckOnly = parsed.GetValue(check),
+                Pgs = ParsePgs(parsed.GetValue(pgs)),
+                AutoPgs = parsed.GetValue(pgs) == "auto",
+                Force = parsed.GetValue(force),
             };
             PoolKeepRequest keep = new() { Name = request.Name };
             if (PeriodText.Of(parsed, grace) is { } graceMillis) { keep.GraceMs = graceMillis; }
             if (PeriodText.Of(parsed, maxLock) is { } lockMillis) { keep.MaxLockMs = lockMillis; }
-            bool moves = request is not { Replicas: 0, SetDomain: false, SetClass: false };
             PoolQuotaRequest? quota = quotas.Parse(parsed, request.Name);
-            if (!moves && quota is null && !keep.HasGraceMs && !keep.HasMaxLockMs)
+            if (!Moves(request) && request is { Pgs: 0, AutoPgs: false } && quota is null
+                && !keep.HasGraceMs && !keep.HasMaxLockMs)
             {
                 throw new OperatorException(ExitCode.Usage, "pool set: give --replicas, --failure-domain, --class, "
-                    + "--grace, --max-lock, --max-provisioned or --max-used");
+                    + "--pgs, --grace, --max-lock, --max-provisioned or --max-used");
             }
             return ClusterSession.Run(parsed, async session =>
             {
-                long bytes = (await session.AskAsync(new ControlRequest { PoolSet = request },
-                    $"pool '{request.Name}' was not changed")).PoolSetResult.CopyBytes;
+                PoolSetResult result = (await session.AskAsync(new ControlRequest { PoolSet = request },
+                    $"pool '{request.Name}' was not changed")).PoolSetResult;
                 if ((keep.HasGraceMs || keep.HasMaxLockMs) && !request.CheckOnly)
                 {
                     _ = await new SnapSession(session).AskAsync(new ControlRequest { PoolKeep = keep },
@@ -78,15 +91,30 @@ internal static class PoolSetCommand
                     json.WriteStartObject();
                     json.WriteString("name", request.Name);
                     json.WriteBoolean("done", !request.CheckOnly);
-                    json.WriteNumber("copy_bytes", bytes);
+                    json.WriteNumber("copy_bytes", result.CopyBytes);
                     json.WriteEndObject();
-                }, output => output.WriteLine(request.CheckOnly
-                    ? $"{SizeText.Format(bytes)} would be copied; nothing was changed"
-                    : !moves ? $"pool '{request.Name}' is set"
-                    : $"pool '{request.Name}' is set; {SizeText.Format(bytes)} will be copied, as 'fastblock status' "
-                        + "shows"));
+                }, output => WriteText(output, request, result));
                 return ExitCode.Ok;
             });
         });
+    }
+
+    private static uint ParsePgs(string? text) => text is null or "auto" ? 0
+        : uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint pgs) && uint.IsPow2(pgs) ? pgs
+        : throw new OperatorException(ExitCode.Usage, $"--pgs '{text}': must be a power of two, or auto");
+
+    private static bool Moves(PoolSetRequest request) =>
+        request is not { Replicas: 0, SetDomain: false, SetClass: false };
+
+    private static void WriteText(TextWriter output, PoolSetRequest request, PoolSetResult result)
+    {
+        string bytes = SizeText.Format(result.CopyBytes), set = $"pool '{request.Name}' is set";
+        output.WriteLine(request.CheckOnly ? $"{bytes} would be copied; nothing was changed"
+            : Moves(request) ? $"{set}; {bytes} will be copied, as 'fastblock status' shows"
+            : request.Pgs > 0 ? $"{set} to {request.Pgs} PGs; 'fastblock pool ls' shows how many it has" : set);
+        if (result.Hides)
+        {
+            output.WriteLine($"clients before 0.3.0 {(request.CheckOnly ? "would " : "")}no longer find this pool");
+        }
     }
 }

@@ -10,6 +10,7 @@ using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
 
@@ -33,12 +34,18 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         {
             return TryAddPgRecord(row.With("pg", pg.ToString()), key[PgKeys.PrefixBytes..], value);
         }
-        if (key is [(byte)'w', _, _, _, _] && value.Length >= LogPosition.SizeBytes)
+        if (key is [(byte)'w', ..] && key.Length is 5 or 6 && value.Length >= LogPosition.SizeBytes)
         {
             LogPosition position = LogPosition.Read(value);
             _ = row.With("record", "position").With("osd", BinaryPrimitives.ReadUInt32BigEndian(key[1..]))
                 .With("line", position.Line).With("run", position.Run).With("batch", position.Batch)
                 .With("left_behind", value[LogPosition.SizeBytes..] is [1, ..] ? "yes" : "no");
+            if (key.Length == 6) { _ = row.With("osd_shard", (uint)key[5]); }
+            return true;
+        }
+        if (key is [(byte)'d', _, _, _, _])
+        {
+            _ = row.With("record", "deals").With("pool", BinaryPrimitives.ReadUInt32BigEndian(key[1..]));
             return true;
         }
         if (key is [(byte)'n'] && value.Length >= 8)
@@ -50,6 +57,13 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         if (key is [SnapshotCatalog.EpochKey] && value.Length == sizeof(ulong))
         {
             _ = row.With("record", "trimmed").With("epoch", NumberAt(value, 0));
+            return true;
+        }
+        if (LostRanges.TryReadKey(key, out ImageKey name)
+            && LostImage.TryRead(name, value, CrcPageFormat.MaxBlocks, out LostImage? lost))
+        {
+            _ = row.With("record", "lost_ranges").With("pg", new PgId(name.Group).ToString()).With("image", name.Image)
+                .With("version", lost.Version).With("depth", lost.Depth).With("ranges", lost.RangeCount);
             return true;
         }
         if (OnodeRecord.TryReadKey(key, out ObjectKey obj))
@@ -136,6 +150,7 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
         _ = row.With("recovery", state).With("recovery_incarnation", NumberAt(value, 1))
             .With("vote_floor_term", recovery.VoteFloor.Term.Value)
             .With("vote_floor_index", recovery.VoteFloor.Index.Value);
+        if (recovery.KnowsEnd) { _ = row.With("knows_end", "yes"); }
         return true;
     }
 
@@ -162,6 +177,13 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
             case (1, 'x') when AsideRecord.TryRead(value, out AsideRecord aside):
                 _ = row.With("record", "aside").With("reason", aside.Reason.ToString())
                     .With("incarnation", aside.Incarnation);
+                return true;
+            case (1, 'f') when ForkRecord.TryRead(value, out ForkRecord fork):
+                _ = row.With("record", "fork").With("depth", fork.Depth).With("split_index", fork.At.Index.Value)
+                    .With("finished", fork.Child is null ? "yes" : "no");
+                return true;
+            case (1, 't') when IndexTimes.IsSound(value):
+                _ = row.With("record", "times").With("samples", value.Length / IndexTimes.SampleBytes);
                 return true;
             case (1, 'm'):
                 _ = row.With("record", "scrub");

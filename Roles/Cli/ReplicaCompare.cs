@@ -40,7 +40,7 @@ internal sealed class ReplicaCompare(ClusterSession session)
         List<PgInfo> pgs = [];
         foreach (PgInfo pg in map.Pgs)
         {
-            if (pool is null || pg.Id.Pool == pool.Id) { pgs.Add(pg); }
+            if (pg.State is not PgState.Forking && (pool is null || pg.Id.Pool == pool.Id)) { pgs.Add(pg); }
         }
         await CompareAllAsync(map, pgs);
         CommandOutput.Print(session.Json, WriteJson, WriteText);
@@ -126,7 +126,7 @@ internal sealed class ReplicaCompare(ClusterSession session)
         // Half of the remaining time, so that an OSD that hangs leaves time for the others.
         ControlReply reply = await OsdCall.AskAsync(session, NodeKeys.NameOf(PeerRole.Osd, osd.Id.Value),
             osd.PublicAddress, new ControlRequest { PgDigest = new PgDigestRequest { Pg = pg.Id.Value } },
-            (ushort)pg.Shard,
+            (ushort)session.Mon.Map.ShardOf(pg, osd.Id),
             isLast ? long.MaxValue : session.LeftNanos / 2);
         if (reply.Status is ControlStatus.StatusNoConnection or ControlStatus.StatusTimeout)
         {

@@ -65,7 +65,8 @@ internal static class StatusCommand
         output.WriteLine($"    mon:     {Count(status.Mons.Count, "monitor")}, {inQuorum} in quorum{quorum}");
         output.WriteLine(
             $"    osd:     {Count(status.Osds, "osd")}: {status.OsdsUp} up, {status.OsdsIn} in; "
-                + $"{Count(status.Shards, "shard")} each");
+                + (status.ShardCounts is [var least, .., var most] ? $"{least} to {most} shards each"
+                    : $"{Count(status.ShardCounts is [var only] ? only : status.Shards, "shard")} each"));
         if (status.Gateways > 0)
         {
             output.WriteLine($"    nvmf:    {Count(status.Gateways, "gateway")}, {status.GatewaysAlive} running");
@@ -87,6 +88,7 @@ internal static class StatusCommand
         output.WriteLine($"    usage:   {SizeText.Format(status.UsedBytes)} used, "
             + $"{SizeText.Format(status.SizeBytes - status.UsedBytes)} / {SizeText.Format(status.SizeBytes)} avail");
         output.WriteLine($"    pgs:     {status.PgsActive} active, {status.PgsClean} clean of {status.Pgs}");
+        if (status.SplitsLeft > 0) { output.WriteLine($"    splits:  {status.SplitsLeft} left"); }
         if (status.Recovery is { } recovery && recovery.PgsMoving + recovery.PgsWaiting + recovery.PgsCatchingUp > 0)
         {
             WriteRecovery(output, recovery);
@@ -146,6 +148,7 @@ internal static class StatusCommand
         json.WriteNumber("pgs", status.Pgs);
         json.WriteNumber("pgs_active", status.PgsActive);
         json.WriteNumber("pgs_clean", status.PgsClean);
+        json.WriteNumber("splits_left", status.SplitsLeft);
         RecoveryStatus recovery = status.Recovery ?? new RecoveryStatus();
         json.WriteStartObject("recovery");
         json.WriteNumber("pgs_moving", recovery.PgsMoving);

@@ -245,19 +245,24 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         foreach ((uint osd, (NetAddress address, ulong _)) in new List<KeyValuePair<uint, (NetAddress, ulong)>>(
             _refusedOsds))
         {
-            if (!_store.Map.TryGetOsd(new OsdId(osd), out _)) { _ = unknown.Add($"osd.{osd}"); }
-            for (int shard = 0; shard < _store.Map.Cluster!.Shards && leadership.IsRunning; shard++)
+            if (!_store.Map.TryGetOsd(new OsdId(osd), out OsdInfo? known)) { _ = unknown.Add($"osd.{osd}"); }
+            for (int shard = 0; shard < (known?.Shards ?? ClusterLimits.MaxShards) && leadership.IsRunning; shard++)
             {
                 NodeDialer.Call call = DialOsd(address, shard);
                 ControlRequest request = new() { ImageUsage = new ImageUsageRequest() };
                 ControlReply? reply = await call.Up
                     ? await call.Channel.RequestAsync(request, reactor.NowNanos + Units.NanosPerSecond) : null;
                 call.Channel.Close(Errno.ShutDown);
+                if (reply is null && known is null) { break; } // it has no more shards
                 foreach (ulong pg in reply?.ImageUsageResult?.Pgs ?? [])
                 {
                     if (!_store.Map.TryGetPool(new PgId(pg).Pool, out _))
                     {
                         _ = unknown.Add($"pool {new PgId(pg).Pool.Value}");
+                    }
+                    else if (!_store.Map.TryGetPg(new PgId(pg), out _))
+                    {
+                        _ = unknown.Add($"split PGs of pool {new PgId(pg).Pool.Value}");
                     }
                 }
             }

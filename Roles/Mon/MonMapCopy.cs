@@ -205,6 +205,10 @@ internal sealed class MonMapCopy(uint? osd)
             {
                 Tell($"pool {pool.Name} (id {pool.Id.Value})");
             }
+            else if (of.CountPgs(pool.Id) - than.CountPgs(pool.Id) is > 0 and int split)
+            {
+                Tell($"{split} PGs of pool {pool.Name}");
+            }
         }
         foreach (ImageInfo image in of.Images)
         {

@@ -46,7 +46,7 @@ internal sealed record MonMkfs
     /// <summary>Revision of the cluster's store at which <see cref="Joins"/> were its monitors.</summary>
     public ulong JoinsRevision { get; init; }
 
-    /// <summary>Number of shards of every OSD of the cluster; it never changes.</summary>
+    /// <summary>Default number of shards of new OSDs.</summary>
     public int Shards { get; init; } = 1;
 
     /// <summary>A new, random uuid for the store on this device.</summary>

@@ -14,6 +14,7 @@ using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Kv;
@@ -92,7 +93,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             Steps = _queue.Steps,
             ListMons = ListMons,
             AllMonsHave = features => Group!.CanAll(features),
-            HasRoomForSnapshots = () => _kv.LogBytes <= _diskLog!.TotalBytes / 4,
+            HasRoomForSnapshots = () => _kv.LogBytes <= RecordBudget.ForImages(_diskLog!.TotalBytes),
+            MeasureStore = () => (_kv.LogBytes, _diskLog!.TotalBytes),
             Self = () => (Id.Value, _keys?.Own?.Key.Secret.ToArray() ?? []),
         };
         _upkeep = new MonUpkeep(_facts);
@@ -371,6 +373,11 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             && !peer.Features.HasFlag(HelloFeatures.Snapshots))
         {
             return SnapshotSwitch.TooOld($"mon.{peer.NodeId}");
+        }
+        if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard
+            && GrowthSwitch.WhyTooOld(_store.Map.Cluster, peer.Features, $"mon.{peer.NodeId}") is { } tooOld)
+        {
+            return tooOld;
         }
         // A monitor that is not a member, or no longer one, may ask for the list of members.
         return peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && _roster.Find(peer.NodeId) is null

@@ -71,6 +71,9 @@ internal sealed class OsdHeartbeat
     /// <summary>The OSD's key; null = it has none.</summary>
     public OwnKeyKeeper? OwnKey { get; init; }
 
+    /// <summary>Measures the device; null = its growth is not reported.</summary>
+    public SpareRoom? Spare { get; init; }
+
     /// <summary>Exchanges positions with the monitors; null = none are exchanged.</summary>
     public MonWitness? Witness { get; init; }
 
@@ -192,6 +195,7 @@ internal sealed class OsdHeartbeat
                 Features = (ulong)_options.Features,
             },
         };
+        Spare?.AddTo(request.OsdBoot);
         ControlReply reply = await _mons.RequestAsync(request, 5 * Units.NanosPerSecond);
         if (reply.Status == ControlStatus.StatusOk && reply.OsdBootResult is not null)
         {
@@ -237,10 +241,13 @@ internal sealed class OsdHeartbeat
             Epoch = KnownEpoch().Value,
             Version = ThisAssembly.Version,
             SizeBytes = TotalSize(),
+            SpareBytes = Spare?.Measure() ?? 0,
             Full = !_isComplete.AsSpan().Contains(false),
             OpenMetrics = _options.HasOpenMetrics,
             Features = (ulong)_options.Features,
             Metrics = _options.Metrics?.Invoke(),
+            MemoryLimitBytes = _options.Memory.Bytes,
+            MemoryOfMachine = _options.Memory.IsOfMachine,
             Load = RecentLoad(),
             Condition = TakeCondition(),
             WritesOnce = Array.TrueForAll(_latest, static report => report is { WritesOnce: true }),
@@ -250,7 +257,9 @@ internal sealed class OsdHeartbeat
             beat.UsedBytes += report?.UsedBytes ?? 0;
             beat.StoreFull |= report is { HasNoRoom: true };
             beat.Corruptions += (uint)(report?.Corruptions ?? 0);
+            if (report?.Records is { } records) { beat.ShardRecords.Add(records); }
         }
+        if (beat.ShardRecords.Count < _latest.Length) { beat.ShardRecords.Clear(); }
         DeviceRoom room = _latest[0]?.Room ?? default;
         (beat.RoomSource, beat.RoomWantedBytes, beat.RoomFreeBytes) = (room.Source, room.WantedBytes, room.FreeBytes);
         AddPeers(beat);

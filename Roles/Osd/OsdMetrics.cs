@@ -70,6 +70,8 @@ internal static class OsdMetrics
                 () => counters.ReadsByFollower, labels);
             registry.AddCounter("fastblock_osd_forwarded_requests",
                 "Requests passed on to a leader that their client does not reach.", () => counters.Forwarded, labels);
+            registry.AddHistogram("fastblock_osd_split_pause",
+                "Time in which a split kept half of a PG from being served.", counters.SplitPause, labels);
             registry.AddHistogram("fastblock_osd_share_wait",
                 "Waits of requests for their image's turn; not part of the latencies.", counters.ShareWait, labels);
             registry.AddCounter("fastblock_osd_share_refusals",

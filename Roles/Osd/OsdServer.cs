@@ -65,6 +65,9 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     public TransferSlots PlacesIn { get; }
     public DeviceTrials Trials { get; } = new();
 
+    /// <summary>Null until the shards are open.</summary>
+    public SpareRoom? Spare { get; private set; }
+
     /// <summary>Address that the OSD listens at; null until started.</summary>
     public NetAddress? PublicAddress { get; private set; }
     public NetAddress? ClusterAddress { get; private set; }
@@ -97,8 +100,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     /// <returns>Null, or the reason why the OSD cannot start, for the operator.</returns>
     public async ReactorTask<string?> StartAsync()
     {
-        LabelResult layout = await LabelledDevice.OpenAsync(Reactor, _seats[0].Device,
-            new DeviceExpectation { Kind = NodeKind.Osd });
+        LabelResult layout = await DeviceGrowth.OpenAsync(Reactor, _seats[0].Device, _options.Grows);
         if (layout.Status != LabelStatus.Ok) { return layout.Text; }
         DeviceLabel label = layout.Label!;
         _seats = _seatsFor(label.Shards);
@@ -119,6 +121,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             _shards.Add(shard);
             _witness.Add(shard, shard.Copies);
         }
+        Spare = new SpareRoom(_seats[0].Device, label, _shards[0].Layout.LogBytes);
         uint line = _witness.HighestLine();
         if (_ownKey is not null) { await _ownKey.MakeAsync(); }
         foreach (OsdShard shard in _shards)
@@ -242,6 +245,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             _shards, _log)
         {
             OwnKey = _ownKey,
+            Spare = Spare,
             Witness = (_options.Features & HelloFeatures.Positions) != 0 ? _witness : null,
             OnRefused = text => OnRefused?.Invoke(text),
         };

@@ -26,7 +26,7 @@ internal static class InitCommand
         };
         Option<int?> shards = new("--shards")
         {
-            Description = "Shards of every OSD, as in 'mon mkfs': as many cores can serve one OSD. Fixed forever.",
+            Description = "Shards of new OSDs, as in 'mon mkfs': as many cores can serve one OSD.",
             HelpName = "N",
         };
         ManualCommand init = new("init",

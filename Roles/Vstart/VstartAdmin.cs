@@ -109,7 +109,7 @@ internal sealed class VstartAdmin(Func<FastblockConfig> config, TimeSpan stepTim
             foreach (ulong pg in reply.ImageUsageResult.Pgs) { led += new PgId(pg).Pool == wanted.Id ? 1 : 0; }
             return true;
         }, Units.NanosPerSecond);
-        return led == wanted.PgCount;
+        return led >= Placement.CountPgs(map, wanted);
     });
 
     /// <summary>Waits for a condition that the cluster itself cannot report.</summary>

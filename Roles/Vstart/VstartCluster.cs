@@ -250,26 +250,8 @@ internal sealed class VstartCluster : IDisposable
         VstartDirectory.Rename(unfinished, path);
     }
 
-    /// <summary>Gives an OSD a core for each of its shards. If there are fewer cores, they are shared. OSDs of
-    /// one shard are then left to the kernel, which moves them away from cores that other programs take.</summary>
-    private string MaskOf(int osd, List<int> cores)
-    {
-        if (_settings.Shards == 1 && _settings.Osds > cores.Count) { return "0x0"; }
-        ulong mask = 0;
-        for (int shard = 0; shard < _settings.Shards && cores.Count > 0; shard++)
-        {
-            mask |= 1UL << cores[((osd * _settings.Shards) + shard) % cores.Count];
-        }
-        return "0x" + mask.ToString("x", CultureInfo.InvariantCulture);
-    }
-
     private void StartOsds()
     {
-        List<int> cores = [];
-        for (int core = 0; core < 64; core++)
-        {
-            if (CoreSet.IsAllowed(core)) { cores.Add(core); }
-        }
         for (int index = 0; index < _settings.Osds; index++)
         {
             string server = $"osd.{index}";
@@ -290,8 +272,7 @@ internal sealed class VstartCluster : IDisposable
             {
                 MakeOsdDevice(server, device);
             }
-            _ = TryStart(server, ["osd", "--device", device, "--core-mask", MaskOf(index, cores),
-                "--config", _directory.Config, .. Key]);
+            _ = TryStart(server, VstartOsd.ArgumentsOf(_directory, _settings, index, device));
             Say($"{server} started on {device}");
             // An OSD gets the next free number when it joins. So each one must have joined before the next one starts.
             if (_settings.InMemory) { _admin.WaitForStatus($"{server} to join", status => status?.Osds > known); }

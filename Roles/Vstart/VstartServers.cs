@@ -109,7 +109,7 @@ internal sealed class VstartServers(VstartDirectory directory)
         return stopped + StopGroup(group);
     }
 
-    private int StopGroup(List<string> servers)
+    public int StopGroup(List<string> servers)
     {
         int stopped = 0;
         foreach (string server in servers)

@@ -4,22 +4,32 @@ using Fastblock.Native.Reactor;
 namespace Fastblock.Storage.Device;
 
 /// <summary>A window on a device, such as one shard's part of a disk. Requests outside the window fail with Invalid
-/// and never reach the device.</summary>
+/// and never reach the device. The window of a device that has grown has several pieces, which meet at seams.
+/// </summary>
 internal sealed unsafe class DevicePartition : IBlockDevice
 {
     private readonly IBlockDevice _device;
-    private readonly long _startBytes;
+    private readonly DevicePiece[] _pieces;
     private readonly CompletionQueue _refused;
 
     public DevicePartition(Reactor reactor, IBlockDevice device, long startBytes, long sizeBytes)
+        : this(reactor, device, [new DevicePiece(startBytes, sizeBytes)])
     {
-        Invariant.Require(startBytes >= 0 && startBytes % Units.BlockBytes == 0);
-        Invariant.Require(sizeBytes > 0 && sizeBytes % Units.BlockBytes == 0);
-        Invariant.Require(startBytes <= device.SizeBytes - sizeBytes);
+    }
+
+    /// <param name="pieces">The ranges of the device that follow each other in the window.</param>
+    public DevicePartition(Reactor reactor, IBlockDevice device, DevicePiece[] pieces)
+    {
+        foreach ((long startBytes, long sizeBytes) in pieces)
+        {
+            Invariant.Require(startBytes >= 0 && startBytes % Units.BlockBytes == 0);
+            Invariant.Require(sizeBytes > 0 && sizeBytes % Units.BlockBytes == 0);
+            Invariant.Require(startBytes <= device.SizeBytes - sizeBytes);
+            SizeBytes += sizeBytes;
+        }
         _device = device;
-        _startBytes = startBytes;
+        _pieces = pieces;
         _refused = new CompletionQueue(reactor);
-        SizeBytes = sizeBytes;
         OpenedNanos = reactor.NowNanos;
     }
 
@@ -68,21 +78,38 @@ internal sealed unsafe class DevicePartition : IBlockDevice
             BytesRead += request.LengthBytes;
         }
         else if (request.Kind is IoKind.Flush) { Flushes++; }
-        request.Shift(_startBytes);
+        long offset = Locate(request.OffsetBytes, out long runBytes);
+        if (request.LengthBytes > runBytes && !Sabotage.Is(SabotageKind.SeamCrossed))
+        {
+            new SeamRequest(this, _device, request).SubmitNext();
+            return;
+        }
+        request.Shift(offset - request.OffsetBytes);
         _device.Submit(request);
+    }
+
+    /// <summary>Converts an offset in the window to one on the device.</summary>
+    /// <param name="runBytes">Bytes from there to the end of the piece.</param>
+    public long Locate(long offsetBytes, out long runBytes)
+    {
+        int at = 0;
+        while (at < _pieces.Length - 1 && offsetBytes >= _pieces[at].Bytes) { offsetBytes -= _pieces[at++].Bytes; }
+        runBytes = _pieces[at].Bytes - offsetBytes;
+        return _pieces[at].OffsetBytes + offsetBytes;
     }
 
     public DeviceRoom MeasureRoom() => _device.MeasureRoom();
 
     public Errno Reserve(long offsetBytes, long lengthBytes)
     {
-        Invariant.Require(offsetBytes >= 0 && lengthBytes >= 0 && lengthBytes <= SizeBytes - offsetBytes);
-        return _device.Reserve(_startBytes + offsetBytes, lengthBytes);
+        long offset = Locate(offsetBytes, out long runBytes);
+        Invariant.Require(offsetBytes >= 0 && lengthBytes >= 0 && lengthBytes <= runBytes); // logs have no seams
+        return _device.Reserve(offset, lengthBytes);
     }
 
     public byte* ContentsAt(long offsetBytes)
     {
         Invariant.Require(offsetBytes >= 0 && offsetBytes < SizeBytes);
-        return _device.ContentsAt(_startBytes + offsetBytes);
+        return _device.ContentsAt(Locate(offsetBytes, out _));
     }
 }

@@ -10,6 +10,9 @@ internal unsafe interface IBlockDevice
     /// <summary>Size in bytes, a multiple of 4096; fixed while open.</summary>
     long SizeBytes { get; }
 
+    /// <summary>Returns the size that the device would have if it were opened now; from any thread.</summary>
+    long MeasureSize() => SizeBytes;
+
     /// <summary>True if a durable write costs more than a plain one. Several writes then share a flush.</summary>
     bool HasWriteCache => true;
 

@@ -82,6 +82,8 @@ internal sealed unsafe class UringDevice : IBlockDevice
     /// <summary>Number of writes that wait for room beneath the device.</summary>
     public int WithoutRoom => _withoutRoom.Count;
 
+    public long MeasureSize() => _file.MeasureSize();
+
     public DeviceRoom MeasureRoom() => _file.MeasureRoom();
 
     public Errno Reserve(long offsetBytes, long lengthBytes) => _file.Reserve(offsetBytes, lengthBytes);

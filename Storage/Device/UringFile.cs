@@ -65,6 +65,9 @@ internal sealed unsafe class UringFile : IDeviceFile
     /// it is given back.</summary>
     internal bool IsReserved { get; private init; }
 
+    /// <inheritdoc cref="IBlockDevice.MeasureSize"/>
+    public long MeasureSize() => SizeOf(_fd, IsBlockDevice) / Units.BlockBytes * Units.BlockBytes;
+
     /// <inheritdoc cref="IBlockDevice.MeasureRoom"/>
     public DeviceRoom MeasureRoom()
     {

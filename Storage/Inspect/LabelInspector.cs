@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Fastblock.Native.Base;
@@ -17,14 +18,31 @@ internal static class LabelInspector
     {
         List<InspectRow> rows = [];
         using AlignedMemory block = new(HeaderBlock.BlockBytes);
+        LabelResult read = await LabelledDevice.ReadLabelAsync(device);
+        // An enlarged device has its last labels at the former end until it grows.
+        long end = Math.Min(read.Label?.DeviceBytes ?? long.MaxValue, device.SizeBytes);
+        end -= end % HeaderBlock.BlockBytes;
+        bool isGrowing = false;
         for (int copy = 0; copy < LabelFormat.Copies && device.SizeBytes >= 2 * HeaderBlock.AreaBytes; copy++)
         {
-            long offset = LabelFormat.CopyOffset(copy, device.SizeBytes);
+            long offset = LabelFormat.CopyOffset(copy, end);
             Errno status = await block.Request(IoKind.Read, offset, 0, HeaderBlock.BlockBytes).RunAsync(device);
-            rows.Add(LabelRow(block, copy, offset, status));
+            BlockState state = LabelFormat.TryRead(block.Span(0, block.Bytes), offset, out _, out DeviceLabel? found);
+            isGrowing |= status is Errno.None && found?.Sequence < read.Label?.Sequence;
+            rows.Add(isGrowing && status is Errno.None && state is BlockState.NotThere
+                ? new InspectRow("growth_under_way").With("copy", copy).With("offset", offset)
+                : LabelRow(block, copy, offset, status));
+        }
+        foreach (LabelExtension extension in read.Label?.Extensions ?? [])
+        {
+            rows.Add(new InspectRow("extension").With("offset", extension.OffsetBytes)
+                .With("piece_bytes", extension.PieceBytes));
+        }
+        if (read.Label is { Kind: NodeKind.Osd } osd && DeviceGrowth.SpareBytes(osd, device.SizeBytes) > 0)
+        {
+            rows.Add(new InspectRow("unused_room").With("bytes", device.SizeBytes - osd.UsedBytes));
         }
         if (device.SizeBytes >= 2 * HeaderBlock.AreaBytes) { await AddMarkAsync(device, block, rows); }
-        LabelResult read = await LabelledDevice.ReadLabelAsync(device);
         if (read.Label is { } label && await NodeKeyBlock.ReadAsync(device, label.Device, label.DeviceBytes) is { } key)
         {
             rows.Add(new InspectRow("node_key").With("offset", NodeKeyBlock.OffsetBytes)
@@ -39,7 +57,7 @@ internal static class LabelInspector
         Errno status = await block.Request(IoKind.Read, MkfsMark.OffsetBytes, 0, HeaderBlock.BlockBytes)
             .RunAsync(device);
         if (status is Errno.None && MkfsMark.TryRead(block.Span(0, block.Bytes), out NodeKind kind,
-            out System.Guid cluster, out System.Guid uuid))
+            out Guid cluster, out Guid uuid))
         {
             rows.Add(new InspectRow("mkfs_under_way").With("offset", MkfsMark.OffsetBytes).With("kind", kind.ToString())
                 .With("cluster", cluster.ToString()).With("device", uuid.ToString()));

@@ -19,6 +19,9 @@ internal sealed class KvBatch(int maxBytes = KvLimits.MaxBatchBytes)
 
     public void Clear() => (Count, Bytes) = (0, 0);
 
+    /// <summary>Takes back the items that were added since the batch had this size.</summary>
+    public void CutTo(int count, int bytes) => (Count, Bytes) = (count, bytes);
+
     /// <returns>False when the batch is full or key or value are too long: nothing was added.</returns>
     public bool TryPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryAdd(KvOperation.Put, key, value);
 

@@ -8,5 +8,4 @@ internal sealed record DeviceExpectation
     public Guid? Cluster { get; init; }
     public NodeKind? Kind { get; init; }
     public uint? NodeId { get; init; }
-    public int? Shards { get; init; }
 }

@@ -29,7 +29,7 @@ internal readonly record struct DeviceGeometry(
     /// <summary>Maximum share of a very large part that its log takes, as a divisor, where that exceeds
     /// <see cref="LogBytesMax"/>. The records of all objects must fit into a quarter of the log: up to 700 bytes per 4
     /// MiB of data.</summary>
-    private const long RecordsPart = 1024;
+    public const long RecordsPart = 1024;
 
     /// <summary>Maximum size of a part, because blocks are counted in 32 bits.</summary>
     public const long MaxPartBytes = 15 * 1024 * Units.GiB;

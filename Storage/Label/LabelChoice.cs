@@ -22,7 +22,9 @@ internal sealed class LabelChoice
         {
             case BlockState.Valid when label is null: _otherVersion = version; break;
             case BlockState.Valid:
-                if (_newest is null || label.Sequence > _newest.Sequence) { _newest = label; }
+                // The end of a device that was copied to a larger disk may have the label of that disk's earlier use.
+                bool isNewer = _newest is null || (label.Device == _newest.Device && label.Sequence > _newest.Sequence);
+                if (isNewer) { _newest = label; }
                 break;
             case BlockState.Damaged or BlockState.Misdirected: _damaged++; break;
             default: break;

@@ -14,8 +14,13 @@ internal static class LabelFormat
     public const ushort Version = 1;
     public const int Copies = 4;
 
-    // No feature bits are defined yet.
-    public const ulong KnownRefuse = 0;
+    /// <summary>All fields lie in the first sector then, so a power cut tears no label.</summary>
+    public const int MaxExtensions = 16;
+
+    /// <summary>Refuse feature: the label lists extensions.</summary>
+    public const ulong Extended = 1 << 25;
+
+    public const ulong KnownRefuse = Extended;
     public const ulong KnownReadOnly = 0;
 
     internal const int ClusterAt = 16;
@@ -32,7 +37,9 @@ internal static class LabelFormat
     internal const int PartBytesAt = 112;
     internal const int ShardsAt = 120;
     internal const int CreatedAt = 128;
-    internal const int EndAt = 136;
+    internal const int ExtensionCountAt = 136;
+    internal const int ExtensionsAt = 144;
+    internal const int ExtensionBytes = 16;
 
     /// <summary>Returns the offset of copy <paramref name="copy"/> on a device of the given size.</summary>
     public static long CopyOffset(int copy, long deviceBytes) =>
@@ -55,6 +62,13 @@ internal static class LabelFormat
         BinaryPrimitives.WriteInt64LittleEndian(block[PartBytesAt..], label.PartBytes);
         BinaryPrimitives.WriteInt32LittleEndian(block[ShardsAt..], label.Shards);
         BinaryPrimitives.WriteInt64LittleEndian(block[CreatedAt..], label.CreatedWallMillis);
+        BinaryPrimitives.WriteInt32LittleEndian(block[ExtensionCountAt..], label.Extensions.Count);
+        for (int i = 0; i < label.Extensions.Count; i++)
+        {
+            Span<byte> entry = block[(ExtensionsAt + (i * ExtensionBytes))..];
+            BinaryPrimitives.WriteInt64LittleEndian(entry, label.Extensions[i].FormerBytes);
+            BinaryPrimitives.WriteInt64LittleEndian(entry[sizeof(long)..], label.Extensions[i].PieceBytes);
+        }
         HeaderBlock.Seal(block, Magic, Version);
     }
 
@@ -87,8 +101,36 @@ internal static class LabelFormat
             CreatedWallMillis = BinaryPrimitives.ReadInt64LittleEndian(block[CreatedAt..]),
         };
         if (!IsSound(read)) { return BlockState.Damaged; }
-        label = read;
-        return BlockState.Valid;
+        label = (read.RefuseFeatures & Extended) == 0 ? read : WithExtensions(block, read);
+        return label is null ? BlockState.Damaged : BlockState.Valid;
+    }
+
+    /// <returns>Null unless the pieces follow each other within the device.</returns>
+    private static DeviceLabel? WithExtensions(ReadOnlySpan<byte> block, DeviceLabel label)
+    {
+        const int Area = HeaderBlock.AreaBytes;
+        int count = BinaryPrimitives.ReadInt32LittleEndian(block[ExtensionCountAt..]);
+        if (count is < 1 or > MaxExtensions || label.Kind is not NodeKind.Osd
+            || label.DeviceBytes % HeaderBlock.BlockBytes != 0)
+        {
+            return null;
+        }
+        LabelExtension[] extensions = new LabelExtension[count];
+        (long end, long partBytes) = (label.PartOffset(label.Shards), label.PartBytes);
+        for (int i = 0; i < count; i++)
+        {
+            ReadOnlySpan<byte> entry = block[(ExtensionsAt + (i * ExtensionBytes))..];
+            (long former, long piece) = extensions[i] = new LabelExtension(
+                BinaryPrimitives.ReadInt64LittleEndian(entry),
+                BinaryPrimitives.ReadInt64LittleEndian(entry[sizeof(long)..]));
+            bool isSound = former > end && former - end >= Area && former < label.DeviceBytes - Area
+                && former % HeaderBlock.BlockBytes == 0
+                && piece > 0 && piece % Area == 0 && piece <= DeviceGeometry.MaxPartBytes - partBytes
+                && piece <= (label.DeviceBytes - Area - extensions[i].OffsetBytes) / label.Shards;
+            if (!isSound) { return null; }
+            (end, partBytes) = (extensions[i].PieceOf(label.Shards - 1).EndBytes, partBytes + piece);
+        }
+        return label with { Extensions = extensions };
     }
 
     /// <summary>Checks the numbers that later arithmetic relies on. A correct checksum does not prove them

@@ -19,9 +19,6 @@ internal enum LabelStatus : byte
     /// <summary>Another kind of node, another OSD or monitor.</summary>
     WrongNode,
 
-    /// <summary>The shard count is not the cluster's.</summary>
-    WrongShardCount,
-
     UnknownVersion,
 
     /// <summary>Made by a newer program with a feature that this one must not ignore.</summary>

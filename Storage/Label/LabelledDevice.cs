@@ -112,17 +112,11 @@ internal static class LabelledDevice
                 $"the device belongs to {whose}, not to "
                     + $"{(expected.NodeId is uint wanted ? $"{NameOf(expected.Kind ?? label.Kind)}.{wanted}" : expected.Kind is NodeKind.Mon ? "a monitor" : "an OSD")}");
         }
-        if (expected.Shards is int shards && shards != label.Shards)
-        {
-            return Refuse(LabelStatus.WrongShardCount,
-                $"the device of {whose} was formatted with {label.Shards} shard(s), the cluster has {shards}: the "
-                + $"number of shards is fixed when a cluster is created");
-        }
         if (deviceBytes < label.DeviceBytes)
         {
             return Refuse(LabelStatus.TooSmall,
-                $"the device of {whose} has {deviceBytes} bytes but had {label.DeviceBytes} when it was formatted: "
-                    + $"it was cut off");
+                $"the device of {whose} has {deviceBytes} bytes but had {label.DeviceBytes} when it was "
+                    + $"{(label.Extensions.Count > 0 ? "enlarged" : "formatted")}: it was cut off");
         }
         return new LabelResult(LabelStatus.Ok, label, "");
     }

@@ -37,7 +37,8 @@ internal static class Margins
         return status is Errno.None ? await ClearAsync(device, tail, device.SizeBytes) : status;
     }
 
-    private static async ReactorTask<Errno> ClearAsync(IBlockDevice device, long from, long to)
+    /// <summary>Erases a range in the same way. The zeros are durable after a flush.</summary>
+    public static async ReactorTask<Errno> ClearAsync(IBlockDevice device, long from, long to)
     {
         using AlignedMemory found = new(StepBytes), zeros = new(StepBytes);
         for (long step = from; step < to; step += StepBytes)

@@ -23,6 +23,7 @@ internal sealed class ShardLayout
         Part = part;
         Label = label;
         Superblock = superblock;
+        DataBytes = superblock.DataBytes + label.AddedBytes;
     }
 
     /// <summary>The whole part; offsets below, and every <see cref="LogLocation"/>, are relative to it.</summary>
@@ -42,14 +43,14 @@ internal sealed class ShardLayout
     /// The size is 0 on a monitor.</summary>
     public long DataOffset => Superblock.DataOffset;
 
-    public long DataBytes => Superblock.DataBytes;
+    public long DataBytes { get; }
 
     /// <summary>Reads the superblock of a part and checks that it belongs to this device and shard. Writes nothing: the
     /// opening is recorded when the log has been replayed.</summary>
     public static async ReactorTask<ShardLayoutResult> OpenAsync(Reactor reactor,
         IBlockDevice part, DeviceLabel label, int shard)
     {
-        if (part.SizeBytes < label.PartBytes)
+        if (part.SizeBytes < label.PartBytes + label.AddedBytes)
         {
             return new ShardLayoutResult(LabelStatus.TooSmall, null, $"the part of shard {shard} is cut off");
         }
@@ -70,16 +71,18 @@ internal sealed class ShardLayout
     /// <summary>True if the shard has the format in which small writes are written once.</summary>
     public bool WritesOnce => (Superblock.RefuseFeatures & ShardSuperblock.WriteOnce) != 0;
 
-    /// <summary>Switches the shard to that format, for good. Both pairs of the superblock get the feature before it is
-    /// used, since damage may destroy the newer one.</summary>
+    /// <summary>Switches the shard to that format, for good.</summary>
     /// <param name="more">Refuse features that are set with it.</param>
-    public async ReactorTask<Errno> SwitchToWriteOnceAsync(ulong more = 0)
+    public ReactorTask<Errno> SwitchToWriteOnceAsync(ulong more = 0) => RefuseAsync(ShardSuperblock.WriteOnce | more);
+
+    /// <summary>Sets refuse features. Both pairs of the superblock get them before they are used, since damage may
+    /// destroy the newer one.</summary>
+    public async ReactorTask<Errno> RefuseAsync(ulong features)
     {
         Errno status = Errno.None;
         for (int pair = 0; pair < 2 && status is Errno.None; pair++)
         {
-            status = await UpdateAsync(
-                old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.WriteOnce | more });
+            status = await UpdateAsync(old => old with { RefuseFeatures = old.RefuseFeatures | features });
         }
         return status;
     }

@@ -17,8 +17,14 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: entries of the log may have their payload in the data region.</summary>
     public const ulong PlacedPayloads = 1;
 
+    /// <summary>Refuse feature: the data region continues in the extensions of the label.</summary>
+    public const ulong Extended = 1 << 29;
+
     /// <summary>Refuse feature: there are records of lost blocks.</summary>
     public const ulong LostBlocks = 2;
+
+    /// <summary>Refuse feature: there are records of lost ranges.</summary>
+    public const ulong LostRanges = 1UL << 27;
 
     /// <summary>Refuse feature: small writes go to single pages. Objects may have patches and place pages, and entries
     /// may have hashed payloads.</summary>
@@ -27,7 +33,11 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: entries and sessions may have stamps, and objects may have histories.</summary>
     public const ulong Snapshots = 8;
 
-    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots;
+    /// <summary>Refuse feature: PGs may have split.</summary>
+    public const ulong Depths = 1UL << 25;
+
+    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths | LostRanges
+        | Extended;
     public const ulong KnownReadOnly = 0;
 
     internal const int DeviceAt = 16;

@@ -49,6 +49,11 @@ internal sealed class SuperblockChoice(DeviceLabel label, int shard)
             text = $"{where} has format version {_otherVersion}, this program knows version {ShardSuperblock.Version}";
             return LabelStatus.UnknownVersion;
         }
+        if (_found && (_newest.RefuseFeatures & ShardSuperblock.Extended) != 0 && label.Extensions.Count == 0)
+        {
+            text = $"{where} has grown, and the label is from before that";
+            return LabelStatus.Damaged;
+        }
         if (_found)
         {
             ulong unknown = (_newest.RefuseFeatures & ~ShardSuperblock.KnownRefuse)

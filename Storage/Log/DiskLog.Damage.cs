@@ -19,6 +19,10 @@ internal sealed partial class DiskLog
     /// damage is not acknowledged yet.</summary>
     public bool IsDamaged => (_layout.Superblock.Flags & SuperblockFlags.LogDamaged) != 0;
 
+    /// <summary>Newest batch that this opening has reported as lost; 0 = none. The highest number if an earlier opening
+    /// has left its damage unacknowledged: a lost tail cannot be found twice.</summary>
+    public ulong LastLostBatch { get; internal set; }
+
     /// <summary>Acknowledges the damage, after the owners have durably noted which groups are affected. The gaps are
     /// remembered in the log, and then the mark on the device is removed, so that only new gaps count. After a crash
     /// in between the acknowledgement is simply repeated.</summary>

@@ -77,6 +77,7 @@ internal sealed class LogRecovery : IDisposable
         while (await StepAsync()) { }
         await _loader.DrainAsync();
         JudgeGaps();
+        if (_log.IsDamaged) { _log.LastLostBatch = ulong.MaxValue; }
         _groups.Finish(_lost || (_superblock.Flags & SuperblockFlags.LogDamaged) != 0);
         if (!_lost && (_superblock.Flags & SuperblockFlags.LogDamaged) != 0)
         {
@@ -344,6 +345,7 @@ internal sealed class LogRecovery : IDisposable
     {
         Reached.Mark("log: lost batches reported");
         _lost = true;
+        _log.LastLostBatch = Math.Max(_log.LastLostBatch, last);
         _sink.OnCorruption(new LogCorruption(LogCorruptionKind.LostBatches, null, first, last, 0, deviceOffset));
     }
 
@@ -464,6 +466,7 @@ internal sealed class LogRecovery : IDisposable
         switch (record.Kind)
         {
             case LogRecordKind.Kv:
+                _sink.OnKv(record.Body, header.Sequence);
                 return _log.KvClient.OnReplayKv(record.Body, _segment);
             case LogRecordKind.Entry:
                 bool isInline = record.PayloadKind is LogPayloadKind.Inline;

@@ -46,6 +46,7 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
                 FillHoles(read, 0, read.Blocks);
             }
             else { StartRead(read, number, rows); }
+            if (!store.LostRanges.IsEmpty) { LoseHoles(read, rows); }
         }
         if (read.Outstanding == 0) { store.Reactor.Enqueue(read); }
     }
@@ -260,6 +261,17 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         ulong durableWith = part.Owner!.DurableWith;
         if (durableWith > store.Durability.Durable) { store.SubmitLaterAsync(part, durableWith).Start(); }
         else { store.Device.Submit(part); }
+    }
+
+    /// <summary>Lets the holes in a lost range fail like marked blocks, unless a snapshot has a row for them.</summary>
+    private void LoseHoles(ObjectRead read, ReadOnlySpan<HistoryRow> rows)
+    {
+        int lost = store.LostRanges.BlocksOf(read.Group, read.Object, read.Snapshot) - read.FirstBlock;
+        for (int i = 0; i < Math.Min(lost, read.Blocks); i++)
+        {
+            if (read.Sources[i] is not ObjectRead.Source.Hole || (!rows.IsEmpty && rows[i].Stamp != 0)) { continue; }
+            (read.Sources[i], read.ExpectedCrcs[i]) = (ObjectRead.Source.Log, ObjectStore.LostCrc);
+        }
     }
 
     private void FillHoles(ObjectRead read, int first, int count)

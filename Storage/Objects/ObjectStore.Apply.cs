@@ -117,6 +117,7 @@ internal sealed unsafe partial class ObjectStore
     {
         Invariant.Require(IsInside(firstBlock, blocks) && crcs.Length == blocks);
         Invariant.Require(at.DeviceOffset % Units.BlockBytes == 0);
+        if (!LostRanges.IsEmpty) { LostRanges.BeforeChange(group, obj, version); }
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
         Onode* onode = _onodes[number];
         if (onode->Pending > 0) { onode->Pending--; }
@@ -149,6 +150,7 @@ internal sealed unsafe partial class ObjectStore
     public void ApplyDiscard(PgId group, ObjectId obj, ulong version, int firstBlock, int blocks, ulong stamp = 0)
     {
         Invariant.Require(IsInside(firstBlock, blocks));
+        LostRanges.BeforeChange(group, obj, version);
         uint number = _onodes.Find(new ObjectKey(group, obj));
         if (number == ChunkedSlab.None || !_onodes[number]->Is(OnodeFlags.Exists)) { return; }
         Onode* onode = _onodes[number];
@@ -192,6 +194,7 @@ internal sealed unsafe partial class ObjectStore
             collection->PurgedAt = version;
             MarkDirtyCollection(at);
         }
+        LostRanges.Remove(group, image, version);
         RemoveObjectsOf(group, image, upTo: version, firstObject: 0);
     }
 
@@ -212,8 +215,9 @@ internal sealed unsafe partial class ObjectStore
                 MarkDirtyCollection(at);
             }
             // A check of many objects is expensive and may wait. A trimmed image would otherwise
-            // have one for every segment of the log.
-            if (collection->MayHaveEmpty && (collection->Onodes < ManyObjects || ++collection->PutOff == PutOffMost))
+            // have one for every segment of the log. But trims of lost ranges make objects without a bound.
+            if (collection->MayHaveEmpty && (collection->Onodes < ManyObjects
+                || collection->HasLostRanges || ++collection->PutOff == PutOffMost))
             {
                 collection->PutOff = 0;
                 ForgetEmpty(collection, firstIndex);
@@ -365,7 +369,8 @@ internal sealed unsafe partial class ObjectStore
             uint next = onode->NextInCollection;
             if (onode->Is(OnodeFlags.Exists) && IsEmpty(onode) && onode->History is null)
             {
-                if (onode->Version < firstIndex && !onode->Is(OnodeFlags.Busy | OnodeFlags.Lost))
+                if (onode->Version < firstIndex && !onode->Is(OnodeFlags.Busy | OnodeFlags.Lost)
+                    && LostRanges.TryLetGo(onode))
                 {
                     RemoveContents(number);
                 }

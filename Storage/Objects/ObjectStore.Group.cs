@@ -30,6 +30,7 @@ internal sealed unsafe partial class ObjectStore
     /// a crash leaves is loaded again, and must be deleted again.</summary>
     public void DeleteGroup(PgId group)
     {
+        LostRanges.RemoveAll(group);
         if (_deleting.Contains(group) || !TryDeleteSome(group)) { return; }
         _deleting.Add(group);
         if (_deleting.Count == 1) { DeleteGroupsAsync().Start(); }

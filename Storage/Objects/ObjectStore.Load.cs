@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Places;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
@@ -24,6 +25,7 @@ internal sealed partial class ObjectStore
     {
         Loader loader = new(this, damage);
         _records.Scan(OnodeRecord.PurgePrefix, loader);
+        _records.Scan(LostRanges.Prefix, loader);
         _records.Scan(OnodeRecord.ObjectPrefix, loader);
         _records.Scan(LostRecord.Prefix, new LostLoader(this));
         _records.Scan(SnapshotCatalog.EpochKey, History.Catalog);
@@ -40,6 +42,7 @@ internal sealed partial class ObjectStore
         Loader loader = new(this, damage);
         RecordList all = new();
         _records.Scan(OnodeRecord.PurgePrefix, loader);
+        _records.Scan(LostRanges.Prefix, loader);
         _records.Scan(OnodeRecord.ObjectPrefix, all, newestFirst);
         using PlacePageReads reads = new(this, PlacePagesAtOnce);
         for (int first = 0, end; first < all.Count; first = end)
@@ -90,6 +93,16 @@ internal sealed partial class ObjectStore
                 collection->PurgedAt = purgedAt;
                 collection->Recorded = true;
                 _ = store._loadedGroups.Add(new PgId(image.Group));
+                return;
+            }
+            if (LostRanges.TryReadKey(key, out image))
+            {
+                if (LostImage.TryRead(image, value, store._onodes.Blocks, out LostImage? lost))
+                {
+                    store.LostRanges.Load(lost);
+                    _ = store._loadedGroups.Add(new PgId(image.Group));
+                }
+                else { Refuse(key, new ObjectKey(image.Group, image.Image, 0), ObjectDamage.BadRecord); }
                 return;
             }
             if (!OnodeRecord.TryReadKey(key, out ObjectKey obj))

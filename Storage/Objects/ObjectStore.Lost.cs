@@ -23,11 +23,12 @@ internal sealed unsafe partial class ObjectStore
     /// <summary>True if the shard's superblock keeps out versions that do not know the marks.</summary>
     public bool CanMarkLost { get; set; }
 
-    /// <summary>True if the block has a mark.</summary>
+    /// <summary>True if the block has a mark, or is a hole in a lost range.</summary>
     public bool IsLost(PgId group, ObjectId obj, int block)
     {
         uint number = _onodes.Find(new ObjectKey(group, obj));
-        return number != ChunkedSlab.None && IsLost(_onodes[number], block);
+        return (number != ChunkedSlab.None && IsLost(_onodes[number], block))
+            || (block < LostRanges.BlocksOf(group, obj) && Locate(group, obj, block).Source is ObjectRead.Source.Hole);
     }
 
     /// <summary>Marks every block of the object that has no contents, and lets the object exist.</summary>
@@ -38,26 +39,35 @@ internal sealed unsafe partial class ObjectStore
     {
         Invariant.Require(CanMarkLost);
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
-        Onode* onode = _onodes[number];
-        ulong[] holes = new ulong[_onodes.MapWords];
-        int count = 0;
-        for (int block = 0; block < blocks; block++)
-        {
-            bool hasData = _onodes.IsAtHome(onode, block)
-                || (onode->OverlayCount > 0 && _overlay.Find(number, block) != ChunkedSlab.None);
-            if (hasData || IsLost(onode, block)) { continue; }
-            holes[block >> 6] |= 1UL << (block & 63);
-            count++;
-        }
+        int count = MarkHolesOf(number, blocks);
         if (count == 0)
         {
             Settle(number);
             return 0;
         }
         Touch(number, version);
-        AddLost(onode, holes);
-        _onodes.Collections[onode->Collection]->MayHaveEmpty = true;
         MarkDirty(number);
+        return count;
+    }
+
+    /// <summary>Marks the holes among an object's first blocks, in memory.</summary>
+    /// <returns>The number of new marks.</returns>
+    internal int MarkHolesOf(uint number, int blocks)
+    {
+        Onode* onode = _onodes[number];
+        BlockSet holes = default;
+        int count = 0;
+        for (int block = 0; block < blocks; block++)
+        {
+            bool hasData = _onodes.IsAtHome(onode, block)
+                || (onode->OverlayCount > 0 && _overlay.Find(number, block) != ChunkedSlab.None);
+            if (hasData || IsLost(onode, block)) { continue; }
+            holes.Add(block);
+            count++;
+        }
+        if (count == 0) { return 0; }
+        AddLost(onode, holes[.._onodes.MapWords]);
+        _onodes.Collections[onode->Collection]->MayHaveEmpty = true;
         return count;
     }
 
@@ -87,6 +97,7 @@ internal sealed unsafe partial class ObjectStore
         {
             Collection* collection = _onodes.Collections[at];
             last = Math.Max(last, collection->PurgedAt);
+            last = Math.Max(last, LostRanges.Find(group, new ImageId(collection->Image))?.Version ?? 0);
             for (uint number = collection->FirstOnode; number != ChunkedSlab.None;)
             {
                 last = Math.Max(last, _onodes[number]->Version);

@@ -94,7 +94,7 @@ internal sealed unsafe partial class ObjectStore
         return status;
     }
 
-    private void MarkDirtyCollection(uint at)
+    internal void MarkDirtyCollection(uint at)
     {
         Collection* collection = _onodes.Collections[at];
         if (collection->Dirty) { return; }
@@ -153,6 +153,7 @@ internal sealed unsafe partial class ObjectStore
         Span<byte> key = stackalloc byte[OnodeRecord.PurgeKeyBytes];
         Span<byte> value = stackalloc byte[OnodeRecord.PurgeValueBytes];
         OnodeRecord.WritePurge(new ImageKey(collection->Group, collection->Image), collection->PurgedAt, key, value);
+        if (!LostRanges.TryAddRecord(collection)) { return false; }
         return collection->PurgedAt > 0 ? _records.TryPut(key, value) : _records.TryDelete(key);
     }
 
@@ -178,6 +179,7 @@ internal sealed unsafe partial class ObjectStore
         Collection* collection = _onodes.Collections[at];
         collection->Dirty = false;
         collection->Recorded = collection->PurgedAt > 0;
+        LostRanges.OnRecorded(collection);
         _onodes.Collections.RemoveIfIdle(at);
     }
 }

@@ -39,7 +39,7 @@ internal sealed unsafe partial class ObjectStore
 
     /// <summary>Fills the map: bit b % 64 of word b / 64 is set if block b holds data, and clear for a
     /// hole. Returns the version.</summary>
-    /// <param name="withLost">True if lost blocks count as data.</param>
+    /// <param name="withLost">True if marked blocks count as data. Those of lost ranges never do.</param>
     public ulong GetBlockMap(PgId group, ObjectId obj, Span<ulong> map, bool withLost = true)
     {
         map.Clear();

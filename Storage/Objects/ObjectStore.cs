@@ -7,6 +7,7 @@ using Fastblock.Storage.Device;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Places;
 using Fastblock.Storage.Objects.Records;
 using Fastblock.Storage.Objects.Tables;
@@ -83,6 +84,7 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
         _reads = new ReadGate(_blobs.Pins);
         _reader = new ObjectReader(this);
         History = new Histories(this);
+        LostRanges = new LostRanges(this);
         Flushes = new SharedFlush(device, this);
         _durable.OnProgress = this;
         _record = new byte[OnodeRecord.MaxBytes(options.SlotsPerObject, options.BlocksPerObject)];
@@ -153,6 +155,8 @@ internal sealed unsafe partial class ObjectStore : IRunnable, IDisposable
 
     /// <summary>What snapshots need of the objects' former contents.</summary>
     public Histories History { get; }
+
+    public LostRanges LostRanges { get; }
 
     /// <summary>Marks scattered pages after a start; see <see cref="Load"/>.</summary>
     public PageRebuild Rebuild { get; }

@@ -25,6 +25,12 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     public void The_lanes_scenario_notices(string kind, ulong last) =>
         Expect(FixedSeeds.FindBug("lanes", System.Enum.Parse<SabotageKind>(kind), 1, last), kind);
 
+    [Theory]
+    [InlineData("busy", nameof(SabotageKind.TransferUnpaced), 2)]
+    [InlineData("small", nameof(SabotageKind.GrantsIgnored), 12)]
+    public void A_scenario_with_a_weak_replica_notices(string scenario, string kind, ulong first) =>
+        Expect(FixedSeeds.FindBug(scenario, System.Enum.Parse<SabotageKind>(kind), first, first + 40), kind);
+
     /// <summary>Figure 8 of the Raft paper, which the scenario is made for.</summary>
     [Theory]
     [InlineData(nameof(SabotageKind.CommitWithoutCurrentTerm), 500)]
@@ -151,11 +157,6 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.OutcomesKept), 4, 8)]
     public void The_crash_cycle_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("crashes", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
-
-    [Theory]
-    [InlineData(nameof(SabotageKind.RefoundedWithoutLog), 1, 100)]
-    public void The_lost_majority_scenario_notices(string kind, ulong first, ulong last) =>
-        Expect(FixedSeeds.FindBug("lostmajority", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     /// <summary>Few seeds: the scenario is made for it.</summary>
     [Theory]

@@ -28,6 +28,8 @@ damage SabotageKind.RepairFromAnotherVersion
 images SabotageKind.CutsForgotten
 latemaps SabotageKind.StaleMapTaken
 lostmajority SabotageKind.RemovedTakesPart
+lostmajority SabotageKind.RefoundedWithoutLog
+snapshots SabotageKind.BrokenHoldCounted
 slowdisks SabotageKind.FollowersAheadOfLeader
 slowdisks SabotageKind.EarlyWriteMoved
 gateways SabotageKind.SessionsHalfOpen

@@ -5,6 +5,9 @@ Three OSDs hold a pool; a fourth one is added and the first one put out, so that
 done without clients (large objects, then one block per object), and with a client that writes 4 KiB blocks at a steady
 rate. Beside it stands what one pair of processes can copy on this machine, measured just before: a reader that sends what it
 reads over TCP on loopback, and a receiver that writes it, 256 KiB at a time, for files past the page cache and flushed at the end.
+
+With --busy, a single PG moves instead, while a client offers it that many writes per second. This fails unless the
+new replica gets in sync under that load.
 """
 
 import argparse
@@ -227,6 +230,39 @@ def small(kind, options):
         rig.cluster.close(keep=bool(os.environ.get("KEEP")))
 
 
+def busy(kind: str, options: argparse.Namespace) -> None:
+    """Moves one PG under small random writes."""
+    rig = Rig(kind, f"{3 * options.mib + 512}M", 1, f"{options.mib}M")
+
+    def writes() -> float:
+        return sum(rig.cluster.metric(f"osd.{i}", "fastblock_osd_writes_total") for i in range(4))
+
+    try:
+        rig.fio("--rw=write", "--bs=512k")
+        rig.add()
+        rig.uri = rig.cluster.start_nbd("nbd", "vol/data")
+        fio = rig.cluster.processes["fio"] = subprocess.Popen(
+            ["fio", "--name=busy", "--ioengine=nbd", f"--uri={rig.uri}", "--rw=randwrite", "--bs=4k", "--iodepth=64",
+             f"--rate_iops=,{options.busy}", "--time_based=1", "--runtime=200", "--norandommap=1", "--thread"],
+            stdout=subprocess.DEVNULL)
+        time.sleep(2)
+        first, since = writes(), time.monotonic()
+        time.sleep(3)
+        alone = (writes() - first) / (time.monotonic() - since)
+        rig.move()
+        first = writes()
+        rig.watcher.join(170)
+        if rig.ended is None or fio.poll() is not None:
+            raise SystemExit(f"{kind}: the replica did not get in sync under {alone:.0f} writes per second")
+        rig.cluster.kill("fio")
+        took = rig.ended - rig.began
+        copied = rig.cluster.metric("osd.3", "fastblock_osd_recovered_bytes_total")
+        print(f"{kind}: {options.mib} MiB in sync after {took:.1f} s and {copied / MIB:.0f} MiB of copies; writes per "
+              f"second: {options.busy} offered, {alone:.0f} before, {(writes() - first) / took:.0f} meanwhile")
+    finally:
+        rig.cluster.close(keep=bool(os.environ.get("KEEP")))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--device", choices=["mem", "file", "both"], default="both")
@@ -235,10 +271,11 @@ def main():
     parser.add_argument("--rate", type=int, default=2000, help="writes per second of the client")
     parser.add_argument("--seconds", type=int, default=10, help="of each load")
     parser.add_argument("--small", type=int, default=4000, help="objects of one block; 0 = leave that out")
+    parser.add_argument("--busy", type=int, default=0, help="writes per second to one PG that moves")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     for kind in ("mem", "file") if options.device == "both" else (options.device,):
-        measure(kind, options)
+        (busy if options.busy > 0 else measure)(kind, options)
 
 
 if __name__ == "__main__":

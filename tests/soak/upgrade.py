@@ -6,6 +6,8 @@ them and verifies, pass after pass. The old one is stopped before keys are requi
 finds its file after 'auth add', and works until after 'auth require'. Each load must finish a further pass after
 each step, and any failed I/O ends the script with an error. In the end the replicas must be equal, and each OSD's
 device must pass fsck.
+The new client's pool is split on the way. The old one must go on with its own pool, and open an image that it has
+closed before the upgrade. Its pool is split when it has gone.
 It starts from each release in turn, which tests/e2e/guest/released.sh builds once. --old names one version, or any
 older executable. The new one is out/fastblock or $FASTBLOCK_BINARY."""
 
@@ -17,6 +19,7 @@ import subprocess
 import threading
 
 import cluster as servers
+from growth import split
 
 NEW = servers.BINARY
 RELEASES = ["0.1.0", "0.2.0"]
@@ -109,6 +112,20 @@ def check_devices(cluster: servers.Cluster) -> None:
         print(f"{osd}: sound, with {scattered} scattered pages", flush=True)
 
 
+def use_briefly(cluster: servers.Cluster, executable: str, image: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([executable, "bench", "rw", image, "--rw", "randwrite", "--verify", "--time", "1", "--config",
+                           cluster.config], capture_output=True, text=True)
+
+
+def check_old_client(cluster: servers.Cluster, executable: str) -> None:
+    cluster.cli("pool", "set", "old", "--pgs", "16", check=False)
+    if cluster.status()["splits_left"] or cluster.status()["pgs"] != 20:
+        raise RuntimeError("the pool of the old client splits without --force")
+    use_briefly(cluster, executable, "old/closed").check_returncode()
+    if "no pool" not in (refusal := use_briefly(cluster, executable, "vol/b").stderr):
+        raise RuntimeError(f"the old client has met a pool that has split: {refusal}")
+
+
 def executable_of(old: str) -> str:
     if old not in RELEASES:
         return old
@@ -121,16 +138,21 @@ def upgrade_from(executable: str) -> None:
     cluster = servers.Cluster(mons=3, osds=3, size="700M", network=False)
     keep = True
     try:
-        cluster.cli("pool", "create", "vol", "--replicas", "3", "--pgs", "8", "--failure-domain", "osd")
-        for image in ("vol/a", "vol/b"):
+        for pool in ("old", "vol"):
+            cluster.cli("pool", "create", pool, "--replicas", "3", "--pgs", "4", "--failure-domain", "osd")
+        for image in ("old/a", "old/closed", "vol/b"):
             cluster.cli("image", "create", image, "--size", "64M")
         cluster.until(cluster.is_whole, "all PGs to be clean")
-        old, new = Load(cluster, "old", executable, "vol/a"), Load(cluster, "new", NEW, "vol/b")
+        use_briefly(cluster, executable, "old/closed").check_returncode()
+        old, new = Load(cluster, "old", executable, "old/a"), Load(cluster, "new", NEW, "vol/b")
         done("the start", old, new)
         servers.BINARY = NEW
         for name in cluster.nodes:
             upgrade(cluster, name)
             done(f"the upgrade of {name}", old, new)
+        split(cluster, "vol", 16, others=4)
+        done("a split on devices of the older format", old, new)
+        check_old_client(cluster, executable)
         switch_devices(cluster, old, new)
         cluster.cli("auth", "enable", "--out", cluster.path("fastblock.key"))  # where commands look
         done("auth enable", old, new)
@@ -139,6 +161,7 @@ def upgrade_from(executable: str) -> None:
                       "the new client to come with its key")
         done("auth add", old, new)
         old.finish()  # it has no key
+        split(cluster, "old", 16, others=16)
         # Refused for as long as a connection without a key is left.
         cluster.until(lambda: "required" in cluster.cli("auth", "require", check=False), "keys to be required")
         done("auth require", new)

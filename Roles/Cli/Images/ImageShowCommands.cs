@@ -236,10 +236,12 @@ internal static class ImageShowCommands
             counted.UnionWith(reply.ImageUsageResult.Pgs.Where(pg => new PgId(pg).Pool == pool.Id));
             return true;
         }, timeoutNanos);
-        int missing = pool.PgCount - counted.Count;
+        int all = Placement.CountPgs(session.Mon.Map, pool);
+        int missing = all - counted.Count(id =>
+            session.Mon.Map.TryGetPg(new PgId(id), out PgInfo? pg) && pg.State is not PgState.Forking);
         if (missing > 0)
         {
-            Console.Error.WriteLine($"fastblock: {missing} of {pool.PgCount} PGs did not answer: the sum is too low");
+            Console.Error.WriteLine($"fastblock: {missing} of {all} PGs did not answer: the sum is too low");
         }
         return missing;
     }

@@ -52,7 +52,7 @@ internal static class MonMkfsCommand
         };
         Option<int> shards = new("--shards")
         {
-            Description = "Shards of every OSD: as many cores can serve one OSD. Fixed forever.",
+            Description = "Shards of new OSDs: as many cores can serve one OSD.",
             HelpName = "N",
             DefaultValueFactory = _ => DefaultShards,
         };
@@ -150,8 +150,8 @@ internal static class MonMkfsCommand
     }
 
     internal static string ShardsText(int shards) =>
-        $"every OSD of this cluster will have {shards} shards, so that up to {shards} cores can serve it, forever; "
-        + $"--shards N makes it another number";
+        $"a new OSD of this cluster will have {shards} shards, so that up to {shards} cores can serve it; "
+        + "'fastblock osd default-shards N' changes that";
 
     private static async ReactorTask<LabelResult> MakeAsync(Reactor reactor, UringDevice device, string path,
         MonMkfs what, bool force, string who)

@@ -83,6 +83,10 @@ internal sealed class ClusterCommands(MonFacts facts)
         {
             return Refuse(ControlStatus.StatusWrongState, SnapshotSwitch.TooOld("the new monitor"));
         }
+        if (GrowthSwitch.WhyTooOld(Map.Cluster, (HelloFeatures)request.Features, "the new monitor") is { } tooOld)
+        {
+            return WrongState(tooOld);
+        }
         IReadOnlyList<MonInfo> mons = Map.Cluster!.Mons;
         int staying = 0;
         uint next = 0;

@@ -18,13 +18,16 @@ internal static class HostAccess
         return request.CommandCase switch
         {
             ControlRequest.CommandOneofCase.HostJoin => request.HostJoin.Host == host,
-            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host
+            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host && !request.OsdNew.DropOldClients
                 && !IsOthers(map, host, request.OsdNew),
             ControlRequest.CommandOneofCase.OsdMark =>
                 AreOwn(map, host, [.. request.OsdMark.Ids, .. request.OsdMark.ClearRestored]),
             ControlRequest.CommandOneofCase.OsdRemove =>
                 request.OsdRemove is { Force: false, AllowDataLoss: false, Running: false }
                 && AreOwn(map, host, [request.OsdRemove.Id]),
+            ControlRequest.CommandOneofCase.OsdRemake =>
+                request.OsdRemake is { AllowLessSafety: false, Successor.DropOldClients: false }
+                && AreOwn(map, host, [request.OsdRemake.Id]),
             ControlRequest.CommandOneofCase.MonAdd => client.NewMon > 0 && !HasSpentMonitor(map.Cluster!, client)
                 && HostClients.LacksMonitors(map.Cluster!)
                 && NetAddress.TryParse(request.MonAdd.Address, 0, out NetAddress? address)

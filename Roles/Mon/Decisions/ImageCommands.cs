@@ -25,6 +25,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (LabelCommands.WhyNotStore(facts, request.Labels) is { } refusal) { return refusal; }
         if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
         if (QuotaCommands.WhyNotProvision(Map, pool.Id, request.SizeBytes) is { } over) { return over; }
+        if (RequestChecks.WhyNoRoom(facts, "images") is { } full) { return full; }
         if (Map.ImageCount >= ClusterLimits.MaxImages)
         {
             return Refuse(ControlStatus.StatusFailed,
@@ -98,12 +99,9 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             image.MayHaveData ? FreedBehind(image, "lay beyond") : ""));
     }
 
-    public string FreedBehind(ImageInfo image, string what)
-    {
-        _ = Map.TryGetPool(image.Pool, out PoolInfo? pool);
-        return $"what {what} is freed in the background by {pool!.PgCount} PGs; 'fastblock status' shows how far "
-            + $"they are";
-    }
+    public string FreedBehind(ImageInfo image, string what) =>
+        $"what {what} is freed in the background by {Map.CountPgs(image.Pool)} PGs; 'fastblock status' shows how far "
+            + "they are";
 
     public MonVerdict Rename(ImageRenameRequest request)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -118,6 +119,7 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
             Members = [from],
             Incarnation = changes.Take(StoreKeys.NextIncarnation, first: 1),
             Shard = pg.Shard,
+            Depth = PgForks.Complete(changes, Map, pg),
             State = PgState.Active,
             PreferredLeader = osd,
             Recovery = new PgRecovery(wallMillis, isAgain ? pg.Recovery!.FromIncarnation : pg.Incarnation)
@@ -166,6 +168,11 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
     private string WhyNot(PgInfo pg, PgRecoverResult result, bool takesDamaged, long nowNanos)
     {
         if (pg.State is PgState.Creating) { return "it is being made: it holds nothing yet"; }
+        if (Map.ParentOfForking(pg) is { } parent
+            && !pg.Members.Any(member => facts.StatOf(pg, member) is { Durable: true } or { Remains: true }))
+        {
+            return $"it is still a part of pg {parent.Id}: recover that";
+        }
         if (nowNanos - facts.SinceNanos < 2 * facts.Options.OsdDownAfterNanos)
         {
             return "the leading monitor is new and has not heard everybody yet; ask again in a moment";
@@ -189,6 +196,12 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
         if (!HasDiverged(pg) && HasMajority(pg) && !leaderless.Contains(pg, nowNanos))
         {
             return "a majority is up and will elect a leader by itself; if it has none in half a minute, ask again";
+        }
+        foreach (PgMember member in pg.Holders)
+        {
+            if (!facts.IsUp(member) || PgForks.FindUnsplit(facts, pg, member) is not { } ancestor) { continue; }
+            return $"osd.{member.Osd.Value} has missed a split, and keeps it in pg {ancestor.Id}: ask again when that "
+                + "PG is recovered";
         }
         bool hasReplica = false;
         bool hasWhole = false;

@@ -24,7 +24,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
 
     private ClusterMap Map => facts.Map;
 
-    public MonVerdict New(OsdNewRequest request)
+    public MonVerdict New(OsdNewRequest request, long nowNanos)
     {
         ClusterInfo cluster = Map.Cluster!;
         if (!UuidBytes.TryRead(request.DeviceUuid, out Guid device) || device == Guid.Empty)
@@ -35,7 +35,8 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             return Refuse(ControlStatus.StatusPermission, wrong);
         }
-        if (request.Shards != 0 && request.Shards != cluster.Shards) { return WrongShards((int)request.Shards); }
+        uint shards = request.Shards > 0 ? request.Shards : (uint)cluster.Shards;
+        if (ShardCounts.WhyNot(facts, shards, request.DropOldClients, nowNanos) is { } why) { return Answer(why); }
         if (request.Weight > ClusterLimits.MaxWeight)
         {
             return Invalid($"a weight is at most {ClusterLimits.MaxWeight}");
@@ -51,7 +52,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         }
         foreach (OsdInfo known in Map.Osds)
         {
-            if (known.Device == device) { return NewAgain(known, request, cluster); }
+            if (known.Device == device) { return NewAgain(known, request, cluster, shards); }
         }
         MonChanges changes = new(facts.Store);
         ulong number = changes.Take(StoreKeys.NextOsd, first: 0);
@@ -63,7 +64,8 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         }
         if (request.CheckOnly) { return Answer(new ControlReply()); }
         OsdId id = new((uint)number);
-        ControlReply reply = NewOsdReply(id, cluster);
+        ControlReply reply = NewOsdReply(id, cluster, shards);
+        ShardCounts.Admit(Map, changes, (int)shards);
         changes.Put(new OsdInfo
         {
             Key = SignFor(changes, id, request, reply.OsdNewResult),
@@ -73,7 +75,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             Rack = request.Rack,
             PlacedOn = request.Machine,
             Weight = WeightOf(request),
-            Shards = cluster.Shards,
+            Shards = (int)shards,
             In = true,
             SizeBytes = request.SizeBytes,
         });
@@ -91,7 +93,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
 
     /// <summary>Handles a repeated mkfs, which keeps the uuid that it began with. It gets the same id, unless an OSD
     /// has run with that id. Such an OSD may have acknowledged what the device no longer holds.</summary>
-    private MonVerdict NewAgain(OsdInfo known, OsdNewRequest request, ClusterInfo cluster)
+    private MonVerdict NewAgain(OsdInfo known, OsdNewRequest request, ClusterInfo cluster, uint shards)
     {
         if (known.Boots > 0)
         {
@@ -99,17 +101,21 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
                 $"osd.{known.Id.Value} has run with device {known.Device}: a device that is made again needs a new "
                     + $"uuid");
         }
-        OsdInfo renewed = known with
+        // The successor of an OSD keeps what it has, also if a plain mkfs finishes it.
+        shards = known.Predecessor is null ? shards : (uint)known.Shards;
+        OsdInfo renewed = known.Predecessor is not null ? known : known with
         {
             Host = HostOf(request),
             Rack = request.Rack,
             PlacedOn = request.Machine,
             Weight = WeightOf(request),
             SizeBytes = request.SizeBytes,
+            Shards = (int)shards,
         };
-        ControlReply reply = NewOsdReply(known.Id, cluster);
+        ControlReply reply = NewOsdReply(known.Id, cluster, shards);
         if (request.CheckOnly) { return Answer(reply); }
         MonChanges changes = new(facts.Store);
+        ShardCounts.Admit(Map, changes, (int)shards);
         PublicKey key = SignFor(changes, known.Id, request, reply.OsdNewResult);
         renewed = renewed with { Key = key.IsNone ? known.Key : key };
         if (renewed != known) { changes.Put(renewed); }
@@ -135,13 +141,13 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         return host;
     }
 
-    private static ControlReply NewOsdReply(OsdId id, ClusterInfo cluster) => new()
+    private static ControlReply NewOsdReply(OsdId id, ClusterInfo cluster, uint shards) => new()
     {
         OsdNewResult = new OsdNewResult
         {
             Id = id.Value,
             ClusterUuid = UuidBytes.ToBytes(cluster.Uuid),
-            Shards = (uint)cluster.Shards,
+            Shards = shards,
         },
     };
 
@@ -152,7 +158,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             return Refuse(ControlStatus.StatusPermission, wrong);
         }
         if (!TryFindOsd(request.Id, request.DeviceUuid, out OsdInfo? osd, out MonVerdict refusal)) { return refusal; }
-        if (request.Shards != Map.Cluster!.Shards) { return WrongShards((int)request.Shards); }
+        if (request.Shards != osd!.Shards) { return WrongShards(osd, request.Shards); }
         if (!NetAddress.TryParse(request.PublicAddress, 0, out NetAddress? publicAddress) || publicAddress.Port == 0)
         {
             return Invalid($"'{request.PublicAddress}' is not an address with a port");
@@ -175,16 +181,21 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             return Invalid("host, rack, disk or size is not valid");
         }
         bool knowsSnapshots = ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Snapshots);
-        if (!knowsSnapshots && Map.Cluster.Has(ClusterFlag.Snapshots))
+        if (!knowsSnapshots && Map.Cluster!.Has(ClusterFlag.Snapshots))
         {
             return Refuse(ControlStatus.StatusPermission, SnapshotSwitch.TooOld($"osd.{request.Id}"));
         }
-        if (await votes.WhyUnreachableAsync(osd!, publicAddress, clusterAddress, nowNanos) is { } why)
+        if (GrowthSwitch.WhyTooOld(Map.Cluster, (HelloFeatures)request.Features, $"osd.{request.Id}") is { } old)
+        {
+            return Refuse(ControlStatus.StatusPermission, old);
+        }
+        if (await votes.WhyUnreachableAsync(osd, publicAddress, clusterAddress, nowNanos) is { } why)
         {
             return Refuse(ControlStatus.StatusWrongState, why);
         }
         MonChanges changes = new(facts.Store);
-        osd = RunningOn(osd!, request);
+        if (osd.Boots == 0) { ShardCounts.OnFirstBoot(Map, changes, osd); }
+        osd = Grown(RunningOn(osd, request), request);
         OsdInfo booted = osd with
         {
             PublicAddress = publicAddress,
@@ -209,6 +220,15 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         OsdBootResult result = new() { Boots = booted.Boots, Positions = facts.Witness.Of(osd.Id) };
         return Do(changes, new ControlReply { OsdBootResult = result });
     }
+
+    /// <summary>Raises the weight by the factor by which the device has grown. That waits for a later boot while an
+    /// older monitor could forget that it was done.</summary>
+    private OsdInfo Grown(OsdInfo osd, OsdBootRequest request) =>
+        request.GrownBytes <= osd.GrownBytes || !GrowthSwitch.AllMonsKnow(facts) ? osd : osd with
+        {
+            Weight = osd.WeightFor(request.GrownBytes, Math.Max(osd.GrownBytes, request.FormattedBytes)),
+            GrownBytes = request.GrownBytes,
+        };
 
     /// <summary>Notes the machine on which an OSD has booted. Only then is it known which machine its host and rack
     /// were meant for.</summary>
@@ -292,7 +312,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         return false;
     }
 
-    private MonVerdict WrongShards(int shards) => Refuse(ControlStatus.StatusWrongState,
-        $"the device has {shards} shards, the cluster has {Map.Cluster!.Shards}: the number is fixed when a cluster "
-        + $"is made; make the OSD again with the cluster's number");
+    private static MonVerdict WrongShards(OsdInfo osd, uint shards) => Refuse(ControlStatus.StatusWrongState,
+        $"the device has {shards} shards, osd.{osd.Id.Value} was made with {osd.Shards}: make it a new OSD with "
+        + "'fastblock osd mkfs --force'");
 }

@@ -114,13 +114,14 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
         {
             lost.Add($"pg {pg.Id}: its diverged replica has writes that the others lack");
         }
-        if (!isPending && CanDecide(pg)) { return; }
+        if (!isPending && CanDecide(PgForks.StandIn(facts, pg) ?? pg)) { return; }
         List<string> others = [];
         foreach (PgMember member in DataHolders.Of(pg))
         {
             if (member.Osd == osd.Id || facts.IsGivenUp(pg, member)) { continue; }
             // An OSD that is down may have anything. A replica of the previous incarnation is no longer reported.
-            if (!facts.IsUp(member) || isPending || facts.StatOf(pg, member) is { Durable: true } or { Remains: true })
+            if (!facts.IsUp(member) || isPending || facts.StatOf(pg, member) is { Durable: true } or { Remains: true }
+                || PgForks.FindUnsplit(facts, pg, member) is not null)
             {
                 others.Add($"osd.{member.Osd.Value}");
             }
@@ -131,6 +132,7 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
                 + $"{(others.Count == 1 ? "is" : "are")} part of a majority, or until 'fastblock pg recover'");
             return;
         }
+        if (Map.ParentOfForking(pg) is { } parent && !gone.Contains(parent)) { return; } // it has the objects
         gone.Add(pg);
         lost.Add(pg.State is PgState.Creating ? $"pg {pg.Id}: it was still being made, and begins again"
             : $"pg {pg.Id}: no OSD has anything of it, it begins again, empty");

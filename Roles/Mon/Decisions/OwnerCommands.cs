@@ -59,7 +59,27 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         {
             return ImageBans.Refuse(Map, image, ban, wallMillis);
         }
-        return Grant(ImageBans.With(image, request.Ban, wallMillis), request, client, nowNanos, wallMillis);
+        return Admit(image, (HelloFeatures)request.MoreFeatures,
+            () => Grant(ImageBans.With(image, request.Ban, wallMillis), request, client, nowNanos, wallMillis));
+    }
+
+    /// <summary>Decides an open. A client that knows no splits holds the pool, or is too late for that.</summary>
+    private MonVerdict Admit(ImageInfo image, HelloFeatures features, Func<MonVerdict> open)
+    {
+        if (features.HasFlag(HelloFeatures.Splits) || !Map.TryGetPool(image.Pool, out PoolInfo? pool))
+        {
+            return open();
+        }
+        if (pool.NeedsSplits)
+        {
+            return Refuse(ControlStatus.StatusPermission,
+                $"pool {pool.Name} has grown in a way that this client does not know: upgrade fastblock there");
+        }
+        MonVerdict verdict = open();
+        if (pool.IsHeld || verdict.Reply.Status is not ControlStatus.StatusOk) { return verdict; }
+        MonChanges changes = verdict.Changes ?? new MonChanges(facts.Store);
+        changes.Put(pool with { IsHeld = true });
+        return verdict with { Changes = changes };
     }
 
     private MonVerdict Grant(ImageInfo image, ImageAcquireRequest request, string client, long nowNanos,
@@ -172,7 +192,11 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
     public MonVerdict Renew(ImageRenewRequest request, string keyName, long nowNanos)
     {
         if (!TryFindImage(request.Image, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
-        if (request.Generation == 0) { return ReaderRenew(image!, request, keyName, nowNanos); }
+        if (request.Generation == 0)
+        {
+            return Admit(image!, (HelloFeatures)request.Features,
+                () => ReaderRenew(image!, request, keyName, nowNanos));
+        }
         if (!IsOwner(image!, request.Instance, request.Generation))
         {
             return Refuse(ControlStatus.StatusPermission, image!.Owned
@@ -207,7 +231,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         {
             return Refuse(ControlStatus.StatusNotFound, $"that snapshot of {Map.FullName(image.Id)} was removed");
         }
-        else if (!facts.ImageUsers.TryNoteReader(image.Id, instance, request.Description, nowNanos, request.Snapshot))
+        else if (!facts.ImageUsers.TryNoteReader(new ImageReader(image.Id, instance, request.Description, nowNanos,
+            request.Snapshot, ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Splits))))
         {
             return Refuse(ControlStatus.StatusFailed, $"the monitors remember at most {MonLimits.Readers} readers");
         }

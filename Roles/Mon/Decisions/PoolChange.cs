@@ -32,7 +32,8 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
             FailureDomain = request.SetDomain ? (FailureDomain)request.FailureDomain : old.FailureDomain,
             DeviceClass = request.SetClass ? request.DeviceClass : old.DeviceClass,
         };
-        if (pool == old) { return Answer(new ControlReply { PoolSetResult = new PoolSetResult() }); }
+        if (await PgCountChange.WhyNotAsync(facts, old, request, now.Nanos) is { } wrong) { return wrong; }
+        if (pool == old) { return Finish(request, old, pool, copyBytes: 0); }
         if (PoolCommands.WhyNot(facts, pool) is { } refusal) { return refusal; }
         if (!request.AllowLessSafety && LessSafety(old, pool) is { } loss)
         {
@@ -58,9 +59,18 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
                 + $"osd.{osd.Value} would be nearly full before: add OSDs, or remove images");
         }
         int least = old.GrowsFrom > 0 ? old.GrowsFrom : old.Replicas;
+        return Finish(request, old, pool with { GrowsFrom = least < pool.Replicas ? least : 0 }, bytes);
+    }
+
+    private MonVerdict Finish(PoolSetRequest request, PoolInfo old, PoolInfo placed, long copyBytes)
+    {
+        PoolInfo pool = PgCountChange.Apply(placed, request);
+        bool hides = pool.NeedsSplits != old.NeedsSplits;
+        ControlReply reply = new() { PoolSetResult = new PoolSetResult { CopyBytes = copyBytes, Hides = hides } };
+        if (request.CheckOnly || pool == old) { return Answer(reply); }
         MonChanges changes = new(facts.Store);
-        if (!request.CheckOnly) { changes.Put(pool with { GrowsFrom = least < pool.Replicas ? least : 0 }); }
-        return Do(changes, new ControlReply { PoolSetResult = new PoolSetResult { CopyBytes = bytes } });
+        if (hides) { GrowthSwitch.TurnOn(Map.Cluster!, changes, pool); } else { changes.Put(pool); }
+        return Do(changes, reply);
     }
 
     /// <summary>Sets the grace time and the longest lock. Present locks and images in the trash keep theirs.</summary>

@@ -29,6 +29,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return Refuse(ControlStatus.StatusExists, $"there is a pool {request.Name} already");
         }
+        if (RequestChecks.WhyNoRoom(facts, "pools") is { } full) { return full; }
         int replicas = request.Replicas == 0 ? 3 : (int)Math.Min(request.Replicas, 1000);
         if (WhyNotReplicas(replicas) is { } why) { return Invalid(why); }
         uint objectBytes = request.ObjectBytes == 0 ? ClusterLimits.DefaultObjectBytes : request.ObjectBytes;
@@ -48,15 +49,14 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             FailureDomain = (FailureDomain)request.FailureDomain,
             DeviceClass = request.DeviceClass,
             CreatedMillis = wallMillis,
+            HasAutoPgs = request.PgCount == 0,
+            IsHeld = !GrowthSwitch.AllMonsKnow(facts), // an older leader would not note older clients
         };
         if (WhyNot(facts, pool) is { } refusal) { return refusal; }
         List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
-        if (request.PgCount != 0
-            && (!BitOperations.IsPow2(request.PgCount) || request.PgCount > ClusterLimits.MaxPgsPerPool))
-        {
-            return Invalid($"the number of PGs must be a power of two, at most {ClusterLimits.MaxPgsPerPool}");
-        }
-        int pgCount = request.PgCount != 0 ? (int)request.PgCount : DefaultPgCount(osds.Count, replicas);
+        if (PgCountChange.WhyInvalid(request.PgCount) is { } invalid) { return invalid; }
+        int pgCount = request.PgCount != 0 ? (int)request.PgCount
+            : PgCountRule.Wanted(Map, pool with { PgCount = DefaultPgCount(osds.Count, replicas) }, bytes: 0);
 
         MonChanges changes = new(facts.Store);
         ids.SkipUnheard(changes, StoreKeys.NextPool, most: 10_000);
@@ -65,7 +65,8 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return Refuse(ControlStatus.StatusFailed, $"a cluster has at most {ClusterLimits.MaxPools} pools");
         }
-        pool = pool with { Id = new PoolId((uint)number), PgCount = pgCount };
+        pool = pool with { Id = new PoolId((uint)number), PgCount = pgCount, WantedPgCount = pgCount };
+        pool = ShardCounts.ForNew(Map, pool);
         changes.Put(pool);
         // A PG is created on a majority of its OSDs. Those that are down get their replicas when they are back.
         List<PlacementOsd> up = osds.FindAll(osd => Map.TryGetOsd(osd.Id, out OsdInfo? info) && info.Up);

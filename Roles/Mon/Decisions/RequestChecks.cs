@@ -3,6 +3,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
@@ -32,6 +33,16 @@ internal static class RequestChecks
         return MonVerdict.Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
             $"not every monitor is known to have {version}: start all of them, upgraded, or remove those that are "
                 + "gone for good").With(ErrorCode.UpgradeNeeded);
+    }
+
+    /// <summary>Keeps the monitor's log from filling up. A full one could not even record a removal.</summary>
+    /// <returns>Null if there is room for further records, otherwise the refusal.</returns>
+    public static MonVerdict? WhyNoRoom(MonFacts facts, string what)
+    {
+        (long records, long log) = facts.MeasureStore();
+        return records <= RecordBudget.FullFrom(log) ? null
+            : MonVerdict.WrongState($"the monitor's device is too small for more {what}: see MON_STORE in "
+                + "'fastblock health'").With(ErrorCode.NoSpace);
     }
 
     /// <summary>True if a device belongs to this cluster, or to none yet.</summary>

@@ -190,13 +190,17 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.Overview => Answer(
                 new ControlReply { OverviewResult = await _reports.Overview.MakeAsync(nowNanos) }),
             ControlRequest.CommandOneofCase.MonMetrics => NoteMetrics(request.MonMetrics),
-            ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew),
+            ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew, nowNanos),
+            ControlRequest.CommandOneofCase.DefaultShards =>
+                ShardCounts.SetDefault(_facts, request.DefaultShards, nowNanos),
             ControlRequest.CommandOneofCase.OsdBoot => await _osds.BootAsync(request.OsdBoot, nowNanos),
             ControlRequest.CommandOneofCase.OsdHeartbeat => _osds.Heartbeat(request.OsdHeartbeat, nowNanos),
             ControlRequest.CommandOneofCase.OsdStop => _osds.Stop(request.OsdStop),
             ControlRequest.CommandOneofCase.OsdMark => _osdAdmin.Mark(request.OsdMark, nowNanos),
             ControlRequest.CommandOneofCase.OsdReweight => _osdAdmin.Reweight(request.OsdReweight),
             ControlRequest.CommandOneofCase.OsdMove => _osdAdmin.Move(request.OsdMove),
+            ControlRequest.CommandOneofCase.OsdRemake =>
+                await new OsdRemaking(_facts, _osds).DecideAsync(request.OsdRemake, nowNanos),
             ControlRequest.CommandOneofCase.OsdRemove =>
                 await _osdRemoval.RemoveAsync(request.OsdRemove, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ClusterFlags => _cluster.SetFlags(request.ClusterFlags),

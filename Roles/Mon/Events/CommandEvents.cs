@@ -43,7 +43,7 @@ internal static class CommandEvents
             or CommandOneofCase.ImageAcquire or CommandOneofCase.ImageRelease or CommandOneofCase.GatewayAnnounce
             or CommandOneofCase.ImageOffer or CommandOneofCase.HostView or CommandOneofCase.ImageProgress
             or CommandOneofCase.ImageAttach or CommandOneofCase.ImageDetach => null,
-        CommandOneofCase.LabelChange => null,
+        CommandOneofCase.LabelChange or CommandOneofCase.ImageRenew => null,
         CommandOneofCase.GroupChange => SnapshotEvents.Of(map, request.GroupChange),
         CommandOneofCase.ScheduleChange => SnapshotEvents.Of(map, request.ScheduleChange),
         CommandOneofCase.Reservation => request.Reservation.Action is ReservationAction.ReservationPreempt

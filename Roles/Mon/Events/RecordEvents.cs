@@ -64,6 +64,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         {
             Add("SNAPSHOTS_ENABLED", "the cluster uses snapshots: servers of older versions are refused from now on");
         }
+        if (!old.Has(ClusterFlag.Splits) && now.Has(ClusterFlag.Splits))
+        {
+            Add("GROWTH_ENABLED", "PGs may split, and OSDs may differ: servers of older versions are refused");
+        }
         if (old.Auth != now.Auth)
         {
             Add("AUTH_MODE", "keys are " + (now.Auth is AuthMode.AuthOff ? "not used"
@@ -119,10 +123,11 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
                 : $"{name} is down: {(now.DownReason.Length > 0 ? now.DownReason : "it is silent")}",
                 isClean ? HealthOk : HealthWarn);
         }
-        if (old.In != now.In && (old.Boots > 0 || request?.OsdMark is not null))
+        bool isMarked = request is { OsdMark: not null } or { OsdRemake: not null };
+        if (old.In != now.In && (old.Boots > 0 || isMarked))
         {
             (string code, string text) = now.In ? ("OSD_IN", $"{name} is in") : ("OSD_OUT", $"{name} is out");
-            if (request?.OsdMark is not null) { Add(code, text); }
+            if (isMarked) { Add(code, text); }
             else if (now.In) { AddOfServer(subject, code, text); }
             else { AddOfServer(subject, code, $"{text}: it was silent for too long", HealthWarn); }
         }
@@ -157,18 +162,34 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
                 Add("POOL_CHANGED", $"pool {kept.Name} has the grace time {PeriodText.Format(kept.GraceMillis)} and "
                     + $"the longest lock {PeriodText.Format(kept.MaxLockMillis)}");
             }
-            else if (request?.PoolSet is not null && PoolInfo.TryRead(value, default, out PoolInfo set))
+            else if (request?.PoolSet is { Replicas: > 0 } or { SetDomain: true } or { SetClass: true }
+                && PoolInfo.TryRead(value, default, out PoolInfo set))
             {
                 Add("POOL_CHANGED", $"pool {set.Name} has {set.Replicas} replicas, the failure domain "
                     + $"{ConfigKey.Lower(set.FailureDomain)} and "
                     + (set.DeviceClass.Length > 0 ? $"the class {set.DeviceClass}" : "no class"));
             }
             else if (PoolInfo.TryRead(value, default, out PoolInfo limited)) { OfLimits(old, limited); }
+            if (PoolInfo.TryRead(value, default, out PoolInfo split)) { OfSplits(old, split); }
         }
         else if (value is not null && PoolInfo.TryRead(value, default, out PoolInfo now))
         {
             Add("POOL_CREATED", $"pool {now.Name} was made, with {now.Replicas} replicas and {now.PgCount} PGs");
         }
+    }
+
+    private void OfSplits(PoolInfo old, PoolInfo now)
+    {
+        if (now.HasAutoPgs && !old.HasAutoPgs) { Add("POOL_CHANGED", $"pool {now.Name} gets PGs as it needs them"); }
+        else if ((old.WantedPgCount, old.HasAutoPgs) != (now.WantedPgCount, now.HasAutoPgs))
+        {
+            Add("POOL_CHANGED", $"pool {now.Name} is to have {now.WantedPgCount} PGs");
+        }
+        if (now.NeedsSplits && !old.NeedsSplits)
+        {
+            Add("POOL_CHANGED", $"pool {now.Name} is hidden from clients of older versions");
+        }
+        if (now.PgCount > old.PgCount) { Add("POOL_SPLIT", $"pool {now.Name} has {now.PgCount} PGs"); }
     }
 
     private void OfLimits(PoolInfo old, PoolInfo now)

@@ -170,7 +170,8 @@ internal static class StatusPage
             + Share("OSDs up", status.OsdsUp, status.Osds, $"{status.OsdsIn} in")
             + Share("Monitors in quorum", inQuorum, (uint)status.Mons.Count, $"{(status.Mons.Count / 2) + 1} needed")
             + Share("PGs clean", status.PgsClean, status.Pgs,
-                inactive > 0 ? $"<span class=\"err\">{inactive} without I/O</span>" : "all serve I/O")
+                inactive > 0 ? $"<span class=\"err\">{inactive} without I/O</span>"
+                : status.SplitsLeft > 0 ? $"{status.SplitsLeft} splits left" : "all serve I/O")
             + Tile("I/O of clients", $"<b>{Loads.IopsText(io.Reads + io.Writes)} IOPS</b>",
                 Loads.BytesText(io.ReadBytes + io.WriteBytes))
             + "</dl>";

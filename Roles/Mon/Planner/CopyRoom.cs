@@ -40,7 +40,7 @@ internal sealed class CopyRoom
         public bool IsOverbooked => Kept > goOnBytes;
     }
 
-    private sealed record OsdSpaces(Space[] Shards, Space? Source);
+    private sealed record OsdSpaces(OsdId Id, Space[] Shards, Space? Source);
 
     private readonly MonFacts _facts;
     private readonly Dictionary<uint, OsdSpaces?> _osds = [];
@@ -96,6 +96,12 @@ internal sealed class CopyRoom
     {
         if (PgMembership.Contains(pg.Voters, member) || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return false; }
         if (!pg.IsTarget(member)) { return LeftOn(osd, pg, beside) < _facts.BytesTo(pg, member); }
+        return CannotGoOn(pg, member, osd);
+    }
+
+    /// <summary>True if the member has no room for the rest of a copy that has begun.</summary>
+    public bool CannotGoOn(PgInfo pg, PgMember member, OsdInfo osd)
+    {
         return osd.Full || (SpacesOf(osd.Id) is { } spaces && _facts.BytesTo(pg, member) > 0
             && (ShardOf(spaces, pg).IsOverbooked || spaces.Source is { IsOverbooked: true }));
     }
@@ -165,21 +171,23 @@ internal sealed class CopyRoom
         if (_facts.TryGetReport(id, out OsdReport? report) && report is { HasStats: true, SizeBytes: > 0 }
             && Map.TryGetOsd(id, out OsdInfo? osd))
         {
-            spaces = new OsdSpaces(CountShards(new PgMember(id, osd.Device), report), SourceOf(report.Room.Source));
+            spaces = new OsdSpaces(id, CountShards(osd, report), SourceOf(report.Room.Source));
         }
         _osds.Add(id.Value, spaces);
         return spaces;
     }
 
-    private Space[] CountShards(PgMember self, OsdReport report)
+    private Space[] CountShards(OsdInfo osd, OsdReport report)
     {
-        Space[] shards = new Space[Map.Cluster!.Shards];
-        for (int s = 0; s < shards.Length; s++) { shards[s] = SpaceOf(DeviceSpace.Of(report), shards.Length); }
+        PgMember self = new(osd.Id, osd.Device);
+        Space[] shards = new Space[Math.Max(1, osd.Shards)];
+        DeviceSpace device = DeviceSpace.Of(report);
+        for (int s = 0; s < shards.Length; s++) { shards[s] = SpaceOf(device, shards.Length, shards.Length); }
         long counted = 0;
         foreach (PgStat stat in report.Pgs.Values)
         {
             if (!Map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg)) { continue; }
-            Space shard = shards[pg.Shard % shards.Length];
+            Space shard = shards[Map.ShardOf(pg, osd.Id) % shards.Length];
             counted = Add(counted, stat.UsedBytes);
             if (!pg.IsTarget(self)) { shard.Others = Add(shard.Others, stat.UsedBytes); }
             else
@@ -199,7 +207,7 @@ internal sealed class CopyRoom
         if (_sources.TryGetValue(id, out Space? source)) { return source; }
         if ((_shared ??= SharedRoom.OfLiving(_facts)).LastingSpaceOf(id) is { } device)
         {
-            source = SpaceOf(device, parts: 1);
+            source = SpaceOf(device, Map.Cluster!.Shards, parts: 1);
             source.Kept = Math.Min(device.UsedBytes, MostBytes);
         }
         _sources.Add(id, source);
@@ -207,17 +215,18 @@ internal sealed class CopyRoom
     }
 
     /// <summary>Makes an empty space with the limits of one of a device's equal parts.</summary>
-    private Space SpaceOf(DeviceSpace device, int parts)
+    private Space SpaceOf(DeviceSpace device, int shards, int parts)
     {
         long size = Math.Min(device.SizeBytes, MostBytes) / parts;
         if (Sabotage.Is(SabotageKind.RecoveryFillsUp)) { return new Space(size, size); }
-        long usable = device.UsableBytes(Map.Cluster!.Shards) / parts;
+        long usable = device.UsableBytes(shards) / parts;
         (int near, int full) = (_facts.Options.NearFullPercent, _facts.Options.FullPercent);
         return new Space(Math.Min(size / 100 * near, usable / 100 * BeginPercent),
             Math.Min(size / 200 * (near + full), usable / 100 * GoOnPercent));
     }
 
-    private static Space ShardOf(OsdSpaces spaces, PgInfo pg) => spaces.Shards[pg.Shard % spaces.Shards.Length];
+    private Space ShardOf(OsdSpaces spaces, PgInfo pg) =>
+        spaces.Shards[Map.ShardOf(pg, spaces.Id) % spaces.Shards.Length];
 
     private static long Add(long sum, long bytes) => Math.Clamp(sum + bytes, 0, MostBytes);
 }

@@ -19,7 +19,7 @@ namespace Fastblock.Roles.Mon.Planner;
 internal sealed class LeaderSpread
 {
     private readonly int[][] _members;
-    private readonly int[] _shardOf;
+    private readonly PoolShards _shardOf;
     private readonly int _osds;
     private readonly int _shards;
     private readonly WorkSteps _steps;
@@ -31,15 +31,15 @@ internal sealed class LeaderSpread
     /// <summary>A number divisible by every number of members up to 2 * MaxReplicas.</summary>
     private const int Whole = 2520;
 
-    private LeaderSpread(int[][] members, int[] shardOf, int osds, int shards, WorkSteps steps)
+    private LeaderSpread(int[][] members, PoolShards shardOf, int osds, WorkSteps steps)
     {
         _steps = steps;
         _members = members;
         _shardOf = shardOf;
         _osds = osds;
-        _shards = shards;
+        _shards = shardOf.Most;
         _leaders = new int[members.Length];
-        int places = osds * shards;
+        int places = osds * _shards;
         _pgsOf = new List<int>[places];
         for (int p = 0; p < places; p++) { _pgsOf[p] = []; }
         _load = new int[places];
@@ -53,10 +53,10 @@ internal sealed class LeaderSpread
     /// <param name="present">By PG: the OSD that should lead it so far, -1 = none; null =
     /// there is none for any PG.</param>
     /// <returns>By PG: the index of the OSD that should lead it.</returns>
-    public static async ReactorTask<int[]> ChooseAsync(int[][] members, int[] shardOf, int osds, int shards,
+    public static async ReactorTask<int[]> ChooseAsync(int[][] members, PoolShards shardOf, int osds,
         int[]? present, WorkSteps steps)
     {
-        LeaderSpread spread = new(members, shardOf, osds, shards, steps);
+        LeaderSpread spread = new(members, shardOf, osds, steps);
         await spread.SetBoundsAsync();
         await spread.BeginAsync(present);
         await spread.RepairAsync(wholePool: false);
@@ -66,6 +66,8 @@ internal sealed class LeaderSpread
 
     private int Place(int osd, int shard) => (osd * _shards) + shard;
 
+    private int PlaceOf(int pg, int osd) => Place(osd, _shardOf.On(osd)[pg]);
+
     private async ReactorTask SetBoundsAsync()
     {
         int[] share = new int[_osds * _shards]; // of the replicas held there, in units of 1/Whole
@@ -74,8 +76,8 @@ internal sealed class LeaderSpread
             if (_steps.IsDue()) { await _steps.RestAsync(); }
             foreach (int osd in _members[pg])
             {
-                _pgsOf[Place(osd, _shardOf[pg])].Add(pg);
-                share[Place(osd, _shardOf[pg])] += Whole / _members[pg].Length;
+                _pgsOf[PlaceOf(pg, osd)].Add(pg);
+                share[PlaceOf(pg, osd)] += Whole / _members[pg].Length;
             }
         }
         for (int osd = 0; osd < _osds; osd++)
@@ -116,13 +118,13 @@ internal sealed class LeaderSpread
     private void Lead(int pg, int osd)
     {
         _leaders[pg] = osd;
-        _load[Place(osd, _shardOf[pg])]++;
+        _load[PlaceOf(pg, osd)]++;
         _total[osd]++;
     }
 
     private int Need(int osd, int pg)
     {
-        int place = Place(osd, _shardOf[pg]);
+        int place = PlaceOf(pg, osd);
         return ((_high[place] - _load[place]) * 1024) + _totalHigh[osd] - _total[osd];
     }
 
@@ -204,13 +206,12 @@ internal sealed class LeaderSpread
     private void LeavePlace(int place, int[] parent, int[] by, Queue<int> queue, int firstHub)
     {
         int osd = place / _shards;
-        int shard = place % _shards;
         foreach (int pg in _pgsOf[place])
         {
             if (_leaders[pg] != osd) { continue; }
             foreach (int other in _members[pg])
             {
-                int next = Place(other, shard);
+                int next = PlaceOf(pg, other);
                 if (parent[next] < 0) { Reach(next, place, pg, parent, by, queue); }
             }
         }
@@ -238,7 +239,7 @@ internal sealed class LeaderSpread
             int winner = node / _shards;
             Invariant.Require(node < places);
             _leaders[pg] = winner;
-            _load[Place(loser, _shardOf[pg])]--;
+            _load[PlaceOf(pg, loser)]--;
             _total[loser]--;
             _load[node]++;
             _total[winner]++;

@@ -91,7 +91,10 @@ internal sealed class PgGoals(MonFacts facts)
         List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
         bool isCramped = PlannerInput.CountDomains(osds) < pool.Replicas;
         List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);
-        if (pgs.Count != pool.PgCount) { return new PoolPlan(pool, isCramped, [], []); }
+        if (pgs.Count < pool.PgCount || (pgs.Count > pool.PgCount && Sabotage.Is(SabotageKind.HalfSplitUnplanned)))
+        {
+            return new PoolPlan(pool, isCramped, [], []);
+        }
         PgMember[][] goals = new PgMember[pgs.Count][];
         if (osds.Count == 0)
         {
@@ -99,7 +102,8 @@ internal sealed class PgGoals(MonFacts facts)
             return new PoolPlan(pool, isCramped, pgs, goals);
         }
         PlansMade++;
-        OsdId[][] plan = await Rebalancer.PlanAsync(osds, PlannerInput.Convert(pgs), pool.Replicas, Map.Cluster!.Shards,
+        PoolShards shards = PoolShards.Of(Map, pool, pgs, osds.ConvertAll(osd => osd.Id));
+        OsdId[][] plan = await Rebalancer.PlanAsync(osds, PlannerInput.Convert(pgs), pool.Replicas, shards,
             id => Map.TryGetOsd(id, out OsdInfo? osd) ? PlannerInput.DomainOf(osd, pool.FailureDomain) : null, Steps);
         for (int i = 0; i < goals.Length; i++)
         {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
@@ -25,7 +26,9 @@ internal sealed class PgMaker(MonFacts facts)
         PlacementPlan? plan = await PoolPlacer.TryPlaceAsync(osds, pool.PgCount, pool.Replicas, shards,
             (int)(pool.Id.Value % (uint)shards), prng.Fork(), Steps);
         Invariant.Require(plan is not null); // the number of failure domains was checked
-        plan = await EvenAsync(plan, osds, pool.Replicas, shards);
+        List<PgInfo> pgs =
+            [.. plan.Shards.Select((shard, n) => new PgInfo { Id = new PgId(pool.Id, (uint)n), Shard = shard })];
+        plan = await EvenAsync(plan, osds, pool.Replicas, ShardsOf(pool, pgs, osds));
         ulong incarnation = changes.Take(StoreKeys.NextIncarnation, first: 1, (ulong)pool.PgCount);
         for (int n = 0; n < pool.PgCount; n++)
         {
@@ -37,12 +40,10 @@ internal sealed class PgMaker(MonFacts facts)
                 Invariant.Require(Map.TryGetOsd(osd, out OsdInfo? info));
                 members[r] = new PgMember(osd, info.Device);
             }
-            changes.Put(new PgInfo
+            changes.Put(pgs[n] with
             {
-                Id = new PgId(pool.Id, (uint)n),
                 Members = members,
                 Incarnation = incarnation + (ulong)n,
-                Shard = plan.Shards[n],
                 State = PgState.Creating,
                 PreferredLeader = osds[plan.Leaders[n]].Id,
             });
@@ -66,14 +67,16 @@ internal sealed class PgMaker(MonFacts facts)
                 if (osds.Count == 0) { return false; }
                 List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);
                 OsdId[][] plan = await Rebalancer.PlanAsync(osds, PlannerInput.Convert(pgs), pool.Replicas,
-                    Map.Cluster!.Shards,
-                    _ => null, Steps);
+                    ShardsOf(pool, pgs, osds), _ => null, Steps);
                 for (int i = 0; i < plan.Length; i++) { places.Add(pgs[i].Id, plan[i]); }
             }
             MakeAnew(changes, pg, places[pg.Id], wallMillis);
         }
         return true;
     }
+
+    private PoolShards ShardsOf(PoolInfo pool, List<PgInfo> pgs, List<PlacementOsd> osds) =>
+        PoolShards.Of(Map, pool, pgs, osds.ConvertAll(osd => osd.Id));
 
     /// <summary>Adds the number of PG replicas that each OSD holds. Each pool is spread as evenly as possible, and the
     /// remainder goes to the OSDs with the fewest replicas of other pools. Otherwise many small pools would all use the
@@ -91,7 +94,7 @@ internal sealed class PgMaker(MonFacts facts)
 
     /// <summary>Evens out the random plan, so that nothing is left to rebalance.</summary>
     private async ReactorTask<PlacementPlan> EvenAsync(PlacementPlan plan, List<PlacementOsd> osds,
-        int replicas, int shards)
+        int replicas, PoolShards shards)
     {
         List<RebalancePg> pgs = [];
         Dictionary<OsdId, int> index = []; // looked up only
@@ -107,7 +110,7 @@ internal sealed class PgMaker(MonFacts facts)
         {
             Members = members,
             Shards = plan.Shards,
-            Leaders = await LeaderSpread.ChooseAsync(members, plan.Shards, osds.Count, shards, plan.Leaders, Steps),
+            Leaders = await LeaderSpread.ChooseAsync(members, shards, osds.Count, plan.Leaders, Steps),
         };
     }
 
@@ -125,6 +128,7 @@ internal sealed class PgMaker(MonFacts facts)
             Members = members,
             Incarnation = changes.Take(StoreKeys.NextIncarnation, first: 1),
             Shard = pg.Shard,
+            Depth = PgForks.Complete(changes, Map, pg),
             State = PgState.Creating,
             PreferredLeader = members[0].Osd,
             Recovery = pg.State is PgState.Creating ? null : new PgRecovery(wallMillis, FromIncarnation: 0),

@@ -18,9 +18,9 @@ internal sealed partial class PgPlanner
         {
             if (Goals.PlanOf(pool) is not { AreLeadersSpread: false } plan) { continue; }
             List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);
-            if (pgs.Count != pool.PgCount || await IsUnderWayAsync(pgs)) { continue; }
+            if (pgs.Count < pool.PgCount || await IsUnderWayAsync(pgs)) { continue; }
             int before = left;
-            left = await SpreadLeadersAsync(changes, pgs, left);
+            left = await SpreadLeadersAsync(changes, pool, pgs, left);
             plan.AreLeadersSpread = left == before;
             if (left <= 0) { return; }
         }
@@ -46,22 +46,20 @@ internal sealed partial class PgPlanner
         foreach (PgInfo pg in pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (IsUnderWay(pg)) { return true; }
+            if (pg.State is PgState.Forking || IsUnderWay(pg)) { return true; }
         }
         return false;
     }
 
-    private async ReactorTask<int> SpreadLeadersAsync(MonChanges changes, List<PgInfo> pgs, int left)
+    private async ReactorTask<int> SpreadLeadersAsync(MonChanges changes, PoolInfo pool, List<PgInfo> pgs, int left)
     {
         Dictionary<OsdId, int> index = []; // looked up only
         List<OsdId> osds = [];
         int[][] members = new int[pgs.Count][];
-        int[] shards = new int[pgs.Count];
         int[] present = new int[pgs.Count];
         for (int i = 0; i < members.Length; i++)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            shards[i] = pgs[i].Shard;
             members[i] = new int[pgs[i].IsSettled ? pgs[i].Members.Count : 1];
             for (int r = 0; r < members[i].Length; r++)
             {
@@ -72,7 +70,7 @@ internal sealed partial class PgPlanner
             }
             present[i] = index.GetValueOrDefault(pgs[i].PreferredLeader, -1);
         }
-        int[] leaders = await LeaderSpread.ChooseAsync(members, shards, osds.Count, Map.Cluster!.Shards,
+        int[] leaders = await LeaderSpread.ChooseAsync(members, PoolShards.Of(Map, pool, pgs, osds), osds.Count,
             present, Steps);
         for (int i = 0; i < leaders.Length && left > 0; i++)
         {

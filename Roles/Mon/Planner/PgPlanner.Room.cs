@@ -61,11 +61,11 @@ internal sealed partial class PgPlanner
             if (PgMembership.Contains(pg.Voters, member)) { continue; }
             copies = true;
             if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd) || !osd.Up || osd.Full) { return false; }
-            if (load.PgsAt(member.Osd) >= facts.Options.MaxRecoveries) { return false; }
+            if (load.IsBusy(member.Osd)) { return false; }
             // A member that is already being filled continues.
             if (!pg.IsTarget(member) && (Progress.HasStalled(osd.Id) || !room.Knows(osd.Id))) { return false; }
         }
-        return !copies || load.PgsAt(leader) < facts.Options.MaxRecoveries;
+        return !copies || !load.IsBusy(leader);
     }
 
     /// <summary>Books the copies that a new target begins, and releases the room of those that it gives up.</summary>
@@ -92,10 +92,10 @@ internal sealed partial class PgPlanner
         {
             if (PgMembership.Contains(pg.Voters, member) || !TakesIn(pg, member)) { continue; }
             copies = true;
-            load.AddPg(member.Osd, by);
+            load.AddPg(member.Osd, facts.BytesOf(pg), by);
         }
         if (!copies || facts.LeaderStat(pg, out OsdId leader) is null) { return; }
-        load.AddPg(leader, by);
+        load.AddPg(leader, facts.BytesOf(pg), by);
     }
 
     /// <summary>True if the member can receive data now. One that is down, full, or stalled cannot, and must not keep

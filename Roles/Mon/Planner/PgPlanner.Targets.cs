@@ -16,15 +16,16 @@ internal sealed partial class PgPlanner
     {
         List<PgInfo> urgent = [];
         List<PgInfo> others = [];
-        RecoveryLoad load = new();
+        RecoveryLoad load = new(facts.Options);
         CopyRoom room = await CopyRoom.CountAsync(facts);
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (pg.State is not PgState.Active || pg.Recovery is { IsPending: true }) { continue; }
-            AddRecoveries(load, pg, pg.Members, 1);
-            bool isUrgent = MissesReplica(pg) || WaitsForRoom(pg, room);
+            if (!pg.IsSettled) { AddRecoveries(load, pg, pg.Members, 1); }
+            bool isUrgent = MissesReplica(pg) || WaitsForRoom(pg, room) || HasOutgrownVoter(pg, room);
             if (!isUrgent && Goals.MoveOf(pg) is null) { continue; }
+            if (Map.ForkingChildOf(pg) is not null) { continue; } // the child is founded with these members
             (isUrgent ? urgent : others).Add(pg);
         }
         int left = MonLimits.PgsPerTransaction;
@@ -39,14 +40,32 @@ internal sealed partial class PgPlanner
         {
             if (left <= 0) { return; }
             if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
-            left -= Step(changes, load, room, pg);
+            if (!WaitsForPlace(load, pg)) { left -= Step(changes, load, room, pg); }
         }
+    }
+
+    /// <summary>True if all newcomers of the PG's goal are busy, or its leader is. Thousands of PGs may wait like this
+    /// in each tick, so their next targets are not worked out.</summary>
+    private bool WaitsForPlace(RecoveryLoad load, PgInfo pg)
+    {
+        if (!pg.IsSettled) { return false; }
+        bool hasNewcomer = false;
+        foreach (PgMember member in Goals.MoveOf(pg) ?? [])
+        {
+            if (pg.IsTarget(member)) { continue; }
+            if (!load.IsBusy(member.Osd))
+            {
+                return facts.LeaderStat(pg, out OsdId leader) is null || load.IsBusy(leader);
+            }
+            hasNewcomer = true;
+        }
+        return hasNewcomer;
     }
 
     /// <returns>Number of changed records: 1 or 0.</returns>
     private int Step(MonChanges changes, RecoveryLoad load, CopyRoom room, PgInfo pg)
     {
-        List<PgMember> next = NextTarget(pg, room, out _);
+        List<PgMember> next = OneAtATime(pg, room, NextTarget(pg, room, out _));
         if (PgMembership.IsSameSet(next, pg.Members) || facts.LeaderStat(pg) is null) { return 0; }
         // This transaction already has a newer record of the PG, from its leader's report.
         if (changes.Has(MapKeys.Pg(pg.Id))) { return 0; }
@@ -55,6 +74,7 @@ internal sealed partial class PgPlanner
         if (WouldKeepWorse(pg, next)) { return 0; }
         AddRecoveries(load, pg, pg.Members, -1);
         bool starts = MayStart(load, room, pg, next);
+        if (!starts && FillsOneThatIsOut(pg)) { (next, starts) = ([.. pg.Voters], true); }
         AddRecoveries(load, pg, starts ? next : pg.Members, 1);
         if (!starts) { return 0; }
         Rebook(room, pg, next);
@@ -66,6 +86,13 @@ internal sealed partial class PgPlanner
         });
         return 1;
     }
+
+    /// <summary>True if a sound PG is being copied to an OSD that went out. That ends before the next copy has its
+    /// turn.</summary>
+    private bool FillsOneThatIsOut(PgInfo pg) =>
+        !pg.IsSettled && CountLasting(pg) >= Math.Max(pg.Members.Count, pg.Voters.Count)
+        && FindBeside(pg, [], pg.Members, (member, osd) => !osd.In && !PgMembership.Contains(pg.Voters, member))
+            is not null;
 
     /// <summary>True if a PG with too many replicas would keep one that is down or damaged, and give up those that can
     /// repair it.</summary>
@@ -90,7 +117,7 @@ internal sealed partial class PgPlanner
     }
 
     /// <summary>Returns the members that should hold the PG next: the goal, except for two kinds of members. A member
-    /// that lost its replica rejoins as a new one, once the PG's log no longer names the old one. A newcomer without
+    /// that lost its replica rejoins as a new one, once the PG's log no longer names the old one. A member without
     /// room is left out, and another OSD takes its place if one can.</summary>
     /// <param name="cramped">A member of the goal that has no room; null = none.</param>
     private List<PgMember> NextTarget(PgInfo pg, CopyRoom room, out OsdId? cramped)
@@ -101,7 +128,8 @@ internal sealed partial class PgPlanner
         foreach (PgMember member in Goals.GoalOf(pg))
         {
             if (HasLost(pg, member)) { continue; }
-            if (room.Lacks(pg, member, next)) { (cramped, open) = (member.Osd, open + 1); }
+            bool lacks = room.Lacks(pg, member, next) || IsOutgrown(pg, member, room);
+            if (lacks) { (cramped, open) = (member.Osd, open + 1); }
             else { next.Add(member); }
         }
         for (; open > 0 && FindStandIn(pg, room, next) is { } other; open--) { next.Add(other); }
@@ -114,13 +142,57 @@ internal sealed partial class PgPlanner
         return next.Count > 0 ? next : [.. pg.Members];
     }
 
+    /// <summary>Puts off all replacements but one. Newcomers that are a majority of a target would stop the PG if they
+    /// were lost during the change. Those that fill empty places stay together.</summary>
+    private List<PgMember> OneAtATime(PgInfo pg, CopyRoom room, List<PgMember> next)
+    {
+        while (next.FindAll(member => !PgMembership.Contains(pg.Voters, member)) is { Count: > 1 } newcomers)
+        {
+            (int Rank, PgMember Newcomer, PgMember Voter) best = (-1, default, default);
+            foreach (PgMember voter in pg.Voters)
+            {
+                if (PgMembership.Contains(next, voter) || IsGone(pg, voter)) { continue; }
+                foreach (PgMember newcomer in newcomers)
+                {
+                    // Failure domains stay apart, sound voters stay longest, and a copy that runs goes on.
+                    List<PgMember> others = next.FindAll(member => member != newcomer);
+                    int rank = (FindBeside(pg, others, [voter], static (_, _) => true) is null ? 0 : 8)
+                        + (TakesIn(pg, newcomer) ? 0 : 4)
+                        + (facts.IsUp(voter) && !IsOutgrown(pg, voter, room) ? 2 : 0)
+                        + (pg.IsTarget(newcomer) ? 0 : 1);
+                    if (rank > best.Rank) { best = (rank, newcomer, voter); }
+                }
+            }
+            if (best.Rank < 0) { break; }
+            next[next.IndexOf(best.Newcomer)] = best.Voter;
+        }
+        return next;
+    }
+
+    private bool HasOutgrownVoter(PgInfo pg, CopyRoom room)
+    {
+        for (int i = 0; i < pg.Members.Count; i++)
+        {
+            if (IsOutgrown(pg, pg.Members[i], room)) { return true; }
+        }
+        return false;
+    }
+
+    /// <summary>True if a voter needs a state transfer, and the PG no longer fits there.</summary>
+    private bool IsOutgrown(PgInfo pg, PgMember member, CopyRoom room) =>
+        Progress.HasLackingVoters && Progress.LackOf(facts.LeaderStat(pg), member) is not null
+        && PgMembership.Contains(pg.Voters, member) && facts.BytesTo(pg, member) > 0
+        && Map.TryGetOsd(member.Osd, out OsdInfo? osd) && room.CannotGoOn(pg, member, osd);
+
     /// <summary>Finds a member for the place of a newcomer without room. A voter that may stay costs no copy. Then
     /// comes an OSD that is being filled already, then any with room, and last a voter that should leave.</summary>
     private PgMember? FindStandIn(PgInfo pg, CopyRoom room, List<PgMember> next)
     {
-        return FindBeside(pg, next, pg.Voters, (_, osd) => PlannerInput.IsPlaceable(osd))
+        return FindBeside(pg, next, pg.Voters,
+                (voter, osd) => PlannerInput.IsPlaceable(osd) && !IsOutgrown(pg, voter, room))
             ?? FindBeside(pg, next, pg.Members,
-                (member, osd) => PlannerInput.IsPlaceable(osd) && TakesIn(pg, member) && !room.Lacks(pg, member, next))
+                (member, osd) => PlannerInput.IsPlaceable(osd) && TakesIn(pg, member) && !room.Lacks(pg, member, next)
+                    && !IsOutgrown(pg, member, room))
             ?? room.Choose(pg, next, CanBegin, out _)
             ?? FindBeside(pg, next, pg.Voters, (_, osd) => osd.Up);
 

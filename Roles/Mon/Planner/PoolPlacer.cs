@@ -41,7 +41,8 @@ internal static class PoolPlacer
         {
             Members = members,
             Shards = shardOf,
-            Leaders = await LeaderSpread.ChooseAsync(members, shardOf, osds.Count, shards, present: null, steps),
+            Leaders = await LeaderSpread.ChooseAsync(members, PoolShards.Equal(shardOf, osds.Count, shards), osds.Count,
+                present: null, steps),
         };
     }
 

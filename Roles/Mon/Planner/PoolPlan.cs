@@ -9,20 +9,20 @@ namespace Fastblock.Roles.Mon.Planner;
 internal sealed class PoolPlan
 {
     private readonly PoolInfo _pool;
-    private readonly PgInfo[] _seen;
+    private readonly PgInfo?[] _seen;
     private readonly PgMember[][] _goals;
     private readonly PgMember[]?[] _moves;
 
-    /// <param name="pgs">All PGs of the pool, by number. Empty if not all exist, which makes an empty plan.</param>
+    /// <param name="pgs">All PGs of the pool, in order. Empty if not all exist, which makes an empty plan.</param>
     /// <param name="goals">Final members of each PG; an empty list = it stays where it is.</param>
     public PoolPlan(PoolInfo pool, bool isCramped, IReadOnlyList<PgInfo> pgs, PgMember[][] goals)
     {
         _pool = pool;
         IsCramped = isCramped;
-        _seen = [.. pgs];
-        _goals = goals;
+        _seen = new PgInfo[pgs.Count == 0 ? 0 : uint.Max(2 * (uint)pool.PgCount, pgs[^1].Id.Number + 1)];
+        _goals = new PgMember[_seen.Length][];
         _moves = new PgMember[_seen.Length][];
-        for (int n = 0; n < _seen.Length; n++) { Note(n); }
+        for (int i = 0; i < pgs.Count; i++) { Note(pgs[i], goals[i]); }
     }
 
     /// <summary>True if the pool has fewer failure domains than replicas.</summary>
@@ -37,14 +37,18 @@ internal sealed class PoolPlan
     {
         bool isSame = pool.Replicas == _pool.Replicas && pool.FailureDomain == _pool.FailureDomain
             && pool.PgCount == _pool.PgCount && pool.DeviceClass == _pool.DeviceClass;
-        if (!isSame || _seen.Length != pool.PgCount || pgs.Length < _seen.Length) { return false; }
-        for (int n = 0; n < _seen.Length; n++)
+        if (!isSame || _seen.Length == 0 || pgs.Length < pool.PgCount) { return false; }
+        for (int n = 0; n < Math.Min(_seen.Length, pgs.Length); n++)
         {
             if (ReferenceEquals(pgs[n], _seen[n])) { continue; }
-            if (pgs[n] is not { } pg || !IsStep(_seen[n], pg, _goals[n])) { return false; }
-            _seen[n] = pg;
-            AreLeadersSpread = false;
-            Note(n);
+            // A new child shares the goal of its parent, so a split changes no share of an OSD.
+            int from = _seen[n] is null ? n % pool.PgCount : n;
+            if (pgs[n] is not { } pg || _seen[from] is not { } before || !IsStep(before, pg, _goals[from]))
+            {
+                return false;
+            }
+            AreLeadersSpread &= pg.Depth > before.Depth || from != n || before.State is PgState.Forking;
+            Note(pg, _goals[from]);
         }
         return true;
     }
@@ -52,17 +56,18 @@ internal sealed class PoolPlan
     /// <summary>Returns the members to which a PG has to move; null if its target is right.</summary>
     public PgMember[]? MoveOf(uint pg) => pg < (uint)_moves.Length ? _moves[pg] : null;
 
-    private void Note(int pg)
+    private void Note(PgInfo pg, PgMember[] goal)
     {
-        PgMember[] goal = _goals[pg];
-        _moves[pg] = goal.Length > 0 && !PgMembership.IsSameSet(goal, _seen[pg].Members) ? goal : null;
+        uint n = pg.Id.Number;
+        (_seen[n], _goals[n]) = (pg, goal);
+        _moves[n] = goal.Length > 0 && !PgMembership.IsSameSet(goal, pg.Members) ? goal : null;
     }
 
     /// <summary>True if a change may be a step of the plan: it names only members that the plan wants, and those
     /// that hold the PG already.</summary>
     private static bool IsStep(PgInfo before, PgInfo now, PgMember[] goal)
     {
-        if (now.Incarnation != before.Incarnation) { return false; }
+        if (now.Id == before.Id && now.Incarnation != before.Incarnation) { return false; }
         foreach (PgMember member in now.Members)
         {
             if (!PgMembership.Contains(goal, member) && !PgMembership.Contains(before.Holders, member))

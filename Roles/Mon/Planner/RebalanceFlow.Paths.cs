@@ -73,13 +73,12 @@ internal sealed partial class RebalanceFlow
 
     private void LeavePg(int pg, long at)
     {
-        int shard = _pgs[pg].Shard;
         for (int d = 0; d < _osdsOfDomain.Length; d++)
         {
             if (Uses(pg, d)) { continue; }
             foreach (int osd in _osdsOfDomain[d])
             {
-                int place = Place(osd, shard);
+                int place = PlaceOf(pg, osd);
                 if (_distance[place] > at) { Reach(place, at + Cost(pg, osd)); }
             }
         }
@@ -93,7 +92,7 @@ internal sealed partial class RebalanceFlow
         Reach(pg, at);
         foreach (int osd in _osdsOfDomain[_domainOf[filled]])
         {
-            int place = Place(osd, _pgs[pg].Shard);
+            int place = PlaceOf(pg, osd);
             if (osd != filled && _distance[place] > at) { Reach(place, at + Cost(pg, osd)); }
         }
     }
@@ -155,7 +154,7 @@ internal sealed partial class RebalanceFlow
         if (node < _firstSlot)
         {
             if (edge >= _osds.Count) { return false; }
-            if (!Uses(node, _domainOf[edge])) { (next, cost) = (Place(edge, _pgs[node].Shard), Cost(node, edge)); }
+            if (!Uses(node, _domainOf[edge])) { (next, cost) = (PlaceOf(node, edge), Cost(node, edge)); }
             return true;
         }
         if (node < _firstPlace) { return TryGetSlotEdge(node - _firstSlot, edge, out next, out cost); }
@@ -199,7 +198,7 @@ internal sealed partial class RebalanceFlow
         if (edge == 0) { next = pg; }
         else if (edge <= osds.Length && osds[edge - 1] != filled)
         {
-            (next, cost) = (Place(osds[edge - 1], _pgs[pg].Shard), Cost(pg, osds[edge - 1]));
+            (next, cost) = (PlaceOf(pg, osds[edge - 1]), Cost(pg, osds[edge - 1]));
         }
         return edge <= osds.Length;
     }

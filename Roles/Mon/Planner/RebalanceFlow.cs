@@ -33,6 +33,7 @@ internal sealed partial class RebalanceFlow
     private readonly IReadOnlyList<RebalancePg> _pgs;
     private readonly int _replicas;
     private readonly int _shards;
+    private readonly PoolShards _shardOf;
     private readonly WorkSteps _steps;
     private readonly int[] _domainOf;
     private readonly int[][] _osdsOfDomain;
@@ -52,21 +53,21 @@ internal sealed partial class RebalanceFlow
     private readonly int _firstSlot, _firstPlace, _firstOsd, _firstDomain, _root;
 
     public RebalanceFlow(IReadOnlyList<PlacementOsd> osds, PlacementTargets targets, IReadOnlyList<RebalancePg> pgs,
-        int replicas, int shards, WorkSteps steps)
+        int replicas, PoolShards shards, WorkSteps steps)
     {
-        (_osds, _pgs, _replicas, _shards, _steps) = (osds, pgs, replicas, shards, steps);
+        (_osds, _pgs, _replicas, _shardOf, _shards, _steps) = (osds, pgs, replicas, shards, shards.Most, steps);
         _domainOf = targets.DomainOf.ToArray();
         _osdsOfDomain = GroupByDomain(_domainOf, targets.DomainCount);
         _firstSlot = pgs.Count;
         _firstPlace = _firstSlot + (pgs.Count * replicas);
-        _firstOsd = _firstPlace + (osds.Count * shards);
+        _firstOsd = _firstPlace + (osds.Count * _shards);
         _firstDomain = _firstOsd + osds.Count;
         _root = _firstDomain + targets.DomainCount;
         int nodes = _root + 1;
         (_excess, _distance, _arc) = (new int[nodes], new long[nodes], new int[nodes]);
         (_flow, _bounds, _isQueued) = (new int[nodes], new ShareBounds[nodes], new bool[nodes]);
         (_slots, _rank) = (new int[pgs.Count * replicas], new int[pgs.Count * replicas]);
-        _slotsAt = new List<int>[osds.Count * shards];
+        _slotsAt = new List<int>[osds.Count * _shards];
         for (int i = 0; i < _slotsAt.Length; i++) { _slotsAt[i] = []; }
         (_kept, _cheap) = (new int[pgs.Count][], new int[pgs.Count][]);
         SetBounds(targets);
@@ -120,12 +121,23 @@ internal sealed partial class RebalanceFlow
 
     private void SetBounds(PlacementTargets targets)
     {
-        int[] perShard = new int[_shards];
-        foreach (RebalancePg pg in _pgs) { perShard[pg.Shard]++; }
-        for (int s = 0; s < _shards; s++)
+        Dictionary<int[], int[]> counted = []; // by row, looked up only
+        Dictionary<int, ShareBounds[]> shares = []; // by number of PGs, looked up only
+        for (int o = 0; o < _osds.Count; o++)
         {
-            (ShareBounds[] osds, _) = targets.Bounds(perShard[s], _replicas);
-            for (int o = 0; o < osds.Length; o++) { _bounds[Place(o, s)] = osds[o]; }
+            if (!counted.TryGetValue(_shardOf.On(o), out int[]? perShard))
+            {
+                counted.Add(_shardOf.On(o), perShard = new int[_shards]);
+                foreach (int shard in _shardOf.On(o)) { perShard[shard]++; }
+            }
+            for (int s = 0; s < _shards; s++)
+            {
+                if (!shares.TryGetValue(perShard[s], out ShareBounds[]? osds))
+                {
+                    shares.Add(perShard[s], osds = targets.Bounds(perShard[s], _replicas).Osds);
+                }
+                _bounds[Place(o, s)] = osds[o];
+            }
         }
         (ShareBounds[] whole, ShareBounds[] domains) = targets.Bounds(_pgs.Count, _replicas);
         whole.CopyTo(_bounds, _firstOsd);
@@ -183,19 +195,21 @@ internal sealed partial class RebalanceFlow
 
     private int Place(int osd, int shard) => _firstPlace + (osd * _shards) + shard;
 
+    private int PlaceOf(int pg, int osd) => Place(osd, _shardOf.On(osd)[pg]);
+
     private void Fill(int slot, int osd)
     {
-        int shard = _pgs[slot / _replicas].Shard;
+        int pg = slot / _replicas;
         if (_slots[slot] >= 0)
         {
-            List<int> left = _slotsAt[(_slots[slot] * _shards) + shard];
+            List<int> left = _slotsAt[PlaceOf(pg, _slots[slot]) - _firstPlace];
             int last = left[^1];
             (left[_rank[slot]], _rank[last]) = (last, _rank[slot]);
             left.RemoveAt(left.Count - 1);
         }
         _slots[slot] = osd;
         if (osd < 0) { return; }
-        List<int> entered = _slotsAt[(osd * _shards) + shard];
+        List<int> entered = _slotsAt[PlaceOf(pg, osd) - _firstPlace];
         _rank[slot] = entered.Count;
         entered.Add(slot);
     }

@@ -26,14 +26,14 @@ internal static class Rebalancer
     /// <param name="osds">OSDs that may hold replicas: in, with weights above zero, in order of id.</param>
     /// <param name="pgs">All PGs of the pool.</param>
     /// <param name="replicas">Number of replicas of each PG.</param>
-    /// <param name="shards">Number of shards of each OSD.</param>
+    /// <param name="shards">Shard of each PG on each OSD.</param>
     /// <param name="domainOf">Returns the failure domain of any OSD. One that is not among <paramref name="osds"/> may
     /// keep what it has when there is no other place for it; null = it may not.</param>
     /// <param name="steps">Steps of the work: a plan for thousands of PGs takes longer
     /// than a heartbeat may wait.</param>
     /// <returns>By PG: the OSDs that should hold it, in order of id.</returns>
     public static async ReactorTask<OsdId[][]> PlanAsync(IReadOnlyList<PlacementOsd> osds,
-        IReadOnlyList<RebalancePg> pgs, int replicas, int shards, Func<OsdId, string?> domainOf, WorkSteps steps)
+        IReadOnlyList<RebalancePg> pgs, int replicas, PoolShards shards, Func<OsdId, string?> domainOf, WorkSteps steps)
     {
         PlacementTargets targets = new(osds);
         int placed = Math.Min(replicas, targets.DomainCount);
@@ -51,10 +51,10 @@ internal static class Rebalancer
         return plan;
     }
 
-    /// <summary>Runs <see cref="PlanAsync"/> in one step.</summary>
+    /// <summary>Runs <see cref="PlanAsync"/> in one step, for OSDs with equal shards.</summary>
     public static OsdId[][] Plan(IReadOnlyList<PlacementOsd> osds, IReadOnlyList<RebalancePg> pgs,
-        int replicas, int shards,
-        Func<OsdId, string?> domainOf) => PlanAsync(osds, pgs, replicas, shards, domainOf, WorkSteps.None).TakeResult();
+        int replicas, int shards, Func<OsdId, string?> domainOf) => PlanAsync(osds, pgs, replicas,
+        PoolShards.Equal([.. pgs.Select(pg => pg.Shard)], osds.Count, shards), domainOf, WorkSteps.None).TakeResult();
 
     /// <summary>Keeps replicas where they are if there are too few failure domains: that is better than one replica
     /// less. OSDs in a domain without another replica come first. No domain gets more than it had. A replica that moves

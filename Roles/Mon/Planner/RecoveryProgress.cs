@@ -21,6 +21,9 @@ internal sealed class RecoveryProgress(MonFacts facts)
 
     public long BytesPerSecond => _meter.BytesPerSecond;
 
+    /// <summary>True if any voter needs a state transfer.</summary>
+    public bool HasLackingVoters { get; private set; }
+
     /// <inheritdoc cref="RecoveryWatch.Stalled"/>
     public IReadOnlyCollection<(ulong Pg, uint Osd)> Stalled => _watch.Stalled;
 
@@ -38,6 +41,7 @@ internal sealed class RecoveryProgress(MonFacts facts)
             _meter.Reset(nowNanos);
             _watch.Reset();
         }
+        HasLackingVoters = false;
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
@@ -101,6 +105,7 @@ internal sealed class RecoveryProgress(MonFacts facts)
                 if (_meter.HasLacked(id, osd) && leader.MembersSeen.Contains(osd)) { _meter.See(id, osd, 0); }
                 continue;
             }
+            HasLackingVoters = true;
             _meter.See(id, osd, -lack);
             bool mayGrow = Map.TryGetOsd(voter.Osd, out OsdInfo? info) && !info.Full && !leader.PutOff.Contains(osd);
             if (mayGrow) { _watch.See(id, osd, -lack, facts.StatOf(pg, voter)?.Applied ?? 0, nowNanos); }

@@ -49,26 +49,31 @@ internal sealed class RoomForecast(MonFacts facts)
         await PlaceLeavingAsync(room, leaving);
         foreach ((string host, List<Replica> replicas) in hosts)
         {
-            if (await FindCrampedAsync(room, host, replicas, mayWait: true) is not null) { found.Add(host); }
+            PoolInfo? cramped = await FindCrampedAsync(room, osd => osd.Host == host, replicas, mayWait: true);
+            if (cramped is not null) { found.Add(host); }
         }
         return found;
     }
 
     /// <summary>Returns a pool of which not all replicas could leave the host; null if there is none.</summary>
-    public async ReactorTask<PoolInfo?> FindCrampedAsync(string host)
+    public ReactorTask<PoolInfo?> FindCrampedAsync(string host) =>
+        FindCrampedAsync(osd => osd.Host == host, mayWait: false);
+
+    /// <summary>The same for any OSDs.</summary>
+    public async ReactorTask<PoolInfo?> FindCrampedAsync(Predicate<OsdInfo> leaves, bool mayWait)
     {
         List<Replica> own = [], leaving = [];
         foreach (PoolInfo pool in Map.Pools)
         {
             foreach (Replica replica in await ReplicasAsync(pool))
             {
-                if (replica.Osd.Host == host) { own.Add(replica); }
+                if (leaves(replica.Osd)) { own.Add(replica); }
                 else if (!PlannerInput.IsPlaceable(replica.Osd)) { leaving.Add(replica); }
             }
         }
         CopyRoom room = await CopyRoom.CountAsync(facts);
         await PlaceLeavingAsync(room, leaving);
-        return await FindCrampedAsync(room, host, own, mayWait: false);
+        return await FindCrampedAsync(room, leaves, own, mayWait);
     }
 
     private async ReactorTask<List<Replica>> ReplicasAsync(PoolInfo pool)
@@ -86,7 +91,8 @@ internal sealed class RoomForecast(MonFacts facts)
     }
 
     /// <summary>True if the PG keeps a majority without the host. Nothing is copied otherwise.</summary>
-    private bool Survives(PgInfo pg, string host) => MembersBeside(pg.Voters, host).Count >= pg.Majority;
+    private bool Survives(PgInfo pg, string host) =>
+        MembersBeside(pg.Voters, osd => osd.Host == host).Count >= pg.Majority;
 
     /// <summary>Books the replicas of OSDs that are out already: they move first.</summary>
     private async ReactorTask PlaceLeavingAsync(CopyRoom room, List<Replica> leaving)
@@ -105,18 +111,18 @@ internal sealed class RoomForecast(MonFacts facts)
     /// <param name="replicas">Those of one PG follow each other.</param>
     /// <param name="mayWait">True = a replica whose possible OSDs are all down is judged by their last reports.
     /// Otherwise every restart of a host would look like a lack of room in a small cluster.</param>
-    private async ReactorTask<PoolInfo?> FindCrampedAsync(CopyRoom room, string host, List<Replica> replicas,
-        bool mayWait)
+    private async ReactorTask<PoolInfo?> FindCrampedAsync(CopyRoom room, Predicate<OsdInfo> leaves,
+        List<Replica> replicas, bool mayWait)
     {
         List<(PgInfo Pg, OsdId Osd, long Bytes)> booked = [];
         List<PgMember> beside = [];
-        Predicate<OsdInfo> stays = osd => osd.Host != host, takes = osd => osd.Up && osd.Host != host;
+        Predicate<OsdInfo> stays = osd => !leaves(osd), takes = osd => osd.Up && !leaves(osd);
         PoolInfo? cramped = null;
         for (int i = 0; i < replicas.Count && cramped is null; i++)
         {
             if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
             PgInfo pg = replicas[i].Pg;
-            if (i == 0 || replicas[i - 1].Pg.Id != pg.Id) { beside = MembersBeside(pg.Members, host); }
+            if (i == 0 || replicas[i - 1].Pg.Id != pg.Id) { beside = MembersBeside(pg.Members, leaves); }
             long bytes = facts.BytesOf(pg);
             PgMember? chosen = room.Choose(pg, beside, takes, out bool hasPlaces);
             if (!hasPlaces && room.Choose(pg, beside, stays, out hasPlaces) is { } down && mayWait) { chosen = down; }
@@ -132,12 +138,12 @@ internal sealed class RoomForecast(MonFacts facts)
         return cramped;
     }
 
-    private List<PgMember> MembersBeside(IReadOnlyList<PgMember> members, string host)
+    private List<PgMember> MembersBeside(IReadOnlyList<PgMember> members, Predicate<OsdInfo> leaves)
     {
         List<PgMember> beside = [];
         foreach (PgMember member in members)
         {
-            if (Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Host != host) { beside.Add(member); }
+            if (Map.TryGetOsd(member.Osd, out OsdInfo? osd) && !leaves(osd)) { beside.Add(member); }
         }
         return beside;
     }

@@ -33,6 +33,14 @@ internal sealed class HealthCode
         "{0} pools could be safer with the hosts that the cluster has now",
         "each line has its command; with --check it shows how much would be copied");
 
+    public static readonly HealthCode PoolFewPgs = new("POOL_FEW_PGS", HealthLevel.HealthOk,
+        "{0} pools have too few PGs for their OSDs or their data", "each line says why the pool gets no more");
+
+    // For information: a half-split pool is as safe as any other.
+    public static readonly HealthCode SplitWaits = new("SPLIT_WAITS", HealthLevel.HealthOk,
+        "the splits of {0} pools wait",
+        "they go on when the PG is clean; a log gets room if you add OSDs or remove images");
+
     public static readonly HealthCode MonChanging = new("MON_CHANGING", HealthLevel.HealthWarn,
         "{0} monitors are joining or leaving",
         "takes seconds; if it stays: start the one that joins, or bring a majority of the others back");
@@ -112,6 +120,10 @@ internal sealed class HealthCode
         "{0} OSDs were started on an old copy of their device",
         "their replicas are made again from the others; a PG without a majority of others waits for 'fastblock pg "
             + "recover'; then 'fastblock osd clear-mark ID'");
+
+    public static readonly HealthCode OsdCouldGrow = new("OSD_COULD_GROW", HealthLevel.HealthOk,
+        "{0} OSDs do not use all of their enlarged device",
+        "'fastblock osd grow ID' takes the room, or says what prevents that");
 
     public static readonly HealthCode OsdCorruption = new("OSD_CORRUPTION", HealthLevel.HealthWarn,
         "{0} OSDs found damaged data on their devices since they were started",
@@ -200,6 +212,21 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
         "{0} OSDs are nearly full", "remove snapshots or images, trim file systems, or add OSDs");
+
+    public static readonly HealthCode OsdRecords = new("OSD_RECORDS", HealthLevel.HealthWarn,
+        "{0} OSDs are short of room for the records of images and objects",
+        "remove images and empty the trash, add OSDs, or replace these with larger ones; every image costs each PG "
+            + "of its pool a session, so put further images into a pool with fewer PGs");
+
+    public static readonly HealthCode OsdMemory = new("OSD_MEMORY", HealthLevel.HealthWarn,
+        "{0} hosts or OSDs need over half of their memory for the records of images and objects",
+        "give them more memory, add OSDs on other hosts, or remove images and empty the trash; an OSD that runs out "
+            + "of memory ends");
+
+    public static readonly HealthCode MonStore = new("MON_STORE", HealthLevel.HealthWarn,
+        "the leading monitor's store is short of room",
+        "remove snapshots, labels or images; or replace one monitor after the other: 'fastblock mon add' with a "
+            + "larger --size, up to 4G, then 'fastblock mon rm'");
 
     public static readonly HealthCode PoolQuota = new("POOL_QUOTA", HealthLevel.HealthWarn,
         "{0} pools have used 85 % of their quota or more; a full one takes no new data",

@@ -51,10 +51,12 @@ internal sealed partial class HealthReport
     {
         List<string> near = [];
         List<string> full = [];
+        List<string> spare = [];
         SharedRoom shared = SharedRoom.OfLiving(facts);
         foreach (OsdInfo info in Map.Osds)
         {
             if (!info.Up || !facts.TryGetReport(info.Id, out OsdReport? osd) || osd!.SizeBytes <= 0) { continue; }
+            if (osd.SpareBytes > 0) { spare.Add($"osd.{osd.Id.Value}: {osd.SpareBytes / Units.MiB} MiB are unused"); }
             long percent = osd.UsedPercent;
             string text = $"osd.{osd.Id.Value}: {percent} % of {osd.SizeBytes / Units.MiB} MiB used";
             long most = percent;
@@ -69,6 +71,7 @@ internal sealed partial class HealthReport
         }
         AddItem(result, HealthCode.OsdFull, full);
         AddItem(result, HealthCode.OsdNearFull, near);
+        AddItem(result, HealthCode.OsdCouldGrow, spare);
         AddItem(result, HealthCode.RecoveryNoRoom, await _room.WaitingAsync());
         AddItem(result, HealthCode.NoRoomForLoss, await _room.LossesAsync(nowNanos));
     }

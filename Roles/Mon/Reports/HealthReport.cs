@@ -45,12 +45,17 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         await CheckDamageAsync(result);
         CheckRecovered(result);
         await CheckSpaceAsync(result, nowNanos);
+        AddItem(result, HealthCode.OsdRecords, RecordHealth.OfLogs(facts));
+        AddItem(result, HealthCode.OsdMemory, RecordHealth.OfMemory(facts));
+        AddItem(result, HealthCode.MonStore, RecordHealth.OfStore(facts));
         AddItem(result, HealthCode.PoolQuota, await upkeep.FullPools.ListNearAsync(view));
         await CheckImagesAsync(result, view, nowNanos);
         await CheckGatewaysAsync(result, view, nowNanos);
         AddItem(result, HealthCode.VolumeUnavailable, await _unopened.ListAsync(view, nowNanos, of => of.Unavailable));
         AddItem(result, HealthCode.KeyProgramHung, await _unopened.ListAsync(view, nowNanos, of => of.HungPrograms));
         AddItem(result, HealthCode.PoolCouldBeSafer, SafetyNotes.OfPools(Map));
+        AddItem(result, HealthCode.PoolFewPgs, upkeep.AutoPgs.Notes);
+        AddItem(result, HealthCode.SplitWaits, upkeep.Splitter.ListWaiting(nowNanos));
         AddItem(result, HealthCode.MonCouldBeSafer, SafetyNotes.OfMonitors(Map));
         CheckKeys(result);
         CheckMetrics(result);

@@ -38,7 +38,10 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
             Osds = (uint)Map.OsdCount,
             Pools = (uint)Map.PoolCount,
             Pgs = (uint)Map.PgCount,
+            SplitsLeft = (uint)Map.Pools.Where(pool => pool.IsSplitting)
+                .Sum(pool => Math.Max(0, pool.WantedPgCount - Map.CountPgs(pool.Id))),
             Shards = (uint)Map.Cluster.Shards,
+            ShardCounts = { new SortedSet<uint>(Map.Osds.ConvertAll(osd => (uint)osd.Shards)) },
             Epoch = Map.Epoch.Value,
             Recovery = await RecoveryAsync(),
         };
@@ -110,7 +113,8 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
             PgStatus status = new()
             {
                 Pg = pg.Id.Value,
-                State = PgConditions.WordFor(_conditions.HealthOf(pg, nowNanos)),
+                State = PgForks.StandIn(facts, pg) is not null ? "forking"
+                    : PgConditions.WordFor(_conditions.HealthOf(pg, nowNanos)),
                 BytesLeft = _planner.BytesLeft(pg),
             };
             if (facts.LeaderStat(pg, out OsdId leader) is { } stat)
@@ -229,7 +233,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
                 Name = image.Name,
                 PoolName = pool.Name,
                 Removed = image.State is ImageState.Purging,
-                Pgs = (uint)pool.PgCount,
+                Pgs = (uint)Map.CountPgs(pool.Id, withForking: true),
             };
             result.Freeing.Add(item);
             if (!byPool.TryGetValue(image.Pool.Value, out List<(ImageInfo Image, ImageFreeing Item)>? items))

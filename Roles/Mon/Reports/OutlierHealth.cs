@@ -96,6 +96,7 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
         foreach (PgInfo pg in Map.Pgs)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (pg.State is PgState.Forking) { continue; }
             bool isStalled = facts.LeaderStat(pg, out OsdId leader) is { Stalled: true };
             if (!isStalled && !upkeep.Leaderless.Contains(pg, nowNanos, LeaderlessNanos)) { continue; }
             // These have codes of their own.

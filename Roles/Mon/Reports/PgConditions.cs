@@ -14,6 +14,7 @@ internal sealed class PgConditions(MonFacts facts, PgPlanner planner)
     public PgHealth HealthOf(PgInfo pg, long nowNanos)
     {
         if (pg.State is PgState.Creating) { return PgHealth.Creating; }
+        pg = PgForks.StandIn(facts, pg) ?? pg;
         (int able, int whole) = CountAble(pg, pg.Voters);
         // as long as there are outgoing voters, nothing is decided without a majority of them
         IReadOnlyList<PgMember> outgoing = pg.Reported?.Outgoing ?? [];

@@ -26,7 +26,8 @@ internal sealed class RoomChecks(MonFacts facts, PgPlanner planner)
         List<string> texts = [];
         foreach ((PgInfo pg, OsdId osd, long bytes) in await planner.FindWaitingForRoomAsync())
         {
-            texts.Add($"pg {pg.Id}: {SizeText.Format(bytes)} do not fit on shard {pg.Shard} of osd.{osd.Value}");
+            int shard = facts.Map.ShardOf(pg, osd);
+            texts.Add($"pg {pg.Id}: {SizeText.Format(bytes)} do not fit on shard {shard} of osd.{osd.Value}");
         }
         return texts;
     }

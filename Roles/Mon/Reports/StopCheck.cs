@@ -43,8 +43,12 @@ internal sealed class StopCheck(MonFacts facts, SortedSet<uint> osds, SortedSet<
         return _result;
     }
 
+    /// <returns>Null if a voter is known to be up to date, otherwise the reason.</returns>
+    public string? WhyNotLevel(PgInfo pg, PgMember voter) => WhyAbsent(voter) ?? WhyBehind(pg, voter);
+
     private void CheckPg(PgInfo pg)
     {
+        if (pg.State is PgState.Forking && facts.LeaderStat(pg) is null) { return; } // its parent stands for it
         if (!IsConcerned(pg)) { return; }
         _result.Pgs++;
         int elsewhere = 0;

@@ -41,7 +41,8 @@ internal sealed class UsageReport(MonFacts facts)
         result.SizeBytes = shared.Correct(result.SizeBytes, result.UsedBytes);
         foreach (PoolInfo pool in Map.Pools)
         {
-            pools.Add(pool.Id.Value, new PoolUsage { Id = pool.Id.Value, Name = pool.Name });
+            pools.Add(pool.Id.Value,
+                new PoolUsage { Id = pool.Id.Value, Name = pool.Name, IdleDayBytes = 0, IdleWeekBytes = 0 });
         }
         foreach (ImageInfo image in Map.Images)
         {
@@ -80,6 +81,7 @@ internal sealed class UsageReport(MonFacts facts)
         PgStat? leaderStat = facts.LeaderStat(pg, out OsdId leader);
         if (leaderStat is not null && osds.TryGetValue(leader.Value, out OsdUsage? leading)) { leading.PgsLeading++; }
         if (!pools.TryGetValue(pg.Id.Pool.Value, out PoolUsage? pool)) { return; }
+        IdleUsage.Add(facts, pg, leaderStat, pool);
         pool.SnapshotBytes = Units.SaturatingAdd(pool.SnapshotBytes, leaderStat?.SnapshotBytes ?? 0);
         long largest = leaderStat?.UsedBytes ?? 0;
         foreach (PgMember member in pg.Holders)
@@ -87,7 +89,7 @@ internal sealed class UsageReport(MonFacts facts)
             if (osds.TryGetValue(member.Osd.Value, out OsdUsage? osd)) { osd.Pgs++; }
             if (facts.StatOf(pg, member) is not { } stat) { continue; }
             pool.UsedBytes = Units.SaturatingAdd(pool.UsedBytes, stat.UsedBytes);
-            (uint, int) shard = (member.Osd.Value, pg.Shard);
+            (uint, int) shard = (member.Osd.Value, Map.ShardOf(pg, member.Osd));
             onShards[shard] = Units.SaturatingAdd(onShards.GetValueOrDefault(shard), stat.UsedBytes);
             if (leaderStat is null && stat.UsedBytes > largest) { largest = stat.UsedBytes; }
         }
@@ -100,17 +102,17 @@ internal sealed class UsageReport(MonFacts facts)
     /// <param name="onShards">Bytes of the replicas on each shard.</param>
     private long Available(PoolInfo pool, SharedRoom shared, Dictionary<(uint Osd, int Shard), long> onShards)
     {
-        int shards = Map.Cluster!.Shards;
         SortedDictionary<uint, int> held = [];
         Dictionary<(uint Osd, int Shard), int> heldByShard = [];
         foreach (PgInfo? pg in Map.PgsOf(pool.Id))
         {
-            if (pg is null) { continue; }
+            if (pg is null or { State: PgState.Forking }) { continue; }
+            int parts = ClusterLimits.MaxPgsPerPool >> pool.RangeOf(pg).Depth;
             foreach (PgMember member in pg.Members)
             {
-                held[member.Osd.Value] = held.GetValueOrDefault(member.Osd.Value) + 1;
-                (uint, int) shard = (member.Osd.Value, pg.Shard);
-                heldByShard[shard] = heldByShard.GetValueOrDefault(shard) + 1;
+                held[member.Osd.Value] = held.GetValueOrDefault(member.Osd.Value) + parts;
+                (uint, int) shard = (member.Osd.Value, Map.ShardOf(pg, member.Osd));
+                heldByShard[shard] = heldByShard.GetValueOrDefault(shard) + parts;
             }
         }
         long available = long.MaxValue;
@@ -119,13 +121,14 @@ internal sealed class UsageReport(MonFacts facts)
         {
             // The OSD was removed, and its PGs are on their way elsewhere. Or it has been down ever since this monitor
             // began to lead, and nothing is known about it.
-            if (!Map.TryGetOsd(new OsdId(id), out _) || !facts.TryGetReport(new OsdId(id), out OsdReport? osd)
+            if (!Map.TryGetOsd(new OsdId(id), out OsdInfo? info) || !facts.TryGetReport(info.Id, out OsdReport? osd)
                 || osd!.SizeBytes == 0)
             {
                 continue;
             }
             DeviceSpace own = DeviceSpace.Of(osd);
-            Limit(own, replicas);
+            int shards = Math.Max(1, info.Shards);
+            Limit(own, shards, replicas);
             for (int shard = 0; shard < shards; shard++)
             {
                 if (!heldByShard.TryGetValue((id, shard), out int count)) { continue; }
@@ -135,11 +138,11 @@ internal sealed class UsageReport(MonFacts facts)
         }
         foreach ((ulong source, int replicas) in heldBelow)
         {
-            if (shared.SpaceOf(source) is { } space) { Limit(space, replicas); }
+            if (shared.SpaceOf(source) is { } space) { Limit(space, Map.Cluster!.Shards, replicas); }
         }
         return available == long.MaxValue ? 0 : available;
 
-        void Limit(DeviceSpace space, int replicas)
+        void Limit(DeviceSpace space, int shards, int replicas)
         {
             long full = Math.Min(space.SizeBytes / 100 * facts.Options.FullPercent, space.UsableBytes(shards));
             LimitTo(full - space.UsedBytes, replicas);
@@ -147,7 +150,7 @@ internal sealed class UsageReport(MonFacts facts)
 
         void LimitTo(long freeBytes, int replicas)
         {
-            Int128 room = (Int128)Math.Max(0, freeBytes) * pool.PgCount / replicas;
+            Int128 room = (Int128)Math.Max(0, freeBytes) * ClusterLimits.MaxPgsPerPool / replicas;
             if (room < available) { available = (long)room; }
         }
     }

@@ -35,6 +35,9 @@ internal sealed record MonOptions
     /// <summary>Maximum number of PGs that are copied to, or from, one OSD at the same time.</summary>
     public int MaxRecoveries { get; init; } = 2;
 
+    /// <summary>Size from which a PG counts as a whole one of <see cref="MaxRecoveries"/>.</summary>
+    public long PlaceBytes { get; init; } = 256 * Units.MiB;
+
     /// <summary>Time after which a silent owner of an image no longer keeps others from taking it.</summary>
     public long OwnerTtlNanos { get; init; } = 10 * Units.NanosPerSecond;
 

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -14,6 +15,9 @@ internal sealed class ImageGates
 {
     /// <summary>By the number of the PG, or in the order of the writers.</summary>
     private readonly Gate[] _gates;
+
+    /// <summary>The PGs that the next splits of the gates would make.</summary>
+    private readonly List<PgId> _children = [];
 
     private ImageGates(ImageInfo image, int places) => (Image, _gates) = (image, new Gate[places]);
 
@@ -54,19 +58,26 @@ internal sealed class ImageGates
             Array.Fill(clients._gates, new Gate { IsNeeded = true });
             return clients;
         }
-        ImageGates leaders = new(image, pool.PgCount) { AreLeaders = true };
-        long objects = (image.SizeBytes + pool.ObjectBytes - 1) / pool.ObjectBytes;
-        for (uint i = 0; i < objects && leaders.Count < pool.PgCount && leaders.Leaderless is null; i++)
+        ImageGates leaders = new(image, facts.Map.PgsOf(pool.Id).Length) { AreLeaders = true };
+        foreach (PgId id in Placement.PgsOf(facts.Map, pool, image))
         {
-            PgId id = Placement.PgOf(pool, new ObjectId(image.Id, i));
-            if (leaders._gates[id.Number].IsNeeded) { continue; }
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (!facts.Map.TryGetPg(id, out PgInfo? pg) || facts.LeaderStat(pg) is null)
+            {
+                leaders.Leaderless = id;
+                return leaders;
+            }
             leaders._gates[id.Number].IsNeeded = true;
+            leaders._children.Add(new PgId(pool.Id, pool.RangeOf(pg).Child.Number));
             leaders.Count++;
-            if (!facts.Map.TryGetPg(id, out PgInfo? pg) || facts.LeaderStat(pg) is null) { leaders.Leaderless = id; }
         }
+        facts.GatedPools.Note(pool.Id, nowNanos);
         return leaders;
     }
+
+    /// <summary>True if one of the PGs has begun to split. Its child is no gate, and may take changes.</summary>
+    public bool HasSplit(ClusterMap map) =>
+        _children.Exists(id => map.TryGetPg(id, out _)) && !Sabotage.Is(SabotageKind.SplitInRoundIgnored);
 
     /// <summary>Takes an answer. Answers repeat, and those of a deposed leader may come late.</summary>
     /// <param name="isHolding">True in step 1. There a newer leader may still take the place of a gate.</param>

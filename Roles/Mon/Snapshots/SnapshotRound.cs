@@ -101,6 +101,7 @@ internal sealed class SnapshotRound
             return "it was resized";
         }
         if (map.TryGetPool(image.Pool, out PoolInfo? pool) && pool.RecoveredAt > Id) { return "a PG was recovered"; }
+        if (gates.HasSplit(map)) { return "one of its PGs began to split"; }
         if (gates.IsBroken) { return "its writes went on before all owners and leaders had answered"; }
         return nowNanos < DeadlineNanos || HasAnswered(gates) ? null
             : $"{gates.NameMissing(IsHolding ? GateStep.Held : GateStep.Raised)} did not answer in time";

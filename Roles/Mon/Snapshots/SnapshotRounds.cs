@@ -181,11 +181,11 @@ internal sealed class SnapshotRounds(MonFacts facts)
             _ = Map.TryGetImage(new ImageId(part.Image), out ImageInfo? image);
             ImageGates gates =
                 await ImageGates.ChooseAsync(facts, image!, job.SilentOwners.Contains(part.Image), nowNanos);
-            if (image!.IsShrinking || gates.Leaderless is not null)
+            if (image!.IsShrinking || gates.Leaderless is not null || gates.HasSplit(Map))
             {
                 job.Trouble = $"{Map.FullName(image.Id)}: "
                     + (image.IsShrinking ? "it is still becoming smaller; in a full pool that may need room"
-                        : $"pg {gates.Leaderless} has no leader");
+                        : gates.Leaderless is { } pg ? $"pg {pg} has no leader" : "one of its PGs is splitting");
                 return null;
             }
             all.Add(gates);
@@ -198,7 +198,14 @@ internal sealed class SnapshotRounds(MonFacts facts)
         (SnapshotRound round, long now) = (job.Round!, results.Now.Nanos);
         round.OnCommitted(now);
         if ((job.WhyGone(Map)?.Text ?? round.WhyFailed(Map, now)) is { } why) { Fail(job, why, results.Changes, now); }
-        else if (!round.IsAnswered) { DueNanos = Math.Min(DueNanos, round.DeadlineNanos); }
+        else if (!round.IsAnswered)
+        {
+            DueNanos = Math.Min(DueNanos, round.DeadlineNanos);
+            foreach (ImageGates gates in round.Gates)
+            {
+                if (gates.AreLeaders) { facts.GatedPools.Note(gates.Image.Pool, round.DeadlineNanos); }
+            }
+        }
         else if (!round.IsHolding) { Finish(job, results); }
         else
         {
@@ -241,6 +248,10 @@ internal sealed class SnapshotRounds(MonFacts facts)
     private void EndRound(SnapshotJob job)
     {
         foreach (SnapshotName part in job.Parts) { _ = _running.Remove(part.Image); }
+        foreach (ImageGates gates in job.Round!.Gates)
+        {
+            if (gates.AreLeaders) { facts.GatedPools.Forget(gates.Image.Pool); }
+        }
         job.Round = null;
     }
 

@@ -7,4 +7,5 @@ namespace Fastblock.Roles.Mon.State;
 /// <param name="Instance">Uuid of the client process.</param>
 /// <param name="Description">Host, pid and front end, for people.</param>
 /// <param name="Snapshot">0 = it reads the image itself.</param>
-internal sealed record ImageReader(ImageId Image, Guid Instance, string Description, long HeardNanos, ulong Snapshot);
+internal sealed record ImageReader(ImageId Image, Guid Instance, string Description, long HeardNanos, ulong Snapshot,
+    bool KnowsSplits);

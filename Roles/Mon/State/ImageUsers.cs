@@ -106,12 +106,13 @@ internal sealed class ImageUsers(long ttlNanos)
 
     /// <summary>Notes a client that has the image open for reading.</summary>
     /// <returns>False if there are too many readers.</returns>
-    public bool TryNoteReader(ImageId image, Guid instance, string description, long nowNanos, ulong snapshot)
+    public bool TryNoteReader(ImageReader reader)
     {
+        (ImageId image, Guid instance, _, long nowNanos, ulong snapshot, _) = reader;
         bool isKnown = _readers.ContainsKey((image.Value, instance, snapshot));
         if (!isKnown && _readers.Count >= MonLimits.Readers) { ForgetReaders(nowNanos); }
         if (!isKnown && _readers.Count >= MonLimits.Readers) { return false; }
-        _readers[(image.Value, instance, snapshot)] = new ImageReader(image, instance, description, nowNanos, snapshot);
+        _readers[(image.Value, instance, snapshot)] = reader;
         return true;
     }
 

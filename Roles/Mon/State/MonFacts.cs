@@ -25,6 +25,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public MonOptions Options { get; set; } = options;
 
     public OsdReports OsdReports { get; init; } = new();
+    public GatedPools GatedPools { get; } = new();
     public ImageUsers ImageUsers { get; } = new(options.OwnerTtlNanos);
     public ImageLoads ImageLoads { get; } = new(options.OwnerTtlNanos);
     public GatewayTimes Gateways { get; } = new(options.OwnerTtlNanos);
@@ -58,6 +59,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
 
     /// <summary>Returns false if the monitor's log is too small for further snapshots.</summary>
     public Func<bool> HasRoomForSnapshots { get; set; } = () => true;
+
+    /// <summary>Returns the bytes of this monitor's records, and the size of the log that holds them.</summary>
+    public Func<(long RecordBytes, long LogBytes)> MeasureStore { get; set; } = () => default;
 
     public LockClock Locks { get; } = new(store);
 

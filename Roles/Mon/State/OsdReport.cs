@@ -60,6 +60,12 @@ internal sealed class OsdReport
     /// and the bytes that are free there for all users. Source 0 = all storage of the device is allocated.</summary>
     public (ulong Source, long WantedBytes, long FreeBytes) Room { get; set; }
 
+    /// <summary>Room that the records take, by shard; empty = not heard yet, or an older version.</summary>
+    public IReadOnlyList<ShardRecords> Records { get; set; } = [];
+
+    /// <summary>Most memory that the OSD can use, and whether that is its machine's limit; 0 = not told.</summary>
+    public (long Bytes, bool IsOfMachine) Memory { get; set; }
+
     /// <summary>Epoch of the map whose keys and rights are in force at the OSD.</summary>
     public ulong Epoch { get; set; }
 
@@ -67,6 +73,9 @@ internal sealed class OsdReport
     public string Version { get; set; } = "";
 
     public uint Corruptions { get; set; }
+
+    /// <summary>Room that was added to the device, and is not in use.</summary>
+    public long SpareBytes { get; set; }
 
     /// <summary>True if all shards have the format that writes small writes once; null = not heard yet.</summary>
     public bool? WritesOnce { get; set; }
@@ -110,6 +119,10 @@ internal sealed class OsdReport
     /// just be adding the replica. Restored replicas that wait to be replaced count, too.</summary>
     public SortedDictionary<ulong, ulong> Strangers { get; } = [];
 
+    /// <summary>Incarnations of the replicas whose pool the map has, but not their PG. At most
+    /// <see cref="ClusterLimits.MaxPgsPerPool"/>.</summary>
+    public SortedDictionary<PgId, ulong> Unlisted { get; } = [];
+
     /// <summary>Another device that claimed this OSD's id; Guid.Empty = none.</summary>
     public Guid Impostor { get; private set; }
 
@@ -135,6 +148,7 @@ internal sealed class OsdReport
         Impostor = Guid.Empty;
         Pgs = new OrderedTable<ulong, PgStat>();
         Strangers.Clear();
+        Unlisted.Clear();
         (Version, WritesOnce) = ("", null);
         HasStats = false;
         IsBack = true;

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Metrics;
 
@@ -74,6 +76,9 @@ internal sealed class OsdReports
         report.UsedBytes = Math.Clamp(request.UsedBytes, 0, report.SizeBytes);
         report.Room = (request.RoomSource, Math.Clamp(request.RoomWantedBytes, 0, ClusterLimits.MaxDeviceBytes),
             Math.Clamp(request.RoomFreeBytes, 0, ClusterLimits.MaxDeviceBytes));
+        report.Records = [.. request.ShardRecords.Take(ClusterLimits.MaxShards).Select(Checked)];
+        report.Memory = (Math.Max(0, request.MemoryLimitBytes), request.MemoryOfMachine);
+        report.SpareBytes = request.SpareBytes;
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
         report.HasOpenMetrics = request.OpenMetrics;
@@ -92,6 +97,7 @@ internal sealed class OsdReports
         {
             report.Pgs = new OrderedTable<ulong, PgStat>();
             report.Strangers.Clear();
+            report.Unlisted.Clear();
         }
         foreach (PgStat stat in request.Pgs)
         {
@@ -100,6 +106,7 @@ internal sealed class OsdReports
             if (stat.Removed || !map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg) || !DataHolders.Contain(pg, report.Id))
             {
                 _ = report.Pgs.Remove(stat.Pg, out _);
+                NoteUnlisted(report, stat, map);
                 NoteStranger(report, stat, map);
                 continue;
             }
@@ -124,9 +131,31 @@ internal sealed class OsdReports
         return hadNews;
     }
 
+    /// <summary>Bounds the figures, so that sums over all shards cannot overflow.</summary>
+    private static ShardRecords Checked(ShardRecords told) => new()
+    {
+        LogBytes = Math.Clamp(told.LogBytes, 1, Units.TiB),
+        RecordBytes = Math.Clamp(told.RecordBytes, 0, Units.TiB),
+        SessionBytes = Math.Clamp(told.SessionBytes, 0, Units.TiB),
+        Sessions = Math.Clamp(told.Sessions, 0, Units.TiB),
+        MemoryBytes = Math.Clamp(told.MemoryBytes, 0, Units.TiB),
+    };
+
     private static bool IsNews(PgStat? before, PgStat now) => before is null || now.Membership is not null
         || (before.Role, before.Durable, before.Term) != (now.Role, now.Durable, now.Term)
         || (before.PurgedImages.Count, before.CutImages.Count) != (now.PurgedImages.Count, now.CutImages.Count);
+
+    private static void NoteUnlisted(OsdReport report, PgStat stat, ClusterMap map)
+    {
+        PgId id = new(stat.Pg);
+        _ = report.Unlisted.Remove(id);
+        if (stat is { Removed: false, Durable: true, Aside: PgAside.None, Incarnation: > 0 }
+            && report.Features.HasFlag(HelloFeatures.Splits) && report.Unlisted.Count < ClusterLimits.MaxPgsPerPool
+            && id.Number < ClusterLimits.MaxPgsPerPool && map.TryGetPool(id.Pool, out _) && !map.TryGetPg(id, out _))
+        {
+            report.Unlisted[id] = stat.Incarnation;
+        }
+    }
 
     private static void NoteStranger(OsdReport report, PgStat stat, ClusterMap map)
     {

@@ -25,6 +25,7 @@ internal sealed class MapEncoder(MonStore store)
 
     private readonly List<EncodedChange> _changes = [];
     private readonly List<ChangeGroups> _groups = [];
+    private (ulong AsOf, ulong At) _hidden;
 
     /// <summary>Number of changes and maps encoded so far: for tests.</summary>
     public int Made { get; private set; }
@@ -32,13 +33,33 @@ internal sealed class MapEncoder(MonStore store)
     public ulong Revision => store.Revision;
 
     /// <summary>True if a watcher with this revision can only be sent everything.</summary>
-    public bool NeedsWhole(ulong revision) => revision == 0 || revision < store.HistoryFrom;
+    public bool NeedsWhole(ulong revision, WatchScope scope) => NeedsWhole(revision) || revision < HiddenAt(scope);
+
+    private bool NeedsWhole(ulong revision) => revision == 0 || revision < store.HistoryFrom;
+
+    /// <summary>Returns a revision since which no further pool was hidden from a client without splits. An earlier map
+    /// may have its PGs and images, whose records have not changed.</summary>
+    private ulong HiddenAt(WatchScope scope)
+    {
+        if (scope.KnowsSplits) { return 0; }
+        if (_hidden.AsOf == store.Revision) { return _hidden.At; }
+        _hidden = (store.Revision, 0);
+        foreach (PoolInfo pool in store.Map.Pools)
+        {
+            if (pool.NeedsSplits) { _hidden.At = Math.Max(_hidden.At, pool.Changed.Value); }
+        }
+        return _hidden.At;
+    }
+
+    /// <summary>Returns a text that is equal for watchers whose versions hide the same records.</summary>
+    private string VersionOf(WatchScope scope) =>
+        scope.Features == AnnouncedFeatures.OfClient ? "" : $"{(ulong)scope.Features} {HiddenAt(scope)} ";
 
     /// <summary>Returns the change to send to a watcher that has <paramref name="revision"/>.</summary>
     public EncodedChange ChangeSince(ulong revision, WatchScope scope)
     {
-        ulong from = NeedsWhole(revision) ? 0 : revision;
-        string signature = scope.Features == AnnouncedFeatures.OfClient ? "" : $"{(ulong)scope.Features} ";
+        ulong from = NeedsWhole(revision, scope) ? 0 : revision;
+        string signature = VersionOf(scope);
         ChangeGroups? groups = null;
         if (scope.View.SeesAll) { signature += "all"; }
         else if (from == 0) { signature += scope.View.Signature; }
@@ -96,7 +117,7 @@ internal sealed class MapEncoder(MonStore store)
     private EncodedChange Whole(WatchScope scope, string signature)
     {
         MapView view = scope.View;
-        string shared = Shared + view.PoolSignature;
+        string shared = Shared + VersionOf(scope) + view.PoolSignature;
         EncodedChange first = Find(0, scope.Prefixes, shared) ?? Keep(new EncodedChange(scope.Prefixes, shared, 0,
             store.Revision, Everything(scope, (map, key) => IsShared(key) && view.Sees(map, key)), isOpen: true));
         SortedDictionary<string, StoreValue?> entries = new(StringComparer.Ordinal);

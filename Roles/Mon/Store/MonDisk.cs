@@ -38,11 +38,11 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
     /// <summary>Raft index up to which the store on this device is durable without the raft log.</summary>
     public ulong DurableApplied { get; private set; }
 
-    /// <summary>Version of the state record once the cluster uses snapshots. The layout is the same, but versions that
-    /// would ignore locks refuse the device.</summary>
+    /// <summary>Version of the state record once the cluster uses snapshots or splits. The layout is the same, but
+    /// versions that would ignore locks or depths refuse the device.</summary>
     private const uint SnapshotsVersion = 2;
 
-    public bool HasSnapshots { get; set; }
+    public bool RefusesOlder { get; set; }
 
     /// <summary>True if the device failed: nothing more becomes durable.</summary>
     public bool HasFailed { get; private set; }
@@ -168,7 +168,7 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
         {
             Span<byte> state = stackalloc byte[StateBytes];
             state.Clear();
-            BinaryPrimitives.WriteUInt32LittleEndian(state, HasSnapshots ? SnapshotsVersion : StateVersion);
+            BinaryPrimitives.WriteUInt32LittleEndian(state, RefusesOlder ? SnapshotsVersion : StateVersion);
             BinaryPrimitives.WriteUInt64LittleEndian(state[8..], change.Applied);
             BinaryPrimitives.WriteUInt64LittleEndian(state[16..], change.Revision);
             return _batch.TryPut(StateKey, state);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
@@ -43,6 +44,8 @@ internal sealed class WatchScope
     /// <summary>Only those of clients, so that equal scopes share their encoded maps.</summary>
     public HelloFeatures Features { get; }
 
+    public bool KnowsSplits => (Features & HelloFeatures.Splits) != 0;
+
     /// <summary>Returns the same wishes with other rights.</summary>
     public WatchScope With(MapView view) => new(this, view);
 
@@ -58,11 +61,19 @@ internal sealed class WatchScope
     /// <summary>True if the watcher may see a record of the store.</summary>
     public bool Shows(ClusterMap map, string key)
     {
-        if (Features != AnnouncedFeatures.OfClient && MapKeys.TryParseImage(key, out Native.Base.ImageId id)
+        if (Features != AnnouncedFeatures.OfClient && MapKeys.TryParseImage(key, out ImageId id)
             && map.TryGetImage(id, out ImageInfo? image) && (image.ClientsNeed & ~Features) != 0)
         {
             return false;
         }
-        return View.SeesAll || View.Sees(map, key);
+        return (KnowsSplits || !NeedsSplits(map, key)) && (View.SeesAll || View.Sees(map, key));
+    }
+
+    private static bool NeedsSplits(ClusterMap map, string key)
+    {
+        PoolId id = MapKeys.TryParsePg(key, out PgId pg) ? pg.Pool
+            : MapKeys.TryParseImage(key, out ImageId image) && map.TryGetImage(image, out ImageInfo? info) ? info.Pool
+            : MapKeys.TryParsePool(key, out PoolId named) ? named : default;
+        return map.TryGetPool(id, out PoolInfo? pool) && pool.NeedsSplits;
     }
 }

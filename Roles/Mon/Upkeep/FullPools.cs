@@ -49,10 +49,15 @@ internal sealed class FullPools(MonFacts facts)
     public async ReactorTask<(long Bytes, bool IsAll)> MeasureAsync(PoolInfo pool)
     {
         (long bytes, bool isAll) = (0, true);
-        for (int i = 0; i < pool.PgCount; i++)
+        for (int i = 0; i < facts.Map.PgsOf(pool.Id).Length; i++)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (facts.Map.PgsOf(pool.Id)[i] is not { } pg) { continue; }
+            if (pg.State is PgState.Forking)
+            {
+                isAll = false; // its parent's report may still include it
+                continue;
+            }
             PgStat? leader = facts.LeaderStat(pg);
             long largest = leader?.UsedBytes ?? 0;
             for (int at = 0; leader is null && at < pg.Holders.Count; at++)

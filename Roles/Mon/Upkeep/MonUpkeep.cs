@@ -15,6 +15,7 @@ namespace Fastblock.Roles.Mon.Upkeep;
 internal sealed class MonUpkeep(MonFacts facts)
 {
     private readonly PgActivation _activation = new(facts);
+    private readonly ForkActivation _forks = new(facts);
     private readonly GatewayStates _gateways = new(facts);
 
     public PeerVotes Votes { get; } = new(facts);
@@ -28,24 +29,32 @@ internal sealed class MonUpkeep(MonFacts facts)
 
     public PgPlanner Planner { get; } = new(facts);
 
+    public PgSplitter Splitter { get; } = new(facts);
+
+    public AutoPgs AutoPgs { get; } = new(facts);
+
     /// <summary>Does the leader's own work. Called every tick and after heartbeats.</summary>
     /// <returns>The changes to commit; null = none.</returns>
     public async ReactorTask<MonChanges?> TickAsync(long nowNanos)
     {
         MonChanges changes = new(facts.Store);
         await FullPools.MarkAsync(changes);
+        if (changes.IsEmpty) { _forks.Adopt(changes); }
         if (!changes.IsEmpty) { return changes; } // the steps below may write the records of pools, too
         (int inCount, int known) = Osds.Count();
         SortedDictionary<uint, string> unreachable = await Votes.FindUnreachableAsync(nowNanos, known);
         Osds.Check(changes, unreachable, nowNanos, inCount, known);
         _gateways.Check(changes, nowNanos);
         await _activation.ActivateAsync(changes, nowNanos);
+        await _forks.ActivateAsync(changes, nowNanos);
         await Planner.FinishRecoveriesAsync(changes);
         await Leaderless.NoteAsync(nowNanos);
         await Images.FinishAsync(changes);
         facts.RestoreMarks.Store(changes);
         // Rebalancing needs a map that does not change meanwhile, so it waits until the steps above change nothing.
         if (changes.IsEmpty && facts.Options.MovesPgs) { await Planner.RebalanceAsync(changes); }
+        if (changes.IsEmpty) { await Splitter.SplitAsync(changes, nowNanos); }
+        if (changes.IsEmpty) { await AutoPgs.RaiseAsync(changes, nowNanos); }
         await Planner.Progress.MeasureAsync(nowNanos);
         facts.Witness.Store(changes, nowNanos);
         facts.Locks.Store(changes, nowNanos);

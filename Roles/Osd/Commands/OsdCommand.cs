@@ -1,11 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using System.IO;
 using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Client.Sessions;
@@ -16,6 +18,7 @@ using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Device;
+using Fastblock.Storage.Spdk;
 
 namespace Fastblock.Roles.Osd.Commands;
 
@@ -65,14 +68,20 @@ internal static class OsdCommand
             + "monitors were lost.",
     };
 
-    public static Command Create()
+    private static readonly Option<bool> GrowOption = new("--grow")
+    {
+        Description = "Take the room that was added to the device, if there is any. 'osd grow' does that for an OSD "
+            + "that runs.",
+    };
+
+    public static ManualCommand Create()
     {
         ManualCommand osd = new("osd",
             "Run an OSD, or make, list, take out and remove OSDs. Each holds replicas of PGs on one device.",
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd --device /dev/nvme1n1 --core-mask 0x3 --public-address 10.0.0.11:7400");
         foreach (Option option in (Option[])[DeviceOption, CoreMaskOption, PublicOption, ClusterOption,
-            MetricsOption, HostOption, NewMonitorsOption, DeviceFile.NoIommuOption])
+            MetricsOption, HostOption, NewMonitorsOption, GrowOption, DeviceFile.NoIommuOption])
         {
             osd.Options.Add(option);
         }
@@ -84,6 +93,29 @@ internal static class OsdCommand
     {
         _ = IoFlusher.TrySet(); // this host may map images
         IoFlusher.RestartWithoutCapability();
+        if (!RunOnce(parsed)) { return ExitCode.Ok; }
+        // The process stays, so a restart needs nothing of the program that has started the OSD.
+        List<string> arguments = OwnProgram.ReadArguments();
+        Remove(arguments, NewMonitorsOption);
+        Remove(arguments, GrowOption);
+        ServiceManager.SetWatchdog(isOn: false);
+        OwnProgram.CloseFilesAtStart();
+        OwnProgram.StartAnew([.. arguments, GrowOption.Name]);
+        throw new IOException($"{OwnExecutable.Path} cannot be started again: start the OSD with {GrowOption.Name}");
+    }
+
+    /// <summary>Removes a switch from a command line, with its value if it has one.</summary>
+    private static void Remove(List<string> arguments, Option<bool> option)
+    {
+        while (arguments.FindIndex(word => word.Split('=', ':')[0] == option.Name) is > 0 and int at)
+        {
+            arguments.RemoveRange(at, at + 1 < arguments.Count && bool.TryParse(arguments[at + 1], out _) ? 2 : 1);
+        }
+    }
+
+    /// <returns>True if the OSD has stopped in order to grow.</returns>
+    private static bool RunOnce(ParseResult parsed)
+    {
         using ConfigReload reload = new(parsed, "osd");
         FastblockConfig config = reload.AtStart;
         OsdConfig osd = config.Osd;
@@ -113,8 +145,10 @@ internal static class OsdCommand
             Disk = DiskFacts.Of(device, out string deviceClass),
             DeviceClass = deviceClass,
             Secrets = KernelSecrets.Instance,
+            Memory = (MemoryLimit.Own.PlannedBytes, MemoryLimit.Own.IsOfMachine),
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, osd.MetricsKeys),
             TakesNewMonitors = parsed.GetValue(NewMonitorsOption),
+            Grows = parsed.GetValue(GrowOption),
             TakesNewMonitorsOnce = id => NewMonitorsMark.TryTake(config.Cluster.MonsFile, id),
             GreetFirstNanos = Units.NanosPerSecond,
             Lease = osd.Lease != LeaseMode.Off,
@@ -135,7 +169,7 @@ internal static class OsdCommand
             Poll = osd.Poll,
             SpinNanos = osd.SpinMicros * Units.NanosPerMicro,
         });
-        return Serve(process, options, opened, format, metrics, reload);
+        return Serve(process, options, opened, format, metrics, reload, parsed) is ExitCode.Ok && process.IsRestarting;
     }
 
     /// <summary>Registers a device in memory. It is new at every start, and gets an id like a device that was prepared
@@ -153,7 +187,7 @@ internal static class OsdCommand
     }
 
     private static ExitCode Serve(ServerProcess process, OsdOptions options, OsdDevice device,
-        OsdMkfs.Registered? format, string metrics, ConfigReload reload)
+        OsdMkfs.Registered? format, string metrics, ConfigReload reload, ParseResult parsed)
     {
         Log log = new("osd", new BootClock(), new StderrLogOutput(), reload.AtStart.Log.Level);
         foreach (ReactorContext seat in process.Seats)
@@ -168,9 +202,10 @@ internal static class OsdCommand
         {
             OnFailed = process.Fail,
             OnRefused = process.Refuse,
-            ProcessRequests = request => Answer(request, log, process, reload),
             Settings = reload,
         };
+        server.ProcessRequests = request => request.OsdGrow is { } grow
+            ? Grow(grow, server.Spare!.Describe(), log, process, parsed) : Answer(request, log, process, reload);
         reload.Follow(log, options.MonNames!,
         [
             ("osd.poll", config => process.SetPoll(config.Osd.Poll)),
@@ -192,6 +227,7 @@ internal static class OsdCommand
                 log.Info(
                     $"osd.{server.Identity!.Id.Value} serves {server.Shards.Count} shards at {server.PublicAddress}");
                 log.Info($"device by {device.Kind}; io_uring with {process.RingFeatures}");
+                if (options.Grows) { ServiceManager.SetWatchdog(isOn: true); }
                 process.LogReduced(log);
                 if (options.ClockMayStop)
                 {
@@ -227,6 +263,35 @@ internal static class OsdCommand
             device.Populate();
         }
         return await server.StartAsync();
+    }
+
+    private static ControlReply Grow(OsdGrowRequest request, OsdGrowResult room, Log log, ServerProcess process,
+        ParseResult parsed)
+    {
+        if (request.Restart && room.GrownBytes > room.UsedBytes)
+        {
+            if (WhyNoRestart(parsed) is { } why) { return ControlCodec.Reply(ControlStatus.StatusWrongState, why); }
+            log.Info($"starting anew, to grow from {room.UsedBytes / Units.MiB} to {room.GrownBytes / Units.MiB} MiB");
+            process.RequestRestart();
+        }
+        return new ControlReply { OsdGrowResult = room };
+    }
+
+    /// <returns>Null if a new start would bring this OSD back.</returns>
+    private static string? WhyNoRestart(ParseResult parsed)
+    {
+        if (OwnExecutable.IsReplaced) { return "its executable was replaced: restart it first"; }
+        string device;
+        try
+        {
+            OsdConfig config = CommonOptions.ConfigOf(parsed).Osd;
+            device = parsed.GetValue(DeviceOption) ?? config.Device;
+        }
+        catch (OperatorException wrong)
+        {
+            return $"it would not start again: {wrong.Message}";
+        }
+        return SpdkName.IsMeant(device) || Path.Exists(device) ? null : $"it would not find '{device}' again";
     }
 
     private static ControlReply Answer(ControlRequest request, Log log, ServerProcess process, ConfigReload reload)

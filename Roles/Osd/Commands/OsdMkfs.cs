@@ -19,7 +19,8 @@ namespace Fastblock.Roles.Osd.Commands;
 internal static class OsdMkfs
 {
     /// <summary>Place of a new OSD, sent to the monitors once.</summary>
-    internal sealed record Place(string Host, string Rack, ulong Weight);
+    /// <param name="Shards">0 = the cluster's default.</param>
+    internal sealed record Place(string Host, string Rack, ulong Weight, int Shards = 0, bool DropsOldClients = false);
 
     /// <summary>An OSD that the monitors know, and that is not on its device yet.</summary>
     /// <param name="Key">Its key; null if the cluster has given it no certificate.</param>
@@ -71,6 +72,21 @@ internal static class OsdMkfs
         _ = await session.AskAsync(new ControlRequest { OsdNew = request }, "osd mkfs");
     }
 
+    /// <summary>Overwrites a device with an OSD that the monitors know, and that has never run. It gets a new key.
+    /// </summary>
+    public static async ReactorTask RemakeAsync(ClusterSession session, IBlockDevice device, OsdInfo osd)
+    {
+        Place place = new(osd.Host, osd.Rack, osd.Weight);
+        Registered made = await RegisterAsync(session, osd.Device, device.SizeBytes, place, force: true);
+        Errno status = await MkfsMark.WriteAsync(device, NodeKind.Osd, made.Format.Cluster, osd.Device);
+        if (status is Errno.None)
+        {
+            await FormatAsync(session.Reactor, device, made);
+            status = await MkfsMark.ClearAsync(device);
+        }
+        if (status is not Errno.None) { throw OperatorException.FromErrno(status, "the device cannot be written"); }
+    }
+
     private static OsdNewRequest RequestOf(Guid device, long sizeBytes, Place place) => new()
     {
         DeviceUuid = UuidBytes.ToBytes(device),
@@ -78,6 +94,8 @@ internal static class OsdMkfs
         Rack = place.Rack,
         Machine = HostName.Full,
         Weight = place.Weight,
+        Shards = (uint)place.Shards,
+        DropOldClients = place.DropsOldClients,
         SizeBytes = sizeBytes,
     };
 

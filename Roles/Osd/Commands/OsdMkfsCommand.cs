@@ -48,6 +48,12 @@ internal static class OsdMkfsCommand
             Description = "Share of the data; the size in MiB by default.",
             HelpName = "N",
         };
+        Option<int?> shards = new("--shards")
+        {
+            Description = "As many cores can serve this OSD. Default: see 'osd default-shards'.",
+            HelpName = "N",
+        };
+        Option<bool> drop = ShardOptions.DropOldClients();
         Option<bool> force = new("--force")
         {
             Description = "Overwrite a device that belongs to a cluster or holds anything else. Its data is lost.",
@@ -55,15 +61,21 @@ internal static class OsdMkfsCommand
         ManualCommand mkfs = new("mkfs", "Prepare a device for a new OSD and get an id for it.",
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd mkfs --device ./osd0.img --size 20G --host a");
-        foreach (Option option in (Option[])[device, size, host, rack, weight, force]) { mkfs.Options.Add(option); }
+        foreach (Option option in (Option[])[device, size, host, rack, weight, shards, drop, force])
+        {
+            mkfs.Options.Add(option);
+        }
         mkfs.Options.Add(DeviceFile.NoIommuOption);
         return mkfs.Does(parsed => ClusterSession.Run(parsed, session => RunAsync(session,
             parsed.GetRequiredValue(device),
             parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : 0,
             new OsdMkfs.Place(parsed.GetValue(host) ?? HostName.Full, parsed.GetValue(rack) ?? "",
-                parsed.GetValue(weight)),
+                parsed.GetValue(weight), ShardsOf(parsed.GetValue(shards)), parsed.GetValue(drop)),
             parsed.GetValue(force), parsed.GetValue(DeviceFile.NoIommuOption))));
     }
+
+    private static int ShardsOf(int? given) => given is not (< 1 or > ClusterLimits.MaxShards) ? given ?? 0
+        : throw new OperatorException(ExitCode.Usage, $"--shards: must be 1 to {ClusterLimits.MaxShards}");
 
     private static async ReactorTask<ExitCode> RunAsync(
         ClusterSession session, string path, long newBytes, OsdMkfs.Place place, bool force, bool allowsNoIommu)
@@ -77,7 +89,7 @@ internal static class OsdMkfsCommand
         // Unlike a file, a blob stays after a failure. So the likely failures come first.
         if (isSpdk && newBytes > 0)
         {
-            _ = await RefuseTooSmallAsync(session, newBytes, path);
+            _ = await RefuseTooSmallAsync(session, newBytes, place.Shards, path);
             await OsdMkfs.CheckAsync(session, Guid.NewGuid(), newBytes, place);
         }
         bool isMade = !isSpdk && newBytes > 0 && MakeFile(path, newBytes);
@@ -90,12 +102,14 @@ internal static class OsdMkfsCommand
             bool isNew = isMade || opened is SpdkFile { IsNew: true };
             // Checked before an id is taken, since an id is never reused: no later step should fail.
             bool isFormatted = await IsFormattedAsync(session.Reactor, device, path, force);
-            Guid cluster = await RefuseTooSmallAsync(session, device.SizeBytes, path);
+            Guid cluster = await RefuseTooSmallAsync(session, device.SizeBytes, place.Shards, path);
             Guid? begun = isFormatted ? null : await MkfsMark.ReadAsync(device, NodeKind.Osd, cluster);
             if (newBytes > 0 && !isNew && begun is null) { throw Exists(path); }
             if (!force && begun is null) { await DeviceFile.RefuseNotEmptyAsync(device, path, "osd mkfs"); }
             isAsked = true;
             OsdMkfs.Registered osd = await RegisterAsync(session, device, path, cluster, begun, place, force);
+            // before the label, at which udev may start the OSD
+            await SplitWait.RunAsync(session.Reactor, () => session.Mon.Map, osd.Format.Shards);
             await OsdMkfs.FormatAsync(session.Reactor, device, osd);
             Require(await MkfsMark.ClearAsync(device), path);
             Print(session.Json, path, osd.Format);
@@ -162,7 +176,8 @@ internal static class OsdMkfsCommand
         new(ExitCode.Exists, $"osd mkfs: {path} exists; leave out --size to use it as it is");
 
     /// <returns>The cluster's uuid.</returns>
-    private static async ReactorTask<Guid> RefuseTooSmallAsync(ClusterSession session, long sizeBytes, string path)
+    private static async ReactorTask<Guid> RefuseTooSmallAsync(ClusterSession session, long sizeBytes, int shards,
+        string path)
     {
         ClusterMap map = await session.MapAsync();
         FormatOptions planned = new()
@@ -171,7 +186,7 @@ internal static class OsdMkfsCommand
             Kind = NodeKind.Osd,
             NodeId = 0,
             Device = Guid.NewGuid(),
-            Shards = map.Cluster.Shards,
+            Shards = shards > 0 ? shards : map.Cluster.Shards,
         };
         LabelStatus status = DeviceGeometry.TryPlan(sizeBytes, planned, out _, out string text);
         if (status != LabelStatus.Ok)

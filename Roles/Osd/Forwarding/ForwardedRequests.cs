@@ -2,9 +2,9 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
-using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Replication;
+using Fastblock.Roles.Shared.Replication.Wire;
 
 namespace Fastblock.Roles.Osd.Forwarding;
 
@@ -12,7 +12,7 @@ namespace Fastblock.Roles.Osd.Forwarding;
 /// of the PG may send them. They could lead it themselves, so they gain no right by that.</summary>
 internal sealed class ForwardedRequests(PgShard shard)
 {
-    private readonly OrderedTable<NodeId, Follower> _followers = new();
+    private readonly OrderedTable<PeerShard, Follower> _followers = new();
 
     /// <returns>False if the frame is malformed.</returns>
     public bool OnRequest(PeerLink from, IConnection connection, in Frame frame)
@@ -52,13 +52,13 @@ internal sealed class ForwardedRequests(PgShard shard)
 
     private ClientLink ClientOf(PeerLink from, IConnection connection)
     {
-        if (_followers.TryGetValue(from.Id, out Follower? known))
+        if (_followers.TryGetValue(from.End, out Follower? known))
         {
             if (known.Connection == connection) { return known.Client; }
             Forget(known);
         }
         ClientLink client = new(shard, connection);
-        _followers.Add(from.Id, new Follower(from.Id, connection, client));
+        _followers.Add(from.End, new Follower(from.End, connection, client));
         return client;
     }
 
@@ -68,5 +68,5 @@ internal sealed class ForwardedRequests(PgShard shard)
         follower.Client.OnClosed(follower.Connection, Errno.NotConnected, "");
     }
 
-    private sealed record Follower(NodeId Id, IConnection Connection, ClientLink Client);
+    private sealed record Follower(PeerShard Id, IConnection Connection, ClientLink Client);
 }

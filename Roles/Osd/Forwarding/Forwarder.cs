@@ -94,8 +94,8 @@ internal sealed class Forwarder(PgShard shard)
         }
     }
 
-    private PeerLink? LeaderOf(PgReplica pg) =>
-        pg.Group is { LeaderHint: { IsNone: false } id } && shard.Host.FindLink(id) is { IsUp: true } link
+    private static PeerLink? LeaderOf(PgReplica pg) =>
+        pg.Group is { LeaderHint: { IsNone: false } id } && pg.Group.FindLink(id) is { IsUp: true } link
             && !link.Condition.IsAway && (link.Features & HelloFeatures.HalfFailures) > 0 ? link : null;
 
     private static Errno Send(PeerLink leader, DataRequest request, PooledBuffer? payload)

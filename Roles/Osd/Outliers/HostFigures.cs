@@ -15,9 +15,16 @@ internal sealed class HostFigures
 
     private readonly List<(string Host, long Figure)> _peers = [];
     private readonly List<long> _sorted = [];
+    private uint _lastOsd;
 
     /// <param name="host">Empty if it is this OSD's own host, or unknown.</param>
-    public void Add(string host, long figure) => _peers.Add((host, figure));
+    /// <param name="osd">Shards of one OSD follow each other, and count once, with their lowest figure.</param>
+    public void Add(uint osd, string host, long figure)
+    {
+        if (_peers.Count > 0 && osd == _lastOsd) { _peers[^1] = (host, Math.Min(figure, _peers[^1].Figure)); }
+        else { _peers.Add((host, figure)); }
+        _lastOsd = osd;
+    }
 
     /// <summary>Returns the figures that count in ascending order, and forgets what was added. The list is valid until
     /// the next call.</summary>

@@ -4,12 +4,12 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
-using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Peers;
+using Fastblock.Roles.Shared.Replication.Wire;
 using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Osd.Outliers;
@@ -29,7 +29,7 @@ internal sealed class OutlierWatch
     private readonly Log _log;
     private readonly DeviceWatch _device;
     private readonly CallbackTimer _timer;
-    private readonly OrderedTable<NodeId, PeerVitals> _peers = new();
+    private readonly OrderedTable<PeerShard, PeerVitals> _peers = new();
     private readonly HostFigures _figures = new();
     private readonly Probation _probation = new();
     private readonly byte[] _padded = new byte[Vitals.PaddedBytes];
@@ -108,7 +108,7 @@ internal sealed class OutlierWatch
         List<uint> ids = [];
         foreach (PeerVitals peer in _peers.Values)
         {
-            if (peer.LosesLargePackets) { ids.Add(peer.Link.Id.Value); }
+            if (peer.LosesLargePackets && !ids.Contains(peer.Link.Id.Value)) { ids.Add(peer.Link.Id.Value); }
         }
         return ids;
     }
@@ -129,6 +129,7 @@ internal sealed class OutlierWatch
         peer.OnVitals(in vitals, now, isTimed: now - _lookedAt < 2 * LookNanos);
         Follow(peer, now);
         link.TakesOverwrites = vitals.Has(VitalFlags.SenderTakesOverwrites);
+        link.GrantBlocks = vitals.GrantBlocks;
         if (vitals.Has(VitalFlags.IsAnswer)) { return true; }
         Span<byte> body = stackalloc byte[Vitals.SizeBytes];
         Own(peer, vitals.Stamp, VitalFlags.IsAnswer).Write(body);
@@ -171,7 +172,7 @@ internal sealed class OutlierWatch
             bool isKnown = _shard.Map.TryGetOsd(new OsdId(peer.Link.Id.Value), out OsdInfo? osd);
             peer.Host = isKnown && osd!.Host != own ? osd.Host : "";
             peer.OnMap(isDown: isKnown && !osd!.Up);
-            if (peer.IsFresh) { _figures.Add(peer.Host, peer.TripNanos); }
+            if (peer.IsFresh) { _figures.Add(peer.Link.Id.Value, peer.Host, peer.TripNanos); }
         }
         long lagNanos = _figures.TakeMajority() is { } usual && FloorNanos > 0
             ? Math.Max(FloorNanos, usual * HostFigures.OutlierFactor) : long.MaxValue;
@@ -184,7 +185,7 @@ internal sealed class OutlierWatch
                 Follow(peer, now);
                 continue;
             }
-            _ = _peers.Remove(peer.Link.Id, out _); // it came back as an older version
+            _ = _peers.Remove(peer.Link.End, out _); // it came back as an older version
             Host.SetCondition(peer.Link, default);
         }
     }
@@ -271,7 +272,10 @@ internal sealed class OutlierWatch
     {
         foreach (PeerVitals peer in _peers.Values)
         {
-            if (peer.HasSay && figure(peer.Told) > 0) { _figures.Add(peer.Host, figure(peer.Told)); }
+            if (peer.HasSay && figure(peer.Told) > 0)
+            {
+                _figures.Add(peer.Link.Id.Value, peer.Host, figure(peer.Told));
+            }
         }
         return _figures.TakeMedian();
     }
@@ -282,7 +286,7 @@ internal sealed class OutlierWatch
     {
         foreach (PeerVitals peer in _peers.Values)
         {
-            if (peer.HasSay) { _figures.Add(peer.Host, peer.Told.Has(opinion) ? 1 : 0); }
+            if (peer.HasSay) { _figures.Add(peer.Link.Id.Value, peer.Host, peer.Told.Has(opinion) ? 1 : 0); }
         }
         return _figures.TakeMajority() == 1 && FloorNanos > 0;
     }
@@ -303,6 +307,7 @@ internal sealed class OutlierWatch
             | (Trouble is OsdTrouble.Slow or OsdTrouble.Lagging ? VitalFlags.SenderIsSlow : VitalFlags.None)
             | (Host.TakesOverwrites ? VitalFlags.SenderTakesOverwrites : VitalFlags.None)
             | (_isEnding ? VitalFlags.SenderIsEnding : VitalFlags.None),
+        GrantBlocks = Host.Grants.OwnBlocks,
         Stamp = stamp,
         Run = _run,
         ReadNanos = _device.ReadNanos,
@@ -314,7 +319,7 @@ internal sealed class OutlierWatch
 
     private PeerVitals PeerOf(PeerLink link)
     {
-        if (!_peers.TryGetValue(link.Id, out PeerVitals? peer)) { _peers.Add(link.Id, peer = new PeerVitals(link)); }
+        if (!_peers.TryGetValue(link.End, out PeerVitals? peer)) { _peers.Add(link.End, peer = new PeerVitals(link)); }
         return peer;
     }
 }

@@ -18,6 +18,9 @@ internal readonly record struct Vitals
 
     public VitalFlags Flags { get; init; }
 
+    /// <summary>Blocks of new data that may be on their way to the sender; 0 = no limit.</summary>
+    public uint GrantBlocks { get; init; }
+
     /// <summary>Time of the question by its sender's clock. The answer repeats it.</summary>
     public long Stamp { get; init; }
 
@@ -38,7 +41,7 @@ internal readonly record struct Vitals
     public void Write(Span<byte> body)
     {
         WireWriter writer = new(body);
-        writer.U64((ulong)Flags);
+        writer.U64((ulong)Flags | ((ulong)GrantBlocks << 32));
         writer.U64(unchecked((ulong)Stamp));
         writer.U64(Run);
         writer.U64((ulong)ReadNanos);
@@ -58,7 +61,8 @@ internal readonly record struct Vitals
         }
         vitals = new Vitals
         {
-            Flags = (VitalFlags)flags,
+            Flags = (VitalFlags)(flags & uint.MaxValue),
+            GrantBlocks = (uint)(flags >> 32),
             Stamp = unchecked((long)stamp),
             Run = run,
             ReadNanos = (long)Math.Min(read, FigureMax),

@@ -60,7 +60,7 @@ internal sealed class LeaderGates(PgShard shard, IShardOwner owner) : TimerEntry
             round = null;
         }
         if (now.Hold == 0 || !now.LeadersHold || !shard.Map.TryGetPool(image!.Pool, out PoolInfo? pool)) { return; }
-        if (round is null) { _rounds.Add(id.Value, round = new Round(image, pool)); }
+        if (round is null) { _rounds.Add(id.Value, round = new Round(shard.Map, image, pool)); }
         round.IsRaising |= !now.IsHolding;
         LookSoon();
     }
@@ -104,14 +104,14 @@ internal sealed class LeaderGates(PgShard shard, IShardOwner owner) : TimerEntry
         return round.Gates[pg.Id] = new Gate(this, pg.Group!.Term) { Step = step };
     }
 
-    private sealed class Round(ImageInfo image, PoolInfo pool)
+    private sealed class Round(ClusterMap map, ImageInfo image, PoolInfo pool)
     {
         public ImageId Image { get; } = image.Id;
         public ulong Id { get; } = image.Snapshots.Hold;
         public long HoldNanos { get; } = image.Snapshots.HoldMillis * Units.NanosPerMilli;
 
-        /// <summary>The PGs that objects of the image belong to.</summary>
-        public SortedSet<PgId> Pgs { get; } = PgsOf(image, pool);
+        /// <summary>The PGs that objects of the image belong to. A split of one ends the round.</summary>
+        public SortedSet<PgId> Pgs { get; } = [.. Placement.PgsOf(map, pool, image)];
 
         /// <summary>Never iterated.</summary>
         public Dictionary<PgId, Gate> Gates { get; } = [];
@@ -120,16 +120,6 @@ internal sealed class LeaderGates(PgShard shard, IShardOwner owner) : TimerEntry
 
         /// <summary>Null until a change was refused.</summary>
         public long? BreaksNanos { get; set; }
-
-        private static SortedSet<PgId> PgsOf(ImageInfo image, PoolInfo pool)
-        {
-            SortedSet<PgId> pgs = [];
-            for (uint index = 0; (long)index * pool.ObjectBytes < image.SizeBytes && pgs.Count < pool.PgCount; index++)
-            {
-                _ = pgs.Add(Placement.PgOf(pool, new ObjectId(image.Id, index)));
-            }
-            return pgs;
-        }
     }
 
     /// <summary>One leader in one term of one round.</summary>

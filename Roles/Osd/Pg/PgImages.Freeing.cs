@@ -150,9 +150,10 @@ internal sealed partial class PgImages
             SizeGeneration = image.SizeGeneration,
             LowestUnfinished = FirstOfStep(image.Id, (ulong)sizeBytes),
         };
-        bool isOurs = within > 0 && _shard.Map.TryGetPool(image.Pool, out PoolInfo? pool)
-            && Placement.PgNumber(new ObjectId(image.Id, index), pool.PgCount) == _pg.Id.Number;
-        if (!isOurs)
+        PgRange range =
+            Sabotage.Is(SabotageKind.CutByPoolCount) && _shard.Map.TryGetPool(image.Pool, out PoolInfo? pool)
+            ? _pg.Range with { Depth = PgRange.DepthOf(pool.PgCount) } : _pg.Range;
+        if (within == 0 || !range.Covers(new ObjectId(image.Id, index)))
         {
             TryBegin(in header, 0, 0);
             return;

@@ -14,7 +14,9 @@ internal sealed partial class PgReads
     /// where the next list begins (0 if there is none).</summary>
     private void AnswerObjectList(ReadOp op)
     {
-        PooledBuffer? buffer = _shard.Reactor.Buffers.TryRent(op.Count * Units.BlockBytes, BufferUse.Client);
+        // During a fork the list would name objects of the child.
+        PooledBuffer? buffer = _pg.Splits.IsForking ? null
+            : _shard.Reactor.Buffers.TryRent(op.Count * Units.BlockBytes, BufferUse.Client);
         if (buffer is null)
         {
             FinishRead(op, DataStatus.Again);
@@ -32,7 +34,7 @@ internal sealed partial class PgReads
         {
             crcs[i] = Crc32C.Compute(buffer.Span(i * Units.BlockBytes, Units.BlockBytes));
         }
-        DataReply reply = new() { Tag = op.Tag, Pg = _pg.Id, Epoch = _shard.Map.Epoch, BlockCrcs = crcs };
+        DataReply reply = _pg.ReplyTo(op.Tag, DataStatus.Ok) with { BlockCrcs = crcs };
         op.Link!.Answer(in reply, buffer, blocks * Units.BlockBytes);
         op.End();
     }

@@ -120,6 +120,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
     private void ReadNow(ReadOp op)
     {
         op.ConfirmedNanos = _shard.Reactor.NowNanos;
+        if (TryRefuseGiven(op)) { return; }
         // Checked only now: until a new leader is ready, its sessions may be behind and admit an owner that is already
         // fenced.
         if (op.OwnerGeneration != 0)
@@ -158,7 +159,8 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
             AnswerObjectList(op);
             return;
         }
-        if (_shard.Objects.VersionOf(_pg.Id, op.Target) == 0)
+        if (_shard.Objects.VersionOf(_pg.Id, op.Target) == 0
+            && _shard.Objects.LostRanges.BlocksOf(_pg.Id, op.Target, op.Stamp) == 0)
         {
             if (op.Inherits) { AnswerClone(op, own: default, crcs: default); }
             else { AnswerRead(op, DataReplyFlags.Zeroes, default); }
@@ -263,6 +265,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
     private void AnswerRead(ReadOp op, DataReplyFlags flags, ReadOnlySpan<uint> crcs,
         ReadOnlySpan<byte> inherited = default)
     {
+        if (TryRefuseGiven(op)) { return; }
         _shard.Counters.Reads++;
         if (op.IsByFollower) { _shard.Counters.ReadsByFollower++; }
         _shard.Counters.ReadBytes += (long)op.Count * Units.BlockBytes;
@@ -315,6 +318,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
 
     private void AnswerBlockMap(ReadOp op, ReadOnlySpan<ulong> words, ReadOnlySpan<byte> inherited = default)
     {
+        if (TryRefuseGiven(op)) { return; }
         Span<byte> map = stackalloc byte[((op.Count + 7) / 8) + inherited.Length];
         map.Clear();
         inherited.CopyTo(map[^inherited.Length..]);
@@ -323,17 +327,29 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
             int block = op.From + i;
             if ((words[block / 64] >> (block % 64) & 1) != 0) { map[i / 8] |= (byte)(1 << (i % 8)); }
         }
-        DataReply reply = new() { Tag = op.Tag, Pg = _pg.Id, Epoch = _shard.Map.Epoch, Map = map };
+        DataReply reply = _pg.ReplyTo(op.Tag, DataStatus.Ok) with { Map = map };
         if (!op.NamesSnapshot && _pg.Clones.IsFlat(op.Target.Image)) { reply.Flags = DataReplyFlags.Flat; }
         reply.OwnerGeneration = _pg.Sessions.Find(op.Target.Image)?.OwnerGeneration ?? 0;
         op.Link!.Answer(in reply);
         op.End();
     }
 
+    /// <summary>Ends a read of an object that a split has given away, before or during the read.</summary>
+    private bool TryRefuseGiven(ReadOp op)
+    {
+        if (!IsGivenAway(op)) { return false; }
+        FinishRead(op, DataStatus.WrongPg);
+        return true;
+    }
+
+    private bool IsGivenAway(ReadOp op) =>
+        _pg.Splits.HasGiven(op.Target) && op.Op != DataOp.ListObjects && !Sabotage.Is(SabotageKind.SplitServesOldRange);
+
     /// <summary>Ends a read without data. A follower leaves every refusal to its leader: its
     /// map may be the older one.</summary>
     private void FinishRead(ReadOp op, DataStatus status)
     {
+        if (IsGivenAway(op)) { status = DataStatus.WrongPg; }
         _pg.Answer(op.Link!, op.Tag, op.IsByFollower ? DataStatus.NotLeader : status, op.Target.Image);
         op.End();
     }

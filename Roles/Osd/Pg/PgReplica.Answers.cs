@@ -41,6 +41,7 @@ internal sealed partial class PgReplica
         Status = status,
         Pg = Id,
         Epoch = _shard.Map.Epoch,
+        Depth = Splits.Depth,
     };
 
     public static DataStatus StatusOf(SessionVerdict verdict) => verdict switch

@@ -50,7 +50,7 @@ internal sealed partial class PgReplica
         ulong index = Group!.CommittedMembersIndex.Value;
         if (index <= _hastened || !IsServing || Info is null || index <= (Info.Reported?.Index ?? 0)) { return; }
         _hastened = index;
-        _shard.ReportSoon();
+        _shard.ReportSoon(Id);
     }
 
     /// <param name="always">True to report even if only indexes and space have changed since the last report.</param>
@@ -119,6 +119,7 @@ internal sealed partial class PgReplica
         for (int i = 0; i < count; i++) { stat.MembersSeen.Add(seen[i].Value); }
         if (Group.IsLeader) { Followers.AddPutOff(stat); }
         Followers.AddLacking(stat);
+        Ages.AddTo(stat);
         if (IsServing) { Images.AddFreed(stat); }
         return stat;
     }

@@ -2,7 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Raft;
-using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Log;
@@ -21,16 +21,6 @@ namespace Fastblock.Roles.Osd.Pg;
 // Each step may be repeated: the group stays damaged until the last one is durable.
 internal sealed partial class PgReplica
 {
-    /// <summary>Number of objects that are marked before other work has its turn.</summary>
-    private const int MarkedAtOnce = 256;
-
-    /// <summary>Marks may take the log's size divided by this. All records may take a third of it, and the other
-    /// objects need their share.</summary>
-    private const int MarksShare = 6;
-
-    /// <summary>Bytes of the log for one marked object: its record and that of its marks.</summary>
-    private const int MarkedObjectBytes = 96;
-
     private bool _isSalvaged;
     private bool _isPayloadLost;
 
@@ -39,17 +29,17 @@ internal sealed partial class PgReplica
         IsDurable && !IsWhole && Group is { } group && group.Members != RaftMembers.Unknown && !IsTakingOver;
 
     /// <summary>Builds a state that the PG can continue from, out of everything that is readable.</summary>
-    /// <returns>None; NoSpace = the marks have no room in the log; Canceled = the replica is gone; or the error of a
-    /// move home.</returns>
+    /// <returns>None; Canceled = the replica is gone; or the error of a move home.</returns>
     public async ReactorTask<Errno> SalvageAsync()
     {
         _isSalvaged = true;
+        await Splits.RemoveStraysAsync();
         Errno status = await _shard.AllowLostMarksAsync();
         if (status == Errno.None) { status = await ApplyLeftAsync(); }
         if (status == Errno.None) { status = await _shard.MoveHomeAsync(Id); }
         if (status != Errno.None) { return status; }
         ulong end = Math.Max(Math.Max(Group!.LastIndex.Value, _sessions.LastKnown), _shard.Objects.LastVersionOf(Id));
-        status = await MarkHolesAsync(end);
+        status = await new LossMarker(this, _shard, end).MarkAsync();
         if (status != Errno.None) { return status; }
         _sessions.SkipTo(end);
         _sessions.FenceAll();
@@ -102,43 +92,5 @@ internal sealed partial class PgReplica
             Crcs = entry.Crcs,
         });
         _isPayloadLost = _shard.Objects.History.Keeper.AreHolesLost = false;
-    }
-
-    /// <summary>Returns the number of an object's blocks that the image reaches. Blocks that are
-    /// added when it grows are holes.</summary>
-    private int BlocksIn(ImageInfo image, uint index)
-    {
-        long left = ((image.SizeBytes + Units.BlockBytes - 1) / Units.BlockBytes) - ((long)index * BlocksPerObject);
-        return (int)Math.Min(left, BlocksPerObject);
-    }
-
-    /// <summary>Marks what may have been stored: objects of every image that was ever opened for writing.</summary>
-    private async ReactorTask<Errno> MarkHolesAsync(ulong version)
-    {
-        if (Sabotage.Is(SabotageKind.LostBlocksUnmarked)) { return Errno.None; }
-        if (!_shard.Map.TryGetPool(Id.Pool, out PoolInfo? pool)) { return Errno.Again; }
-        long room = _shard.SharedLog.TotalBytes / MarksShare;
-        int sinceRest = 0;
-        foreach (ImageInfo image in new System.Collections.Generic.List<ImageInfo>(_shard.Map.Images))
-        {
-            if (image.Pool != Id.Pool || image.State != ImageState.Ready || !image.MayHaveData) { continue; }
-            long objects = (image.SizeBytes + pool.ObjectBytes - 1) / pool.ObjectBytes;
-            for (uint index = 0; index < objects; index++)
-            {
-                ObjectId obj = new(image.Id, index);
-                if (++sinceRest >= MarkedAtOnce)
-                {
-                    sinceRest = 0;
-                    await _shard.Reactor.Delay(1);
-                    if (_isRemoved || _shard.Host.Failure != Errno.None) { return Errno.Canceled; }
-                }
-                if (Placement.PgOf(pool, obj) != Id) { continue; }
-                if (_shard.Objects.MarkHoles(Id, obj, version, BlocksIn(image, index)) == 0) { continue; }
-                Reached.Mark("osd: blocks that may be lost marked");
-                sinceRest += MarkedAtOnce / 16;
-                if (_shard.Kv.LogBytes + MarkedObjectBytes > room) { return Errno.NoSpace; }
-            }
-        }
-        return await _shard.Objects.FlushAsync();
     }
 }

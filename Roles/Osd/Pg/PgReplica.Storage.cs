@@ -43,6 +43,8 @@ internal sealed partial class PgReplica : ILogListener
         PgKeys.State(Id, key);
         // Without a record no entry was ever released. Sessions may be there already.
         if (kv.TryGet(key, out ReadOnlySpan<byte> stored) && !_sessions.TryLoad(stored)) { return false; }
+        if (!ForkRecord.TryLoad(kv, Id, out ForkRecord fork)) { return false; }
+        Splits.Load(fork);
         Scrub.Load(kv);
         key[PgKeys.PrefixBytes] = (byte)'r';
         KvScan scan = kv.Scan(key);
@@ -62,7 +64,7 @@ internal sealed partial class PgReplica : ILogListener
 
     public void OnReleaseWanted(LogIndex upTo)
     {
-        _releaseWanted = Math.Max(_releaseWanted, upTo.Value);
+        _releaseWanted = Math.Max(_releaseWanted, Math.Min(upTo.Value, Splits.Storable));
         StoreState();
     }
 
@@ -71,7 +73,7 @@ internal sealed partial class PgReplica : ILogListener
     private void StoreState()
     {
         if (_isRemoved || _storeSequence != 0 || Group is null || _releaseWanted <= _storeReleases) { return; }
-        AdvanceOverOthers(Group.Applied.Value + 1);
+        AdvanceOverOthers(Math.Min(Group.Applied.Value, Splits.Storable) + 1);
         Invariant.Require(_releaseWanted <= _sessions.Applied);
         ForgetWhatTheLogDropped();
         bool isCovered = _releaseWanted <= _storeApplied || Sabotage.Is(SabotageKind.ReleasedBeyondStoredState);

@@ -2,7 +2,9 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Clones;
+using Fastblock.Roles.Osd.Pg.Idle;
 using Fastblock.Roles.Osd.Pg.Scrub;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -37,15 +39,24 @@ internal sealed partial class PgReplica : IStateMachine
         Stamps = new PgStamps(this, shard);
         Clones = new PgClones(this, shard);
         Followers = new PgFollowers(this, shard);
+        Splits = new PgSplits(this, shard);
     }
 
     public PgWrites Writes { get; }
     public PgReads Reads { get; }
+    public PgAges Ages => field ??= new PgAges(this, _shard);
     public PgImages Images { get; }
 
     public PgStamps Stamps { get; }
     public PgClones Clones { get; }
     public PgFollowers Followers { get; }
+
+    public PgSplits Splits { get; }
+
+    /// <inheritdoc cref="PgSplits.Range"/>
+    public PgRange Range => Splits.Range;
+
+    public bool IsRemoved => _isRemoved;
 
     /// <summary>This replica's part in scrubs.</summary>
     public PgScrub Scrub { get; }
@@ -91,6 +102,10 @@ internal sealed partial class PgReplica : IStateMachine
             || entry.PayloadBytes != op.PayloadBlocks * Units.BlockBytes)
         {
             return Errno.Invalid;
+        }
+        if (op.Kind == PgOpKind.Split && Group is not null)
+        {
+            return !Splits.IsSound(in op) ? Errno.Invalid : _shard.TryKeepDepths() ? Errno.None : Errno.Again;
         }
         bool isNewFormat = entry.Header.Length > PgOpHeader.SizeBytes;
         if (isNewFormat && Group is not null && !_shard.TryKeepSnapshots()) { return Errno.Again; }
@@ -187,6 +202,8 @@ internal sealed partial class PgReplica : IStateMachine
 
     public bool WaitsForLog => _shard.Objects.IsFarAheadOfLog;
 
+    public bool IsPaused => Splits.IsForking;
+
     public void Apply(in AppliedEntry entry)
     {
         if (entry.Index.Value <= _sessions.Applied)
@@ -200,6 +217,12 @@ internal sealed partial class PgReplica : IStateMachine
         bool sound = PgOpHeader.TryRead(entry.Header, BlocksPerObject, out PgOpHeader op);
         Invariant.Require(sound);
         AdvanceOverOthers(entry.Index.Value);
+        if (op.Kind == PgOpKind.Split)
+        {
+            // The sessions count the entry later: see PgSplits.Storable.
+            if (!_isSalvaged) { Splits.Apply(in op, new LogEnd(entry.Term, entry.Index)); }
+            return;
+        }
         if (op.Kind == PgOpKind.ScrubMark)
         {
             _sessions.Advance(entry.Index.Value);
@@ -224,7 +247,8 @@ internal sealed partial class PgReplica : IStateMachine
         }
         if (op.Blocks > 0)
         {
-            if (verdict == SessionVerdict.Fresh) { ApplyToObject(in op, in entry); }
+            // The session counts an entry outside the range, since a replica may get its depth early.
+            if (verdict == SessionVerdict.Fresh && !Splits.HasGiven(op.ObjectId)) { ApplyToObject(in op, in entry); }
             else
             {
                 Reached.Mark("osd: entry refused at apply");
@@ -250,14 +274,18 @@ internal sealed partial class PgReplica : IStateMachine
             return;
         }
         if (op.Kind == PgOpKind.CutImage) { CutObjects(in op, entry.Index.Value); }
-        if (op.Blocks > 0) { ApplyToObject(in op, in entry); }
+        bool isOurs = !Splits.HasGiven(op.ObjectId) || Sabotage.Is(SabotageKind.ReplayOutsideRange);
+        if (op.Blocks > 0 && isOurs) { ApplyToObject(in op, in entry); }
     }
 
     /// <summary>Frees the objects that lie entirely beyond the new size, up to the limit of this step. The object that
     /// contains the new end is in the entry's range, if it belongs to this PG and loses any block.</summary>
-    private void CutObjects(in PgOpHeader op, ulong version) =>
-        _shard.Objects.ShrinkImage(Id, op.ImageId, Math.Max(Images.FirstBeyond(op.ImageBytes), op.FirstFreed), version,
-            op.Stamp);
+    private void CutObjects(in PgOpHeader op, ulong version)
+    {
+        uint first = Images.FirstBeyond(op.ImageBytes);
+        _shard.Objects.LostRanges.Cut(Id, op.ImageId, first, version, op.Stamp);
+        _shard.Objects.ShrinkImage(Id, op.ImageId, Math.Max(first, op.FirstFreed), version, op.Stamp);
+    }
 
     private void ApplyToObject(in PgOpHeader op, in AppliedEntry entry)
     {
@@ -321,6 +349,7 @@ internal sealed partial class PgReplica : IStateMachine
     public void OnLeaderReady(Term term)
     {
         Stamps.OnLeaderReady();
+        Splits.OnLeaderReady();
         _shard.Gates.LookSoon();
         Images.ForgetPurged();
         Images.ProposePurges();
@@ -342,6 +371,7 @@ internal sealed partial class PgReplica : IStateMachine
     public void OnRemoved()
     {
         _isRemoved = true;
+        Splits.OnRemoved();
         Writes.RefuseWaiting();
     }
 

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Threading;
@@ -7,6 +8,7 @@ using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Clones;
+using Fastblock.Roles.Osd.Pg.Idle;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Pg.Shares;
@@ -16,7 +18,9 @@ using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
+using Fastblock.Roles.Shared.Replication.Records;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;
@@ -75,6 +79,7 @@ internal abstract class PgShard
     public OpPool<WriteOp> WriteOps { get; }
     public OpPool<ReadOp> ReadOps { get; }
     public StallWatch Stalls { get; }
+    public IdleCensus Census => field ??= new IdleCensus(this);
     public FairGate Shares { get; }
 
     public SnapshotLists Snapshots { get; }
@@ -113,7 +118,7 @@ internal abstract class PgShard
 
     /// <summary>True while a PG may record another image. Every PG keeps a record of each image that was ever opened
     /// for writing. The limit protects the images in use.</summary>
-    public bool HasRoomForImages => Kv.LogBytes <= SharedLog.TotalBytes / 4;
+    public bool HasRoomForImages => Kv.LogBytes <= RecordBudget.ForImages(SharedLog.TotalBytes);
 
     /// <summary>True if large writes may take new places before the log releases the old ones. They must never fill
     /// the shard that way.</summary>
@@ -144,6 +149,11 @@ internal abstract class PgShard
                 new DataReply { Tag = request.Tag, Status = DataStatus.NoSuchPg, Pg = request.Pg, Epoch = Map.Epoch });
             return;
         }
+        if (IsOutside(pg, in request) || (pg.Splits.Depth > 0 && !link.KnowsSplits))
+        {
+            pg.Answer(link, request.Tag, DataStatus.WrongPg, default);
+            return;
+        }
         if (pg.Info is not null && request.Epoch < pg.Info.Changed && (request.Flags & DataFlags.OldMap) == 0)
         {
             link.Answer(new DataReply
@@ -164,6 +174,26 @@ internal abstract class PgShard
             default:
                 pg.Writes.OnWriteRequest(link, in request, payload);
                 break;
+        }
+    }
+
+    private static bool IsOutside(PgReplica pg, in DataRequest request) =>
+        request.Op is not (DataOp.OpenSession or DataOp.CloseSession or DataOp.ListObjects)
+        && !pg.Range.Covers(request.Object) && !Sabotage.Is(SabotageKind.SplitServesOldRange);
+
+    public static RaftMembers MembersOf(IReadOnlyList<PgMember> voters, IReadOnlyList<PgMember> learners)
+    {
+        return new RaftMembers(Pairs(voters), Pairs(learners));
+
+        static (NodeId, Guid)[] Pairs(IReadOnlyList<PgMember> members)
+        {
+            List<(NodeId, Guid)> pairs = [];
+            foreach (PgMember member in members)
+            {
+                NodeId id = new(member.Osd.Value);
+                if (!pairs.Exists(pair => pair.Item1 == id)) { pairs.Add((id, member.Device)); }
+            }
+            return [.. pairs];
         }
     }
 
@@ -188,7 +218,7 @@ internal abstract class PgShard
     public abstract void OnClientControl(IConnection connection, in Frame frame);
 
     /// <summary>Ends everything that belongs to a client's connection.</summary>
-    public abstract void OnClientClosed(ClientLink link, System.Guid client, Errno reason);
+    public abstract void OnClientClosed(ClientLink link, Guid client, Errno reason);
 
     /// <summary>Queues a client whose first read has to wait. Its reads are tried again whenever something was sent,
     /// until none waits.</summary>
@@ -215,9 +245,34 @@ internal abstract class PgShard
     /// <summary>Lets the store mark lost blocks, which older versions do not know.</summary>
     public abstract ReactorTask<Errno> AllowLostMarksAsync();
 
+    /// <summary>The same for marks and lost ranges.</summary>
+    public abstract ReactorTask<Errno> AllowLostRangesAsync();
+
     /// <summary>Returns true if the shard may store stamps and histories: its superblock keeps older versions out, and
     /// small writes are written once. Otherwise begins to write that superblock.</summary>
     public abstract bool TryKeepSnapshots();
+
+    /// <summary>Returns true if PGs of the shard may split: its superblock keeps older versions out. Otherwise begins
+    /// to write that superblock.</summary>
+    public abstract bool TryKeepDepths();
+
+    public abstract ObjectFork NewObjectFork(PgId parent, PgRange child);
+
+    /// <summary>Removes what an interrupted fork has left of a child.</summary>
+    /// <returns>None; Again; Exists = the shard has the child, or its remains: damage has taken the parent's record.
+    /// </returns>
+    public abstract Errno ClearForFork(PgId child);
+
+    /// <summary>Opens the child that a fork has just stored.</summary>
+    public abstract PgReplica OpenFork(StoredGroup child);
+
+    public abstract void OnForked(PgReplica parent, PgId child, long tookNanos);
+
+    /// <summary>Called when the blocks of a child cannot move home.</summary>
+    public abstract void OnForkWaits(PgReplica parent, Errno status);
+
+    /// <summary>Called when the parent's leader has begun to lead the child.</summary>
+    public abstract void OnForkServes(PgReplica child, long pauseNanos);
 
     /// <summary>Returns true if a follower may take an entry although the store has no room for its blocks. They stay
     /// in the log, which is not cleaned beyond them until a trim has made room. So they may fill only a small part of
@@ -237,6 +292,9 @@ internal abstract class PgShard
 
     /// <summary>Reports to the monitors before the next regular time.</summary>
     public abstract void ReportSoon();
+
+    /// <summary>The same for one PG alone.</summary>
+    public abstract void ReportSoon(PgId pg);
 
     public abstract void OnPgCorrupted(PgReplica pg);
 

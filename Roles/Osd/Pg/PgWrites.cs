@@ -164,10 +164,18 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     private bool LacksRoom(in DataRequest request, in PgOpHeader header)
     {
         if (request.Op is DataOp.OpenSession or DataOp.Fill && !HasRoomFor(header.ImageId)) { return true; }
+        if (request.IsMutation && LacksRoomForMarks(in header)) { return true; }
         bool isFull = request.PayloadBlocks > 0 ? IsFull || IsOverQuota
             : request.Op == DataOp.Mask && IsFull && _shard.Objects.VersionOf(_pg.Id, request.Object) == 0;
         return isFull && !MayOverwrite(in header);
     }
+
+    /// <summary>True if a change in a lost range would add records to a log that is full of them. The discard of a
+    /// whole stored object adds none.</summary>
+    private bool LacksRoomForMarks(in PgOpHeader header) =>
+        _shard.Objects.LostRanges.BlocksOf(_pg.Id, header.ObjectId) > 0
+        && _shard.Kv.LogBytes > RecordBudget.FullFrom(_shard.SharedLog.TotalBytes)
+        && (header.Blocks < _pg.BlocksPerObject || _shard.Objects.VersionOf(_pg.Id, header.ObjectId) == 0);
 
     private bool IsOverQuota => _shard.Map.TryGetPool(_pg.Id.Pool, out PoolInfo? pool) && pool.IsFull;
 
@@ -230,10 +238,11 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     {
         _pg.Stamps.Choose(ref header);
         ObjectKey key = new(_pg.Id, header.ObjectId);
+        int lost = _shard.Objects.LostRanges.BlocksOf(_pg.Id, header.ObjectId); // their rows take room
         for (int block = header.FirstBlock; block < header.FirstBlock + header.Blocks; block++)
         {
-            if (_shard.Objects.History.Keeper.MayKeep(key, header.Stamp, block, 1)
-                && _shard.Objects.Locate(_pg.Id, header.ObjectId, block).Source is not ObjectRead.Source.Hole)
+            if (_shard.Objects.History.Keeper.MayKeep(key, header.Stamp, block, 1) && (block < lost
+                || _shard.Objects.Locate(_pg.Id, header.ObjectId, block).Source is not ObjectRead.Source.Hole))
             {
                 return true;
             }
@@ -362,6 +371,11 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.NotLeader);
             return;
         }
+        if (IsGivenAway(op))
+        {
+            Finish(op, DataStatus.WrongPg);
+            return;
+        }
         if (IsMergeOld(op))
         {
             Reached.Mark("osd: image cut behind the back of a merge");
@@ -374,6 +388,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.Again);
             return;
         }
+        if (op.Link is not null && op.Header.Blocks > 0 && !TryAdmit(op)) { return; }
+        long freeBytes = _shard.Objects.FreeBytes;
         _pg.Stamps.Choose(ref op.Header);
         ReadOnlySpan<byte> header = op.Fellows is null ? op.Header.Bytes : op.Header.WithFellows(op.Fellows);
         Errno status = _pg.Group.TryPropose(header, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
@@ -383,6 +399,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             case Errno.None:
                 op.Stage = WriteOp.OpStage.Proposed;
                 _pg.Stamps.OnProposed(in op.Header);
+                _pg.Followers.Pace?.Spend(op.Header.FirstBlock, op.Header.Blocks);
+                _shard.Host.Grants.Charge(_pg.Group, freeBytes - _shard.Objects.FreeBytes);
                 op.ProposedNanos = _shard.Reactor.NowNanos;
                 _unproposed--;
                 if (op.NeedsMerge && _unproposed > 0 && IsFollowed(op)) { _shard.PumpLater(_pg); }
@@ -400,6 +418,17 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
                 Finish(op, DataStatus.Again);
                 break;
         }
+    }
+
+    /// <summary>Asks whether the followers can take a client's change now.</summary>
+    /// <returns>False if the operation waits, or has ended for lack of room.</returns>
+    private bool TryAdmit(WriteOp op)
+    {
+        bool lacksGrant = op.Header.Kind == PgOpKind.Write && !op.IsMask && _shard.Host.Grants.AreSpent(_pg.Group!)
+            && (!MayOverwrite(in op.Header) || (_shard.Objects.History.Catalog.Epoch != 0 && KeepsBlocks(op.Header)));
+        if (!lacksGrant && !_pg.Followers.HoldsWritesBack) { return true; }
+        if (lacksGrant && IsFull) { Finish(op, DataStatus.NoSpace); } else { _shard.PumpLater(_pg); }
+        return false;
     }
 
     /// <summary>Continues the waiting operations, in order of arrival.</summary>
@@ -488,8 +517,14 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         if (--_givenUp == 0 && _unproposed > 0) { _shard.PumpLater(_pg); }
     }
 
+    /// <summary>True if a split has come first. The operation may have read holes, and its entry changes no data.
+    /// </summary>
+    private bool IsGivenAway(WriteOp op) =>
+        op.Header.Blocks > 0 && _pg.Splits.HasGiven(op.Header.ObjectId) && !Sabotage.Is(SabotageKind.WriteBehindSplit);
+
     private void Finish(WriteOp op, DataStatus status, in ServerTimes times = default)
     {
+        if (IsGivenAway(op)) { status = DataStatus.WrongPg; }
         if (op.Link is not null) { _pg.Answer(op.Link, op.Tag, status, op.Header.ImageId, in times); }
         BlockRewrite? rewrite = op.Rewrite;
         Remove(op);

@@ -57,7 +57,7 @@ internal sealed class StallWatch(PgShard shard) : TimerEntry
         long before = nowNanos - PatienceNanos - (factor * usual);
         foreach (PgReplica pg in shard.Pgs)
         {
-            if (IsStalled(pg.Writes.Awaited, before)) { pg.Writes.GiveUp(); }
+            if (pg.Followers.HoldsWritesBack || IsStalled(pg.Writes.Awaited, before)) { pg.Writes.GiveUp(); }
         }
         if (shard.MayReadsWait || Sabotage.Is(SabotageKind.StalledReadsKept)) { return; }
         foreach (ReadOp op in shard.ReadOps.All)

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication;
+using Fastblock.Roles.Shared.Replication.Wire;
 
 namespace Fastblock.Roles.Osd.Reports;
 
@@ -43,9 +44,15 @@ internal sealed class PeerWatch(RaftHost host, long silentNanos)
         foreach (OsdInfo osd in map.Osds)
         {
             uint id = osd.Id.Value;
-            PeerLink? link = host.FindLink(new NodeId(id));
-            bool isNeeded = link is { Users: > 0 } || witnessed.Contains(id);
-            if (link is null || !isNeeded || (link.IsUp && !link.Condition.IsSilent))
+            (bool isNeeded, bool isMissed) = (false, false);
+            for (int shard = 0; shard < osd.Shards; shard++)
+            {
+                if (host.FindLink(new PeerShard(new NodeId(id), shard)) is not { } link) { continue; }
+                if (link.Users == 0 && !(shard == host.Options.Shard && witnessed.Contains(id))) { continue; }
+                isNeeded = true;
+                isMissed |= !link.IsUp || link.Condition.IsSilent;
+            }
+            if (!isMissed)
             {
                 _ = _missedSince.Remove(id);
                 if (isNeeded) { heard.Add(id); }

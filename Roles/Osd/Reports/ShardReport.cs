@@ -22,6 +22,8 @@ internal sealed record ShardReport(
     /// <summary>True if the shard has the format that writes small writes once.</summary>
     public bool WritesOnce { get; init; }
 
+    public ShardRecords? Records { get; init; }
+
     /// <summary>Room in the storage below the whole device, such as a file system.</summary>
     public DeviceRoom Room { get; init; }
 

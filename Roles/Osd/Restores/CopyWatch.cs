@@ -39,7 +39,7 @@ internal sealed class CopyWatch : ILinkGate
     private readonly PgShard _shard;
     private readonly Log _log;
     private readonly PeerPositions _remembered;
-    private readonly OrderedTable<NodeId, Peer> _peers = new();
+    private readonly OrderedTable<PeerShard, Peer> _peers = new();
     private readonly List<RaftGroup> _held = [];
     private readonly CallbackTimer _patience;
     private long _confirmedAt = long.MinValue;
@@ -81,6 +81,7 @@ internal sealed class CopyWatch : ILinkGate
     public void Start()
     {
         _remembered.ForgetRemoved();
+        foreach (PeerShard peer in _remembered.OtherShards()) { _ = Host.LinkIfKnown(peer); } // each word has a link
         _startedAt = _shard.Reactor.NowNanos;
         foreach (PgReplica pg in _shard.Pgs) { _held.Add(pg.Group!); }
         if (_held.Count > 0) { _shard.Reactor.Arm(_patience, _startedAt + PatienceNanos); }
@@ -104,9 +105,9 @@ internal sealed class CopyWatch : ILinkGate
         _hasServed = true;
         foreach (PeerLink link in Host.Links)
         {
-            if (_peers.GetValueOrDefault(link.Id) is not { HasConfirmed: true } && !_remembered.Of(link.Id).IsNone)
+            if (_peers.GetValueOrDefault(link.End) is not { HasConfirmed: true } && !_remembered.Of(link.End).IsNone)
             {
-                _remembered.SetLeftBehind(link.Id, true);
+                _remembered.SetLeftBehind(link.End, true);
             }
         }
     }
@@ -118,7 +119,7 @@ internal sealed class CopyWatch : ILinkGate
         if (IsRemoved) { return true; } // its peers refuse it
         foreach (NodeId id in group.Members.All)
         {
-            if (group.Members.IsVoter(id) && Host.FindLink(id) is { IsUp: false } link && MustHear(link)
+            if (group.Members.IsVoter(id) && group.FindLink(id) is { IsUp: false } link && MustHear(link)
                 && _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && (osd.Up || osd.In))
             {
                 return Sabotage.Is(SabotageKind.DeletedBeforeAsking);
@@ -135,7 +136,7 @@ internal sealed class CopyWatch : ILinkGate
         foreach (NodeId id in group.Members.All)
         {
             bool isSound = _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && osd.Up && !osd.IsRestored
-                && _peers.GetValueOrDefault(id) is not { HasNewLine: true };
+                && _peers.GetValueOrDefault(group.ShardOf(id)) is not { HasNewLine: true };
             if (!isSound && id != _shard.Self && group.Members.IsVoter(id)) { return true; }
         }
         return false;
@@ -171,7 +172,7 @@ internal sealed class CopyWatch : ILinkGate
                 + $"that the device is no old copy");
     }
 
-    public void OnConnected(NodeId peer)
+    public void OnConnected(PeerShard peer)
     {
         PeerLink link = Host.Link(peer);
         if (!_peers.TryGetValue(peer, out Peer? state)) { _peers.Add(peer, state = new Peer(link)); }
@@ -181,7 +182,7 @@ internal sealed class CopyWatch : ILinkGate
         else { Send(state); }
     }
 
-    public bool OnPosition(NodeId peer, ReadOnlySpan<byte> body)
+    public bool OnPosition(PeerShard peer, ReadOnlySpan<byte> body)
     {
         if (!PositionFrame.TryRead(body, out PositionFrame frame)) { return false; }
         Peer state = _peers.GetValueOrDefault(peer)!;
@@ -207,7 +208,7 @@ internal sealed class CopyWatch : ILinkGate
 
     /// <summary>True if this shard has a word on the peer, and the peer is not known to run an older version.</summary>
     private bool MustHear(PeerLink link) =>
-        (link.Features & HelloFeatures.Positions) is not 0 && !_remembered.Of(link.Id).IsNone;
+        (link.Features & HelloFeatures.Positions) is not 0 && !_remembered.Of(link.End).IsNone;
 
     /// <summary>Takes the next step with a peer.</summary>
     private void Answer(Peer peer)
@@ -231,7 +232,7 @@ internal sealed class CopyWatch : ILinkGate
         if (!OwnPosition.IsForeign(Own.Runs, word, peer.Told.Batch)) { return WordVerdict.Passed; }
         if (peer.Verdict is WordVerdict.Overruled) { return WordVerdict.Overruled; }
         if (Own.IsLeaving) { return WordVerdict.Disputed; }
-        if (!HasWorkingPg && !_remembered.IsLeftBehind(peer.Link.Id))
+        if (!HasWorkingPg && !_remembered.IsLeftBehind(peer.Link.End))
         {
             OnCopyFound?.Invoke(word.Line + 1);
             return WordVerdict.Disputed;
@@ -250,27 +251,29 @@ internal sealed class CopyWatch : ILinkGate
     /// <returns>False if the log has no room now.</returns>
     private bool TryGiveWay(Peer peer)
     {
-        SortedSet<uint> unshared = [], ofOthers = [];
+        SortedSet<PeerShard> unshared = [], ofOthers = [];
         foreach (PgReplica pg in _shard.Pgs)
         {
-            bool isShared = pg.Group!.Members.IsMember(peer.Link.Id);
+            bool isShared = pg.Group!.Members.IsMember(peer.Link.Id) && pg.Group.FindLink(peer.Link.Id) == peer.Link;
             if (isShared && !Sabotage.Is(SabotageKind.OverruledReplicaVotes)) { Aside.SetDiverged(pg); }
-            foreach (NodeId id in pg.Group.Members.All) { _ = (isShared ? unshared : ofOthers).Add(id.Value); }
+            foreach (NodeId id in pg.Group.Members.All)
+            {
+                _ = (isShared ? unshared : ofOthers).Add(pg.Group.ShardOf(id));
+            }
         }
         if (!Aside.TrySave()) { return false; }
-        _remembered.Remember(peer.Link.Id, default);
+        _remembered.Remember(peer.Link.End, default);
         peer.Judged = WordVerdict.Disputed;
         // Words that guard no replica any more. Overruled later, they would hit those that the operator has chosen.
         // Some are on former peers, whose PGs have moved away and may come back.
-        foreach (OsdInfo osd in _shard.Map.Osds)
+        foreach (PeerLink link in Host.Links)
         {
-            if (!_remembered.Of(new NodeId(osd.Id.Value)).IsNone) { _ = unshared.Add(osd.Id.Value); }
+            if (!_remembered.Of(link.End).IsNone) { _ = unshared.Add(link.End); }
         }
         unshared.ExceptWith(ofOthers);
-        foreach (uint id in unshared)
+        foreach (PeerShard other in unshared)
         {
-            NodeId other = new(id);
-            if (other == peer.Link.Id || Host.FindLink(other) is { IsUp: true }) { continue; }
+            if (other == peer.Link.End || Host.FindLink(other) is { IsUp: true }) { continue; }
             _remembered.Remember(other, default);
             if (_peers.TryGetValue(other, out Peer? state)) { Send(state); }
         }
@@ -288,14 +291,14 @@ internal sealed class CopyWatch : ILinkGate
         bool tells = peer.Verdict is WordVerdict.Passed;
         if (tells) { peer.Told = Own.Now; }
         Span<byte> body = stackalloc byte[PositionFrame.SizeBytes];
-        new PositionFrame(peer.Verdict, _remembered.Of(peer.Link.Id), tells ? peer.Told : default).Write(body);
+        new PositionFrame(peer.Verdict, _remembered.Of(peer.Link.End), tells ? peer.Told : default).Write(body);
         peer.Link.SendPosition(body);
     }
 
     private void Open(Peer peer)
     {
         peer.HasConfirmed = true;
-        _remembered.SetLeftBehind(peer.Link.Id, false);
+        _remembered.SetLeftBehind(peer.Link.End, false);
         peer.Link.Open();
         Release();
     }
@@ -321,7 +324,7 @@ internal sealed class CopyWatch : ILinkGate
         foreach (NodeId id in group.Members.All)
         {
             if (id == _shard.Self || !group.Members.IsVoter(id)) { continue; }
-            Peer? peer = _peers.GetValueOrDefault(id);
+            Peer? peer = _peers.GetValueOrDefault(group.ShardOf(id));
             if (peer is { HasConfirmed: true }) { continue; }
             if (peer is { Word: not null, Link.IsConnected: true }) { return false; }
             byVoters = false;

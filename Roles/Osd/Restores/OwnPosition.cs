@@ -33,14 +33,15 @@ internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Err
     public bool IsLeaving => _wantedLine > Runs.Line;
 
     /// <summary>Records a new run. Call it when the log is open, before its damage is acknowledged.</summary>
+    /// <param name="mayLackTail">True if damage may have taken the end of the run before.</param>
     /// <returns>None, or the device's error.</returns>
-    public ReactorTask<Errno> BeginRunAsync()
+    public ReactorTask<Errno> BeginRunAsync(bool mayLackTail)
     {
         ShardSuperblock stored = shard.Layout.Superblock;
         ulong id = Sabotage.Is(SabotageKind.RunsCounted) ? stored.Generation : shard.Reactor.Prng.Next() | 1;
         Batch = stored.GenerationFirstBatch - 1;
         ShardRuns runs = stored.Runs ?? RecallLine();
-        return StoreAsync(runs.Begin(id, stored.GenerationFirstBatch, shard.SharedLog.IsDamaged));
+        return StoreAsync(runs.Begin(id, stored.GenerationFirstBatch, mayLackTail));
     }
 
     /// <inheritdoc cref="ShardRuns.IsForeign"/>

@@ -4,34 +4,34 @@ using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Shared.Replication.Wire;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd.Restores;
 
-/// <summary>A shard as a witness: the positions that the same shard of other OSDs has told it, one record
-/// each.</summary>
+/// <summary>A shard as a witness: the positions that shards of other OSDs have told it, one record each.</summary>
 internal sealed class PeerPositions(PgShard shard)
 {
     /// <summary>Records for which the log had no room yet.</summary>
-    private readonly SortedDictionary<uint, Record> _unsaved = [];
+    private readonly SortedDictionary<PeerShard, Record> _unsaved = [];
     private readonly KvBatch _batch = new();
 
-    public LogPosition Of(NodeId peer) => Read(peer).Position;
+    public LogPosition Of(PeerShard peer) => Read(peer).Position;
 
-    public void Remember(NodeId peer, LogPosition position) => Write(peer, Read(peer) with { Position = position });
+    public void Remember(PeerShard peer, LogPosition position) => Write(peer, Read(peer) with { Position = position });
 
     /// <summary>True if this OSD has served in a run that the peer has not confirmed, and has had no link to it
     /// since.</summary>
-    public bool IsLeftBehind(NodeId peer) => Read(peer).IsLeftBehind;
+    public bool IsLeftBehind(PeerShard peer) => Read(peer).IsLeftBehind;
 
-    public void SetLeftBehind(NodeId peer, bool value) => Write(peer, Read(peer) with { IsLeftBehind = value });
+    public void SetLeftBehind(PeerShard peer, bool value) => Write(peer, Read(peer) with { IsLeftBehind = value });
 
     /// <summary>Logs the positions that wait for room.</summary>
     public void Save()
     {
         if (_unsaved.Count == 0) { return; }
-        foreach ((uint peer, Record record) in new List<KeyValuePair<uint, Record>>(_unsaved))
+        foreach ((PeerShard peer, Record record) in new List<KeyValuePair<PeerShard, Record>>(_unsaved))
         {
             if (!TrySave(peer, record)) { return; }
             _ = _unsaved.Remove(peer);
@@ -54,29 +54,49 @@ internal sealed class PeerPositions(PgShard shard)
         if (_batch.Count > 0) { _ = shard.Kv.Commit(_batch, null, out _); }
     }
 
-    private Record Read(NodeId peer)
+    /// <summary>Returns the shards with another index than this one that have a stored position.</summary>
+    public List<PeerShard> OtherShards()
     {
-        if (_unsaved.TryGetValue(peer.Value, out Record record)) { return record; }
-        Span<byte> key = stackalloc byte[OsdKeys.PeerBytes];
-        OsdKeys.Position(new OsdId(peer.Value), key);
+        List<PeerShard> peers = [];
+        KvScan scan = shard.Kv.Scan(OsdKeys.PositionPrefix);
+        while (scan.Next())
+        {
+            if (scan.Key.Length > OsdKeys.PeerBytes && OsdKeys.TryReadPosition(scan.Key, out OsdId osd))
+            {
+                peers.Add(new PeerShard(new NodeId(osd.Value), scan.Key[^1]));
+            }
+        }
+        return peers;
+    }
+
+    private Span<byte> KeyOf(PeerShard peer, Span<byte> key)
+    {
+        OsdKeys.Position(new OsdId(peer.Id.Value), key);
+        key[^1] = (byte)peer.Shard;
+        return peer.Shard == shard.Layout.Shard || Sabotage.Is(SabotageKind.ShardsSharePosition) ? key[..^1] : key;
+    }
+
+    private Record Read(PeerShard peer)
+    {
+        if (_unsaved.TryGetValue(peer, out Record record)) { return record; }
+        Span<byte> key = KeyOf(peer, stackalloc byte[OsdKeys.PeerBytes + 1]);
         return shard.Kv.TryGet(key, out ReadOnlySpan<byte> value) && value.Length >= LogPosition.SizeBytes
             ? new Record(LogPosition.Read(value), value[LogPosition.SizeBytes..] is [1, ..]) : default;
     }
 
-    private void Write(NodeId peer, Record record)
+    private void Write(PeerShard peer, Record record)
     {
-        if (record != Read(peer) && (_unsaved.Count > 0 || !TrySave(peer.Value, record)))
+        if (record != Read(peer) && (_unsaved.Count > 0 || !TrySave(peer, record)))
         {
-            _unsaved[peer.Value] = record;
+            _unsaved[peer] = record;
         }
     }
 
-    private bool TrySave(uint peer, Record record)
+    private bool TrySave(PeerShard peer, Record record)
     {
         // The rest of the log is for terms, votes and the cleaner.
         if (!shard.SharedLog.HasRoomForEntries) { return false; }
-        Span<byte> key = stackalloc byte[OsdKeys.PeerBytes];
-        OsdKeys.Position(new OsdId(peer), key);
+        Span<byte> key = KeyOf(peer, stackalloc byte[OsdKeys.PeerBytes + 1]);
         Span<byte> value = stackalloc byte[LogPosition.SizeBytes + 1];
         record.Position.Write(value);
         value[^1] = record.IsLeftBehind ? (byte)1 : (byte)0;

@@ -45,6 +45,9 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     /// <summary>Sessions that have changed since they were stored.</summary>
     public IReadOnlyList<ImageSession> Dirty => _dirty;
 
+    /// <summary>True if the records of removed sessions are still to be deleted.</summary>
+    public bool HasRemoved => _gone.Count > 0;
+
     /// <summary>Entries, at or below Applied, that changed no data.</summary>
     public RefusedEntries Refused { get; } = new();
 
@@ -277,6 +280,22 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
             LoadImage(session);
             MarkDirty(session);
         }
+    }
+
+    /// <summary>Returns the state of a PG that begins behind <paramref name="applied"/>. None of it is stored.
+    /// </summary>
+    public PgSessions Copy(ulong applied)
+    {
+        PgSessions copy = new(blocksPerObject) { Applied = applied, PurgeEpoch = PurgeEpoch };
+        Span<byte> bytes = stackalloc byte[ImageSession.MaxStoredBytes];
+        foreach (ImageSession session in Images)
+        {
+            bool isSound = ImageSession.TryLoad(bytes[..session.Store(bytes, applied)], out ImageSession twin);
+            Invariant.Require(isSound);
+            copy.LoadImage(twin);
+            copy.MarkDirty(twin);
+        }
+        return copy;
     }
 
     private void MarkDirty(ImageSession session)

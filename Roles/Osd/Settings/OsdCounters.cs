@@ -51,6 +51,9 @@ internal sealed class OsdCounters
     /// <summary>Requests passed on to a leader that their client does not reach.</summary>
     public long Forwarded;
 
+    /// <summary>Time from the entry of a split until this shard, its leader, serves the child.</summary>
+    public readonly LatencyHistogram SplitPause = new();
+
     /// <summary>Data read and checked here for scrubs.</summary>
     public long ScrubbedBytes;
 

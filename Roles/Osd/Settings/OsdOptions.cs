@@ -54,8 +54,14 @@ internal sealed record OsdOptions
     /// <summary>Tells by the OSD's id whether this one start is like one with <see cref="TakesNewMonitors"/>.</summary>
     public Func<uint, bool> TakesNewMonitorsOnce { get; init; } = _ => false;
 
+    /// <summary>True if this start takes the room that was added to the device.</summary>
+    public bool Grows { get; init; }
+
     /// <summary>True if everybody who reaches this OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
+
+    /// <summary>Most memory that the process can use, and whether that is its machine's limit; 0 = unknown.</summary>
+    public (long Bytes, bool IsOfMachine) Memory { get; init; }
 
     /// <summary>Returns the place of this OSD's metrics, or null if it serves none.</summary>
     public Func<MetricsTarget?>? Metrics { get; init; }

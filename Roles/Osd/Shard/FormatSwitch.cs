@@ -15,6 +15,7 @@ internal sealed class FormatSwitch(OsdShard shard, Log log)
 
     /// <summary>True until both pairs of the superblock have the feature.</summary>
     private bool _isAddingSnapshots;
+    private bool _isAddingDepths;
 
     private bool IsNew => (shard.Layout.Superblock.Flags & SuperblockFlags.FormatOpen) != 0;
 
@@ -50,6 +51,22 @@ internal sealed class FormatSwitch(OsdShard shard, Log log)
         }
         if (!_isWriting) { AddSnapshotsAsync().Start(); }
         return false;
+    }
+
+    /// <inheritdoc cref="Pg.PgShard.TryKeepDepths"/>
+    public bool TryKeepDepths()
+    {
+        if (!_isAddingDepths && (shard.Layout.Superblock.RefuseFeatures & ShardSuperblock.Depths) != 0) { return true; }
+        if (!_isWriting) { AddDepthsAsync().Start(); }
+        return false;
+    }
+
+    private async ReactorTask AddDepthsAsync()
+    {
+        (_isWriting, _isAddingDepths) = (true, true);
+        if (!TryEndWrite(await shard.Layout.RefuseAsync(ShardSuperblock.Depths))) { return; }
+        _isAddingDepths = false;
+        log.Info($"shard {shard.Index}: has PGs that split; versions before 0.3.0 refuse the device");
     }
 
     private async ReactorTask AddSnapshotsAsync()

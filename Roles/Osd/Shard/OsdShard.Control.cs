@@ -9,7 +9,7 @@ using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Objects;
-using Fastblock.Storage.Objects.History;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -68,6 +68,8 @@ internal sealed partial class OsdShard
             CommandRight.None => request.Probe is not { CountDevice: true }, // which shows the load of other clients
             CommandRight.Read => Map.TryGetImage(new ImageId(request.ImageUsage?.Image ?? 0), out ImageInfo? image)
                 && client.Allows(AuthLevel.Read, image.Pool, image.Id),
+            CommandRight.Admin when request.OsdGrow is not null => client.Has(AuthRight.Host)
+                && Map.TryGetOsd(Identity.Id, out OsdInfo? self) && HostClients.HostOf(client.Name) == self.Host,
             _ => false,
         };
     }
@@ -91,11 +93,7 @@ internal sealed partial class OsdShard
                 result.AllocatedBytes += one.UsedBytes;
                 result.Objects += (ulong)one.Objects;
             }
-            if (Objects.History.Catalog.CountsOf(pg.Id.Value, image.Value) is not { } counts) { continue; }
-            foreach (KeptCounts.Line line in counts.Lines)
-            {
-                kept[line.Stamp] = kept.GetValueOrDefault(line.Stamp) + ((long)line.Blocks * Units.BlockBytes);
-            }
+            Objects.History.Catalog.AddKeptBytes(new ImageKey(pg.Id, image), kept);
         }
         foreach ((ulong stamp, long bytes) in kept)
         {

@@ -4,8 +4,9 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Storage.Label;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
+using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -80,6 +81,11 @@ internal sealed partial class OsdShard
                 + $"{pg.Group.LastTerm}");
         while (!IsGone(pg) && pg.Refounds is not null)
         {
+            if (!pg.Splits.TryReach(new ForkRecord(pg.Refounds.Depth)))
+            {
+                await Reactor.Delay(Units.NanosPerMilli);
+                continue;
+            }
             bool isDamaged = pg.Group!.IsRecovering || pg.Group.IsCorrupted;
             if (isDamaged && pg.Refounds.Recovery is not { IsDamaged: true })
             {
@@ -114,6 +120,18 @@ internal sealed partial class OsdShard
         Errno status = await Layout.UpdateAsync(
             static old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.LostBlocks });
         Objects.CanMarkLost = status == Errno.None;
+        return status;
+    }
+
+    /// <summary>Always writes both pairs of superblocks: a crash may have left the feature in only one.</summary>
+    public override async ReactorTask<Errno> AllowLostRangesAsync()
+    {
+        Errno status = await AllowLostMarksAsync();
+        for (int pair = 0; pair < 2 && status == Errno.None; pair++)
+        {
+            status = await Layout.UpdateAsync(
+                static old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.LostRanges });
+        }
         return status;
     }
 

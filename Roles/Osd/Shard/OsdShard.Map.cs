@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
@@ -35,6 +36,9 @@ internal sealed partial class OsdShard
     private readonly SortedDictionary<PgId, ulong> _leftovers = [];
 
     private readonly KvBatch _metaBatch = new();
+    private StoredDeals? _deals;
+
+    private StoredDeals Deals => _deals ??= new StoredDeals(this);
 
     /// <summary>The map's last record of this OSD before the restart; null if none was stored.</summary>
     public OsdInfo? LastSelf { get; private set; }
@@ -49,7 +53,9 @@ internal sealed partial class OsdShard
     /// every opened image changes it, and clients wait meanwhile.</summary>
     public void OnMapChanged(MapDelta delta)
     {
+        Deals.OnMapChanged(delta);
         TellPeers(delta);
+        Host.FollowDirectory();
         MapCopy?.OnMapChanged(delta);
         if (Keys is not null && (delta.Full || delta.Cluster || delta.Clients.Count > 0)) { RecheckClients(); }
         if (Map.Cluster?.Has(ClusterFlag.Snapshots) is true) { _ = TryKeepSnapshots(); }
@@ -74,13 +80,19 @@ internal sealed partial class OsdShard
 
     public override bool TryKeepSnapshots() => _format.TryKeepSnapshots();
 
+    public override bool TryKeepDepths() => _format.TryKeepDepths();
+
     /// <summary>Notes a changed PG if it concerns this shard.</summary>
     private void NoteChanged(PgId id)
     {
-        bool isOurs = Map.TryGetPg(id, out PgInfo? info) && info.Shard == Index
-            && info.Has(Identity.Id, Identity.Device);
+        bool isOurs = Map.TryGetPg(id, out PgInfo? info) && info.Has(Identity.Id, Identity.Device) && IsDealtHere(info);
         if (isOurs || Replicas.ContainsKey(id) || _lost.Contains(id)) { _ = _toSettle.Add(id); }
     }
+
+    /// <summary>True if this is the PG's shard. Deals do not hold for an OSD that was removed.</summary>
+    private bool IsDealtHere(PgInfo info) => Map.ShardOf(info, Identity.Id) == Index
+        && (Map.TryGetOsd(Identity.Id, out _) || !Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)
+            || pool.Deals is null);
 
     /// <summary>Checks unsettled PGs again after a change that may help them.</summary>
     private void SettleAgain()
@@ -101,6 +113,7 @@ internal sealed partial class OsdShard
             if (!Map.TryGetPg(id, out PgInfo? info)) { LeaveDeleted(id); }
             else if (info.Has(Identity.Id, Identity.Device)) { TakeOver(info); }
             else { Leave(info); }
+            if (Replicas.TryGetValue(id, out PgReplica? pg)) { pg.Splits.Tend(); }
         }
         NoteEpochs();
         if (_toSettle.Count > 0) { Reactor.Arm(_settleOn, Reactor.NowNanos); }
@@ -128,7 +141,7 @@ internal sealed partial class OsdShard
     {
         if (osd.ClusterAddress is null) { return; }
         RememberPeer(osd);
-        if (osd.Id != Identity.Id) { Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device); }
+        Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device, osd.Shards);
     }
 
     /// <summary>Stores a peer's address on the device. After a power cut, PGs then find their peers
@@ -180,9 +193,11 @@ internal sealed partial class OsdShard
             if (osd.Id == Identity.Id) { LastSelf = osd; }
             else
             {
-                Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device);
+                Host.SetPeerAddress(new NodeId(osd.Id.Value), osd.ClusterAddress, osd.Device, osd.Shards);
             }
         }
+        Deals.Recall();
+        Host.FollowDirectory();
     }
 
     private void Create(PgInfo info)
@@ -223,6 +238,8 @@ internal sealed partial class OsdShard
     private PgReplica? TryBegin(PgInfo info)
     {
         if (!Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)) { return null; }
+        ForkRecord depth = new(Sabotage.Is(SabotageKind.JoinerForks) ? 0 : info.Depth);
+        if (depth != default && !TryKeepDepths()) { return null; }
         int blocks = pool.ObjectBytes / Units.BlockBytes;
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
         PgKeys.Meta(info.Id, key);
@@ -230,8 +247,30 @@ internal sealed partial class OsdShard
         new PgMeta { BlocksPerObject = (uint)blocks, FollowedEpoch = info.Changed.Value }.Write(meta);
         _metaBatch.Clear();
         _ = _metaBatch.TryPut(key, meta);
-        return Kv.Commit(_metaBatch, null, out _) == Errno.None
-            ? new PgReplica(this, info.Id, blocks) { Info = info, FollowedEpoch = info.Changed.Value } : null;
+        if (depth != default) { depth.AddTo(_metaBatch, info.Id); }
+        if (Kv.Commit(_metaBatch, null, out _) != Errno.None) { return null; }
+        PgReplica pg = new(this, info.Id, blocks) { Info = info, FollowedEpoch = info.Changed.Value };
+        pg.Splits.Load(depth);
+        return pg;
+    }
+
+    public override Errno ClearForFork(PgId child) => SharedLog.TryGetGroup(child, out _) || HasObjectsWithoutLog(child)
+        ? Errno.Exists : TryClear(child) ? Errno.None : Errno.Again;
+
+    public override PgReplica OpenFork(StoredGroup child)
+    {
+        string? wrong = OpenGroup(child);
+        Invariant.Require(wrong is null);
+        _ = _lost.Remove(child.Id);
+        return Replicas.GetValueOrDefault(child.Id)!;
+    }
+
+    public override void OnForked(PgReplica parent, PgId child, long tookNanos)
+    {
+        _log.Info($"pg {parent.Id}: has split off pg {child} in {tookNanos / Units.NanosPerMilli} ms");
+        _ = _toSettle.Add(child);
+        SettlePgs();
+        ReportSoon();
     }
 
     /// <summary>Handles a PG whose pool is gone. A replica is dropped only if the map is newer than the records
@@ -240,7 +279,9 @@ internal sealed partial class OsdShard
     {
         _ = _lost.Remove(id);
         if (!Replicas.TryGetValue(id, out PgReplica? pg)) { return; }
-        if (Map.Epoch.Value > pg.FollowedEpoch) { Drop(pg, "its pool was deleted"); }
+        // A map that 'mon recover' has made may lack the newest children.
+        bool isForgotten = pg.Splits.Depth > 0 && Map.TryGetPool(id.Pool, out _);
+        if (Map.Epoch.Value > pg.FollowedEpoch && !isForgotten) { Drop(pg, "its pool was deleted"); }
         else { _ = _unsettled.Add(id); }
     }
 
@@ -275,11 +316,15 @@ internal sealed partial class OsdShard
         {
             if (!Replicas.ContainsKey(id) && !_unopened.Contains(id)) { _ = _leftovers.TryAdd(id, 0UL); }
         }
+        foreach (PgReplica pg in Replicas.Values)
+        {
+            if (ReplicaFork.UnfinishedOf(Kv, pg.Id) is { } child) { _ = _leftovers.Remove(child); }
+        }
     }
 
     private void Drop(PgReplica pg, string why)
     {
-        if (Host.RemoveGroup(pg.Id, null) != Errno.None)
+        if (!pg.Splits.TryLetGo() || Host.RemoveGroup(pg.Id, null) != Errno.None)
         {
             RetrySoon(pg.Id);
             return;
@@ -289,6 +334,7 @@ internal sealed partial class OsdShard
         _removedPgs.Add(pg.Id);
         pg.OnRemoved();
         Scrubs.Forget(pg.Id);
+        if (_unsettled.Count > 0) { RetrySoon(); } // PGs in its range may have waited
         // Records whose removal finds no room now are found and dropped at the next start.
         _ = TryDropLeftovers(pg.Id);
         _log.Info($"pg {pg.Id}: {why}; the replica is removed");

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
@@ -78,6 +79,7 @@ internal sealed partial class OsdShard
             Copies.Aside.TakeDiscard(pg, info);
             if (info.Incarnation > pg.Group.Config.Incarnation)
             {
+                if (info.State is PgState.Forking) { return; } // recovered monitors have forgotten the split
                 if (IsKeptSuspended(pg, info) || MayBeLastCopy(pg, info)) { return; }
                 Drop(pg, "its PG was made again");
                 RetrySoon(info.Id);
@@ -94,6 +96,7 @@ internal sealed partial class OsdShard
             Follow(pg, info);
             return;
         }
+        if (AwaitsFork(info)) { return; }
         if (TryRevive(info)) { return; }
         if (!HearsOfOwnBoot)
         {
@@ -111,6 +114,16 @@ internal sealed partial class OsdShard
                 $"pg {info.Id}: this OSD should hold a replica, but its device has none that is usable; it stays "
                     + "out of the PG until the others replace it; without them, see 'fastblock pg recover'");
         }
+    }
+
+    /// <summary>True if a replica of this shard will fork the PG. Nothing else may make it, and it is not lost.
+    /// </summary>
+    private bool AwaitsFork(PgInfo info)
+    {
+        if (info.Depth == 0 || !PgSplits.TryFindAncestor(this, info.Id, out PgReplica? ancestor)) { return false; }
+        ancestor.Splits.Tend();
+        _ = _unsettled.Add(info.Id);
+        return !Sabotage.Is(SabotageKind.JoinUnderParent);
     }
 
     /// <summary>Makes the replica follow a record of the map.</summary>
@@ -155,6 +168,15 @@ internal sealed partial class OsdShard
     {
         _ = _lost.Remove(info.Id);
         if (!info.IsTarget(OwnMember)) { return; }
+
+        // The new replica would fork a child in which its predecessor may have voted.
+        if (Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)
+            && Map.TryGetPg(new PgId(pool.Id, pool.RangeOf(info).Child.Number), out PgInfo? child)
+            && child.State is PgState.Forking)
+        {
+            _ = _unsettled.Add(info.Id);
+            return;
+        }
         PgReplica? pg = TryClear(info.Id) ? TryBegin(info) : null;
         if (pg is null)
         {
@@ -202,21 +224,5 @@ internal sealed partial class OsdShard
         Reached.Mark("osd: replica deleted that its group has let go");
         const string Why = "it is held by other OSDs now";
         if (isOther) { Drop(pg, Why); } else { DropOnceVouchedFor(pg, Why); }
-    }
-
-    private static RaftMembers MembersOf(IReadOnlyList<PgMember> voters, IReadOnlyList<PgMember> learners)
-    {
-        return new RaftMembers(Pairs(voters), Pairs(learners));
-
-        static (NodeId, Guid)[] Pairs(IReadOnlyList<PgMember> members)
-        {
-            List<(NodeId, Guid)> pairs = [];
-            foreach (PgMember member in members)
-            {
-                NodeId id = new(member.Osd.Value);
-                if (!pairs.Exists(pair => pair.Item1 == id)) { pairs.Add((id, member.Device)); }
-            }
-            return [.. pairs];
-        }
     }
 }

@@ -6,6 +6,7 @@ using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Osd.Shard;
 
@@ -19,6 +20,10 @@ internal sealed partial class OsdShard
     private bool _reportAll = true;
     private long _heldByLog;
     private PeerWatch? _peerWatch;
+    private ShardReport? _lastReport;
+
+    /// <summary>PGs whose new members are about to be reported.</summary>
+    private readonly SortedSet<PgId> _hastyPgs = [];
 
     public override void OnPeerDialed(NodeId peer, bool isConnected) =>
         _peerWatch?.OnDialed(peer.Value, isConnected, Reactor.NowNanos);
@@ -31,6 +36,28 @@ internal sealed partial class OsdShard
     {
         long soon = Reactor.NowNanos + ReportSoonNanos;
         if (_reportTimer.IsArmed && _reportTimer.DueNanos > soon) { Reactor.Arm(_reportTimer, soon); }
+    }
+
+    public override void ReportSoon(PgId pg)
+    {
+        if (_hastyPgs.Add(pg) && _hastyPgs.Count == 1) { ReportHastyAsync().Start(); }
+    }
+
+    /// <summary>Reports only the PGs that have asked for it. A look at thousands of others would take most of the
+    /// shard's time while PGs move.</summary>
+    private async ReactorTask ReportHastyAsync()
+    {
+        await Reactor.Delay(ReportSoonNanos);
+        if (_reportTimer.IsArmed && _lastReport is not null)
+        {
+            List<PgStat> stats = [];
+            foreach (PgId id in _hastyPgs)
+            {
+                if (TryGetPg(id, out PgReplica? pg) && pg.MakeStat(always: false) is { } stat) { stats.Add(stat); }
+            }
+            _owner.OnShardReport(_lastReport with { Pgs = stats, Condition = TakeCondition() });
+        }
+        _hastyPgs.Clear();
     }
 
     private const long ReportSoonNanos = 5 * Units.NanosPerMilli;
@@ -62,7 +89,10 @@ internal sealed partial class OsdShard
         MeasureRoom();
         ProposePurges();
         RegainRoom();
+        DeleteRemovedSessions();
+        Census.Tend();
         TendPages();
+        Host.Grants.Tend();
         _format.Follow(_options.WriteOnce);
         Copies.Tend();
         if (_awaitsVoters)
@@ -74,6 +104,7 @@ internal sealed partial class OsdShard
         List<PgStat> stats = [];
         foreach (PgReplica pg in Replicas.Values)
         {
+            pg.Splits.Tend();
             PgStat? stat = pg.MakeStat(all);
             if (stat is not null) { stats.Add(stat); }
         }
@@ -91,6 +122,7 @@ internal sealed partial class OsdShard
         {
             HasNoRoom = IsFull,
             WritesOnce = Objects.WritesOnce,
+            Records = RecordMeter.Measure(this, Replicas.Values),
             Room = _room,
             Position = Copies.Own.Now,
             Runs = Copies.Own.Runs,
@@ -101,6 +133,7 @@ internal sealed partial class OsdShard
             Peers = (_peerWatch ??= new PeerWatch(Host, _options.PeerSilentNanos)).Look(Map, Reactor.NowNanos),
         };
         _owner.OnShardReport(report);
+        _lastReport = report with { IsFull = false, Pgs = [] };
         _reportAll = false;
         Reactor.Arm(_reportTimer, Reactor.NowNanos + _options.HeartbeatNanos);
     }
@@ -123,6 +156,22 @@ internal sealed partial class OsdShard
         // The newest segment stays, and accounts for no more than its own size.
         if (held > SharedLog.SegmentBytes && held != _heldByLog) { SharedLog.CleanOnce(); }
         _heldByLog = held;
+    }
+
+    /// <summary>Lets PGs store their state early in a crowded log. Otherwise removed images would keep their room
+    /// until the log wraps around, which an idle one never does.</summary>
+    private void DeleteRemovedSessions()
+    {
+        if (Kv.LogBytes <= RecordBudget.WarnFrom(SharedLog.TotalBytes) || !SharedLog.HasRoomForEntries) { return; }
+        long bytes = 0;
+        foreach (PgReplica pg in Replicas.Values)
+        {
+            if (!pg.Sessions.HasRemoved || !pg.IsWhole) { continue; }
+            _ = pg.Group!.WantRelease(pg.Group.Applied);
+            // These records may use the cleaner's room, so each report allows only a few.
+            bytes += Units.BlockBytes + ((long)pg.Sessions.Dirty.Count * RecordBudget.OpenSessionBytes);
+            if (bytes >= SharedLog.SegmentBytes / 2) { return; }
+        }
     }
 
     private PgStat LostStat(PgId id)

@@ -4,6 +4,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Outliers;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Records;
@@ -29,16 +30,15 @@ internal sealed partial class OsdShard
     {
         Reactor.Buffers.GuaranteeShares();
         DeviceMeter meter = new(Reactor, Device, _owner.Trials);
-        Part = new DevicePartition(Reactor, meter, label.PartOffset(Index), label.PartBytes);
+        Part = new DevicePartition(Reactor, meter, label.PiecesOf(Index));
         ShardLayoutResult layout = await ShardLayout.OpenAsync(Reactor, Part, label, Index);
         if (layout.Status != LabelStatus.Ok) { return layout.Text; }
         Layout = layout.Layout!;
-        if (Index == 0 && Device.SizeBytes > label.DeviceBytes)
+        if (Index == 0 && DeviceGrowth.SpareBytes(label, Device.SizeBytes) > 0)
         {
             _log.Warn(
-                $"the device has grown to {Device.SizeBytes / Units.MiB} MiB, and this OSD continues with the "
-                    + $"{label.DeviceBytes / Units.MiB} MiB that it was made with: to use all of it, empty it and "
-                    + $"make a new OSD of it");
+                $"the device has grown to {Device.SizeBytes / Units.MiB} MiB, and this OSD continues with "
+                    + $"{label.UsedBytes / Units.MiB} MiB of it: see 'fastblock osd grow {label.NodeId}'");
         }
         Errno marked = await _format.MarkNewAsync(_options.WriteOnce);
         if (marked != Errno.None) { return $"shard {Index}: its superblock cannot be written ({marked})"; }
@@ -74,7 +74,9 @@ internal sealed partial class OsdShard
             return $"shard {Index}: the device cannot be read";
         }
         Errno placed = await SharedLog.UsePlacesAsync(Objects);
-        if (placed == Errno.None) { placed = await Copies.Own.BeginRunAsync(); }
+        // Replicas that vote by their ends must not be those of an old copy.
+        bool mayLackTail = SharedLog.IsDamaged && !replay.Ends.FollowDamageOf(SharedLog);
+        if (placed == Errno.None) { placed = await Copies.Own.BeginRunAsync(mayLackTail); }
         if (placed != Errno.None) { return $"shard {Index}: its superblock cannot be written ({placed})"; }
         if (loaded.Damaged > 0)
         {
@@ -157,7 +159,9 @@ internal sealed partial class OsdShard
     /// incomplete without them.</summary>
     private async ReactorTask<Errno> SettleRefusedAsync()
     {
-        Errno status = await Host.MarkIncompleteAsync(Objects.IsIncomplete);
+        // The child of an unfinished fork gets the mark from its parent.
+        Errno status = await Host.MarkIncompleteAsync(id => Objects.IsIncomplete(id)
+            || (ReplicaFork.UnfinishedOf(Kv, id) is { } child && Objects.IsIncomplete(child)));
         if (status == Errno.None) { status = await Objects.DeleteRefusedAsync(); }
         return status == Errno.NoSpace ? Errno.None : status; // the next start finds the same records again
     }
@@ -175,6 +179,7 @@ internal sealed partial class OsdShard
         ElectionTimeoutNanos = _options.ElectionTimeoutNanos,
         HeartbeatNanos = _options.RaftHeartbeatNanos,
         Lease = _options.Lease,
+        LogsEnds = true,
         ClockMayStop = _options.ClockMayStop,
     };
 
@@ -218,6 +223,7 @@ internal sealed partial class OsdShard
         Outliers.Stop();
         Host.Stop();
         for (int i = _clients.Count - 1; i >= 0; i--) { _clients[i].Close(); }
+        Host.LogEnds();
         _ = await SharedLog.CloseAsync();
     }
 }

@@ -14,6 +14,7 @@ using Fastblock.Roles.Osd.Reports;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Metrics;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Log.Records;
@@ -110,6 +111,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     {
         FrameType.Vitals => Outliers.OnVitals(link, in frame),
         FrameType.DataRequest => _forwarded.OnRequest(link, connection, in frame),
+        FrameType.IndexTimes => Census.OnFrame(link, in frame),
         FrameType.DataReply => _forwarder.OnReply(link, in frame),
         _ => false,
     };
@@ -169,6 +171,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         if (_withWaitingReads.Count > 0) { BeginWaitingReads(); }
         Host.IsStoreFull = IsFull;
         Host.TakesOverwrites = !Host.IsStoreFull || CanCleanLog;
+        Host.Grants.Offer(FreeBytes - (FullReserveBytes / 2));
         // free space again: all entries that were taken beyond the room now have theirs
         if (_beyondRoomBytes > 0 && Objects.FreeBytes > 0) { _beyondRoomBytes = 0; }
         if (_toPump.Count == 0) { return; }
@@ -201,6 +204,18 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
 
     public override ReactorTask<Errno> TidyAsync(PgId group, ObjectId obj, MoveKind kind) =>
         _mover!.TidyAsync(group, obj, kind);
+
+    public override ObjectFork NewObjectFork(PgId parent, PgRange child) => new(Objects, _mover!, parent, child);
+
+    public override void OnForkWaits(PgReplica parent, Errno status) =>
+        _log.Warn($"pg {parent.Id}: its split waits for blocks that cannot leave the log ({ErrnoText.Of(status)})");
+
+    public override void OnForkServes(PgReplica child, long pauseNanos)
+    {
+        Counters.SplitPause.Record(pauseNanos);
+        _log.Info($"pg {child.Id}: serves after a pause of {pauseNanos / Units.NanosPerMilli} ms for its split");
+        ReportSoon();
+    }
 
     /// <summary>Applies the settings that can change at run time.</summary>
     public void Tune(OsdOptions options)
@@ -254,7 +269,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
     /// removal.</summary>
     public override bool IsFull =>
         ((IsAtReserve || IsHostFull) && !Sabotage.Is(SabotageKind.NoStoreReserve))
-        || Kv.LogBytes > SharedLog.TotalBytes / 3;
+        || Kv.LogBytes > RecordBudget.FullFrom(SharedLog.TotalBytes);
 
     /// <summary>True if a write may take a new place before the log releases the old one. Writes must never fill the
     /// shard that way. A store that writes once sees to that itself.</summary>

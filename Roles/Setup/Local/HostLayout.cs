@@ -93,7 +93,8 @@ internal sealed record HostLayout(string Root)
         catch (IOException locked) when (locked.HResult == LockedHResult)
         {
             throw new OperatorException(ExitCode.WrongState,
-                "another 'fastblock init', 'join', 'leave' or 'restart' is at work on this host: wait for its end");
+                "another 'fastblock init', 'join', 'leave', 'restart' or 'osd remake' is at work on this host: "
+                    + "wait for its end");
         }
     }
 }

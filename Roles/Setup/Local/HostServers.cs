@@ -9,7 +9,7 @@ namespace Fastblock.Roles.Setup.Local;
 internal abstract class HostServers(HostLayout files)
 {
     /// <summary>Variable in a server's environment file.</summary>
-    protected const string DeviceVariable = "FASTBLOCK_DEVICE";
+    public const string DeviceVariable = "FASTBLOCK_DEVICE", OptionsVariable = "FASTBLOCK_OPTIONS";
 
     protected HostLayout Files { get; } = files;
 

@@ -14,7 +14,6 @@ namespace Fastblock.Roles.Setup.Local;
 internal sealed class SystemdServers(HostLayout files) : HostServers(files)
 {
     private const string User = "fastblock";
-    private const string OptionsVariable = "FASTBLOCK_OPTIONS";
 
     /// <summary>True if systemd runs this machine.</summary>
     public static bool IsPresent => Directory.Exists("/run/systemd/system");

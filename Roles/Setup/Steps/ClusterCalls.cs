@@ -1,9 +1,11 @@
 using System;
+using System.CommandLine;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 
@@ -23,6 +25,14 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
     private const long PauseMaxNanos = 500 * Units.NanosPerMilli;
     private const long TellFirstNanos = 2 * Units.NanosPerSecond;
     private const long TellAgainNanos = 5 * Units.NanosPerSecond;
+
+    /// <summary>Returns the cluster of a command whose waits have no time limit, unless --timeout is given.</summary>
+    public static ClusterCalls Of(ParseResult parsed, string doing, Func<FastblockConfig> config)
+    {
+        TimeSpan timeout = CommonOptions.TimeoutOf(parsed);
+        bool isGiven = parsed.GetResult(CommonOptions.Timeout) is { Implicit: false };
+        return new ClusterCalls(config, doing, timeout, isGiven ? timeout : null);
+    }
 
     /// <summary>Sends a request with a key that the cluster may not know. If the monitors that answer refuse the key,
     /// those that are down are not waited for.</summary>

@@ -272,10 +272,16 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
             return await WhyNotHealthyAsync(session);
         }
         ClusterSession.Require(reply, "restart");
-        bool waits = reply.OkToStopResult.Verdict is StopVerdict.StopWait;
-        foreach (StopObstacle obstacle in reply.OkToStopResult.Obstacles)
+        return WhyWait(reply.OkToStopResult, server.Name);
+    }
+
+    /// <summary>Judges whether a server may restart. Obstacles that no wait would end are only shown.</summary>
+    public static string? WhyWait(OkToStopResult result, string server)
+    {
+        bool waits = result.Verdict is StopVerdict.StopWait;
+        foreach (StopObstacle obstacle in result.Obstacles)
         {
-            if (!waits) { ClusterCalls.Tell($"while {server.Name} restarts: {obstacle.Text}"); }
+            if (!waits) { ClusterCalls.Tell($"while {server} restarts: {obstacle.Text}"); }
             else if (!obstacle.Lasting) { return obstacle.Text; }
         }
         return waits ? "the monitors say so" : null;

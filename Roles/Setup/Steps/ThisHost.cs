@@ -70,8 +70,11 @@ internal sealed class ThisHost : IDisposable
 
     public bool Json => _parsed.GetValue(CommonOptions.Json);
 
-    public HostServers Servers => State.IsDetached || !Files.IsSystem || !SystemdServers.IsPresent
-        ? new DetachedServers(Files, State.Host) : new SystemdServers(Files);
+    public HostServers Servers => ServersOf(Files, State);
+
+    public static HostServers ServersOf(HostLayout files, HostState state) =>
+        state.IsDetached || !files.IsSystem || !SystemdServers.IsPresent
+            ? new DetachedServers(files, state.Host) : new SystemdServers(files);
 
     public static HostLayout FilesOf(ParseResult parsed)
     {

@@ -30,8 +30,10 @@ internal static class RequestRules
         Case.OsdMark => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.OsdReweight => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.OsdMove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.OsdRemake => new(Right.Admin, By.Leader, Needs.Splits, TakesId: true, ListsPeers: false),
         Case.OsdRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ClusterFlags => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.DefaultShards => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ClusterElection => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonAdd => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
@@ -121,6 +123,8 @@ internal static class RequestRules
 
         Case.ImageUsage => new(Right.Read, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.LogLevel => new(Right.Admin, By.Any, Needs.None, TakesId: false, ListsPeers: false),
+        // The host of the OSD may send OsdGrow, too.
+        Case.OsdGrow => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.PgDigest => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.PgScrub => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),
         Case.PgReplica => new(Right.Admin, By.Osd, Needs.None, TakesId: false, ListsPeers: false),

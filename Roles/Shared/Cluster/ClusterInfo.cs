@@ -7,12 +7,12 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Shared.Cluster;
 
-/// <summary>The cluster itself. Fixed when the cluster is created, except for its monitors and switches.</summary>
+/// <summary>The cluster itself. Fixed when the cluster is created, except for its monitors and settings.</summary>
 internal sealed record ClusterInfo
 {
     public Guid Uuid { get; init; }
 
-    /// <summary>Number of shards of every OSD.</summary>
+    /// <summary>Default number of shards of new OSDs.</summary>
     public int Shards { get; init; }
 
     /// <summary>Switches of the operator: ClusterFlag values.</summary>

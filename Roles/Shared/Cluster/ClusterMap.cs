@@ -104,6 +104,39 @@ internal sealed class ClusterMap
     public ReadOnlySpan<PgInfo?> PgsOf(PoolId pool) =>
         _pools.TryGetValue(pool.Value, out PoolPgs? entry) ? entry.Pgs : default(ReadOnlySpan<PgInfo?>);
 
+    /// <summary>Returns the PG that holds an object. A child that is still forking counts as its parent.</summary>
+    public PgId PgOf(PoolInfo pool, ObjectId target)
+    {
+        PgId deeper = new(pool.Id, Placement.PgNumber(target, pool.PgCount * 2));
+        return TryGetPg(deeper, out PgInfo? pg) && pg.State is not PgState.Forking ? deeper
+            : new PgId(pool.Id, deeper.Number % (uint)pool.PgCount);
+    }
+
+    /// <summary>Returns the shard on which an OSD holds a PG, or would.</summary>
+    public int ShardOf(PgInfo pg, OsdId osd) =>
+        TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pool.Deals is { } deals && TryGetOsd(osd, out OsdInfo? info)
+            ? deals.ShardOf(pg.Id, osd, info.Shards) : pg.Shard;
+
+    /// <summary>Returns the child into which a PG is splitting; null = it is not.</summary>
+    public PgInfo? ForkingChildOf(PgInfo pg) => TryGetPool(pg.Id.Pool, out PoolInfo? pool)
+        && TryGetPg(new PgId(pool.Id, pool.RangeOf(pg).Child.Number), out PgInfo? child)
+        && child.State is PgState.Forking ? child : null;
+
+    /// <summary>Returns the PG that is splitting into this one; null = this one is not forking.</summary>
+    public PgInfo? ParentOfForking(PgInfo pg) => pg is { State: PgState.Forking, Id.Number: > 0 }
+        && TryGetPg(new PgId(pg.Id.Pool, PgRange.ParentOf(pg.Id.Number)), out PgInfo? parent) ? parent : null;
+
+    /// <summary>Counts the PGs of a pool that may be half split.</summary>
+    public int CountPgs(PoolId pool, bool withForking = false)
+    {
+        int count = 0;
+        foreach (PgInfo? pg in PgsOf(pool))
+        {
+            if (pg is not null && (withForking || pg.State is not PgState.Forking)) { count++; }
+        }
+        return count;
+    }
+
     /// <summary>Returns the sum of the sizes of a pool's images, without the trash.</summary>
     public long ProvisionedBytesOf(PoolId pool) => _provisioned.GetValueOrDefault(pool.Value);
 

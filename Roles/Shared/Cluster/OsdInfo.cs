@@ -57,6 +57,12 @@ internal sealed record OsdInfo
 
     public long SizeBytes { get; init; }
 
+    /// <summary>Size of the device for which the weight stands; 0 = that of its mkfs.</summary>
+    public long GrownBytes { get; init; }
+
+    /// <summary>The OSD that 'osd remake' has replaced by this one; null = none.</summary>
+    public OsdId? Predecessor { get; init; }
+
     /// <summary>Number of boots, by which a late heartbeat of an earlier one is recognised.</summary>
     public ulong Boots { get; init; }
 
@@ -92,6 +98,10 @@ internal sealed record OsdInfo
     public string DiskText => Disk is null ? "-"
         : string.Join(' ', Array.FindAll([Disk.Path, Disk.Model, Disk.Serial], part => part.Length > 0));
 
+    /// <summary>Returns the weight after a change of the device's size. A weight of 0 stays.</summary>
+    public ulong WeightFor(long bytes, long formerBytes) => Weight == 0 || bytes <= 0 || formerBytes <= 0 ? Weight
+        : (ulong)Int128.Clamp((((Int128)Weight * bytes) + (formerBytes / 2)) / formerBytes, 1, ClusterLimits.MaxWeight);
+
     /// <returns>False if the bytes are no valid record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, Epoch changed, out OsdInfo info)
     {
@@ -121,6 +131,8 @@ internal sealed record OsdInfo
             Up = record.Up,
             In = record.In,
             SizeBytes = record.SizeBytes,
+            GrownBytes = record.GrownBytes,
+            Predecessor = record.Predecessor == 0 ? null : new OsdId(record.Predecessor - 1),
             Boots = record.Boots,
             Full = record.Full,
             NearFull = record.NearFull,
@@ -153,6 +165,8 @@ internal sealed record OsdInfo
         Up = Up,
         In = In,
         SizeBytes = SizeBytes,
+        GrownBytes = GrownBytes,
+        Predecessor = (Predecessor?.Value + 1) ?? 0,
         Boots = Boots,
         Full = Full,
         NearFull = NearFull,

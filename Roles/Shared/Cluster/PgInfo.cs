@@ -22,7 +22,7 @@ internal sealed record PgInfo
     {
         (Id, Members, Reported, Incarnation) = (other.Id, other.Members, other.Reported, other.Incarnation);
         (Shard, State, PreferredLeader, Changed) = (other.Shard, other.State, other.PreferredLeader, other.Changed);
-        (Recovery, Diverged) = (other.Recovery, other.Diverged);
+        (Recovery, Diverged, Depth) = (other.Recovery, other.Diverged, other.Depth);
     }
 
     public PgId Id { get; init; }
@@ -38,10 +38,13 @@ internal sealed record PgInfo
     /// durable counter, never re-used.</summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>Shard of the PG, the same on every one of its OSDs.</summary>
+    /// <summary>Shard of the PG unless its pool has deals: ask <see cref="ClusterMap.ShardOf"/>.</summary>
     public int Shard { get; init; }
 
     public PgState State { get; init; }
+
+    /// <summary>Depth of its range; 0 = it has never split. See <see cref="PoolInfo.RangeOf"/>.</summary>
+    public int Depth { get; init; }
 
     /// <summary>Member that should lead if possible, so that leaders are spread.</summary>
     public OsdId PreferredLeader { get; init; }
@@ -114,6 +117,8 @@ internal sealed record PgInfo
         {
             return false;
         }
+        if (record.Depth > PgRange.DepthOf(ClusterLimits.MaxPgsPerPool)) { return false; }
+        if (record.Depth > 0 && record.Number >> (int)record.Depth != 0) { return false; }
         if (record.Shard >= ClusterLimits.MaxShards || record.Members.Count == 0) { return false; }
         if (!PgMembership.TryReadMembers(record.Members, out PgMember[] members)) { return false; }
         PgMembership? reported = null;
@@ -134,7 +139,9 @@ internal sealed record PgInfo
             Reported = reported,
             Incarnation = record.Incarnation,
             Shard = (int)record.Shard,
-            State = record.State == PgRecordState.PgActive ? PgState.Active : PgState.Creating,
+            State = record.State is PgRecordState.PgActive or PgRecordState.PgForking ? (PgState)record.State
+                : PgState.Creating,
+            Depth = (int)record.Depth,
             PreferredLeader = new OsdId(record.PreferredLeader),
             Changed = changed,
         };
@@ -149,7 +156,8 @@ internal sealed record PgInfo
             Number = Id.Number,
             Incarnation = Incarnation,
             Shard = (uint)Shard,
-            State = State == PgState.Active ? PgRecordState.PgActive : PgRecordState.PgCreating,
+            State = (PgRecordState)State,
+            Depth = (uint)Depth,
             PreferredLeader = PreferredLeader.Value,
             Reported = Reported?.ToRecord(),
             Recovery = Recovery?.ToRecord(),

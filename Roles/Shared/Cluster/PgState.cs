@@ -9,4 +9,7 @@ internal enum PgState : byte
     /// <summary>A majority has reported its replica durable. From now on an OSD without a replica has lost
     /// it and must not create it.</summary>
     Active = 1,
+
+    /// <summary>The replicas of its parent make it, by a split. It may serve before the map says so.</summary>
+    Forking = 25,
 }

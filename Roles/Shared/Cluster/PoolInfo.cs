@@ -10,14 +10,37 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>One pool as the map knows it.</summary>
 internal sealed record PoolInfo
 {
+    private readonly int _firstPgCount;
+
     public PoolId Id { get; init; }
     public string Name { get; init; } = "";
 
     /// <summary>Number of replicas: 1, 3 or 5.</summary>
     public int Replicas { get; init; }
 
-    /// <summary>Number of PGs, a power of two.</summary>
+    /// <summary>Number of PGs, a power of two. It doubles when all of them have split.</summary>
     public int PgCount { get; init; }
+
+    /// <summary>Number of PGs when the pool was made. Whoever raises <see cref="PgCount"/> keeps this.</summary>
+    public int FirstPgCount { get => _firstPgCount == 0 ? PgCount : _firstPgCount; init => _firstPgCount = value; }
+
+    /// <summary>PGs split until there are this many; 0 = an older version has made the pool.</summary>
+    public int WantedPgCount { get; init; }
+
+    public bool IsSplitting => WantedPgCount > PgCount;
+
+    /// <summary>True if the monitors raise <see cref="WantedPgCount"/> themselves.</summary>
+    public bool HasAutoPgs { get; init; }
+
+    /// <summary>True if clients without splits may depend on the pool. Only a command then sets
+    /// <see cref="NeedsSplits"/>.</summary>
+    public bool IsHeld { get; init; } = true;
+
+    /// <summary>True if only clients that know splits and own shards can use the pool.</summary>
+    public bool NeedsSplits { get; init; }
+
+    /// <summary>Shards of the PGs on each OSD; null = each PG has the same shard on all OSDs.</summary>
+    public ShardDeals? Deals { get; init; }
 
     /// <summary>Size of an object: the slice of an image that lies in one PG.</summary>
     public int ObjectBytes { get; init; }
@@ -65,13 +88,20 @@ internal sealed record PoolInfo
         if (record.Id is 0 or >= ClusterLimits.IdsEnd || !Names.IsValid(record.Name)) { return false; }
         if (record.Replicas is not (1 or 3 or 5)) { return false; }
         if (record.PgCount > ClusterLimits.MaxPgsPerPool || !BitOperations.IsPow2(record.PgCount)) { return false; }
+        if (record.FirstPgCount > record.PgCount || BitOperations.PopCount(record.FirstPgCount) > 1) { return false; }
         if (!IsValidObjectBytes(record.ObjectBytes) || !IsValid(record.FailureDomain)) { return false; }
+        if (!ShardDeals.TryRead(record.Deals, out ShardDeals? deals)) { return false; }
         info = new PoolInfo
         {
             Id = new PoolId(record.Id),
             Name = record.Name,
             Replicas = (int)record.Replicas,
             PgCount = (int)record.PgCount,
+            FirstPgCount = (int)record.FirstPgCount,
+            WantedPgCount = (int)Math.Min(record.WantedPgCount, ClusterLimits.MaxPgsPerPool),
+            HasAutoPgs = record.AutoPgs,
+            IsHeld = !record.Unheld,
+            NeedsSplits = record.NeedsSplits,
             ObjectBytes = (int)record.ObjectBytes,
             FailureDomain = (FailureDomain)record.FailureDomain,
             DeviceClass = record.DeviceClass,
@@ -83,11 +113,15 @@ internal sealed record PoolInfo
             MaxProvisionedBytes = Math.Max(0, record.MaxProvisionedBytes),
             MaxUsedBytes = Math.Max(0, record.MaxUsedBytes),
             IsFull = record.Full,
+            Deals = deals,
             CreatedMillis = record.CreatedMs,
             Changed = changed,
         };
         return true;
     }
+
+    /// <summary>Returns the objects of one of its PGs. A parent covers its child until that is active.</summary>
+    public PgRange RangeOf(PgInfo pg) => new(pg.Id.Number, pg.Depth > 0 ? pg.Depth : PgRange.DepthOf(FirstPgCount));
 
     /// <summary>True if the OSD has the class that this pool asks for.</summary>
     public bool Admits(OsdInfo osd) => DeviceClass.Length == 0 || DeviceClass == osd.DeviceClass;
@@ -106,6 +140,11 @@ internal sealed record PoolInfo
         Name = Name,
         Replicas = (uint)Replicas,
         PgCount = (uint)PgCount,
+        FirstPgCount = (uint)_firstPgCount,
+        WantedPgCount = (uint)WantedPgCount,
+        AutoPgs = HasAutoPgs,
+        Unheld = !IsHeld,
+        NeedsSplits = NeedsSplits,
         ObjectBytes = (uint)ObjectBytes,
         FailureDomain = (FailureDomainKind)FailureDomain,
         DeviceClass = DeviceClass,
@@ -117,6 +156,7 @@ internal sealed record PoolInfo
         MaxProvisionedBytes = MaxProvisionedBytes,
         MaxUsedBytes = MaxUsedBytes,
         Full = IsFull,
+        Deals = { Deals?.Records ?? [] },
         CreatedMs = CreatedMillis,
     }.ToByteArray();
 }

@@ -52,6 +52,9 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>The line of /health, for a service manager; called from any thread.</summary>
     public Func<(bool IsHealthy, string Text)> Health { get; set; } = () => (true, "ok");
 
+    /// <summary>True after <see cref="RequestRestart"/>. A service manager is then told of no end.</summary>
+    public bool IsRestarting { get; private set; }
+
     /// <summary>Frees the resources of the process. Call it after <see cref="Run"/>,
     /// when the threads have ended.</summary>
     public void Dispose() => _end.Dispose();
@@ -92,6 +95,14 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>Ends the process as a signal would; from any thread.</summary>
     public void RequestEnd() => _end.Set();
 
+    /// <summary>Ends <see cref="Run"/> for a new start in this process, unless it ends already; from any thread.
+    /// </summary>
+    public void RequestRestart()
+    {
+        IsRestarting |= !_end.IsSet;
+        _end.Set();
+    }
+
     /// <summary>Starts, runs until a signal or a failure, stops.</summary>
     /// <param name="start">Runs on the first reactor. Returns null, or the reason why the server cannot start.</param>
     /// <param name="started">Runs on the main thread once the server runs.</param>
@@ -126,7 +137,10 @@ internal sealed class ServerProcess : IDisposable
     private void ServeUntilEnd(Action started, Func<ReactorTask> stop)
     {
         started();
-        using (ServiceManager.Ready(_seats.ConvertAll(seat => seat.Reactor), Health)) { _end.Wait(); }
+        ServiceManager? manager = ServiceManager.Ready(_seats.ConvertAll(seat => seat.Reactor), Health);
+        _end.Wait();
+        if (IsRestarting) { manager?.HandOver(); }
+        else { manager?.Dispose(); }
         if (_failure is not null) { throw new OperatorException(ExitCode.Failed, _failure); }
         _ = RunOnFirst(() => StopAsync(stop), StopTimeout, out _);
     }

@@ -53,6 +53,17 @@ internal sealed class ServiceManager : IDisposable
         return manager;
     }
 
+    /// <summary>Turns the watchdog off for a new start in the same process, which has no time limit, or on again.
+    /// </summary>
+    public static void SetWatchdog(bool isOn)
+    {
+        if (Environment.GetEnvironmentVariable(SocketVariable) is { Length: > 0 } socket
+            && Environment.GetEnvironmentVariable("WATCHDOG_USEC") is { Length: > 0 } micros)
+        {
+            _ = NotifySocket.Send(socket, $"WATCHDOG_USEC={(isOn ? micros : "0")}\n");
+        }
+    }
+
     /// <summary>Ends without announcing the end: another instance goes on.</summary>
     public void HandOver()
     {

@@ -10,7 +10,9 @@ namespace Fastblock.Roles.Shared.Pg;
 /// - "c": the record that is needed to open the PG
 /// - "i" and the image (8 bytes, big-endian): one session
 /// - "r" and an index (8 bytes, big-endian): refused entries
+/// - "t": the times of some indexes
 /// - "m": the progress of the scrub
+/// - "f": the depth, and an unfinished fork
 /// - "x": the mark of a replica that is set aside
 /// docs/internals/on-disk-format.md, "PG state".</summary>
 internal static class PgKeys
@@ -37,10 +39,22 @@ internal static class PgKeys
         key[PrefixBytes] = (byte)'c';
     }
 
+    public static void Times(PgId pg, Span<byte> key)
+    {
+        Prefix(pg, key);
+        key[PrefixBytes] = (byte)'t';
+    }
+
     public static void Scrub(PgId pg, Span<byte> key)
     {
         Prefix(pg, key);
         key[PrefixBytes] = (byte)'m';
+    }
+
+    public static void Fork(PgId pg, Span<byte> key)
+    {
+        Prefix(pg, key);
+        key[PrefixBytes] = (byte)'f';
     }
 
     public static void Aside(PgId pg, Span<byte> key)

@@ -86,6 +86,13 @@ internal struct PgOpHeader
         _ => 0,
     };
 
+    /// <summary>Split: the depth of both halves.</summary>
+    public readonly int SplitDepth => FirstBlock;
+
+    /// <summary>Makes the header of a split from the child's record.</summary>
+    public static PgOpHeader ForSplit(int depth, ulong incarnation, Epoch epoch) =>
+        new() { Kind = PgOpKind.Split, FirstBlock = depth, OwnerGeneration = incarnation, Sequence = epoch.Value };
+
     /// <summary>Reads and checks a header from another replica or from the log.</summary>
     /// <returns>False if this version could not have written it.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, int blocksPerObject, out PgOpHeader header)
@@ -104,6 +111,7 @@ internal struct PgOpHeader
         {
             return false;
         }
+        if (header.Kind == PgOpKind.Split) { return ForkRecord.IsDepth(header.SplitDepth) && header.Blocks == 0; }
         if (header.Kind == PgOpKind.Stamp) { return header.Stamp != 0 && header.Blocks == 0; }
         if (header.Kind == PgOpKind.CutImage && header.Blocks == 0)
         {

@@ -36,4 +36,7 @@ internal enum PgOpKind : byte
     /// <summary>Writes a block again with the contents that most replicas have, after a scrub found a replica that
     /// differs. Belongs to no session. No payload = the block is a hole.</summary>
     Rewrite = 17,
+
+    /// <summary>Gives half of the PG's objects to a new PG.</summary>
+    Split = 25,
 }

@@ -42,6 +42,9 @@ internal interface IStateMachine
     /// only when that is durable.</summary>
     bool WaitsForLog => false;
 
+    /// <summary>True while no entry may be applied. <see cref="RaftGroup.ResumeApplying"/> follows.</summary>
+    bool IsPaused => false;
+
     /// <summary>Shows an entry that the role's stored state already covers and that the log still holds, in
     /// order, while the group is opened. For roles whose data refer to payloads in the log. The entry's other
     /// effects are in the stored state.</summary>

@@ -42,7 +42,7 @@ internal sealed partial class PeerLink
         {
             mayRenew = false;
             _renewAfter = now + BackOff.After(_renewals++, RenewFirstNanos, RenewLastNanos);
-            _next = _host.Transport.Connect(_address!, _host.OwnHello(), this);
+            _next = _host.Transport.Connect(_address!, _host.HelloTo(End.Shard), this);
         }
         return false;
     }

@@ -6,7 +6,7 @@ using Fastblock.Raft;
 using Fastblock.Roles.Shared.Replication.Peers;
 using Fastblock.Roles.Shared.Replication.Wire;
 
-// The one connection between this shard and the same shard of a peer. The node with the lower id dials; the other one
+// The one connection between this shard and one shard of a peer. The node with the lower id dials; the other one
 // only accepts. All groups share it. Their messages of one loop iteration go out in one frame, and one merged heartbeat
 // per interval stands for all of them.
 namespace Fastblock.Roles.Shared.Replication;
@@ -36,17 +36,19 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     private int _failures;
     private long _wantedUntil = long.MinValue;
 
-    public PeerLink(RaftHost host, NodeId id, Prng prng)
+    public PeerLink(RaftHost host, PeerShard end, Prng prng)
     {
         _host = host;
-        Id = id;
+        End = end;
         Sender = new HeartbeatSender(prng);
         DownSince = host.Reactor.NowNanos;
         _dialTimer = new CallbackTimer(_ => Dial());
         _retryTimer = new CallbackTimer(_ => _host.OnLinkWritable(this));
     }
 
-    public NodeId Id { get; }
+    public PeerShard End { get; }
+
+    public NodeId Id => End.Id;
 
     /// <summary>Heartbeats for groups that this node leads.</summary>
     public HeartbeatSender Sender { get; }
@@ -76,6 +78,12 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>True if the peer takes writes over stored blocks even when it is full, by its last Raft frame. Older
     /// versions never say so.</summary>
     public bool TakesOverwrites { get; set; }
+
+    /// <summary>Blocks of new data that may be on their way to the peer; 0 = it sets no limit.</summary>
+    public uint GrantBlocks { get; set; }
+
+    /// <summary>Upper bound of the new data on its way, kept by <see cref="RoomGrants"/>.</summary>
+    public long ChargedBytes { get; set; }
 
     /// <summary>True if the peer is about to end and takes no leadership, by its last
     /// message on this connection.</summary>
@@ -113,7 +121,10 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>True while the link is in the host's list of links to flush.</summary>
     public bool IsPendingQueued { get; set; }
 
-    private bool IsWanted => Users > 0 || _host.IsSeeking || _host.Reactor.NowNanos < _wantedUntil;
+    private bool IsWanted => Users > 0 || (_host.IsSeeking && !IsAcross) || _host.Reactor.NowNanos < _wantedUntil;
+
+    /// <summary>True if the two shards have different indexes.</summary>
+    private bool IsAcross => End.Shard != _host.Options.Shard;
 
     private bool IsDialer => _host.Options.Self < Id;
 
@@ -156,7 +167,14 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
             return;
         }
         _knockedAt = now;
-        _knock = _host.Transport.Connect(_address, _host.OwnHello(), this);
+        _knock = _host.Transport.Connect(_address, _host.HelloTo(End.Shard), this);
+    }
+
+    /// <summary>Knocks at a shard with another index that is wanted here. A replica there that looks for its leader
+    /// dials only shards with its own index.</summary>
+    public void KnockIfAcross()
+    {
+        if (IsAcross && IsWanted && !Sabotage.Is(SabotageKind.OtherShardNeverKnocked)) { Knock(); }
     }
 
     /// <summary>Accepts a connection from the peer. The newer connection replaces the older one: the peer dials again
@@ -225,6 +243,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         if (_writer.IsEmpty) { return; }
         _writer.SenderIsFull = _host.IsStoreFull;
         _writer.SenderTakesOverwrites = _host.TakesOverwrites;
+        _writer.GrantBlocks = _host.Grants.OwnBlocks;
         _writer.SenderIsEnding = _host.IsRetiring;
         _writer.SenderIsShort = ToldShort = _host.TellsShort();
         Errno status = _connection is { } connection && IsUp
@@ -287,7 +306,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         _failures = 0;
         Features = connection.PeerHello.Features;
         IsConnected = true;
-        if (_host.Gate is { } gate) { gate.OnConnected(Id); } else { Open(); }
+        if (_host.Gate is { } gate) { gate.OnConnected(End); } else { Open(); }
     }
 
     /// <summary>Lets the groups use the connection.</summary>
@@ -309,7 +328,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     public void OnFrame(IConnection connection, in Frame frame)
     {
         if (connection != _connection || !IsConnected) { return; }
-        bool isSound = frame.Type is FrameType.Position ? _host.Gate is { } gate && gate.OnPosition(Id, frame.Body)
+        bool isSound = frame.Type is FrameType.Position ? _host.Gate is { } gate && gate.OnPosition(End, frame.Body)
             : !IsUp || _host.OnFrame(this, connection, in frame);
         if (!isSound)
         {
@@ -343,7 +362,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     private void Dial()
     {
         if (_connection != null || _address == null || !IsWanted || !_host.IsStarted) { return; }
-        _connection = _host.Transport.Connect(_address, _host.OwnHello(), this);
+        _connection = _host.Transport.Connect(_address, _host.HelloTo(End.Shard), this);
     }
 
     private void LoseConnection()

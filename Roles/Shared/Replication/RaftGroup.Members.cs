@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
+using Fastblock.Roles.Shared.Replication.Wire;
 
 namespace Fastblock.Roles.Shared.Replication;
 
@@ -78,6 +79,12 @@ internal sealed partial class RaftGroup
     public void SetKnownMembers(LogIndex index)
     {
         _known = index;
+        PlanSoon();
+    }
+
+    /// <summary>Looks for the next step of a change in the next turn, without waiting for the timer.</summary>
+    public void PlanSoon()
+    {
         _planAt = long.MinValue;
         if (!_isTargetReached) { _host.MarkReady(this); }
     }
@@ -161,7 +168,7 @@ internal sealed partial class RaftGroup
     /// <summary>Tells a replica that wants to join who leads, and nothing else. If it exists, it answers.</summary>
     private void Greet(NodeId id, Guid instance)
     {
-        if (_host.FindLink(id) is not { } link) { return; }
+        if (_host.LinkIfKnown(ShardOf(id)) is not { } link) { return; }
         if (!link.IsUp) { link.DialFor(_host.ElectionTimeoutNanos); }
         if (!link.IsUp || !link.IsByMap || link.PeerInstance != instance) { return; }
         RaftMessage message = new()
@@ -229,6 +236,26 @@ internal sealed partial class RaftGroup
 
     // ---- peers ----
 
+    /// <summary>Returns the shard on which another node has its replica of this group, or would have it.</summary>
+    internal PeerShard ShardOf(NodeId id) => new(id, _host.Directory.ShardOf(Id, id));
+
+    /// <summary>Returns the link to that shard, if there is one.</summary>
+    internal PeerLink? FindLink(NodeId id) => _host.FindLink(ShardOf(id));
+
+    /// <summary>Changes the links of members whose shards have become known: the log may name a node before the map
+    /// does.</summary>
+    internal void FollowDirectory()
+    {
+        GroupPeer[] before = _peers;
+        if (Array.TrueForAll(before, peer => peer.Link.End == ShardOf(peer.Link.Id))) { return; }
+        UsePeers();
+        foreach (GroupPeer peer in _peers)
+        {
+            if (peer.Link.IsUp && Array.IndexOf(before, peer) < 0) { OnLinkChanged(peer.Link); }
+        }
+        FollowPreference();
+    }
+
     /// <summary>Returns the index among the peers, or -1. During a step the peers may still be those of
     /// the previous configuration.</summary>
     private int IndexOf(NodeId id)
@@ -258,7 +285,7 @@ internal sealed partial class RaftGroup
         if (!_takesPart) { return; }
         int at = IndexOf(message.To);
         bool isMember = at >= 0 && _peers[at].IsReachable;
-        PeerLink? link = at >= 0 ? _peers[at].Link : _host.FindLink(message.To);
+        PeerLink? link = at >= 0 ? _peers[at].Link : FindLink(message.To);
         // A node that may ask gets an answer.
         if (link is not null && (isMember || (link.IsUp && link.IsByMap && IsReply(message.Kind))))
         {
@@ -276,12 +303,12 @@ internal sealed partial class RaftGroup
             NodeId id = _node.Peers[i].Id;
             Guid instance = _node.Members.InstanceOf(id);
             int known = IndexOf(id);
-            if (known >= 0 && before[known].Instance == instance)
+            if (known >= 0 && before[known].Instance == instance && before[known].Link.End == ShardOf(id))
             {
                 peers[i] = before[known];
                 continue;
             }
-            peers[i] = new GroupPeer(_host.Link(id), instance);
+            peers[i] = new GroupPeer(_host.Link(ShardOf(id)), instance);
             peers[i].Link.Users++;
         }
         _peers = peers;

@@ -18,6 +18,9 @@ internal sealed partial class RaftGroup
     /// second.</summary>
     private const long SlowPeerPauseNanos = 500 * Units.NanosPerMilli;
 
+    /// <summary>Election timeouts for which a full voter may refuse an entry before the leader acts.</summary>
+    private const int RefusedTimeouts = 4;
+
     private bool _sendDue;
 
     internal bool IsBlockedOn(PeerLink link)
@@ -47,6 +50,42 @@ internal sealed partial class RaftGroup
             }
         }
         return false;
+    }
+
+    /// <summary>True if a peer votes, is fed from the log, and lacks an entry. One that is slow or away does not count
+    /// while the others are a majority.</summary>
+    internal bool AwaitsVoter(int at, LogIndex index)
+    {
+        Progress peer = _node.Peers[at];
+        if (!peer.IsVoter || peer.Match >= index || peer.State == ProgressState.Snapshot) { return false; }
+        return (_peers[at].IsReachable && _peers[at].Link.Condition is { IsSlow: false, IsAway: false })
+            || !_node.CanCommitWithout(at, _host.Reactor.NowNanos);
+    }
+
+    /// <summary>Gets a full voter past an entry that it keeps refusing: the trim that makes room comes after that
+    /// entry. See docs/decisions/room-for-what-is-not-committed.md.</summary>
+    private void TendFullVoters(long now)
+    {
+        long timeout = _host.ElectionTimeoutNanos;
+        for (int i = 0; i < _peers.Length && IsLeader; i++)
+        {
+            Progress peer = _node.Peers[i];
+            if (!_peers[i].Link.IsFull || !peer.IsVoter || peer.State == ProgressState.Snapshot
+                || peer.RefusedAt < now - timeout || peer.RefusesSince > now - (RefusedTimeouts * timeout))
+            {
+                continue;
+            }
+            bool needsState = peer.Match < _applied && _node.CanCommitWithout(i, now);
+            bool isBlocking = peer.Match >= _node.Commit && peer.Match < _node.Log.LastIndex
+                && _pending[(int)(peer.Match - _applied)].PayloadBytes > 0;
+            if (!needsState && !isBlocking) { continue; }
+            _host.Log.Info($"group {Id}: peer {peer.Id} has no room for entry {peer.Match.Next}; "
+                + (needsState ? "it gets the whole state" : "the leader gives way"));
+            Effects effects = BeginStep();
+            if (needsState) { _node.OnEntriesUnavailable(i, now, effects); } else { _node.GiveWay(now, effects); }
+            if (effects.TruncateFrom != default) { TruncateLog(effects.TruncateFrom); }
+            EndStep(effects);
+        }
     }
 
     /// <summary>True if an answer from here would reach the peer as its leader. A replica that is

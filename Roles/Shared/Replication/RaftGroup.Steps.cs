@@ -31,6 +31,7 @@ internal sealed partial class RaftGroup
     internal byte[] CommitKey => _commitKey;
 
     internal LogEnd VoteEnd => _node.VoteEnd;
+    internal bool KnowsEnd => _node.KnowsEnd;
 
     /// <summary>The commit index that was last written to the group's record.</summary>
     internal LogIndex MarkedCommit { get; set; }
@@ -116,6 +117,7 @@ internal sealed partial class RaftGroup
         _node.AllowStandstillUntil(_host.LogDueAt);
         _node.OnTimer(now, effects);
         EndStep(effects);
+        TendFullVoters(now);
         if (_target is not null && !_isTargetReached && _node.IsLeader) { _host.MarkReady(this); }
     }
 
@@ -227,8 +229,8 @@ internal sealed partial class RaftGroup
         }
     }
 
-    /// <summary>Called when acknowledged entries are gone from the log: this replica neither votes nor
-    /// acknowledges before a state transfer.</summary>
+    /// <summary>Called when acknowledged entries are gone from the log: this replica acknowledges nothing
+    /// before a state transfer.</summary>
     internal void OnLogLost()
     {
         if (_isClosed || _isCorrupted) { return; }

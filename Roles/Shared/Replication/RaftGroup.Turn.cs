@@ -104,8 +104,8 @@ internal sealed partial class RaftGroup
         return count;
     }
 
-    /// <summary>True if too much was applied that is not durable here yet: the next entry must be durable.</summary>
-    private bool IsHeldBack => _applied >= _node.Releasable && Machine.WaitsForLog;
+    /// <summary>True if the role pauses, or has applied too much that is not durable here yet.</summary>
+    private bool IsHeldBack => (_applied >= _node.Releasable && Machine.WaitsForLog) || Machine.IsPaused;
 
     private bool ApplyCommitted(int most)
     {

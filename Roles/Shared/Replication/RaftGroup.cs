@@ -97,8 +97,8 @@ internal sealed partial class RaftGroup : IHeartbeatView
     /// <summary>Bytes in the log of entries that are not applied yet.</summary>
     internal long UnappliedBytes => _uncommittedBytes;
 
-    /// <summary>True if the log lost acknowledged entries of this replica. It neither votes nor acknowledges until it
-    /// has received the whole state. Durable.</summary>
+    /// <summary>True if the log lost acknowledged entries of this replica. Until it has received the whole state, it
+    /// acknowledges nothing, and votes only if it knows where its log ended. Durable.</summary>
     public bool IsCorrupted => _isCorrupted;
 
     /// <summary>Number of messages that only corruption or a bug can explain.</summary>
@@ -227,7 +227,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
     {
         NodeId preferred = Config.Preferred;
         bool isPassedOver = preferred == _node.Self ? _host.IsShunned
-            : _host.FindLink(preferred) is { Condition.MayBePreferred: false };
+            : FindLink(preferred) is { Condition.MayBePreferred: false };
         _node.SetPreferred(isPassedOver ? NodeId.None : preferred);
         _node.IsShunned = _host.IsShunned;
         Arm();
@@ -265,6 +265,46 @@ internal sealed partial class RaftGroup : IHeartbeatView
             if (refuses && _peers[i].IsReachable && _node.Peers[i].IsVoter) { return true; }
         }
         return false;
+    }
+
+    // ---- forks ----
+
+    /// <summary>False while the replica is not durable, waits for its witnesses, or is suspended.</summary>
+    public bool TakesPart => _takesPart;
+
+    public RaftMembers AppliedMembers => _node.MembersAt(_applied, out _);
+
+    /// <inheritdoc cref="RaftNode.LeaderCommit"/>
+    public LogIndex LeaderCommit => _node.LeaderCommit;
+
+    /// <summary>Called when <see cref="IStateMachine.IsPaused"/> has become false.</summary>
+    public void ResumeApplying() => _host.MarkReady(this);
+
+    /// <inheritdoc cref="RaftNode.TellCommit"/>
+    public void TellCommit()
+    {
+        if (!_node.IsLeader) { return; }
+        Effects effects = BeginStep();
+        _node.TellCommit(effects);
+        EndStep(effects);
+    }
+
+    /// <inheritdoc cref="RaftNode.TryCommit"/>
+    public bool TryCommit(LogEnd entry)
+    {
+        Effects effects = BeginStep();
+        bool isDone = _node.TryCommit(entry, effects);
+        EndStep(effects);
+        _host.MarkReady(this);
+        return isDone;
+    }
+
+    /// <summary>Lets a durable group of <see cref="ForkedGroup"/> take part.</summary>
+    /// <inheritdoc cref="RaftNode.BeginForked"/>
+    public void BeginForked(bool campaigns)
+    {
+        _node.BeginForked(campaigns, _host.Reactor.NowNanos);
+        BecomeDurable();
     }
 
     // ---- the log's room ----

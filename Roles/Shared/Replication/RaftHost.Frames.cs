@@ -44,6 +44,7 @@ internal sealed partial class RaftHost
         if (!RaftFrameReader.TryOpen(frame.Body, frame.PayloadBytes, out RaftFrameReader reader)) { return false; }
         link.IsFull = reader.SenderIsFull;
         link.TakesOverwrites = reader.SenderTakesOverwrites;
+        link.GrantBlocks = reader.GrantBlocks;
         link.IsEnding = reader.SenderIsEnding;
         link.Pace.OnTold(reader.SenderIsShort, Reactor.NowNanos);
         if (frame.PayloadBytes > 0 && frame.Payload == null) { return false; }

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Shared.Replication.Records;
+using Fastblock.Roles.Shared.Replication.Wire;
 
 namespace Fastblock.Roles.Shared.Replication;
 
@@ -114,5 +115,9 @@ internal sealed partial class RaftHost
         foreach (PeerLink link in _links.Values) { link.MaybeDial(); }
     }
 
-    internal PeerLink? FindLink(NodeId peer) => _links.GetValueOrDefault(peer);
+    /// <summary>Returns the link to the same shard of a peer. For a replica, ask
+    /// <see cref="RaftGroup.FindLink"/>.</summary>
+    internal PeerLink? FindLink(NodeId peer) => FindLink(new PeerShard(peer, Options.Shard));
+
+    internal PeerLink? FindLink(PeerShard peer) => _links.GetValueOrDefault(peer);
 }

@@ -45,6 +45,7 @@ internal sealed partial class RaftHost
     //   and steps down. The next leader is elected above the ceiling by a majority without this replica, which votes
     //   again only after a state transfer. That majority shares enough voters with every earlier one for its leader
     //   to have all committed entries, including those that this replica has lost.
+    // - A replica that knows where its log ended does vote, but only for a log that reaches that end.
     // The two other members of a group of three are enough for that election. So one damaged replica stops the group
     // for no longer than an election takes.
 
@@ -104,7 +105,7 @@ internal sealed partial class RaftHost
     }
 
     /// <summary>Marks the group's state as incomplete.</summary>
-    /// <param name="lost">True if acknowledged entries are gone, so that the replica may not vote either.</param>
+    /// <param name="lost">True if acknowledged entries are gone.</param>
     /// <param name="cleaning">True if the log's cleaner waits for the mark, which may then use
     /// the room kept for cleaning.</param>
     internal Errno SaveRecovery(RaftGroup group, bool lost, IProposalWaiter? done, bool cleaning = false)
@@ -113,7 +114,7 @@ internal sealed partial class RaftHost
         // log ended where it ends now.
         Span<byte> value = stackalloc byte[GroupRecords.RecoveryBytes];
         GroupRecords.EncodeRecovery(value, group.Config.Incarnation,
-            new GroupRecovery(IsIncomplete: true, lost, group.VoteEnd));
+            new GroupRecovery(IsIncomplete: true, lost, group.VoteEnd, group.KnowsEnd));
         _batch.Clear();
         bool fits = _batch.TryPut(GroupRecords.RecoveryKey(group.Id), value);
         Invariant.Require(fits);
@@ -164,19 +165,35 @@ internal sealed partial class RaftHost
             Errno raised = await DiskLog.RaiseTermCeilingAsync(CeilingFor(highest));
             if (raised != Errno.None) { return raised; }
         }
-        foreach (StoredGroup stored in _stored)
+        for (int i = 0; i < _stored.Count; i++)
         {
-            if (!stored.LostLog) { continue; }
+            if (!_stored[i].LostLog) { continue; }
+            StoredGroup stored = WithKnownEnd(_stored[i]);
             Errno marked;
             while ((marked = MarkLost(stored)) == Errno.Again) { await Reactor.Delay(Units.NanosPerMilli); }
             if (marked == Errno.NoSpace) { return NotSettled("the log has no room for the marks"); }
             if (marked != Errno.None) { return marked; }
+            _stored[i] = stored; // only now: votes need the term that comes with the mark
         }
         if (!DiskLog.IsDamaged) { return Errno.None; }
         Errno status = await DiskLog.WaitDurableAsync(DiskLog.LastSequence);
         if (status == Errno.None) { status = await DiskLog.AcknowledgeDamageAsync(); }
         return status == Errno.NoSpace ? NotSettled("the log has no room for what is known") : status;
     }
+
+    /// <summary>Lets a damaged replica vote if its records prove where its log ended.</summary>
+    private StoredGroup WithKnownEnd(StoredGroup stored)
+    {
+        _ = Kv.TryGet(GroupRecords.RecoveryKey(stored.Id), out ReadOnlySpan<byte> value);
+        _ = GroupRecords.TryDecodeRecovery(value, stored.Config.Incarnation, default, out GroupRecovery mark);
+        if (mark is { LostLog: true, KnowsEnd: false }) { return stored; }
+        if (!DiskLog.IsDamaged) { return stored with { KnowsEnd = mark.KnowsEnd }; }
+        return _replay.Ends.Find(DiskLog, stored.Id, stored.Config.Incarnation) is { } end
+            ? stored with { KnowsEnd = true, VoteFloor = LogEnd.Max(stored.VoteFloor, end) } : stored;
+    }
+
+    /// <summary>Logs the ends of all groups, before the log is closed.</summary>
+    public void LogEnds() => _ends?.WriteAll(_groups.Values);
 
     /// <summary>Marks groups whose log is sound but whose data the role has lost. Each needs another replica's state,
     /// and votes meanwhile. Call it before groups are opened or created.</summary>
@@ -231,7 +248,7 @@ internal sealed partial class RaftHost
         if (isMarked && !isNew) { return Errno.None; }
         Span<byte> value = stackalloc byte[GroupRecords.RecoveryBytes];
         GroupRecords.EncodeRecovery(value, incarnation,
-            new GroupRecovery(IsIncomplete: true, LostLog: true, stored.VoteFloor));
+            new GroupRecovery(IsIncomplete: true, LostLog: true, stored.VoteFloor, stored.KnowsEnd));
         Span<byte> hard = stackalloc byte[GroupRecords.HardStateBytes];
         GroupRecords.EncodeHardState(hard, incarnation, new Term(DiskLog.TermCeiling), Options.Self);
         _batch.Clear();

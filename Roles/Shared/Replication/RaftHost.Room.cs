@@ -16,6 +16,9 @@ internal sealed partial class RaftHost
     private readonly QueuedCall _pace;
     private readonly List<RaftGroup> _refusing = [];
 
+    /// <summary>Room in the stores of this node and its peers.</summary>
+    public RoomGrants Grants => field ??= new RoomGrants(this);
+
     /// <summary>Saves the group's term and vote as soon as the log has room for them.</summary>
     internal void RetryHardState(RaftGroup group)
     {

@@ -218,8 +218,10 @@ internal sealed partial class RaftHost
         {
             hasFailed |= link.Watch(now);
             link.Beat(now, _beatBytes, _changes);
+            link.KnockIfAcross();
         }
         TendReadHere();
+        _ends?.Tend(_groups.Values, now);
         TendKeys(now);
         if (hasFailed) { WakeResting(); } // once, even if all fail together, as after a pause of the process
         if (_groups.Count > 0 || _links.Count > 0)

@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Shared.Replication.Peers;
 using Fastblock.Roles.Shared.Replication.Records;
 using Fastblock.Roles.Shared.Replication.Wire;
 using Fastblock.Storage.Kv;
@@ -25,9 +26,10 @@ namespace Fastblock.Roles.Shared.Replication;
 internal sealed partial class RaftHost : ILogListener, ILogOwner
 {
     private readonly OrderedTable<PgId, RaftGroup> _groups = new();
-    private readonly OrderedTable<NodeId, PeerLink> _links = new();
+    private readonly OrderedTable<PeerShard, PeerLink> _links = new();
     private readonly List<StoredGroup> _stored = [];
     private readonly RaftReplay _replay;
+    private readonly EndsWriter? _ends;
     private readonly KvBatch _batch = new();
 
     /// <param name="log">An open log, whose records went to <paramref name="replay"/> while it opened.</param>
@@ -41,7 +43,9 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         log.OnFailed = OnLogFailed;
         Kv = kv;
         _replay = replay;
+        _ends = options.LogsEnds ? new EndsWriter(log, kv) : null;
         Options = options;
+        Directory = new PeerDirectory(options.Shard);
         ElectionTimeoutNanos = options.ElectionTimeoutNanos;
         Prng = prng;
         Log = events ?? Log.Silent(reactor.Clock);
@@ -64,7 +68,10 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     /// <summary>Open groups in order of id.</summary>
     public IReadOnlyCollection<RaftGroup> Groups => _groups.Values;
 
-    /// <summary>Links to all known peers, in order of id.</summary>
+    /// <summary>Call <see cref="FollowDirectory"/> after a change.</summary>
+    public PeerDirectory Directory { get; }
+
+    /// <summary>Links to the same shard of all known peers, and to other shards that were needed; in order.</summary>
     internal List<PeerLink> Links => _links.Values;
 
     /// <summary>Set once, when the log has failed. Nothing more is acknowledged,
@@ -208,6 +215,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             Preferred = config.Preferred,
             NeedsState = stored.Recovering,
             LostLog = stored.LostLog,
+            KnowsEnd = stored.KnowsEnd,
             VoteFloor = stored.VoteFloor,
         };
         group = new RaftGroup(this, id, config, machine, start, applied, stored.MembersIndex);
@@ -243,9 +251,23 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
 
     /// <summary>Sets a peer's address and the uuid of its current device. Called again when the map has other values:
     /// the peer is then connected again.</summary>
-    public void SetPeerAddress(NodeId peer, NetAddress address, Guid instance)
+    public void SetPeerAddress(NodeId peer, NetAddress address, Guid instance, int shards = 1)
     {
-        if (peer != Options.Self) { Link(peer).SetAddress(address, instance); }
+        if (peer == Options.Self) { return; }
+        Directory.SetNode(peer, new PeerDirectory.Node(address, instance, shards));
+        for (int shard = 0; shard < shards; shard++)
+        {
+            PeerShard end = new(peer, shard);
+            (shard == Options.Shard ? Link(end) : FindLink(end))?.SetAddress(address, instance);
+        }
+    }
+
+    /// <summary>Gives each member of each group the link to its shard.</summary>
+    public void FollowDirectory()
+    {
+        if (!Directory.HasChanged) { return; }
+        Directory.HasChanged = false;
+        foreach (RaftGroup group in _groups.Values) { group.FollowDirectory(); }
     }
 
     /// <summary>Accepts a connection from a peer's host, whose Hello.Role is <see cref="RaftHostOptions.Role"/>.
@@ -259,7 +281,8 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             return null;
         }
         // Only nodes that are known, by the map or as members, get memory here.
-        return _links.TryGetValue(peer, out PeerLink? link) && link.Accept(connection) ? link : null;
+        PeerLink? link = LinkIfKnown(new PeerShard(peer, hello.FromShard ?? hello.Shard));
+        return link is not null && link.Accept(connection) ? link : null;
     }
 
     /// <summary>Starts timers and connections. Groups may be opened before and after.</summary>
@@ -292,12 +315,21 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         Features = Options.Features,
     };
 
-    internal PeerLink Link(NodeId peer)
+    /// <summary>Returns the hello of a connection to a peer's shard.</summary>
+    internal Hello HelloTo(int shard) =>
+        OwnHello() with { Shard = (ushort)shard, FromShard = shard == Options.Shard ? null : Options.Shard };
+
+    /// <summary>Returns the link to a shard. Makes it only if the directory has that shard.</summary>
+    internal PeerLink? LinkIfKnown(PeerShard peer) =>
+        Directory.Find(peer.Id, peer.Shard) is null ? FindLink(peer) : Link(peer);
+
+    internal PeerLink Link(PeerShard peer)
     {
         if (!_links.TryGetValue(peer, out PeerLink? link))
         {
             link = new PeerLink(this, peer, Prng.Fork());
             _links.Add(peer, link);
+            if (Directory.Find(peer.Id, peer.Shard) is { } node) { link.SetAddress(node.Address, node.Instance); }
         }
         return link;
     }

@@ -48,6 +48,9 @@ internal sealed record RaftHostOptions
     /// <inheritdoc cref="RaftConfig.ClockMayStop"/>
     public bool ClockMayStop { get; init; }
 
+    /// <summary>True if the host logs the ends of its groups; see <see cref="EndsWriter"/>.</summary>
+    public bool LogsEnds { get; init; }
+
     /// <inheritdoc cref="RaftConfig.AnnouncesCommits"/>
     public bool AnnouncesCommits { get; init; }
 

@@ -35,8 +35,13 @@ internal sealed class RaftReplay : IReplaySink
     /// <summary>Damage in log order.</summary>
     public IReadOnlyList<LogCorruption> Corruptions => _corruptions;
 
+    public ReplayedEnds Ends { get; } = new();
+
+    public void OnKv(ReadOnlySpan<byte> operations, ulong batch) => Ends.OnKv(operations, batch);
+
     public void OnGroupReset(PgId group, ulong incarnation, ulong baseIndex, ulong baseTerm)
     {
+        Ends.OnReached(group, incarnation, baseTerm, baseIndex);
         Found found = GetOrAdd(group);
         if (incarnation < found.Incarnation) { return; }
         found.Entries.Clear();
@@ -45,6 +50,7 @@ internal sealed class RaftReplay : IReplaySink
 
     public void OnEntry(in ReplayedEntry entry)
     {
+        Ends.OnReached(entry.Group, entry.Incarnation, entry.Term, entry.Index);
         Found found = GetOrAdd(entry.Group);
         if (entry.Incarnation < found.Incarnation) { return; }
         if (entry.Incarnation > found.Incarnation)

@@ -50,7 +50,8 @@ internal static class ConfigSchema
         ConfigKey.Integer("mon", "min_in_percent",
             "Silent OSDs are not put out when less than this part of all would be left in.", 0, 100,
             c => c.Mon.MinInPercent, (c, v) => c with { Mon = c.Mon with { MinInPercent = (int)v } }),
-        ConfigKey.Integer("mon", "max_recoveries", "PGs that are copied to or from one OSD at the same time.", 1, 1_000,
+        ConfigKey.Integer("mon", "max_recoveries",
+            "PGs that are copied to or from one OSD at the same time; one below 256 MiB counts in part.", 1, 1_000,
             c => c.Mon.MaxRecoveries, (c, v) => c with { Mon = c.Mon with { MaxRecoveries = (int)v } }),
 
         ConfigKey.Text("osd", "device", "File, block device or spdk:ADDRESS, made by 'fastblock osd mkfs'.",

@@ -20,8 +20,8 @@ internal sealed class HistoryRebuild(ObjectStore store)
 
     private const long RetryNanos = 100 * Units.NanosPerMilli;
 
-    private readonly Stack<(ObjectKey Key, StoredHistory Stored, KeptCounts Counts)> _left = new();
-    private readonly HashSet<(ObjectKey, StoredHistory)> _unmarked = [];
+    private readonly Stack<(ObjectKey Key, uint Onode, StoredHistory Stored, KeptCounts Counts)> _left = new();
+    private readonly HashSet<(ulong Image, uint Index, StoredHistory Stored)> _unmarked = [];
     private long _pagesUnderWay;
 
     /// <summary>Number of histories that the rebuild has yet to take up.</summary>
@@ -33,7 +33,7 @@ internal sealed class HistoryRebuild(ObjectStore store)
     public void Add(ObjectKey key, StoredHistory stored, KeptCounts counts)
     {
         if (Sabotage.Is(SabotageKind.RebuildWithoutHistories)) { return; }
-        _left.Push((key, stored, counts));
+        _left.Push((key, store.Onodes.Find(key), stored, counts));
         UnmarkedPages += stored.Pages;
         store.Blobs.IsIncomplete = true;
     }
@@ -42,7 +42,7 @@ internal sealed class HistoryRebuild(ObjectStore store)
     /// <returns>False if it was marked.</returns>
     public bool TryTakeUnmarked(ObjectKey key, StoredHistory stored)
     {
-        if (!_unmarked.Remove((key, stored))) { return false; }
+        if (!_unmarked.Remove((key.Image, key.Index, stored))) { return false; }
         UnmarkedPages -= stored.Pages;
         return true;
     }
@@ -66,12 +66,13 @@ internal sealed class HistoryRebuild(ObjectStore store)
                 await store.Reactor.Delay(ObjectStore.RetryNanos);
                 continue;
             }
-            (ObjectKey key, StoredHistory stored, KeptCounts counts) = _left.Pop();
+            (ObjectKey key, uint number, StoredHistory stored, KeptCounts counts) = _left.Pop();
             _pagesUnderWay += stored.Pages;
             HistoryTables tables = store.History.RentTables(key);
             Errno status = await tables.ReadAllAsync(stored);
             bool isRepeated = store.Rebuild.IsStopped || (status is Errno.Io && onLost is null);
-            if (isRepeated) { _left.Push((key, stored, counts)); }
+            if (!isRepeated) { key = store.Onodes.PresentKeyOf(key, number); }
+            if (isRepeated) { _left.Push((key, number, stored, counts)); }
             else if (status is Errno.None && TryMark(tables, stored)) { Take(key, stored, counts, tables.Rows); }
             else if (onLost is null) { GiveUp(key, stored); }
             else { onLost(key); }
@@ -113,7 +114,7 @@ internal sealed class HistoryRebuild(ObjectStore store)
 
     private void GiveUp(ObjectKey key, StoredHistory stored)
     {
-        _ = _unmarked.Add((key, stored));
+        _ = _unmarked.Add((key.Image, key.Index, stored));
         if (store.History.Of(key).Stored == stored) { store.History.GiveUp(store.Onodes.Find(key)); }
     }
 }

@@ -55,9 +55,12 @@ internal sealed class HistoryTrimmer(ObjectStore store)
             KeptCounts counts = catalog.TakeDue();
             (ulong from, ulong to) = counts.Due;
             counts.Due = default;
-            LiveSnapshots live = catalog.LiveOf(counts.Key.Image);
-            if (!await TrimImageAsync(counts.Key, live, from, to))
+            LiveSnapshots live = catalog.LiveOf(counts.Image);
+            // A fork moves objects only to a higher group, so none slips past.
+            for (ulong next = 0; !IsStopped && counts.GroupFrom(next) is { } group;)
             {
+                next = group + 1;
+                if (await TrimImageAsync(new ImageKey(group, counts.Image), live, from, to)) { continue; }
                 areAllDone = false;
                 catalog.MarkDue(counts, from);
                 catalog.MarkDue(counts, to);

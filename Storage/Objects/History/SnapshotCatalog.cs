@@ -86,10 +86,50 @@ internal sealed class SnapshotCatalog(ObjectStore store) : IObjectRecordSink
         Dictionary<ulong, KeptCounts> groups =
             CollectionsMarshal.GetValueRefOrAddDefault(_counts, key.Image, out _) ??= [];
         KeptCounts counts = CollectionsMarshal.GetValueRefOrAddDefault(groups, key.Group, out _)
-            ??= new KeptCounts(new ImageKey(key.Group, key.Image));
-        counts.Objects += change;
-        if (counts.Objects == 0) { _ = groups.Remove(key.Group); }
+            ??= new KeptCounts(key.Image);
+        if (counts.CountObjects(key.Group, change) == 0) { _ = groups.Remove(key.Group); }
         if (groups.Count == 0) { _ = _counts.Remove(key.Image); }
+    }
+
+    /// <summary>Counts an object with a history over to another group. Both share their counts from now on.</summary>
+    public void Regroup(ObjectKey key, ulong group)
+    {
+        Dictionary<ulong, KeptCounts> groups = _counts[key.Image];
+        KeptCounts counts = groups[key.Group];
+
+        // A start in the middle of a fork has counted the groups apart.
+        if (!groups.TryAdd(group, counts) && groups[group] is var other && other != counts)
+        {
+            counts.Absorb(other);
+            foreach ((ulong member, _) in other.Groups) { groups[member] = counts; }
+            if (other.Due != default)
+            {
+                MarkDue(counts, other.Due.From);
+                MarkDue(counts, other.Due.To);
+            }
+        }
+        CountObject(key with { Group = group }, 1);
+        CountObject(key, -1);
+    }
+
+    /// <summary>Adds the bytes that an image keeps in a group, by stamp. Shared counts are divided by the room that the
+    /// histories take in each group, so that the parts add up.</summary>
+    public unsafe void AddKeptBytes(ImageKey key, SortedDictionary<ulong, long> into)
+    {
+        if (CountsOf(key.Group, key.Image) is not { } counts) { return; }
+        CollectionTable collections = store.Onodes.Collections;
+        (long from, long to, long all) = (0, 0, 0);
+        foreach ((ulong group, _) in counts.Groups)
+        {
+            long pages = Math.Max(1, collections[collections.Find(key with { Group = group })]->KeptPages);
+            if (group == key.Group) { (from, to) = (all, all + pages); }
+            all += pages;
+        }
+        foreach (KeptCounts.Line line in counts.Lines)
+        {
+            long blocks = (long)(((Int128)line.Blocks * to / all) - ((Int128)line.Blocks * from / all));
+            into[line.Stamp] = into.GetValueOrDefault(line.Stamp) + (blocks * Units.BlockBytes);
+        }
     }
 
     /// <summary>Counts rows in or out.</summary>
@@ -103,14 +143,15 @@ internal sealed class SnapshotCatalog(ObjectStore store) : IObjectRecordSink
             {
                 blocks += rows[end].HasData ? 1 : 0;
             }
-            counts.Add(stamp, change * blocks, change * (end - first - blocks));
-            if (change > 0 && !LiveOf(counts.Key.Image).IsLive(stamp)) { MarkDue(counts, stamp); }
+            counts.Current.Add(stamp, change * blocks, change * (end - first - blocks));
+            if (change > 0 && !LiveOf(counts.Image).IsLive(stamp)) { MarkDue(counts, stamp); }
         }
     }
 
     /// <summary>Notes that rows with a stamp are to be trimmed.</summary>
     public void MarkDue(KeptCounts counts, ulong stamp)
     {
+        counts = counts.Current;
         (ulong from, ulong to) = counts.Due;
         if (to == 0) { _due.Enqueue(counts); }
         counts.Due = (to == 0 ? stamp : Math.Min(from, stamp), Math.Max(to, stamp));

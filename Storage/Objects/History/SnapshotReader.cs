@@ -15,7 +15,14 @@ internal sealed class SnapshotReader(ObjectStore store)
 
     private readonly Dictionary<(ObjectKey, ulong), SnapshotView> _views = [];
     private readonly Queue<SnapshotView> _byAge = new();
+
+    /// <summary>The object of each call that waits for stored rows.</summary>
+    private readonly List<ObjectKey> _waiting = [];
+
     private readonly HistoryRow[] _rows = new HistoryRow[store.Options.BlocksPerObject];
+
+    /// <summary>True if a running call will look for the object again, which must keep its name until then.</summary>
+    public bool IsAt(ObjectKey key) => _waiting.Contains(key);
 
     /// <summary>Starts the read of a snapshot; see <see cref="ObjectReader.Read"/>.</summary>
     public async ReactorTask ReadAsync(ObjectRead read, ObjectReader reader)
@@ -24,7 +31,9 @@ internal sealed class SnapshotReader(ObjectStore store)
         Errno status = store.IsInside(read.FirstBlock, read.Blocks) ? Errno.None : Errno.Invalid;
         while (status is Errno.None && !TryFind(key, read.Snapshot, read.FirstBlock, read.Blocks))
         {
+            _waiting.Add(key);
             status = await LoadAsync(key, read.Snapshot, read.FirstBlock, read.Blocks);
+            _ = _waiting.Remove(key);
         }
         if (store.IsDisposed) { return; }
         if (status is not Errno.None) { (read.KnowsCrcs, read.KnowsHistory) = (false, false); }
@@ -39,10 +48,13 @@ internal sealed class SnapshotReader(ObjectStore store)
         BlockSet live = default, blocks = default;
         while (!TryFind(key, snapshot, 0, _rows.Length))
         {
+            _waiting.Add(key);
             Errno status = await LoadAsync(key, snapshot, 0, _rows.Length);
+            _ = _waiting.Remove(key);
             if (status is not Errno.None) { return (status, blocks); }
         }
         _ = store.GetBlockMap(group, obj, live);
+        store.LostRanges.AddTo(ref live, group, obj, snapshot);
         for (int block = 0; block < _rows.Length; block++)
         {
             if (_rows[block].Stamp == 0 ? live.Has(block) : _rows[block].Page != HistoryRow.Hole) { blocks.Add(block); }
@@ -59,8 +71,15 @@ internal sealed class SnapshotReader(ObjectStore store)
         BlockSet blocks = default;
         while (!TryFind(key, since, 0, _rows.Length))
         {
+            _waiting.Add(key);
             Errno status = await LoadAsync(key, since, 0, _rows.Length);
+            _ = _waiting.Remove(key);
             if (status is not Errno.None) { return (status, blocks); }
+        }
+        (PgId group, ObjectId obj) = (new PgId(key.Group), new ObjectId(new ImageId(key.Image), key.Index));
+        if (store.LostRanges.BlocksOf(group, obj, until) == 0)
+        {
+            store.LostRanges.AddTo(ref blocks, group, obj, since); // a cut between the two has left no rows
         }
         foreach (HistoryRow row in _rows)
         {

@@ -92,6 +92,22 @@ internal sealed unsafe partial class ObjectMover
         }
     }
 
+    /// <summary>Like <see cref="ChooseThese"/>, but leaves in the list just the objects that have yet to move.
+    /// </summary>
+    private void ChooseUnhomed(List<uint> numbers)
+    {
+        BeginBatch();
+        int left = 0;
+        for (int i = 0; i < numbers.Count; i++)
+        {
+            Onode* onode = _store.Onodes[numbers[i]];
+            if (!onode->Live || !onode->NeedsLog) { continue; }
+            if (HasPlace() && !onode->Is(OnodeFlags.Busy)) { Take(numbers[i]); }
+            else { numbers[left++] = numbers[i]; }
+        }
+        numbers.RemoveRange(left, numbers.Count - left);
+    }
+
     private void BeginBatch() =>
         (_objectCount, _moveCount, _copyCount, _foldCount, _writesOnce) = (0, 0, 0, 0, _store.WritesOnce);
 

@@ -59,6 +59,9 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     /// <summary>Objects that need no new tables cost only their records. A batch has this many times as many.</summary>
     private const int CheapShare = 16;
 
+    /// <summary>Pause between two looks at whether another task's batch has ended.</summary>
+    private const long TurnNanos = 200 * Units.NanosPerMicro;
+
     private readonly ObjectStore _store;
     private readonly Reactor _reactor;
     private readonly ObjectStoreOptions _options;
@@ -68,6 +71,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     private readonly uint _dataFrom; // the data region's first block on the device
     private MoveKind _kind;
     private int _waiting; // moves home that wait for the end of another kind of move
+    private int _ahead; // batches that go before those of the running move
     private Func<int>? _pressure;
     private bool _running;
     private long _toMove;
@@ -103,6 +107,27 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     /// <returns>The same as the other overload; Busy = a move is already running.</returns>
     public ReactorTask<Errno> MoveHomeAsync(PgId group) => MoveAsync(null, group, null);
 
+    /// <summary>Moves one batch home at full speed, between two batches of a running move. Clients wait for it.
+    /// </summary>
+    /// <param name="onodes">Numbers of objects. Those that are busy, or do not fit, stay in the list.</param>
+    /// <returns>None; NoSpace; ShutDown; Io.</returns>
+    public async ReactorTask<Errno> MoveAheadAsync(List<uint> onodes)
+    {
+        Errno status = await _store.Rebuild.WaitAsync();
+        if (status is not Errno.None) { return status; }
+
+        // Records would use up the room that the cleaner needs for its own.
+        while (_running && !_store.Records.HasRoomToSpare) { await _reactor.Delay(TurnNanos); }
+        for (_ahead++; _objectCount > 0;) { await _reactor.Delay(TurnNanos); }
+        long moved = _moved;
+        if (!_running) { _waitedForPages = 0; }
+        ChooseUnhomed(onodes);
+        if (_objectCount > 0) { status = await MoveBatchAsync(); }
+        EndBatch(status is Errno.None);
+        (_ahead, _moved) = (_ahead - 1, _running ? moved : 0);
+        return status;
+    }
+
     /// <summary>Moves objects for another purpose than freeing the log. Only folds take several at once.</summary>
     /// <param name="onodes">Numbers of the objects. Those that are gone or busy are left out.</param>
     /// <returns>None; Busy = another move is running or waiting; NoSpace; BadMessage = an object is damaged, and is
@@ -110,7 +135,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     public async ReactorTask<Errno> TidyAsync(List<uint> onodes, MoveKind kind)
     {
         Invariant.Require(kind is MoveKind.Fold || (kind is not MoveKind.Home && onodes.Count == 1));
-        if (_running || _waiting > 0 || _store.Blobs.IsIncomplete) { return Errno.Busy; }
+        if (_running || _waiting > 0 || _ahead > 0 || _store.Blobs.IsIncomplete) { return Errno.Busy; }
         // The log's cleaner may begin to wait at any time, so the records may use its room. That must stay the
         // exception.
         if (!_store.Records.HasRoomToSpare) { return Errno.NoSpace; }
@@ -173,6 +198,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         ulong staleUpTo = _store.LastStale;
         while (true)
         {
+            while (_ahead > 0) { await _reactor.Delay(TurnNanos); }
             bool blocked = ranges is null ? !ChooseOf(group, staleUpTo) : !Choose(ranges, staleUpTo);
             if (_objectCount == 0)
             {
@@ -290,7 +316,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         return kept == 0;
     }
 
-    private int Pressure => _pressure?.Invoke() ?? 100;
+    private int Pressure => _ahead > 0 ? 100 : _pressure?.Invoke() ?? 100;
 
     private int AtOnce => Math.Max(1, _options.MoveRequestsMax * Pressure / 100);
 

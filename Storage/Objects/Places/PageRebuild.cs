@@ -17,7 +17,7 @@ internal sealed class PageRebuild(ObjectStore store) : Gate
 
     private const long RetryNanos = 100 * Units.NanosPerMilli;
 
-    private readonly List<ScatteredSlots> _left = [];
+    private readonly List<(ScatteredSlots Slots, uint Onode)> _left = [];
     private Errno _failure;
 
     /// <summary>Number of place pages that the rebuild has yet to take up.</summary>
@@ -30,7 +30,7 @@ internal sealed class PageRebuild(ObjectStore store) : Gate
     /// <summary>Notes the scattered slots of a record that was loaded.</summary>
     public void Add(ScatteredSlots slots)
     {
-        _left.Add(slots);
+        _left.Add((slots, store.Onodes.Find(slots.Object)));
         store.Blobs.IsIncomplete = !Sabotage.Is(SabotageKind.RebuildNotAwaited);
     }
 
@@ -74,19 +74,21 @@ internal sealed class PageRebuild(ObjectStore store) : Gate
 
     private async ReactorTask MarkAsync(PlacePageReads reads)
     {
-        List<ScatteredSlots> taken = [];
+        List<(ScatteredSlots Slots, uint Onode)> taken = [];
         while (_left.Count > 0 || taken.Count > 0)
         {
             for (; _left.Count > 0 && taken.Count < AtOnce; _left.RemoveAt(_left.Count - 1)) { taken.Add(_left[^1]); }
             reads.Begin();
-            foreach (ScatteredSlots slots in taken) { reads.Add(slots.Object, slots.Places); }
+            foreach ((ScatteredSlots slots, _) in taken) { reads.Add(slots.Object, slots.Places); }
             Errno status = await reads.RunAsync();
             if (IsStopped) { return; }
             if (status is Errno.None)
             {
                 for (int i = 0; i < taken.Count; i++)
                 {
-                    if (reads.IsLost(i) || !store.Scattered.TryMark(reads[i], taken[i].Slots)) { GiveUp(taken[i]); }
+                    (ScatteredSlots slots, uint number) = taken[i];
+                    if (!reads.IsLost(i) && store.Scattered.TryMark(reads[i], slots.Slots)) { continue; }
+                    GiveUp(slots with { Object = store.Onodes.PresentKeyOf(slots.Object, number) });
                 }
                 taken.Clear();
             }

@@ -30,6 +30,11 @@ internal interface IObjectRecords
     /// <returns>False: the batch has no room for that many more bytes.</returns>
     bool TryKeepWhole(int moreBytes) => true;
 
+    /// <summary>Makes the batch atomic, and keeps it so small that a damaged block of the log costs none of it.
+    /// Called after each set of items that belong together.</summary>
+    /// <returns>False: the set did not fit, and was taken back. The first one always fits.</returns>
+    bool TryKeepSmall() => true;
+
     /// <summary>Appends the batch after everything committed before. After a crash, any number of its first records may
     /// be left.</summary>
     /// <param name="cleaning">True if the log's cleaner waits for the batch, which may then

@@ -11,6 +11,7 @@ internal sealed class KvObjectRecords(KvStore store) : IObjectRecords
 {
     private readonly KvBatch _batch = new();
     private bool _isWhole;
+    private (int Count, int Bytes) _small;
 
     public bool AreCrowded => store.IsCrowded;
 
@@ -21,13 +22,22 @@ internal sealed class KvObjectRecords(KvStore store) : IObjectRecords
     public void Begin()
     {
         _batch.Clear();
-        _isWhole = false;
+        (_isWhole, _small) = (false, default);
     }
 
     public bool TryKeepWhole(int moreBytes)
     {
         _isWhole = true;
         return _batch.Bytes + moreBytes <= KvLimits.MaxBatchBytes;
+    }
+
+    public bool TryKeepSmall()
+    {
+        _isWhole = true;
+        bool fits = _small.Count == 0 || _batch.Bytes <= LogEchoes.MaxKvBytes;
+        if (fits) { _small = (_batch.Count, _batch.Bytes); }
+        else { _batch.CutTo(_small.Count, _small.Bytes); }
+        return fits;
     }
 
     public bool TryPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => _batch.TryPut(key, value);

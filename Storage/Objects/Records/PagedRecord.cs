@@ -24,7 +24,7 @@ internal static class PagedRecord
     private const int PatchedAt = 48;
     private const int HeaderBytes = 56;
     private const int TableBytes = 8;
-    private const int PatchBytes = 10;
+    internal const int PatchBytes = 10;
 
     public const int MaxBytes = HeaderBytes + TableBytes + (MaxSlots * (sizeof(uint) + sizeof(ushort)))
         + (Patch.Most * PatchBytes);

@@ -34,6 +34,9 @@ internal struct Collection
     /// <summary>True if a purge record exists.</summary>
     public bool Recorded;
 
+    /// <summary>True if a record of lost ranges exists, or has to be written or deleted.</summary>
+    public bool HasLostRanges;
+
     /// <summary>True if the collection may have empty objects. If not, <see cref="ObjectStore.ForgetBelow"/> need not
     /// look for them among 100,000s of others. The log's cleaner often waits for that call.</summary>
     public bool MayHaveEmpty;

@@ -37,7 +37,7 @@ internal sealed unsafe class CollectionTable : IDisposable
     public void RemoveIfIdle(uint number)
     {
         Collection* idle = this[number];
-        if (idle->Onodes > 0 || idle->PurgedAt > 0 || idle->Dirty) { return; }
+        if (idle->Onodes > 0 || idle->PurgedAt > 0 || idle->Dirty || idle->HasLostRanges) { return; }
         if (idle->NextInGroup != ChunkedSlab.None) { this[idle->NextInGroup]->PrevInGroup = idle->PrevInGroup; }
         if (idle->PrevInGroup != ChunkedSlab.None) { this[idle->PrevInGroup]->NextInGroup = idle->NextInGroup; }
         else if (idle->NextInGroup != ChunkedSlab.None)

@@ -25,4 +25,13 @@ internal static class CrcPageFormat
         BinaryPrimitives.WriteUInt32LittleEndian(identity[20..], page);
         return Crc32C.Append(Crc32C.Compute(identity), contents[..Bytes]);
     }
+
+    /// <summary>Returns the bits of a <see cref="Sum"/> that flip when the object changes its group. CRC-32C is
+    /// linear, so they depend on nothing else.</summary>
+    public static uint ChangeOfSum(ulong group, ulong otherGroup)
+    {
+        Span<byte> zeros = stackalloc byte[Bytes];
+        zeros.Clear();
+        return Sum(new ObjectKey(group, 0, 0), 0, zeros) ^ Sum(new ObjectKey(otherGroup, 0, 0), 0, zeros);
+    }
 }

@@ -108,6 +108,9 @@ internal unsafe struct Onode : ISortedNode<ObjectKey, Onode>
     /// <summary>True if discarded blocks are still present at home; see <see cref="ObjectHistory.Hidden"/>.</summary>
     public readonly bool HidesBlocks => History is not null && History->Hidden is not null;
 
+    /// <summary>True if the object has changes that only a replay of its group's log would bring back.</summary>
+    public readonly bool NeedsLog => OverlayCount > 0 || Is(OnodeFlags.Stale) || HidesBlocks;
+
     /// <summary>The patches, in order of their blocks.</summary>
     public readonly ReadOnlySpan<Patch> Patches => new(PatchMemory, PatchCount);
 

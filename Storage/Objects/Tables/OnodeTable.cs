@@ -75,16 +75,7 @@ internal sealed unsafe class OnodeTable : IDisposable
         (onode->Crcs, onode->Places) = (TablePage.None, TablePage.None);
         onode->OverlayHead = ChunkedSlab.None;
         new Span<uint>(Units(onode), Slots).Fill(Onode.Unmapped);
-        uint collection = Collections.FindOrAdd(new ImageKey(key.Group, key.Image));
-        Collection* owner = Collections[collection];
-        onode->Collection = collection;
-        onode->PrevInCollection = ChunkedSlab.None;
-        onode->NextInCollection = owner->FirstOnode;
-        if (owner->FirstOnode != ChunkedSlab.None) { this[owner->FirstOnode]->PrevInCollection = number; }
-        owner->FirstOnode = number;
-        owner->Onodes++;
-        _byKey.Set(key, number);
-        InOrder.Insert(InOrder.LowerBound(key, out _), onode);
+        Link(number, onode);
         return number;
     }
 
@@ -95,24 +86,28 @@ internal sealed unsafe class OnodeTable : IDisposable
         Invariant.Require(onode->Flags == OnodeFlags.None && onode->OverlayCount == 0 && onode->Pending == 0);
         Invariant.Require(onode->Mapped == 0 && onode->PromisedSlots == 0 && onode->PatchCount == 0);
         Invariant.Require(!onode->Crcs.Exists && !onode->Places.Exists && onode->History is null);
-        Collection* owner = Collections[onode->Collection];
-        if (onode->NextInCollection != ChunkedSlab.None)
-        {
-            this[onode->NextInCollection]->PrevInCollection = onode->PrevInCollection;
-        }
-        if (onode->PrevInCollection != ChunkedSlab.None)
-        {
-            this[onode->PrevInCollection]->NextInCollection = onode->NextInCollection;
-        }
-        else { owner->FirstOnode = onode->NextInCollection; }
-        owner->Onodes--;
-        Collections.RemoveIfIdle(onode->Collection);
-        ObjectKey key = new(onode->Group, onode->Image, onode->Index);
-        _ = _byKey.Remove(key);
-        InOrder.RemoveAt(InOrder.LowerBound(key, out _));
+        Unlink(onode);
         onode->Live = false;
         _slab.Free(number);
     }
+
+    /// <summary>Moves an object that exists to a group that has no onode for it. It keeps its number.</summary>
+    public void Regroup(uint number, ulong group)
+    {
+        Onode* onode = this[number];
+        bool mayBeEmpty = Collections[onode->Collection]->MayHaveEmpty;
+        CountUsage(onode, -1);
+        Unlink(onode);
+        onode->Group = group;
+        Link(number, onode);
+        CountUsage(onode, 1);
+        Collections[onode->Collection]->MayHaveEmpty |= mayBeEmpty;
+    }
+
+    /// <summary>Returns the name that an object has now, from its former name and number.</summary>
+    public ObjectKey PresentKeyOf(ObjectKey key, uint number) =>
+        IsLive(number) && this[number]->Image == key.Image && this[number]->Index == key.Index
+            ? this[number]->Key : key;
 
     /// <summary>Number of the patches of all objects.</summary>
     public long PatchCount { get; private set; }
@@ -196,5 +191,48 @@ internal sealed unsafe class OnodeTable : IDisposable
         _byKey.Dispose();
         Collections.Dispose();
         InOrder.FreeLeaves();
+    }
+
+    private void Link(uint number, Onode* onode)
+    {
+        ObjectKey key = onode->Key;
+        uint collection = Collections.FindOrAdd(new ImageKey(key.Group, key.Image));
+        Collection* owner = Collections[collection];
+        onode->Collection = collection;
+        onode->PrevInCollection = ChunkedSlab.None;
+        onode->NextInCollection = owner->FirstOnode;
+        if (owner->FirstOnode != ChunkedSlab.None) { this[owner->FirstOnode]->PrevInCollection = number; }
+        owner->FirstOnode = number;
+        owner->Onodes++;
+        _byKey.Set(key, number);
+        InOrder.Insert(InOrder.LowerBound(key, out _), onode);
+    }
+
+    private void Unlink(Onode* onode)
+    {
+        Collection* owner = Collections[onode->Collection];
+        if (onode->NextInCollection != ChunkedSlab.None)
+        {
+            this[onode->NextInCollection]->PrevInCollection = onode->PrevInCollection;
+        }
+        if (onode->PrevInCollection != ChunkedSlab.None)
+        {
+            this[onode->PrevInCollection]->NextInCollection = onode->NextInCollection;
+        }
+        else { owner->FirstOnode = onode->NextInCollection; }
+        owner->Onodes--;
+        Collections.RemoveIfIdle(onode->Collection);
+        ObjectKey key = new(onode->Group, onode->Image, onode->Index);
+        _ = _byKey.Remove(key);
+        InOrder.RemoveAt(InOrder.LowerBound(key, out _));
+    }
+
+    /// <summary>Counts an object that exists in or out of its collection.</summary>
+    private void CountUsage(Onode* onode, int change)
+    {
+        Collection* owner = Collections[onode->Collection];
+        owner->Objects += change;
+        owner->Aus += change * (onode->Mapped + onode->PromisedSlots);
+        if (onode->History is not null) { owner->KeptPages += change * onode->History->Charged; }
     }
 }

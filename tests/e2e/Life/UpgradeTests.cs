@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 namespace Fastblock.Tests.E2e.Life;
 
 /// <summary>Goal: a cluster of each release is upgraded one process at a time, its devices are switched to writing
-/// once, it takes its first snapshot, and no client gets an error.
+/// once, it takes its first snapshot, its pool splits, and no client gets an error.
 /// Method: the release's own vstart makes the cluster. Its NBD server carries one verified load, and one of this
 /// version another. In the end the devices must pass fsck.</summary>
 [Collection(E2eCollection.Name)]
@@ -92,7 +92,13 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         string[] taken = DigestsOfSnapshots(cluster);
         rig.LetRun(2);
         Assert.Equal(taken, DigestsOfSnapshots(cluster));
+        cluster.Cli("pool", "set", "vol", "--pgs", "16").Refused(5, "--force");
         _ = old.Finish(cluster);
+        _ = cluster.StopCleanly("nbd");
+        rig.Phase("split");
+        _ = cluster.Cli("pool", "set", "vol", "--pgs", "16").Ok();
+        Shell.Until("16 PGs", () => cluster.Cli("status", "--json").Json().GetProperty("pgs_clean").GetInt32() == 16);
+        Assert.Equal(taken, DigestsOfSnapshots(cluster));
         rig.End(output, stallMaxMillis: double.MaxValue);
         foreach (Faults.Dead dead in cluster.KillHard(osds))
         {

@@ -33,7 +33,8 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
         CancellationTokenSource cancellationTokenSource)
     {
         RunSummary all = new();
-        ILookup<Kind, IXunitTestCase[]> classes = TestCases.GroupBy(one => one.TestMethod.TestClass.Class.Name)
+        IEnumerable<IXunitTestCase> chosen = TestCases.All(IsSoak) ? TestCases : TestCases.Where(one => !IsSoak(one));
+        ILookup<Kind, IXunitTestCase[]> classes = chosen.GroupBy(one => one.TestMethod.TestClass.Class.Name)
             .OrderBy(one => one.Key, StringComparer.Ordinal).Select(one => one.ToArray()).ToLookup(KindOf);
         ConcurrentQueue<IXunitTestCase[]> guests = new(classes[Kind.Guest]), clusters = new(classes[Kind.Cluster]),
             simulations = new(classes[Kind.Simulator]), units = new(classes[Kind.Unit]);
@@ -64,6 +65,10 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
             }
         }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
+
+    /// <summary>The classes of tests/soak run only if a filter chooses nothing else.</summary>
+    private static bool IsSoak(IXunitTestCase one) =>
+        one.TestMethod.TestClass.Class.Name.Contains(".Soak.", StringComparison.Ordinal);
 
     private static Kind KindOf(IXunitTestCase[] ofOneClass)
     {

@@ -44,12 +44,15 @@ internal sealed class LabHost
 
     /// <summary>Runs such a command, and kills it as soon as a file has a text.</summary>
     /// <returns>False if the command has succeeded before.</returns>
-    public bool Kill(string file, string text, params string[] arguments)
+    public bool Kill(string file, string text, params string[] arguments) => Kill(() => Has(file, text), arguments);
+
+    /// <summary>The same, as soon as a condition holds.</summary>
+    public bool Kill(Func<bool> isDue, params string[] arguments)
     {
         string[] line = [.. _enter[1..], Binary.Path, .. arguments, "--root", Files.Root];
         using Process process = Shell.Start(_enter[0], line);
         Stopwatch watch = Stopwatch.StartNew();
-        while (!process.HasExited && !Has(file, text) && watch.Elapsed < TimeSpan.FromMinutes(5)) { Thread.Sleep(1); }
+        while (!process.HasExited && !isDue() && watch.Elapsed < TimeSpan.FromMinutes(5)) { Thread.Sleep(1); }
         process.Kill();
         CommandResult result = Shell.Finish(process, _enter[0], line);
         bool wasKilled = result.Code == 128 + 9;

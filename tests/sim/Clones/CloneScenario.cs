@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
@@ -17,12 +18,13 @@ namespace Fastblock.Tests.Sim.Clones;
 /// <summary>Clones, at least three deep, are written, cut, flattened, cloned and removed, while every party crashes,
 /// stands still or hears late. In one seed of four a medium rots. In another, each machine has a key for one pool
 /// only.</summary>
-internal sealed class CloneScenario(SimWorld world) : FamilyScenario(world, draw => draw)
+internal class CloneScenario(SimWorld world, Func<ClusterDraw, ClusterDraw>? shape = null)
+    : FamilyScenario(world, shape ?? (draw => draw))
 {
     private readonly List<ScenarioKeys> _keys = [];
 
     protected override bool KeepsItsWord => World.Seed % 4 != 3;
-    private bool HasKeys => World.Seed % 4 == 0;
+    protected virtual bool HasKeys => World.Seed % 4 == 0;
 
     public override ISecretSource? SecretsOf(SimHost host) => HasKeys ? Secrets : null;
 

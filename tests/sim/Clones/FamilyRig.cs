@@ -35,6 +35,8 @@ internal sealed class FamilyRig : FamilyScenario, IDisposable
 
     public override long ScrubIntervalNanos => 0;
 
+    protected override uint AllPgs => (uint)Seat.Mon.Map.Pgs.Count();
+
     public override ImageClientOptions Vary(ImageClientOptions options) =>
         options with { Place = null, MaxRequests = MaxRequests, WaitsWhenFull = () => true };
 

@@ -27,7 +27,7 @@ internal abstract class FamilyScenario(SimWorld world, Func<ClusterDraw, Cluster
     private int _made;
 
     protected SimSecrets Secrets { get; } = new(world.Prng.Fork());
-    protected override uint AllPgs => 2 * Draw.PgCount;
+    protected override uint AllPgs => base.AllPgs + Draw.PgCount;
 
     /// <summary>Number of flattens that have ended well.</summary>
     protected int Flattened { get; private set; }
@@ -110,7 +110,7 @@ internal abstract class FamilyScenario(SimWorld world, Func<ClusterDraw, Cluster
     {
         StartOperator();
         World.RunFor(3 * Units.NanosPerSecond); // the first snapshot needs word of all OSDs
-        PoolCreateRequest pool = new() { Name = SmallPool, Replicas = 3, PgCount = Draw.PgCount };
+        PoolCreateRequest pool = new() { Name = SmallPool, Replicas = Draw.Replicas, PgCount = Draw.PgCount };
         pool.ObjectBytes = 64 << 10;
         Do("the second pool", async () => _ = await Operator.AskAsync(new ControlRequest { PoolCreate = pool }));
     }

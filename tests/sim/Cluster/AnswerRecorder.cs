@@ -10,9 +10,10 @@ namespace Fastblock.Tests.Sim.Cluster;
 /// <summary>The connection of a client that only notes what it is answered. Data stays in its queue
 /// until the test takes it out.</summary>
 /// <param name="identity">What the client has proved.</param>
-internal sealed class AnswerRecorder(PeerIdentity? identity = null) : IConnection
+internal sealed class AnswerRecorder(PeerIdentity? identity = null, HelloFeatures features = HelloFeatures.Splits)
+    : IConnection
 {
-    private readonly Hello _peer = new() { Role = PeerRole.Client, Identity = identity };
+    private readonly Hello _peer = new() { Role = PeerRole.Client, Identity = identity, Features = features };
 
     /// <summary>Why the OSD has ended the connection, for lack of a right.</summary>
     public Errno ClosedBy { get; private set; }

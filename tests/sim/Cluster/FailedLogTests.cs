@@ -20,7 +20,7 @@ public sealed class FailedLogTests
         world.Shard!.Host.OnFailed = status => told = status;
 
         world.Disk.Faults.ErrorPerMillion = 1_000_000;
-        world.Do(shard => new PeerPositions(shard).Remember(new NodeId(1), new LogPosition(0, 1, 1)));
+        world.Do(shard => new PeerPositions(shard).Remember(new(new NodeId(1), 0), new LogPosition(0, 1, 1)));
         world.Sim.RunFor(Units.NanosPerSecond);
 
         Assert.Equal(Errno.Io, told);

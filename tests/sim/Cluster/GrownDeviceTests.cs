@@ -1,5 +1,10 @@
 using System;
+using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Tests.Sim.Disk;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Cluster;
@@ -18,5 +23,49 @@ public sealed class GrownDeviceTests
             world.LogLines.Exists(line => line.Contains("the device has grown to 96 MiB", StringComparison.Ordinal)));
         world.Restart();
         world.PutPool();
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_power_cut_at_every_write_of_a_growth_loses_nothing_and_fsck_is_clean(ulong seed, bool writesOnce)
+    {
+        const int Blocks = 16;
+        HashSet<string> seen = [];
+        for ((int cut, bool hasStarted) = (1, false); !hasStarted; cut++)
+        {
+            using OneShard world = new((seed * 100) + (ulong)cut, 24 * Units.MiB)
+            {
+                WriteOnce = writesOnce ? WriteOnceMode.All : WriteOnceMode.None,
+                Grows = true,
+            };
+            OneClient client = new(world);
+            world.Do(shard => client.WriteBlocks(shard, sequence: 1, Blocks));
+            world.Require(() => client.Answers.ContainsKey(2), "the write is answered");
+            Assert.Equal(DataStatus.Ok, client.Answers[2]);
+            long before = world.Shard!.Layout.DataBytes;
+            world.CutPower();
+
+            world.Disk.Enlarge(48 * Units.MiB);
+            world.Disk.Poke((48 * Units.MiB) - (1 << 17), Enumerable.Repeat((byte)0xEE, 1 << 17).ToArray());
+            long last = world.Disk.BegunWrites + cut;
+            world.BeginStart();
+            world.Require(() => world.Disk.BegunWrites >= last || world.Shard is not null, "the write has begun");
+            hasStarted = world.Shard is not null;
+            world.CutPower();
+            seen.UnionWith(SimFsck.RequireClean(world.Disk).Select(row => row.Kind));
+
+            world.Start();
+            world.PutPool();
+            Assert.Equal(before + (22 * Units.MiB), world.Shard!.Layout.DataBytes);
+            uint crc = Crc32C.Compute(Enumerable.Repeat((byte)1, Units.BlockBytes).ToArray());
+            for (int block = 0; block < Blocks; block++)
+            {
+                Assert.Equal((Errno.None, crc), world.ReadBlock(new ObjectId(OneClient.Image.Id, 1), block));
+            }
+            world.CutPower();
+            Assert.Equal(4, SimFsck.RequireClean(world.Disk).Count(row => row.Kind == "label"));
+        }
+        Assert.Superset(new HashSet<string> { "unused_room", "extension" }, seen);
     }
 }

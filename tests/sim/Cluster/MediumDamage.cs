@@ -42,7 +42,7 @@ internal sealed class MediumDamage(ClusterScenario scenario, OsdNode victim)
     {
         if (scenario.IsRetired(victim)) { return; }
         DeviceGeometry geometry = victim.Geometry;
-        int shard = scenario.World.Prng.Below(scenario.Draw.Shards);
+        int shard = scenario.World.Prng.Below(victim.Shards);
         long part = geometry.FirstPartBytes + (shard * geometry.PartBytes);
         (long Offset, long Bytes) log = (part + geometry.LogOffset,
             (long)geometry.SegmentBytes * geometry.SegmentCount);

@@ -148,6 +148,7 @@ internal sealed class MonNode : ISimNode
         ClockMayStop = _scenario.Draw.AreMachinesVirtual,
         OsdOutAfterNanos = _scenario.Draw.OutAfterNanos,
         MaxRecoveries = _scenario.Draw.MaxRecoveries,
+        PlaceBytes = _scenario.Draw.PlaceBytes,
         RememberedRequests = _scenario.Draw.RememberedRequests,
         // Some rest in the middle of their work, as they would with thousands of PGs.
         ItemsPerStep = Id % 2 == 1 ? 3 : 256,

@@ -57,6 +57,8 @@ internal sealed class OneClient
 
     public ulong Generation { get; set; } = 1;
 
+    public uint ObjectIndex { get; set; } = 1;
+
     public void Open(OsdShard shard) => Open(shard, tag: 1);
 
     public void Open(OsdShard shard, ulong tag) => Send(shard, new DataRequest { Tag = tag, Op = DataOp.OpenSession });
@@ -171,7 +173,7 @@ internal sealed class OneClient
         request.Epoch = Epoch ?? shard.Map.Epoch;
         request.Stamp = Stamp;
         request.Image = Image.Id;
-        request.ObjectIndex = request.Op == DataOp.OpenSession ? 0U : 1U;
+        request.ObjectIndex = request.Op == DataOp.OpenSession ? 0U : ObjectIndex;
         request.OwnerGeneration = Generation;
         request.LowestUnfinished = request.Op == DataOp.OpenSession ? 0UL : 1UL;
         shard.OnDataRequest(_link, in request, data);

@@ -71,11 +71,20 @@ internal sealed class OneShard : IShardOwner, IDisposable
     /// <summary>Else the test calls <see cref="Boot"/>.</summary>
     public bool IsBootedAtStart { get; set; } = true;
 
-    public void Start()
+    /// <inheritdoc cref="OsdOptions.Grows"/>
+    public bool Grows { get; set; }
+
+    /// <summary>Starts the process, and waits for nothing.</summary>
+    public void BeginStart()
     {
         Shard = null;
         SimSeat seat = _host.Start().Seats[0];
         seat.Do(() => OpenAsync(seat).Forget());
+    }
+
+    public void Start()
+    {
+        BeginStart();
         Require(() => Shard is not null, "the shard opens");
         if (IsBootedAtStart) { Boot(); }
     }
@@ -272,8 +281,8 @@ internal sealed class OneShard : IShardOwner, IDisposable
             if (made.Status != LabelStatus.Ok) { throw new SimFailure(made.Text); }
             _isFormatted = true;
         }
-        LabelResult label = await LabelledDevice.OpenAsync(seat.Reactor,
-            device, new DeviceExpectation { Kind = NodeKind.Osd });
+        LabelResult label = await DeviceGrowth.OpenAsync(seat.Reactor, device, Grows);
+        if (label.Status != LabelStatus.Ok) { throw new SimFailure(label.Text); }
         var options = new OsdOptions
         {
             Mons = [],

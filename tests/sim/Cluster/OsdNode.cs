@@ -58,6 +58,7 @@ internal sealed class OsdNode : ISimNode
         Prng prng = scenario.World.Prng;
         Host = scenario.World.AddHost($"osd{number}", prng.Between(-scenario.Draw.DriftPpm, scenario.Draw.DriftPpm));
         ClusterDraw draw = scenario.Draw;
+        Shards = draw is { HasOwnShards: true, SmallDiskBytes: 0 } ? 1 + (int)(_storeDraw / 1000 % 4) : draw.Shards;
         bool isSmall = number < draw.SmallOsds || (number >= draw.Osds && draw.SmallDiskBytes > 0);
         DiskBytes = isSmall ? draw.SmallDiskBytes : 96 * Units.MiB;
         _disk = Host.AddDisk(DiskBytes);
@@ -66,6 +67,10 @@ internal sealed class OsdNode : ISimNode
     }
 
     public SimHost Host { get; }
+
+    /// <summary>Set it before the first start, or after <see cref="SwapDevice"/>.</summary>
+    public int Shards { get; set; }
+
     public OsdServer? Server { get; private set; }
 
     /// <summary>It has opened its shards at least once in this life.</summary>
@@ -106,7 +111,8 @@ internal sealed class OsdNode : ISimNode
 
     public SimDisk Disk => _disk;
 
-    public long DiskBytes { get; }
+    /// <summary>Size of the disk when it was formatted.</summary>
+    public long DiskBytes { get; private set; }
 
     /// <summary>Where things are on the device.</summary>
     public DeviceGeometry Geometry
@@ -123,11 +129,14 @@ internal sealed class OsdNode : ISimNode
     public bool WritesOnce => IsStarted && Server!.Shards.All(shard => shard.Objects.WritesOnce);
 
     /// <summary>Converts an address within a shard's part to an offset on the disk.</summary>
-    public static long OffsetOf(OsdShard shard, long address) => shard.Layout.Label.PartOffset(shard.Index) + address;
+    public static long OffsetOf(OsdShard shard, long address) => shard.Part.Locate(address, out _);
+
+    /// <summary>Enlarges the disk. The OSD takes the room at its next start.</summary>
+    public void Grow(long diskBytes) => _disk.Enlarge(diskBytes);
 
     public void Start()
     {
-        SimProcess process = Host.Start(_scenario.Draw.Shards, Buffers);
+        SimProcess process = Host.Start(Shards, Buffers);
         Server = null;
         process.Seats[0].Do(() => StartAsync(process).Forget());
     }
@@ -252,6 +261,7 @@ internal sealed class OsdNode : ISimNode
             MaxAnswerBytes = MaxAnswerBytes,
             ScrubIntervalNanos = _scenario.ScrubIntervalNanos,
             ScrubBytesPerSecond = _scenario.ScrubBytesPerSecond,
+            Grows = _disk.SizeBytes > DiskBytes,
             Features = Features,
             Secrets = _scenario.SecretsOf(Host),
             MoveObjects = _scenario.Draw.MoveObjects,
@@ -318,7 +328,7 @@ internal sealed class OsdNode : ISimNode
         Kind = NodeKind.Osd,
         NodeId = _id ?? 0,
         Device = _device,
-        Shards = _scenario.Draw.Shards,
+        Shards = Shards,
         LogBytes = _scenario.Draw.LogBytes,
         SegmentBytes = (int)(_scenario.Draw.LogBytes / 16),
         Force = true,
@@ -326,6 +336,7 @@ internal sealed class OsdNode : ISimNode
 
     private async ReactorTask MakeAsync(SimSeat seat, SimDiskPort port)
     {
+        DiskBytes = port.SizeBytes;
         var mon = new MonClient(seat.Reactor, seat.Transport, _scenario.ClientOptions(), seat.Reactor.Prng.Fork());
         mon.Start();
         while (_id == null)
@@ -337,7 +348,8 @@ internal sealed class OsdNode : ISimNode
                     DeviceUuid = UuidBytes.ToBytes(_device),
                     Host = Host.Name,
                     SizeBytes = DiskBytes,
-                    Shards = (uint)_scenario.Draw.Shards,
+                    Shards = (uint)Shards,
+                    DropOldClients = Shards != _scenario.Draw.Shards,
                 },
             }, 10 * Units.NanosPerSecond);
             if (reply.Status == ControlStatus.StatusOk) { _id = reply.OsdNewResult.Id; }

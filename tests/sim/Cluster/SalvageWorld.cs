@@ -41,13 +41,18 @@ internal sealed class SalvageWorld : IDisposable
     private readonly List<Dictionary<(uint Object, int Block), List<uint>>> _snapshots = [];
 
     private readonly uint _zeros = Crc32C.Compute(new byte[Units.BlockBytes]);
+    private readonly bool _isHuge;
+    private ulong _cuts;
     private ulong _generation = 1;
     private ulong _sequence;
     private ulong _epoch = 20;
     private bool _isRecovered;
 
-    public SalvageWorld(ulong seed, WriteOnceMode writeOnce = default)
+    /// <param name="isHuge">True if the map gives the image 64 TiB, so that it gets lost ranges; null = the seed
+    /// decides.</param>
+    public SalvageWorld(ulong seed, WriteOnceMode writeOnce = default, bool? isHuge = null)
     {
+        _isHuge = isHuge ?? seed % 3 == 0;
         _prng = new Prng(seed);
         _world = new OneShard(seed) { WriteOnce = writeOnce };
         _world.Start();
@@ -276,7 +281,7 @@ internal sealed class SalvageWorld : IDisposable
             Id = Image,
             Name = "image",
             Pool = pool.Id,
-            SizeBytes = (long)ImageBytes,
+            SizeBytes = _isHuge ? ClusterLimits.MaxImageBytes : (long)ImageBytes,
             OwnerGeneration = _generation,
         };
         PgInfo pg = new()
@@ -305,7 +310,15 @@ internal sealed class SalvageWorld : IDisposable
         }, []);
     }
 
-    private void Change(PgOpKind kind, uint obj, int first, int blocks)
+    /// <summary>Cuts the image, which grows again with the next change. <see cref="Check"/> does not know.</summary>
+    public void Cut(uint objects)
+    {
+        _cuts++;
+        ulong bytes = ImageBytes / Objects * objects;
+        Propose(new PgOpHeader { Kind = PgOpKind.CutImage, Image = Image.Value, ImageBytes = bytes }, []);
+    }
+
+    public void Change(PgOpKind kind, uint obj, int first, int blocks)
     {
         byte[] payload = new byte[kind == PgOpKind.Write ? blocks * Units.BlockBytes : 0];
         for (int i = 0; i < blocks; i++)
@@ -341,6 +354,7 @@ internal sealed class SalvageWorld : IDisposable
     private void Propose(PgOpHeader op, byte[] payload)
     {
         op.Stamp = (ulong)_snapshots.Count;
+        op.SizeGeneration = _cuts;
         byte[] header = op.Bytes.ToArray();
         uint[] crcs = new uint[payload.Length / Units.BlockBytes];
         for (int i = 0; i < crcs.Length; i++)

@@ -8,7 +8,7 @@ namespace Fastblock.Tests.Sim.Disk;
 /// first, and waits while there is none.</summary>
 internal sealed partial class SimDisk
 {
-    private readonly bool[] _hasPlace;
+    private bool[] _hasPlace;
     private long _freePlaces = long.MaxValue;
 
     /// <summary>Somebody else has filled the file system up to so much, or has made

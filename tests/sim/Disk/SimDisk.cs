@@ -45,7 +45,7 @@ internal sealed partial class SimDisk
         public bool IsDirty;
     }
 
-    private readonly BlockState[] _blocks;
+    private BlockState[] _blocks;
     private readonly List<int> _dirty = [];
     private readonly SortedSet<int> _unreadable = [];
     private readonly SortedSet<int> _dead = [];
@@ -71,8 +71,14 @@ internal sealed partial class SimDisk
     /// <summary>What the disk tells the product. Writes that are not durable can be lost either way.</summary>
     public bool HasWriteCache { get; set; } = true;
 
+    /// <summary>Gets the offset of each request that is served, except flushes.</summary>
+    public Action<long>? OnRequest { get; set; }
+
     /// <summary>Requests served so far, for tests that cut power after the n-th.</summary>
     public long ServedCount { get; private set; }
+
+    /// <summary>Writes that were submitted so far, served or not.</summary>
+    public long BegunWrites { get; set; }
 
     /// <summary>Newest completed write.</summary>
     internal ulong Sequence => _sequence;
@@ -83,6 +89,14 @@ internal sealed partial class SimDisk
         var port = new SimDiskPort(this, seat, offsetBytes, sizeBytes ?? SizeBytes - offsetBytes);
         _ports.Add(port);
         return port;
+    }
+
+    /// <summary>Adds room at the end. Ports that are open keep their size.</summary>
+    public void Enlarge(long sizeBytes)
+    {
+        Invariant.Require(sizeBytes >= SizeBytes && sizeBytes % Units.BlockBytes == 0);
+        Array.Resize(ref _blocks, BlockOf(sizeBytes));
+        Array.Resize(ref _hasPlace, _blocks.Length);
     }
 
     /// <summary>The end of the run: its memory serves the next one.</summary>
@@ -143,6 +157,7 @@ internal sealed partial class SimDisk
     internal Errno Serve(IoRequest request, long offsetBytes, ulong flushUpTo, byte[][]? early)
     {
         ServedCount++;
+        if (request.Kind is not IoKind.Flush) { OnRequest?.Invoke(offsetBytes); }
         if (Faults.ErrorPerMillion > 0 && Prng.Chance(Faults.ErrorPerMillion)) { return Errno.Io; }
         switch (request.Kind)
         {

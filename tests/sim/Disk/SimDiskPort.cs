@@ -64,6 +64,7 @@ internal sealed class SimDiskPort : IBlockDevice
         byte[][]? early = request.Kind == IoKind.Write && _disk.Prng.Chance(500_000) ? Gather(request) : null;
         var operation = new Operation(this, request, world.TimeNow, _disk.Sequence, early);
         _underWay.Add(operation);
+        _disk.BegunWrites += request.Kind is IoKind.Write ? 1 : 0;
         latency = (latency * faults.SlowFactor)
             + (request.Kind is IoKind.Read ? faults.ReadDelayNanos : faults.WriteDelayNanos);
         _busyUntil = long.Max(_busyUntil, world.TimeNow) + faults.ServiceNanos
@@ -83,6 +84,8 @@ internal sealed class SimDiskPort : IBlockDevice
         }
         _underWay.Clear();
     }
+
+    public long MeasureSize() => _disk.SizeBytes - _offsetBytes;
 
     public DeviceRoom MeasureRoom() => _disk.MeasureRoom();
 

@@ -90,6 +90,23 @@ internal sealed class FixtureScenario : ClusterScenario
         AwaitEqualReplicas();
         Require(Osds.Select(HasNewFormat).SequenceEqual(wroteOnce), "a device has changed its format by itself");
         SwitchFormat();
+        Grow();
+    }
+
+    /// <summary>Doubles the devices. They have no margins, and the keys must move to the new end.</summary>
+    private void Grow()
+    {
+        long before = Osds[0].Server!.Shards[0].SizeBytes;
+        CutAllPower();
+        foreach (OsdNode osd in Osds) { osd.Grow(2 * osd.DiskBytes); }
+        StartAll();
+        Do(client => client.CheckLast());
+        AwaitEqualReplicas();
+        Require(Osds.All(osd => osd.Server!.Shards[0].SizeBytes > before), "a device has not grown");
+        CutAllPower();
+        foreach (OsdNode osd in Osds) { osd.Disk.Poke(0, new byte[HeaderBlock.AreaBytes]); }
+        StartAll();
+        Do(client => client.CheckLast());
     }
 
     /// <summary>Switches the devices to writing once, as the operator does after an upgrade, and uses them.</summary>

@@ -65,6 +65,7 @@ internal sealed partial class GroupsScenario : Scenario
     {
         Self = new NodeId(node.Id),
         Instance = node.Member.Instance,
+        LogsEnds = true,
         Role = PeerRole.Osd,
         Cluster = Cluster,
         Lease = Draw.Lease,

@@ -6,11 +6,13 @@ using Fastblock.Tests.Sim.Attachments;
 using Fastblock.Tests.Sim.Clones;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Groups;
+using Fastblock.Tests.Sim.Growth;
 using Fastblock.Tests.Sim.Lanes;
 using Fastblock.Tests.Sim.Links;
 using Fastblock.Tests.Sim.Nvmf;
 using Fastblock.Tests.Sim.Protocol;
 using Fastblock.Tests.Sim.Restores;
+using Fastblock.Tests.Sim.Shards;
 using Fastblock.Tests.Sim.Shares;
 using Fastblock.Tests.Sim.Snapshots;
 using Fastblock.Tests.Sim.World;
@@ -62,6 +64,7 @@ internal static class FixedSeeds
             draw => draw with { Mons = 1, Osds = 3, Replicas = 3, LongOperationsPerSecond = 22 })),
         ["images"] = new Entry(45, world => new ImagesScenario(world)),
         ["rebalance"] = new Entry(14, world => new RebalanceScenario(world)),
+        ["shards"] = new Entry(4, world => new OwnShardsScenario(world)),
         ["poolset"] = new Entry(10, world => new PoolSetScenario(world)),
         ["mixed"] = new Entry(12, world => new MixedScenario(world)),
         ["latemaps"] = new Entry(6, world => new LateMapScenario(world)),
@@ -81,6 +84,9 @@ internal static class FixedSeeds
         ["clones"] = new Entry(16, world => new CloneScenario(world), TakesShortRoom: false),
         ["writers"] = new Entry(12, world => new WriterScenario(world), TakesShortRoom: false),
         ["attachments"] = new Entry(8, world => new AttachmentScenario(world), TakesShortRoom: false),
+        ["splits"] = new Entry(26, SplitScenarios.Create, TakesShortRoom: false),
+        ["hardsplits"] = new Entry(0, SplitScenarios.CreateHard, TakesShortRoom: false),
+        ["growth"] = new Entry(4, world => new GrowthScenario(world), TakesShortRoom: false),
     };
 
     /// <summary>Seeds beyond the ranges that reach rare cases.</summary>
@@ -97,6 +103,7 @@ internal static class FixedSeeds
         ["restores"] = [10996, 20687, 21469], // the recovered map does not name a PG's leader
         ["stalls"] = [101004, 101091], // a shortage begins long after the stall; PGs stall in turn
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
+        ["splits"] = [3291], // a fence ends two fills that one write waits for
     };
 
     private static readonly ConcurrentDictionary<(string Name, ulong Seed), Lazy<SimResult>> Results = new();

@@ -11,9 +11,13 @@ internal sealed record SimOptions
     /// <summary>True if the devices of OSDs are nearly full.</summary>
     public bool IsRoomShort { get; init; }
 
+    /// <summary>True if OSDs differ in their number of shards.</summary>
+    public bool HasOwnShards { get; init; }
+
     /// <summary>These options as the runner takes them, each after a space. The defect is left out.</summary>
     public string Arguments =>
-        $"{(TroubleSeconds == 0 ? "" : $" --virtual-seconds {TroubleSeconds}")}{(IsRoomShort ? " --full" : "")}";
+        $"{(TroubleSeconds == 0 ? "" : $" --virtual-seconds {TroubleSeconds}")}{(IsRoomShort ? " --full" : "")}"
+        + (HasOwnShards ? " --own-shards" : "");
 
     /// <summary>The defect that is switched on.</summary>
     public SabotageKind Sabotage { get; init; }

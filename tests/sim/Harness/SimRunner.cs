@@ -75,6 +75,7 @@ internal static class SimRunner
         {
             TroubleSeconds = options.TroubleSeconds,
             IsRoomShort = options.IsRoomShort,
+            HasOwnShards = options.HasOwnShards,
         };
         WriteLog(
             $"{name} {seed} begins{(sabotage == SabotageKind.None ? "" : $" with {sabotage}")}{Environment.NewLine}");

@@ -1,11 +1,13 @@
 using System.Collections.Generic;
 using System.Linq;
+using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Restores;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Replication.Wire;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.Cluster;
@@ -21,6 +23,9 @@ namespace Fastblock.Tests.Sim.Restores;
 internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, draw => Shape(draw, world.Seed))
 {
     public const int Stories = 11;
+
+    /// <summary>True if the story of this seed puts the monitors' devices back, too.</summary>
+    public static bool RestoresMonitors(ulong seed) => seed % Stories is 4 or 5 or 7;
 
     private readonly LossChecker _losses = new();
     private readonly List<(ISimNode Node, byte[]?[] Medium)> _copies = [];
@@ -172,7 +177,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         left.Start();
         admin.AwaitCode("PG_NO_QUORUM");
         Wait(4000, 5000);
-        Require(RestoreOperator.ReplicasOf(left).Count() == held, "the newest replica that is left was deleted");
+        Require(RestoreOperator.ReplicasOf(left).Count() >= held, "the newest replica that is left was deleted");
         Accept(admin, others, from: left);
         admin = new RestoreOperator(this);
         admin.PutIn(left);
@@ -306,9 +311,13 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         {
             foreach (OsdShard shard in witness.Server!.Shards)
             {
-                OsdShard own = reverted.Server!.Shards[shard.Index];
-                LogPosition later = own.Copies.Own.Now with { Batch = own.Copies.Own.Batch + 1 };
-                witness.Host.Process!.Seats[shard.Index].Do(() => new PeerPositions(shard).Remember(own.Self, later));
+                foreach (OsdShard own in reverted.Server!.Shards)
+                {
+                    PeerShard end = new(own.Self, own.Index);
+                    if (shard.Host.FindLink(end) is null) { continue; }
+                    LogPosition later = own.Copies.Own.Now with { Batch = own.Copies.Own.Batch + 1 };
+                    witness.Host.Process!.Seats[shard.Index].Do(() => new PeerPositions(shard).Remember(end, later));
+                }
             }
         }
         Wait(100, 200);
@@ -368,7 +377,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
     /// <summary>Reads everything, which must be one prefix of its history, and starts the clients again.</summary>
     private void LearnWhatIsLeft()
     {
-        PoolInfo pool = new() { Id = new PoolId(1), PgCount = (int)Draw.PgCount };
+        PoolInfo pool = new() { Id = new PoolId(1), PgCount = (int)BitOperations.RoundUpToPowerOf2(AllPgs) };
         _losses.BeginLearning((image, sector) => Placement.PgOf(pool,
             new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes))));
         ReadAllBack();

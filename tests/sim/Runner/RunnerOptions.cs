@@ -18,6 +18,7 @@ internal sealed record RunnerOptions
           --minutes N           stop after so many minutes of real time (default: when the seeds are done)
           --jobs N              processes that simulate (default: one for each core)
           --virtual-seconds N   trouble lasts so long in every seed, e.g. 300 (default: some seconds, as the seed says)
+          --own-shards          each OSD has one to four shards
           --full                the devices of OSDs are nearly full, and no write may be refused for that
           --sabotage KIND       with this deliberate defect; seeds that notice it are then no failures
           --seed-minutes N      a seed that takes longer in real time has failed (default: 10)
@@ -54,9 +55,17 @@ internal sealed record RunnerOptions
     public bool IsTraced { get; private init; }
     public bool IsRoomShort { get; private init; }
 
+    /// <summary>True if OSDs differ in their number of shards.</summary>
+    public bool HasOwnShards { get; private init; }
+
     /// <summary>Options of each seed, without its trace.</summary>
-    public SimOptions OfSeed =>
-        new() { Sabotage = Sabotage, TroubleSeconds = TroubleSeconds, IsRoomShort = IsRoomShort };
+    public SimOptions OfSeed => new()
+    {
+        Sabotage = Sabotage,
+        TroubleSeconds = TroubleSeconds,
+        IsRoomShort = IsRoomShort,
+        HasOwnShards = HasOwnShards,
+    };
 
     /// <summary>Its seeds are clusters that live long.</summary>
     public bool IsLong => TroubleSeconds >= LongSeconds && Scenarios is ["mixed" or "cluster" or "three"];
@@ -74,7 +83,7 @@ internal sealed record RunnerOptions
         for (int i = 0; i < arguments.Count; i++)
         {
             string name = arguments[i];
-            bool isFlag = name is "--trace" or "--full" or "--worker";
+            bool isFlag = name is "--trace" or "--full" or "--own-shards" or "--worker";
             if (!isFlag && i + 1 == arguments.Count)
             {
                 wrong = $"{name} needs a value";
@@ -106,6 +115,7 @@ internal sealed record RunnerOptions
         "--log" => this with { LogPath = value },
         "--hashes" => this with { HashPath = value },
         "--trace" => this with { IsTraced = true },
+        "--own-shards" => this with { HasOwnShards = true },
         "--full" => this with { IsRoomShort = true },
         "--worker" => this with { IsWorker = true },
         _ => null,

@@ -36,6 +36,7 @@ internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<
         SimProcess process = Host.Start(2);
         MonClientOptions options = scenario.ClientOptions();
         bool isOlder = _mayBeOlder && scenario.World.Prng.Below(4) == 0;
+        if (isOlder && scenario.Splitter is not null) { UpgradeLate(process); }
         ClientSeat first = new(scenario, process.Seats[0], options, isOlder);
         ClientSeat second = new(scenario, process.Seats[1], options, isOlder);
         _working = users.Count + (Chore is null ? 0 : 1);
@@ -48,6 +49,19 @@ internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<
             _working--;
         }
     }
+
+    /// <summary>An older version gets nothing from a pool that splits. It tries for a while, and is replaced.</summary>
+    private void UpgradeLate(SimProcess process) => scenario.World.Schedule(scenario.Pause(3000), () =>
+    {
+        if (!process.IsAlive) { return; }
+        if (!scenario.Splitter!.HasAsked)
+        {
+            UpgradeLate(process);
+            return;
+        }
+        Host.Kill();
+        Start();
+    });
 
     private async ReactorTask OwnAsync(ClientSeat first, ClientSeat second, Func<VolumeUse?> user)
     {

@@ -5,7 +5,6 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 
@@ -25,7 +24,7 @@ internal sealed class ReplicaAudit(SnapshotScenario scenario, OsdNode osd, OsdSh
         for (int first = 0; first < snapshot.Contents!.Length; first += VolumePort.MaxSectors)
         {
             ObjectId target = new(snapshot.Volume.Id, (uint)(first / ObjectSectors));
-            PgId pg = Placement.PgOf(shard.Map.Pools.Single(), target);
+            PgId pg = shard.Map.PgOf(shard.Map.Pools.Single(), target);
             if (!shard.TryGetPg(pg, out _)) { continue; }
             int count = Math.Min(VolumePort.MaxSectors, snapshot.Contents.Length - first);
             byte[] data = Ask(pg, DataOp.Read, first, count, 0);

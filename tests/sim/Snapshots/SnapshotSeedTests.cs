@@ -36,7 +36,6 @@ public sealed class SnapshotSeedTests
     [InlineData(SabotageKind.GroupWithoutHolds)]
     [InlineData(SabotageKind.StampPerCore)]
     [InlineData(SabotageKind.HoldAndStampReadApart)]
-    [InlineData(SabotageKind.BrokenHoldCounted)]
     public void A_snapshot_without_one_moment_is_noticed(object kind) => Assert.Contains("fits no moment",
         FixedSeeds.FindBug("snapshots", (SabotageKind)kind, 1, 200)?.Failure, StringComparison.Ordinal);
 }

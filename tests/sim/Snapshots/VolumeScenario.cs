@@ -56,6 +56,9 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
     public override long ScrubIntervalNanos => World.Seed % 3 == 0 ? 5 * Units.NanosPerSecond : 0;
 
     protected override bool ChangesOsds => Draw.MovesPgs;
+
+    /// <summary>Makes all pauses of clients longer, for a scenario with many steps.</summary>
+    protected virtual int PauseFactor => 1;
     protected List<OwnerNode> Owners { get; } = [];
     protected MediumDamage? Damage { get; private set; }
     public SnapshotOperator Operator { get; private set; } = null!;
@@ -71,10 +74,10 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
     public void CountIo() => _ios++;
 
     public long Pause(int maxMillis) =>
-        World.Prng.Between(1, maxMillis * Units.NanosPerMilli) * (World.TroubleSeconds > 0 ? 16 : 1);
+        World.Prng.Between(1, maxMillis * Units.NanosPerMilli) * (World.TroubleSeconds > 0 ? 16 : PauseFactor);
 
     /// <summary>Begins a fast chain and a slow one.</summary>
-    public void Burst()
+    public override void Burst()
     {
         Chain(links: 12, maxPauseNanos: 1);
         Chain(links: 6, 10 * Units.NanosPerMilli);
@@ -120,8 +123,13 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
         ofOwners.Begin();
         if (prng.Below(3) > 0) { Every(1000, DelayMaps); }
         if (prng.Below(4) > 0) { Every(400, Tidy); }
-        if (!KeepsItsWord) { (Damage = new MediumDamage(this, Osds[prng.Below(Osds.Count)])).Schedule(); }
+        BeginDamage();
         return ofOwners;
+    }
+
+    protected virtual void BeginDamage()
+    {
+        if (!KeepsItsWord) { (Damage = new MediumDamage(this, Osds[World.Prng.Below(Osds.Count)])).Schedule(); }
     }
 
     /// <summary>Waits for the end of all work, and for the repair of all damage.</summary>
@@ -152,7 +160,7 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
     }
 
     public PgId PgOf(Volume volume, ObjectId obj) =>
-        Placement.PgOf(Seat.Mon.Map.Pools.Single(pool => pool.Name == volume.Pool), obj);
+        Seat.Mon.Map.PgOf(Seat.Mon.Map.Pools.Single(pool => pool.Name == volume.Pool), obj);
 
     private string Used() => string.Concat(
         from osd in Osds
@@ -192,7 +200,7 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
     {
         OsdNode osd = Osds[World.Prng.Below(Osds.Count)];
         if (!osd.IsStarted) { return; }
-        OsdShard shard = osd.Server!.Shards[World.Prng.Below(Draw.Shards)];
+        OsdShard shard = osd.Server!.Shards[World.Prng.Below(osd.Shards)];
         (PgId pg, ObjectId obj) = AnyObject();
         osd.Host.Process!.Seats[shard.Index].Do(() =>
         {

@@ -38,6 +38,9 @@ internal sealed class SimWorld : IDisposable
     /// <summary>True if the devices of OSDs are nearly full.</summary>
     public bool IsRoomShort { get; init; }
 
+    /// <summary>True if OSDs differ in their number of shards.</summary>
+    public bool HasOwnShards { get; init; }
+
     /// <summary>Returns the keys of processes on a host; null = no process has any, unless it makes its own.</summary>
     public Func<SimHost, IKeyRing?>? KeysOf { get; set; }
 

@@ -72,7 +72,7 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
         else { Clock.NowNanos += 1000; }
     }
 
-    public ImageIo Start(ImageOp op, long offset, long length, byte[]? data = null)
+    public ImageIo Start(ImageOp op, long offset, long length, byte[]? data = null, ImageClient? other = null)
     {
         ImageIo io = new(this);
         io.Prepare(op, offset, length);
@@ -83,7 +83,7 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
             io.AddData(buffer, 0, data.Length);
             io.Owner = buffer;
         }
-        Client.Submit(io);
+        (other ?? Client).Submit(io);
         return io;
     }
 

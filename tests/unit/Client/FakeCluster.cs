@@ -12,6 +12,7 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Tests.Unit.Client;
 
+// Length: one object plays the OSDs, the transport and the monitors, which share their state.
 /// <summary>Three OSDs as one scripted object: one store, a leader per PG that the test moves, and a hook that may
 /// answer a request in any other way. Checks what every real OSD relies on: sessions, sequences, checksums.</summary>
 internal sealed class FakeCluster : ITransport, IImageAuthority
@@ -76,6 +77,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     public BufferPool Buffers { get; } = new([(4096, 256), (65536, 64), (512 * 1024, 64)]);
     public ClusterMap Map { get; } = new();
     public uint[] Leaders { get; } = new uint[PgCount];
+    public FakeSplits Splits => field ??= new FakeSplits(this);
     public byte[] Data { get; }
 
     /// <summary>True for each block that was ever written; a discard does not clear it.</summary>
@@ -287,6 +289,8 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         }
         Seen?.Add((request.Op, request.Stamp, request.Since));
         DataReply reply = new() { Tag = request.Tag, Pg = request.Pg, Epoch = Map.Epoch };
+        if (Splits.Ignores(in request)) { return; }
+        reply.Depth = Splits.DepthOf(request.Pg);
         DataStatus? scripted = Script?.Invoke(frame.Connection, request.Op, request.Sequence);
         if (scripted == NoAnswer) { return; }
         PooledBuffer? payload = null;
@@ -295,17 +299,20 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         {
             reply.Status = scripted.Value;
         }
-        else if (Leaders[request.Pg.Number] != frame.Connection.Osd && (request.Flags & DataFlags.AnyReplica) == 0)
+        else if (Splits.RefusalOf(in request, frame.Connection) is { } refusal) { reply.Status = refusal; }
+        else if (Leaders[request.Pg.Number % PgCount] != frame.Connection.Osd
+            && (request.Flags & DataFlags.AnyReplica) == 0)
         {
             reply.Status = DataStatus.NotLeader;
             reply.Flags = DataReplyFlags.HasHint;
-            reply.LeaderHint = new OsdId(Leaders[request.Pg.Number]);
+            reply.LeaderHint = new OsdId(Leaders[request.Pg.Number % PgCount]);
         }
         else
         {
             if (request.Op == DataOp.Read) { Reads[frame.Connection.Osd]++; }
             reply.Status = Execute(in request, frame.Payload, ref reply, ref payload, ref payloadBytes);
         }
+        if (Splits.LosesReplies && payload is null) { return; }
         FakeFrame answer = RentFrame(frame.Connection, _replyBody.AsSpan(0, reply.Write(_replyBody)));
         answer.Payload = payload;
         answer.PayloadBytes = payloadBytes;
@@ -345,6 +352,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         }
         if (request.IsMutation)
         {
+            if (TrackSequences && Splits.IsFinished(in request)) { return DataStatus.Ok; }
             HighestWindow = Math.Max(HighestWindow, request.Sequence - request.LowestUnfinished + 1);
             if (request.Op == DataOp.CompareAndWrite) { return CompareAndWrite(in request, data!, (int)at); }
             if (request.Op == DataOp.Write && !ChecksumsMatch(in request, data!))
@@ -424,7 +432,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
         List<uint> list = [0, 0];
         for (uint index = request.ObjectIndex; index < Data.Length / ObjectBytes && list[1] == 0; index++)
         {
-            if (Placement.PgNumber(new ObjectId(request.Image, index), PgCount) != request.Pg.Number) { continue; }
+            if (Splits.PgOf(new ObjectId(request.Image, index)) != request.Pg.Number) { continue; }
             if (!Written.AsSpan((int)(index * (ObjectBytes / 4096L)), ObjectBytes / 4096).Contains(true)) { continue; }
             if (Inherited is not null && request.Heir == default) { continue; }
             if (list.Count < ListPage + 2) { list.Add(index); } else { list[1] = index; }

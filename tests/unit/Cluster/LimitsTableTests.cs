@@ -1,9 +1,11 @@
+using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Vhost.Block;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.Unit.Config;
@@ -49,13 +51,38 @@ public sealed class LimitsTableTests
         ("queues of a virtual machine's disk", Number(BlkDevice.MaxQueues)),
     ];
 
+    /// <summary>Rows whose number a cluster may be unable to reach, with what ends first.</summary>
+    private static readonly Dictionary<string, string> OnlyAccepted = new()
+    {
+        ["OSDs"] = "[connections and the planner](#large-clusters)",
+        ["pools"] = "[the planner](#large-clusters), by the PGs of all pools",
+        ["PGs of a pool"] = "[sessions](#images-and-pgs)",
+        ["images"] = "[sessions](#images-and-pgs)",
+        ["snapshots"] = "[the monitors' store](#large-clusters)",
+        ["clients of one monitor"] = "[the leading monitor](#large-clusters)",
+    };
+
+    [Fact]
+    public void The_manual_has_the_costs_of_records()
+    {
+        string formulas = $"""
+            ```
+            log of a shard   = {RecordBudget.ReplicaBytes} bytes x replicas + {RecordBudget.ClosedSessionBytes} bytes x sessions + 60 to 700 bytes x objects
+            an open session  = up to {RecordBudget.OpenSessionBytes} bytes, and 144 for each further writer
+            ```
+
+            """;
+        GeneratedParts.CheckPart(RepositoryFiles.PathOf("docs", "operate", "limits.md"), "records", formulas);
+    }
+
     [Fact]
     public void The_manual_has_the_limits()
     {
-        StringBuilder table = new("| what | at most |\n|---|---|\n");
+        StringBuilder table = new("| what | accepted | may end earlier by |\n|---|---|---|\n");
         foreach ((string what, string most) in Limits)
         {
-            _ = table.Append(CultureInfo.InvariantCulture, $"| {what} | {most} |\n");
+            string earlier = OnlyAccepted.TryGetValue(what, out string? why) ? $" {why}" : "";
+            _ = table.Append(CultureInfo.InvariantCulture, $"| {what} | {most} |{earlier} |\n");
         }
         GeneratedParts.CheckPart(RepositoryFiles.PathOf("docs", "operate", "limits.md"), "limits", table.ToString());
     }

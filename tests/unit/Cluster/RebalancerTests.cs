@@ -125,7 +125,8 @@ public sealed class RebalancerTests
             (members, p) => new RebalancePg(random.Shards[p], [.. members.Select(o => all[o].Id)], []))];
         pgs = [.. Rebalancer.Plan(all[..before], pgs, 3, shards, HostOf)
             .Select((members, p) => pgs[p] with { Target = members })];
-        RebalanceFlow flow = new(all, new PlacementTargets(all), pgs, 3, shards, WorkSteps.None);
+        PoolShards equal = PoolShards.Equal(random.Shards, all.Count, shards);
+        RebalanceFlow flow = new(all, new PlacementTargets(all), pgs, 3, equal, WorkSteps.None);
         Assert.True(flow.RunAsync().IsCompleted);
         Assert.InRange(flow.Relaxations, 1, RebalanceFlow.MostRelaxations);
         int moved = pgs.Select((pg, p) => flow.MembersOf(p).Count(osd => !pg.Target.Contains(osd))).Sum();

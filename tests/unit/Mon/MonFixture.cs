@@ -23,9 +23,10 @@ internal sealed class MonFixture
     private ulong _sequence;
 
     /// <param name="secrets">Null = the cluster cannot have keys.</param>
-    public MonFixture(int shards = 2, ulong seed = 1, ISecretSource? secrets = null)
+    /// <param name="placeBytes">0 = small PGs move as few at a time as large ones.</param>
+    public MonFixture(int shards = 2, ulong seed = 1, ISecretSource? secrets = null, long placeBytes = 0)
     {
-        Options = new MonOptions { MovesPgs = true, Secrets = secrets };
+        Options = new MonOptions { MovesPgs = true, Secrets = secrets, PlaceBytes = placeBytes };
         Facts = new MonFacts(Store, Options);
         Upkeep = new MonUpkeep(Facts);
         Reports = new MonReports(Facts, Upkeep);
@@ -56,6 +57,9 @@ internal sealed class MonFixture
 
     /// <summary>The peer that asks: one without a key.</summary>
     public Caller Caller { get; set; } = new(PeerRole.Client, 0, "", default, Guid.Empty, false);
+
+    /// <summary>What OSDs announce.</summary>
+    public HelloFeatures OsdFeatures { get; set; }
 
     /// <summary>What every complete replica has.</summary>
     public long PgBytes { get; set; } = 4096;
@@ -113,7 +117,7 @@ internal sealed class MonFixture
         {
             uint id = (uint)Map.OsdCount;
             Do(new ControlRequest { OsdNew = NewOsd(id, $"h{id / perHost}") });
-            Do(new ControlRequest { OsdBoot = BootOf(id) });
+            Do(new ControlRequest { OsdBoot = new(BootOf(id)) { Features = (ulong)OsdFeatures } });
         }
         return this;
     }
@@ -157,6 +161,7 @@ internal sealed class MonFixture
             SizeBytes = Units.GiB,
             UsedBytes = Units.MiB,
             Full = true,
+            Features = (ulong)OsdFeatures,
         };
         foreach (PgInfo pg in Map.Pgs)
         {

@@ -113,7 +113,7 @@ public sealed class MonOsdTests
     {
         MonFixture mon = new();
         AssertRefused(ControlStatus.StatusPermission, r => r.ClusterUuid = UuidBytes.ToBytes(Guid.NewGuid()));
-        AssertRefused(ControlStatus.StatusWrongState, r => r.Shards = 3);
+        AssertRefused(ControlStatus.StatusInvalid, r => r.Shards = 65);
         AssertRefused(ControlStatus.StatusInvalid, r => r.SizeBytes = 0);
         AssertRefused(ControlStatus.StatusInvalid, r => r.Host = "");
         AssertRefused(ControlStatus.StatusInvalid, r => r.Host = "a\nb");

@@ -33,15 +33,16 @@ public sealed class OutlierTests
     public void A_host_counts_once_however_many_OSDs_it_has()
     {
         HostFigures figures = new();
-        for (int i = 0; i < 10; i++) { figures.Add("large", 1); }
-        figures.Add("small", 0);
-        figures.Add("", 1);
+        uint osd = 0;
+        for (int i = 0; i < 10; i++) { figures.Add(osd++, "large", 1); }
+        figures.Add(osd++, "small", 0);
+        figures.Add(osd++, "", 1);
         Assert.Equal(0, figures.TakeMajority());
-        figures.Add("a", 1);
+        figures.Add(osd++, "a", 1);
         Assert.Null(figures.TakeMajority());
         foreach ((string host, long figure) in new[] { ("a", 9L), ("a", 5L), ("b", 2L), ("", 100L) })
         {
-            figures.Add(host, figure);
+            figures.Add(osd++, host, figure);
         }
         Assert.Equal(5, figures.TakeMedian());
         Assert.Null(figures.TakeMedian());
@@ -51,8 +52,12 @@ public sealed class OutlierTests
     public void The_OSDs_of_a_cluster_on_one_host_count_each()
     {
         HostFigures figures = new();
-        figures.Add("", 1);
-        figures.Add("", 1);
+        uint osd = 0;
+        figures.Add(osd, "", 1);
+        figures.Add(osd, "", 1);
+        Assert.Null(figures.TakeMajority()); // two shards of one OSD
+        figures.Add(osd, "", 1);
+        figures.Add(osd + 1, "", 1);
         Assert.Equal(1, figures.TakeMajority());
     }
 

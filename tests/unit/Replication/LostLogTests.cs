@@ -155,7 +155,7 @@ public sealed class LostLogTests
         Assert.True(world.Sim.RunUntil(condition, 10 * Units.NanosPerSecond), otherwise);
 
     /// <summary>Damages a batch in the middle of the node's log, and all that repeat what it said.</summary>
-    private static void Rot(ReplicaNode node, ulong batch)
+    internal static void Rot(ReplicaNode node, ulong batch)
     {
         for (ulong next = 0; next <= LogEchoes.Depth; next++) { RotOne(node, batch + next); }
     }

@@ -40,6 +40,9 @@ internal sealed class ReplicaWorld : IDisposable
     public DiskLogOptions LogOptions { get; init; } = new();
     public bool Lease { get; init; } = true;
 
+    /// <summary>For nodes that start from now on; false = as the versions before 0.3.0.</summary>
+    public bool LogsEnds { get; set; }
+
     /// <summary>Moves blocks home on a node; null = nothing there refers to the log.</summary>
     public Func<NodeId, IBlockMover?> Mover { get; init; } = static _ => null;
 
@@ -55,6 +58,7 @@ internal sealed class ReplicaWorld : IDisposable
         Role = PeerRole.Osd,
         Cluster = Cluster,
         Lease = Lease,
+        LogsEnds = LogsEnds,
     };
 
     public GroupConfig Config(uint group)

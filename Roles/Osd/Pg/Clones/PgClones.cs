@@ -30,6 +30,7 @@ internal sealed class PgClones(PgReplica pg, PgShard shard)
     {
         BlockSet own = default;
         _ = shard.Objects.GetBlockMap(pg.Id, obj, own);
+        shard.Objects.LostRanges.AddTo(ref own, pg.Id, obj);
         return own;
     }
 

@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Raft;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Replication.Wire;
 using Fastblock.Storage.Objects;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
@@ -24,7 +25,7 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// such a block do not match it.</summary>
     private const uint LostCrc = 0;
 
-    private readonly SortedDictionary<uint, RepairLink> _links = [];
+    private readonly SortedDictionary<PeerShard, RepairLink> _links = [];
 
     /// <summary>Gets a block's contents from another replica.</summary>
     /// <param name="place">Place of the damaged copy.</param>
@@ -196,12 +197,13 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// <summary>Like the other overload, for a question that lacks only the PG.</summary>
     public ReactorTask<(Errno Status, RepairCall Call)> AskAsync(PgReplica pg, OsdId peer, RepairMessage question)
     {
-        if (!_links.TryGetValue(peer.Value, out RepairLink? link))
+        PeerShard end = pg.Group!.ShardOf(new NodeId(peer.Value));
+        if (!_links.TryGetValue(end, out RepairLink? link))
         {
-            link = new RepairLink(_shard, peer);
-            _links.Add(peer.Value, link);
+            link = new RepairLink(_shard, peer, end.Shard);
+            _links.Add(end, link);
         }
-        return link.AskAsync(question with { Pg = pg.Id, Incarnation = pg.Group!.Config.Incarnation });
+        return link.AskAsync(question with { Pg = pg.Id, Incarnation = pg.Group.Config.Incarnation });
     }
 
     private async ReactorTask<Errno> CatchUpAsync(PgReplica pg, ulong version)

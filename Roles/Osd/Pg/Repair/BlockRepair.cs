@@ -224,7 +224,9 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             foreach (DamagedBlock block in due)
             {
                 State state = _known[block];
-                Errno status = state.IsSuspect ? await ExamineAsync(block, state) : await RepairAsync(block);
+                Errno status = PassOn(block, state)
+                    ?? (state.IsSuspect ? await ExamineAsync(block, state) : await RepairAsync(block));
+                status = PassOn(block, state) ?? status; // a fork may have come meanwhile
                 if (status is Errno.None or Errno.Canceled) { Forget(block, state); }
                 else { Postpone(block, state, status); }
             }
@@ -247,6 +249,24 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             else { nextNanos = Math.Min(nextNanos, state.DueNanos); }
         }
         return due.Count > 0;
+    }
+
+    /// <summary>Notes a block for the replica to which a split has given it.</summary>
+    /// <returns>Null if the block has stayed; otherwise the outcome for its old name.</returns>
+    private Errno? PassOn(DamagedBlock block, State state)
+    {
+        if (!_shard.TryGetPg(block.Pg, out PgReplica? pg) || !pg.Splits.HasGiven(block.Object)) { return null; }
+        if (pg.Splits.IsForking) { return Errno.Again; }
+        if (_shard.Pgs.Find(one => one.Id.Pool == pg.Id.Pool && one.Range.Covers(block.Object)) is { } heir)
+        {
+            DamagedBlock moved = block with { Pg = heir.Id };
+            Add(moved, state.IsSuspect, isReported: true);
+            if (_known.TryGetValue(moved, out State? its) && its.KeptBlocks.IsEmpty)
+            {
+                its.KeptBlocks = state.KeptBlocks;
+            }
+        }
+        return Errno.Canceled;
     }
 
     private void Forget(DamagedBlock block, State state)

@@ -7,7 +7,7 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
 
-/// <summary>The connection to one peer for questions about damaged blocks and scrubs. It is opened for the first
+/// <summary>The connection to one shard for questions about damaged blocks and scrubs. It is opened for the first
 /// question, and closed after a while without any. Many questions may be pending.</summary>
 internal sealed class RepairLink : IConnectionHandler
 {
@@ -20,15 +20,16 @@ internal sealed class RepairLink : IConnectionHandler
 
     private readonly PgShard _shard;
     private readonly OsdId _peer;
+    private readonly int _peerShard;
     private readonly SortedDictionary<uint, RepairCall> _calls = [];
     private readonly CallbackTimer _idle;
     private IConnection? _connection;
     private long _connectedNanos;
     private uint _lastTag;
 
-    public RepairLink(PgShard shard, OsdId peer)
+    public RepairLink(PgShard shard, OsdId peer, int peerShard)
     {
-        (_shard, _peer) = (shard, peer);
+        (_shard, _peer, _peerShard) = (shard, peer, peerShard);
         _idle = new CallbackTimer(_ => HangUp());
     }
 
@@ -100,7 +101,7 @@ internal sealed class RepairLink : IConnectionHandler
         if (!_shard.Map.TryGetOsd(_peer, out OsdInfo? osd) || osd.ClusterAddress is null) { return; }
         _connectedNanos = _shard.Reactor.NowNanos;
         _connection = _shard.Transport.Connect(osd.ClusterAddress,
-            _shard.Host.OwnHello() with { Features = HelloFeatures.RepairLink }, this);
+            _shard.Host.HelloTo(_peerShard) with { Features = HelloFeatures.RepairLink }, this);
     }
 
     /// <summary>Replaces the connection. Pending questions are asked again when the new one is up.</summary>

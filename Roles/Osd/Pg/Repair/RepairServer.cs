@@ -77,11 +77,17 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
             && group.Config.Incarnation == message.Incarnation && message.Block < pg.BlocksPerObject
             && pg.Aside == default // its versions may be those of another history
             && (!(group.IsRecovering || group.IsCorrupted) || Sabotage.Is(SabotageKind.RepairFromAnotherVersion));
+        if (HasGiven(in message)) { return Errno.NotFound; }
         if (pg is not null && !IsHolder(pg)) { return Errno.NotFound; }
         if (sound) { return Errno.None; }
         bool waits = pg?.Group is { IsRecovering: true } mine && mine.Config.Incarnation == message.Incarnation;
         return waits ? Errno.NoData : Errno.NotFound;
     }
+
+    /// <summary>True if a split has given the object away, also during the answer. Its holes here mean nothing.
+    /// </summary>
+    private bool HasGiven(in RepairMessage message) => message.Op != RepairOp.ScrubResult
+        && shard.TryGetPg(message.Pg, out PgReplica? pg) && pg.Splits.HasGiven(message.Object);
 
     /// <summary>True if the peer has a replica of the PG, or should have. An OSD's key must read no other PG.</summary>
     private bool IsHolder(PgReplica pg)
@@ -139,6 +145,11 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
     private void AnswerItems(in RepairMessage message, Errno status, byte[] items, ReadOnlySpan<PayloadPart> payload)
     {
         if (_isClosed) { return; }
+        if (HasGiven(in message))
+        {
+            Answer(in message, Errno.NotFound);
+            return;
+        }
         byte[] body = new byte[RepairAnswer.HeaderBytes + items.Length];
         RepairAnswer answer = new() { Op = message.Op, Tag = message.Tag, Status = status, Items = items };
         Send(body.AsSpan(0, answer.Write(body)), payload);
@@ -148,6 +159,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         uint crc = 0, PooledBuffer? payload = null, bool isStored = false)
     {
         if (_isClosed) { return; }
+        if (HasGiven(in message)) { (status, payload) = (Errno.NotFound, null); }
         Span<byte> body = stackalloc byte[RepairAnswer.HeaderBytes];
         RepairAnswer answer = new()
         {

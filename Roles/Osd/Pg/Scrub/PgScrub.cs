@@ -97,8 +97,16 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     /// record, and a full log may refuse it.</summary>
     private void Store()
     {
+        _batch.Clear();
+        AddTo(_batch, pg.Id);
+        _ = shard.Kv.Commit(_batch, null, out _);
+    }
+
+    /// <summary>Adds the progress to a batch, as that of this PG or of its child.</summary>
+    public void AddTo(KvBatch batch, PgId id)
+    {
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
-        PgKeys.Scrub(pg.Id, key);
+        PgKeys.Scrub(id, key);
         Span<byte> value = stackalloc byte[StoredBytes];
         value.Clear();
         value[0] = (byte)((IsUnderWay ? 1 : 0) | (Position is null ? 0 : 2));
@@ -106,9 +114,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         BinaryPrimitives.WriteUInt64LittleEndian(value[8..], Position?.Image.Value ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value[16..], Objects);
         BinaryPrimitives.WriteInt64LittleEndian(value[24..], FinishedMillis);
-        _batch.Clear();
-        _ = _batch.TryPut(key, value);
-        _ = shard.Kv.Commit(_batch, null, out _);
+        _ = batch.TryPut(key, value);
     }
 
     private void Note(in ScrubMark mark)

@@ -39,6 +39,7 @@ internal sealed partial class ScrubDriver
             Reached.Mark("osd: scrub waits for an upgrade");
             return false;
         }
+        int depth = pg.Splits.Depth;
         bool isAnew = plan.IsAnew, goesOn = pg.Scrub.IsUnderWay && !isAnew;
         ObjectId? after = goesOn ? pg.Scrub.Position : null;
         ObjectVersion[] page = new ObjectVersion[RangeObjects];
@@ -61,7 +62,7 @@ internal sealed partial class ScrubDriver
             ulong index = await ProposeAsync(pg, mark);
             if (index == 0) { return false; }
             SortedDictionary<uint, List<ScrubLine>>? results = await CollectAsync(pg, index);
-            if (results is null) { return false; }
+            if (results is null || pg.Splits.Depth != depth) { return false; }
             List<Difference> confirmed = [];
             bool again = await histories.CompareAsync(results, undecided, _log);
             again |= Compare(pg, plan, mark, results, suspects, confirmed);

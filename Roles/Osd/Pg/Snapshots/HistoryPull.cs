@@ -150,7 +150,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         for (int waits = 0; waits < MostWaits; waits++)
         {
             bool isWanted = shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg && !pg.Group!.IsRecovering
-                && pg.Sessions.Find(obj.Image) is not null;
+                && pg.Sessions.Find(obj.Image) is not null && !pg.Splits.HasGiven(obj);
             if (!isWanted) { break; }
             if (shard.Objects.TryBeginBusy(_own.Key, out uint number))
             {

@@ -32,6 +32,23 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     /// <summary>Time at which each follower's state transfer was last put off because others were running.</summary>
     private readonly SortedDictionary<uint, long> _putOff = [];
 
+    /// <summary>Interval of looks at a follower that takes the entries after its state.</summary>
+    private const long CatchUpNanos = 5 * Units.NanosPerMilli;
+
+    /// <summary>Limit on the PG's writes; null = there is none.</summary>
+    public WritePace? Pace { get; private set; }
+
+    /// <summary>True while writes wait for a follower.</summary>
+    public bool HoldsWritesBack => Pace?.HoldsBack(_shard.Reactor.NowNanos) is true;
+
+    /// <summary>Called when the follower of the running state transfer has taken units or entries.</summary>
+    public void OnProgress(long credit)
+    {
+        if (Pace is null) { return; }
+        Pace.Earn(credit, _shard.Reactor.NowNanos);
+        _pg.Writes.PumpWaiting(); // before newer writes take the credit
+    }
+
     public void OnNeedsStateTransfer(NodeId peer, LogIndex peerLast)
     {
         // The leader need not be ready for a state transfer. What it has applied is committed, and it may never become
@@ -43,8 +60,7 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
             if (_stateTransfer.Peer != peer) { PutOff(peer); }
             return;
         }
-        // Urgent if clients wait for this state transfer, or if the last attempt could not even keep up with the
-        // changes.
+        // Urgent if clients wait for this state transfer, or if an attempt could not even keep up with the changes.
         StateTransferChanges changes = ChangesFor(peer);
         bool isUrgent = !_pg.Group.IsReady || changes.IsLosing;
         if (!_shard.Recovery.TryBeginOut(_pg, peer, isUrgent))
@@ -53,6 +69,7 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
             return;
         }
         lack.Begin();
+        Pace = PaceFor(peer, changes.Price, _shard.Objects.Options.BlocksPerAu);
         _stateTransfer = new StateTransferSource(_shard, _pg, peer, isUrgent, changes);
         TransferStateAsync(_stateTransfer, peer, changes).Start();
     }
@@ -61,16 +78,24 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     {
         long askedNanos = _shard.Reactor.NowNanos;
         (Errno status, LogIndex index) = await source.RunAsync();
+        bool catchesUp = status == Errno.None && _pg.Group!.Commit > index;
+        if (catchesUp)
+        {
+            _pg.Group!.OnStateTransferEnded(peer, success: true, index);
+            await CatchUpAsync(source, index);
+        }
         _stateTransfer = null;
         if (status == Errno.Busy) { PutOff(peer); }
         // not set for a follower without room: urgency does not help it
-        if (source.HasLetLogGo) { changes.IsLosing = !source.HasProgressed; }
+        if (source.HasLetLogGo && !source.HasProgressed) { changes.OnLost(); }
+        Pace = PaceFor(peer, source.HasLetLogGo ? changes.Price : 0, _shard.Objects.Options.BlocksPerAu);
         if (status == Errno.None)
         {
             _ = _changes.RemoveAll(one => one.Peer == peer);
             _shard.Recovery.OnFollowerDone(peer);
         }
-        _pg.Group?.OnStateTransferEnded(peer, status == Errno.None, index);
+        // After a catch-up, this only gives the next follower its turn.
+        _pg.Group?.OnStateTransferEnded(peer, status == Errno.None && !catchesUp, index);
         if (!source.WasRefused) { _shard.OnStateTransferEnded(_pg, peer, status); }
         else if (_shard.Recovery.OnFollowerBusy(peer, askedNanos)) { _shard.OnStateTransfersWait(peer); }
         _shard.Recovery.EndOut();
@@ -78,12 +103,46 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         // Retries soon, because every change until then must be sent again.
         await _shard.Reactor.Delay(AgainNanos);
         if (_pg.Group is { IsLeader: true } && IsMember(peer)) { OnNeedsStateTransfer(peer, default); }
+        if (_stateTransfer is null) { Pace = null; }
     }
+
+    /// <summary>Keeps the entries after the state until the follower has them, and lets writes add half as many as it
+    /// takes. Otherwise a busy log would leave it behind again.</summary>
+    private async ReactorTask CatchUpAsync(StateTransferSource source, LogIndex reached)
+    {
+        RaftGroup group = _pg.Group!;
+        Pace = PaceFor(source.Peer, WritePace.LeastPrice, int.MaxValue);
+        OnProgress((long)RaftLimits.CaughtUpEntries); // a light load never waits
+        long addedBytes = 0;
+        while (Pace?.IsFollowed(_shard.Reactor.NowNanos) is true && addedBytes < source.PinLimit
+            && group.PinLog(reached))
+        {
+            LogIndex wanted = group.Commit;
+            await _shard.Reactor.Delay(CatchUpNanos);
+            addedBytes += group.PinnedBytes;
+            group.UnpinLog();
+            if (!group.IsLeader || !group.TryGetProgress(source.Peer, out LogIndex match, out bool needsState)
+                || needsState)
+            {
+                return;
+            }
+            if (match >= wanted && match + RaftLimits.CaughtUpEntries >= group.Commit) { break; }
+            if (match <= reached) { continue; }
+            OnProgress((long)(match - reached));
+            reached = match;
+        }
+        group.PlanSoon(); // a learner gets its vote before the writes draw away
+    }
+
+    private WritePace? PaceFor(NodeId peer, int price, int unitBlocks) =>
+        price > 0 && LinkTo(peer) is { } link ? new WritePace(link, price, unitBlocks, _shard.Reactor.NowNanos) : null;
 
     /// <summary>Called when a replica fetches a history. Its state transfer makes progress then.</summary>
     public void OnHistoryAsked(NodeId peer)
     {
-        if (_stateTransfer?.Peer == peer) { _stateTransfer.NoteProgress(); }
+        if (_stateTransfer?.Peer != peer) { return; }
+        _stateTransfer.NoteProgress();
+        OnProgress(1);
     }
 
     private StateTransferChanges ChangesFor(NodeId peer)
@@ -104,13 +163,15 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         if (_changes.Count > 0) { _ = _changes.RemoveAll(one => !IsMember(one.Peer)); }
     }
 
-    private bool IsMember(NodeId peer)
+    private bool IsMember(NodeId peer) => LinkTo(peer) is not null;
+
+    private PeerLink? LinkTo(NodeId peer)
     {
         foreach (GroupPeer member in _pg.Group!.Peers)
         {
-            if (member.Link.Id == peer) { return true; }
+            if (member.Link.Id == peer) { return member.Link; }
         }
-        return false;
+        return null;
     }
 
     /// <summary>True if earlier attempts have already sent the object to the follower.</summary>

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -18,6 +19,9 @@ internal sealed class ShardRecovery : IRunnable
     /// If it does not, the follower no longer needs a state transfer.</summary>
     private const long ForgetNanos = 5 * Units.NanosPerSecond;
 
+    /// <summary>Pause before a wait is judged again, where its reason may end soon.</summary>
+    private const long BriefNanos = 20 * Units.NanosPerMilli;
+
     private readonly PgShard _shard;
     private readonly RecoveryThrottle _pace;
     private readonly TransferSlots _placesOut;
@@ -28,6 +32,9 @@ internal sealed class ShardRecovery : IRunnable
     /// <summary>Followers that were too busy for their last state transfer, and when each is asked again.</summary>
     private readonly SortedDictionary<uint, long> _busyUntil = [];
 
+
+    /// <summary>End of each follower's last successful state transfer.</summary>
+    private readonly SortedDictionary<uint, long> _doneAt = [];
     private bool _isCounting;
     private bool _isInLine;
 
@@ -60,13 +67,14 @@ internal sealed class ShardRecovery : IRunnable
         _pace.Tune(options.RecoveryFloorBytesPerSecond, options.RecoverySlowdownPercent);
 
     /// <summary>Leader: returns true if a state transfer may begin now. Otherwise it is remembered, and requested again
-    /// when another one has ended. For a busy follower, the group asks again.</summary>
+    /// when another one has ended, or when a busy follower has had its pause.</summary>
     /// <param name="isUrgent">True if clients wait for the state transfer. These may use twice as many places.</param>
     public bool TryBeginOut(PgReplica pg, NodeId peer, bool isUrgent)
     {
         _ = _waiting.RemoveAll(waiter => IsForgotten(waiter) || (waiter.Pg == pg && waiter.Peer == peer));
-        if (!isUrgent && _busyUntil.TryGetValue(peer.Value, out long until) && _shard.Reactor.NowNanos < until)
+        if (!isUrgent && IsBusy(peer))
         {
+            _waiting.Add(new Waiter(pg, peer, _shard.Reactor.NowNanos));
             Waiting = _waiting.Count;
             return false;
         }
@@ -87,17 +95,30 @@ internal sealed class ShardRecovery : IRunnable
     }
 
     /// <summary>Leader: notes that a follower has no place for a state transfer. The shard then asks it once in an
-    /// election timeout, instead of once for each PG.</summary>
-    /// <returns>False if the follower has refused the last one, too.</returns>
+    /// election timeout, instead of once for each PG. It asks sooner if one has just succeeded there.</summary>
+    /// <returns>False if the follower has refused the last one, too, or the pause is brief.</returns>
     public bool OnFollowerBusy(NodeId peer, long askedNanos)
     {
         bool isNews = !_busyUntil.ContainsKey(peer.Value);
-        _busyUntil[peer.Value] = askedNanos + _shard.Host.ElectionTimeoutNanos;
-        return isNews;
+        long timeout = _shard.Host.ElectionTimeoutNanos;
+        bool isBrief = _doneAt.TryGetValue(peer.Value, out long done) && askedNanos - done < timeout;
+        long until = _busyUntil[peer.Value] = askedNanos + (isBrief ? BriefNanos : timeout);
+        AskAgainAsync(until).Start();
+        return isNews && !isBrief;
+    }
+
+    private async ReactorTask AskAgainAsync(long atNanos)
+    {
+        await _shard.Reactor.Delay(long.Max(1, atNanos - _shard.Reactor.NowNanos));
+        BeginWaiting();
     }
 
     /// <summary>Leader: notes that a state transfer has succeeded, which frees a place at the follower.</summary>
-    public void OnFollowerDone(NodeId peer) => _busyUntil.Remove(peer.Value);
+    public void OnFollowerDone(NodeId peer)
+    {
+        _doneAt[peer.Value] = _shard.Reactor.NowNanos;
+        if (_busyUntil.Remove(peer.Value) && _waiting.Count > 0) { StandInLine(); }
+    }
 
     public void EndOut()
     {
@@ -126,12 +147,17 @@ internal sealed class ShardRecovery : IRunnable
 
     /// <summary>Waits until the given number of bytes may be copied.</summary>
     /// <param name="isUrgent">True = does not wait at all; others wait for it.</param>
-    public async ReactorTask PayAsync(long bytes, bool isUrgent)
+    /// <param name="mayWait">Asked now and then; false ends the wait.</param>
+    public async ReactorTask PayAsync(long bytes, bool isUrgent, Func<bool>? mayWait = null)
     {
         long wait = _pace.Take(bytes, _shard.Reactor.NowNanos, isUrgent);
         if (wait <= 0) { return; }
         Reached.Mark("osd: state transfer held back for clients");
-        await _shard.Reactor.Delay(wait);
+        long until = _shard.Reactor.NowNanos + wait;
+        for (; wait > 0 && mayWait?.Invoke() is not false; wait = until - _shard.Reactor.NowNanos)
+        {
+            await _shard.Reactor.Delay(mayWait is null ? wait : long.Min(wait, BriefNanos));
+        }
     }
 
     /// <summary>Queues a count of what a follower lacks, behind those that were asked for before.</summary>
@@ -160,10 +186,20 @@ internal sealed class ShardRecovery : IRunnable
     void IRunnable.Run()
     {
         (_isInLine, _hasPlace) = (false, true);
-        while (_hasPlace && _waiting.Count > 0)
+        BeginWaiting();
+    }
+
+    /// <summary>Begins as many waiting state transfers as there are places. Those of busy followers stay in the
+    /// list.</summary>
+    private void BeginWaiting()
+    {
+        int at;
+        while ((at = _waiting.FindIndex(waiter => !IsBusy(waiter.Peer) || IsForgotten(waiter))) >= 0)
         {
-            Waiter next = _waiting[0];
-            _waiting.RemoveAt(0);
+            _hasPlace = _hasPlace || _placesOut.TryTake(isUrgent: false);
+            if (!_hasPlace) { break; }
+            Waiter next = _waiting[at];
+            _waiting.RemoveAt(at);
             if (!IsForgotten(next)) { next.Pg.Followers.OnNeedsStateTransfer(next.Peer, default); }
         }
         Waiting = _waiting.Count;
@@ -172,8 +208,11 @@ internal sealed class ShardRecovery : IRunnable
             _hasPlace = false;
             _placesOut.Return();
         }
-        if (_waiting.Count > 0) { StandInLine(); }
+        if (at >= 0) { StandInLine(); }
     }
+
+    private bool IsBusy(NodeId peer) =>
+        _busyUntil.TryGetValue(peer.Value, out long until) && _shard.Reactor.NowNanos < until;
 
     private bool IsForgotten(Waiter waiter) => waiter.AskedNanos < _shard.Reactor.NowNanos - ForgetNanos;
 }

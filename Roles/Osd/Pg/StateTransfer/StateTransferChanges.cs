@@ -48,8 +48,14 @@ internal sealed class StateTransferChanges
     /// reached.</summary>
     public bool HasProgressed { get; private set; }
 
-    /// <summary>True if the last attempt could not even send all changes before it had to release the log.</summary>
-    public bool IsLosing { get; set; }
+    /// <summary>True once an attempt could not even send all changes before it had to release the log.</summary>
+    public bool IsLosing => Price > 0;
+
+    /// <summary>Price of writes during the next attempt (<see cref="WritePace"/>); 0 = they are not paced.</summary>
+    public int Price { get; private set; }
+
+    /// <summary>Called after each attempt that could not send all changes.</summary>
+    public void OnLost() => Price = int.Clamp(2 * Price, WritePace.LeastPrice, WritePace.MostPrice);
 
     /// <summary>Called when a state transfer begins: its state is fixed now.</summary>
     public void Begin() => (_attempt, HasProgressed) = (_attempt + 1, false);

@@ -2,6 +2,7 @@ using System;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication.Records;
 
 namespace Fastblock.Roles.Osd.Pg.StateTransfer;
@@ -70,6 +71,10 @@ internal ref struct StateTransferMessage
     /// <summary>Sessions, list lines, (Data) a CRC-32C for each block and then the
     /// blocks' numbers, or (Begin) a <see cref="RaftSnapshotMetadata"/>.</summary>
     public ReadOnlySpan<byte> Items;
+
+    /// <summary>Begin: the leader's newest split, in the first <see cref="Count"/> bytes of the items.</summary>
+    public readonly ForkRecord Split => Count == ForkRecord.SizeBytes && Items.Length >= Count
+        && ForkRecord.TryRead(Items[..Count], out ForkRecord split) ? split : default;
 
     public readonly bool HasChanges => (Flags & Changes) != 0;
 
@@ -143,9 +148,10 @@ internal ref struct StateTransferMessage
 
     private readonly bool IsSound(int payloadBytes) => Op switch
     {
-        StateTransferOp.Begin => payloadBytes == 0 && Items.Length <= RaftSnapshotMetadata.MaxBytes,
+        StateTransferOp.Begin => payloadBytes == 0 && Items.Length - Count <= RaftSnapshotMetadata.MaxBytes
+            && (Count == 0 || Split != default),
         StateTransferOp.End => payloadBytes == 0 && Items.Length == 0,
-        StateTransferOp.Sessions => payloadBytes == 0,
+        StateTransferOp.Sessions or StateTransferOp.LostRanges => payloadBytes == 0,
         StateTransferOp.Objects => payloadBytes == 0 && Count <= MaxListItems && Items.Length == Count * ListItemBytes,
         StateTransferOp.Data => Count <= DataLimits.MaxBlocks && Items.Length == Count * BlockItemBytes
             && payloadBytes == Count * Units.BlockBytes && Version != 0 && HasSoundBlocks(),

@@ -21,4 +21,8 @@ internal enum StateTransferOp : byte
     /// <summary>Ends the state transfer: the follower's state is complete, and its log begins after the
     /// index.</summary>
     End = 5,
+
+    /// <summary>Some of the lost ranges. They follow the objects, so they lack each trimmed object that the list has
+    /// lacked.</summary>
+    LostRanges = 27,
 }

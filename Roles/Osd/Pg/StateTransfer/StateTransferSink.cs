@@ -68,6 +68,9 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             case StateTransferOp.Data when _pg is not null:
                 if (!_objects!.TryTake(in message, frame.Payload)) { connection.Close(Errno.Protocol); }
                 break;
+            case StateTransferOp.LostRanges when _pg is not null:
+                RunBusy(TakeLostRangesAsync(_pg, message.Items.ToArray()));
+                break;
             case StateTransferOp.End when _pg is not null && _objects!.IsIdle:
                 RunBusy(EndAsync());
                 break;
@@ -133,11 +136,16 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             Answer(StateTransferOp.Begin, message.Pg, Errno.Stale);
             return;
         }
-        _base = RaftSnapshotMetadata.Decode(message.Items, new LogIndex(message.Index), new Term(message.Term),
-            new LogIndex(message.Version));
+        _base = RaftSnapshotMetadata.Decode(message.Items[message.Count..], new LogIndex(message.Index),
+            new Term(message.Term), new LogIndex(message.Version));
         if (_base is null)
         {
             Answer(StateTransferOp.Begin, message.Pg, Errno.BadMessage);
+            return;
+        }
+        if (!pg.Splits.TryReach(message.Split))
+        {
+            Answer(StateTransferOp.Begin, message.Pg, Errno.Again);
             return;
         }
         if (!shard.Recovery.TryBeginIn(message.IsUrgent))
@@ -178,6 +186,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
         }
         // The arriving sessions replace those of earlier attempts. What is stored stays until the end.
         pg.Received.Clear();
+        if (!IsGone(pg)) { shard.Objects.LostRanges.RemoveAll(pg.Id); }
         pg.Received.LoadPurgeEpoch(new Epoch(_purgeEpoch));
         Answer(StateTransferOp.Begin, pg.Id, status);
         return status;
@@ -238,6 +247,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
                 _deletable = ObjectStore.DeletedAtOnce;
             }
             if (line is not { } listed) { break; }
+            if (pg.Splits.HasGiven(listed.Object)) { continue; } // a restarted leader may not have forked yet
             if (shard.Objects.HomeVersionOf(pg.Id, listed.Object) != listed.Version)
             {
                 wanted[i / 8] |= (byte)(1 << (i % 8));
@@ -292,6 +302,15 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             _listedUpTo = next[0].Object;
         }
         return true;
+    }
+
+    private async ReactorTask<Errno> TakeLostRangesAsync(PgReplica pg, byte[] page)
+    {
+        Errno status = await shard.AllowLostRangesAsync();
+        if (_isClosed || IsGone(pg)) { return Errno.Canceled; }
+        if (status == Errno.None) { status = LostRangePages.Unpack(page, pg, shard.Objects.LostRanges); }
+        Answer(StateTransferOp.LostRanges, pg.Id, status);
+        return status;
     }
 
     private async ReactorTask<Errno> EndAsync()

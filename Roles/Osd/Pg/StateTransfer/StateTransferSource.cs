@@ -36,6 +36,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private readonly PgReplica _pg;
     private readonly NodeId _peer;
     private readonly Term _leaderTerm;
+    private readonly int _depth;
     private readonly bool _isUrgent;
     private readonly StateTransferChanges _changes;
     private readonly ReactorSignal<bool> _up = new();
@@ -66,6 +67,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     {
         (_shard, _pg, _peer, _isUrgent, _changes) = (shard, pg, peer, isUrgent, changes);
         _leaderTerm = pg.Group!.Term;
+        _depth = pg.Splits.Depth;
         _timer = new TickTimer(this);
         _stream = new StateTransferStream(shard, pg, this);
     }
@@ -77,7 +79,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     public bool WasRefused { get; private set; }
 
     /// <summary>Bytes of the log that the entries kept for this state transfer may take.</summary>
-    private long PinLimit => _shard.SharedLog.TotalBytes / PinnedParts / Math.Max(1, _shard.Recovery.Out);
+    public long PinLimit => _shard.SharedLog.TotalBytes / PinnedParts / Math.Max(1, _shard.Recovery.Out);
 
     /// <summary>Runs the whole state transfer.</summary>
     /// <returns>None = the follower holds everything up to the returned index.</returns>
@@ -101,6 +103,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
                 // A follower that does not understand the state would refuse it, and ask again immediately.
                 bool isTooOld = _base.Length > 0
                     && (_connection!.PeerHello.Features & HelloFeatures.MemberChanges) == 0;
+                isTooOld |= (_connection!.PeerHello.Features & HelloFeatures.Splits) == 0
+                    && _shard.Objects.LostRanges.Of(_pg.Id).Count > 0;
                 _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + TickNanos);
                 status = isTooOld ? Errno.NotSupported : await SendStateAsync(sessions);
                 _shard.Reactor.Disarm(_timer);
@@ -118,8 +122,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         {
             return Errno.NotFound;
         }
+        int shard = _shard.Host.Directory.ShardOf(_pg.Id, _peer);
         _connection = _shard.Transport.Connect(osd.ClusterAddress,
-            _shard.Host.OwnHello() with { Features = HelloFeatures.StateTransferLink }, this);
+            _shard.Host.HelloTo(shard) with { Features = HelloFeatures.StateTransferLink }, this);
         bool isConnected = await _up;
         _shard.OnPeerDialed(_peer, isConnected);
         return isConnected ? Errno.None : Errno.NotConnected;
@@ -138,6 +143,11 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         }
         if (status == Errno.None) { status = await SendObjectsAsync(); }
         if (status == Errno.None) { status = await _stream.DrainAsync(); }
+        int pageBytes = _body.Length - StateTransferMessage.HeaderBytes;
+        foreach (byte[] page in LostRangePages.Pack(_shard.Objects.LostRanges.Of(_pg.Id), pageBytes))
+        {
+            if (status == Errno.None) { status = await AskAsync(StateTransferOp.LostRanges, 0, 0, page); }
+        }
         return status == Errno.None ? await AskAsync(StateTransferOp.End, 0, 0, []) : status;
     }
 
@@ -192,6 +202,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         // Asked now, to include what has changed while the objects before this one were sent.
         bool isKnown = _changes.TryFind(listed.Object, theirs, _shard.Objects.VersionOf(_pg.Id, listed.Object),
             out ulong units);
+        // The first change in a lost range has marked blocks in all units.
+        if (theirs <= _shard.Objects.LostRanges.Find(_pg.Id, listed.Object.Image)?.Version) { isKnown = false; }
         if (isKnown) { Reached.Mark("osd: state transfer sends only what has changed"); }
         if (Sabotage.Is(SabotageKind.RowsListedBeforeBlocks)) { _hadHistory = HasHistory(listed.Object); }
         return _stream.SendObjectAsync(listed.Object, listed.Version, isKnown ? units : null);
@@ -216,6 +228,12 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         StateTransferMessage message = MessageOf(op, flags, count);
         message.Items = items;
         if (op == StateTransferOp.Begin) { (message.Version, message.PurgeEpoch) = (_lastIndex, _purgeEpoch); }
+        if (op == StateTransferOp.Begin && _depth > 0)
+        {
+            byte[] withSplit = [.. _pg.Splits.Newest.ToBytes(), .. items];
+            message.Count = (ushort)(withSplit.Length - items.Length);
+            message.Items = withSplit;
+        }
         if (op == StateTransferOp.Objects && message.HasChanges)
         {
             message.Version = (ulong)_shard.Objects.Options.BlocksPerAu;
@@ -251,8 +269,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     // ---- for the stream of objects ----
 
     /// <summary>True if the connection is up, and this node still leads in the term in which the state transfer
-    /// began.</summary>
-    private bool IsAlive => !_isClosed && _pg.Group is { IsLeader: true } group && group.Term == _leaderTerm;
+    /// began. A split ends it, too: the objects of the child turn into holes.</summary>
+    private bool IsAlive => !_isClosed && _pg.Group is { IsLeader: true } group && group.Term == _leaderTerm
+        && _pg.Splits.Depth == _depth && !_pg.Splits.IsForking;
 
     /// <summary>True if the next attempt can send only the changed parts of an object.</summary>
     private bool TellsChanges => (_connection!.PeerHello.Features & HelloFeatures.ObjectChanges) != 0
@@ -319,6 +338,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
             connection.Close(Errno.Protocol);
             return;
         }
+        _pg.Followers.OnProgress(1);
         Array.Clear(_wanted);
         answer.Wanted.CopyTo(_wanted);
         Array.Clear(_versions);

@@ -25,6 +25,9 @@ internal sealed class StateTransferStream
     private readonly int[] _bytes = new int[MaxParts];
     private readonly RingQueue<StateTransferPart> _toSend = new(MaxParts);
     private readonly ReactorSignal<bool> _moved = new();
+
+    /// <summary>A wait for the pace keeps the log pinned, which fast writes fill within a second.</summary>
+    private readonly Func<bool> _mayWait;
     private int _used;
     private int _usedBytes;
     private int _reading;
@@ -34,6 +37,7 @@ internal sealed class StateTransferStream
     public StateTransferStream(PgShard shard, PgReplica pg, IStateTransferPath path)
     {
         (_shard, _pg, _path) = (shard, pg, path);
+        _mayWait = () => _status == Errno.None && !path.IsUrgent;
         for (uint i = 0; i < MaxParts; i++) { _parts[i] = new StateTransferPart(shard, i); }
     }
 
@@ -94,6 +98,7 @@ internal sealed class StateTransferStream
     public bool TryTakeAnswer(uint tag, Errno status)
     {
         if (tag >= MaxParts || !_parts[tag].IsUsed || !_parts[tag].IsSent) { return false; }
+        _pg.Followers.OnProgress(Math.Max(1, _parts[tag].Count / _shard.Objects.Options.BlocksPerAu));
         End(_parts[tag]);
         if (status != Errno.None) { Fail(status); }
         // the last part is answered when the whole object is durable
@@ -110,7 +115,7 @@ internal sealed class StateTransferStream
         {
             await MoveAsync();
         }
-        if (_status == Errno.None && bytes > 0) { await _shard.Recovery.PayAsync(bytes, _path.IsUrgent); }
+        if (_status == Errno.None && bytes > 0) { await _shard.Recovery.PayAsync(bytes, _path.IsUrgent, _mayWait); }
         PooledBuffer? buffer = null;
         while (_status == Errno.None && bytes > 0 && buffer is null)
         {

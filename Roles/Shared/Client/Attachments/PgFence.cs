@@ -33,9 +33,7 @@ internal sealed class PgFence : IRequestListener, IRouteListener
     public async ReactorTask<ImageOpenResult> RunAsync(PoolInfo pool, long deadlineNanos)
     {
         if (!_router.TryStart()) { return new ImageOpenResult(Errno.NoBuffers, "no buffer is free"); }
-        SequenceWindow[] unused = new SequenceWindow[pool.PgCount];
-        Array.Fill(unused, new SequenceWindow());
-        _router.UsePool(pool, unused, areOpen: false);
+        _router.UsePool(pool, areOpen: false);
         _links.Authority.AddListener(this);
         _router.OnMapChanged(imagesOnly: false);
         Errno status = await _round.AskAllAsync(DataOp.OpenSession, deadlineNanos);

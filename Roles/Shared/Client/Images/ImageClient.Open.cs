@@ -89,7 +89,7 @@ internal sealed partial class ImageClient
             return granted;
         }
         _image.Generation = _image.GrantedGeneration;
-        UsePool(poolInfo, _ownership.MakeWindows(poolInfo.PgCount), areOpen: IsReadOnly);
+        UsePool(poolInfo, areOpen: IsReadOnly);
         ImageOpenResult opened = IsReadOnly ? new ImageOpenResult(_image.Fault, _image.FaultText)
             : await _ownership.OpenSessionsAsync(deadline);
         if (opened.IsOk)
@@ -137,8 +137,8 @@ internal sealed partial class ImageClient
     public SharedImage Share()
     {
         Invariant.Require(_router.Pool is not null && _options.IsShared);
-        return new SharedImage(Name, ImageId, Generation, Array.ConvertAll(_router.Pgs, static pg => pg.Window),
-            _image.Stored, _key, _image.Meter!, _image.Gate, _image.Snapshot, Limiter, _image.Fellows);
+        return new SharedImage(Name, ImageId, Generation, _router.Windows, _image.Stored, _key, _image.Meter!,
+            _image.Gate, _image.Snapshot, Limiter, _image.Fellows);
     }
 
     /// <summary>Joins an image that another client of this process has open; once per client, instead of opening it.
@@ -163,7 +163,7 @@ internal sealed partial class ImageClient
         if (OpenParent() is { IsOk: false } orphan) { return orphan; }
         if (image.FlattenedAt != 0) { open.Stored.Invalidate(); } // the other cores may not know that yet
         open.Meter.Join(_counts);
-        UsePool(pool, open.Windows, areOpen: true);
+        UsePool(pool, areOpen: true, open.Windows);
         if (_image.Fault == Errno.None) { _image.State = ClientState.Open; }
         else
         {
@@ -265,9 +265,7 @@ internal sealed partial class ImageClient
         _image.Follow(new ImageInfo { Id = new ImageId(record.Image), Pool = pool.Id, Ancestors = older });
         _image.Meter = new IoMeter(_counts, Reactor.NowNanos);
         ImageOpenResult result = OpenParent();
-        SequenceWindow[] unused = new SequenceWindow[pool.PgCount];
-        Array.Fill(unused, new SequenceWindow());
-        if (result.IsOk) { UsePool(pool, unused, areOpen: true); }
+        if (result.IsOk) { UsePool(pool, areOpen: true); }
         return result;
     }
 
@@ -278,10 +276,10 @@ internal sealed partial class ImageClient
         TearDown();
     }
 
-    private void UsePool(PoolInfo pool, SequenceWindow[] windows, bool areOpen)
+    private void UsePool(PoolInfo pool, bool areOpen, SequenceWindow[]? windows = null)
     {
         _image.Cipher = _key is null ? null : new ImageCipher(_key);
-        _router.UsePool(pool, windows, areOpen);
+        _router.UsePool(pool, areOpen, windows);
         _authority.AddListener(this);
         FollowMap(imagesOnly: false); // the map may have changed during the wait, and the size with it
     }

@@ -200,8 +200,13 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         if (status != Errno.None) { io.Fail(status); }
         // A stalled I/O is continued by ServeStalled. It may have ended there and belong to its owner again.
         bool waits = io.Progress.IsStalled;
+
+        // Any other must outlast the call, in which a failing fill may end its last parked part.
+        if (!waits) { io.Progress.PartsInFlight++; }
         ServeStalled();
-        if (!waits) { IssueParts(io); }
+        if (waits) { return; }
+        io.Progress.PartsInFlight--;
+        if (!io.Progress.IsStalled) { IssueParts(io); }
     }
 
     private void Stall(ImageIo io) => (_router.Requests.Parked > 0 && !io.IsChange ? _passing : _stalled).PushBack(io);

@@ -12,7 +12,7 @@ namespace Fastblock.Roles.Shared.Client.Images;
 /// owner generation, and number their writes together. Immutable except for the windows, the objects, the gate,
 /// the limiter and the meter, which any thread may use.</summary>
 /// <param name="Generation">0 = open for reading only.</param>
-/// <param name="Windows">One for each PG of the pool.</param>
+/// <param name="Windows">One for each PG that the pool was made with.</param>
 /// <param name="Stored">The objects that may hold data.</param>
 /// <param name="Key">Null for an image that is not encrypted.</param>
 internal sealed record SharedImage(string Name, ImageId Id, ulong Generation, SequenceWindow[] Windows,

@@ -24,10 +24,15 @@ internal sealed class OsdCall : IControlChannelOwner
     /// <param name="name">The server, as in osd.3: another one at its address is not asked. Empty = any.</param>
     /// <param name="shard">Shard of an OSD that answers.</param>
     /// <param name="timeoutNanos">Limits the wait if it is shorter than the time left of the command.</param>
-    public static async ReactorTask<ControlReply> AskAsync(ClusterSession session, string name, NetAddress address,
-        ControlRequest request, ushort shard = 0, long timeoutNanos = long.MaxValue)
+    public static ReactorTask<ControlReply> AskAsync(ClusterSession session, string name, NetAddress address,
+        ControlRequest request, ushort shard = 0, long timeoutNanos = long.MaxValue) =>
+        AskUntilAsync(session, name, address, request,
+            session.Reactor.Clock.NowNanos + Math.Min(timeoutNanos, session.LeftNanos), shard);
+
+    /// <summary>The same, with a deadline that may lie behind that of the command.</summary>
+    public static async ReactorTask<ControlReply> AskUntilAsync(ClusterSession session, string name,
+        NetAddress address, ControlRequest request, long deadline, ushort shard = 0)
     {
-        long deadline = session.Reactor.Clock.NowNanos + Math.Min(timeoutNanos, session.LeftNanos);
         OsdCall call = new(session.Mon.Map, name);
         ControlChannel channel = new(session.Reactor, session.Transport, address, new Hello
         {

@@ -22,7 +22,7 @@ using Fastblock.Roles.Shared.Replication.Wire;
 //   g/<group>/rec                  u8 version 2, u8 bits (1 = the state is incomplete, a state transfer is in progress;
 //                                  2 = the log also lost acknowledged entries), 6 reserved, u64 incarnation, u64 term
 //                                  and u64 index of the end of a log. The replica votes as if its own log ended there
-//                                  (0, 0 = by its own log).
+//                                  (0, 0 = by its own log). With bit 2 it votes only if bit 4 is set, too.
 //                                  Version 1, still read: u8 version 1, u8 lost (0 or 1), 6 reserved, u64 incarnation;
 //                                  or u8 version 1, u8 2, 6 reserved, u64 incarnation, u64 index: complete, no votes
 //                                  before the log holds that index.
@@ -46,6 +46,7 @@ internal static class GroupRecords
     private const int OldNoVoteBytes = 24;
     private const int IncompleteBit = 1;
     private const int LostBit = 2;
+    private const int KnowsEndBit = 4;
     private const byte ConfigVersion = 2;
     private const int ConfigHeaderBytes = 24;
     private const int OldConfigHeaderBytes = 16;
@@ -188,6 +189,7 @@ internal static class GroupRecords
         to[..RecoveryBytes].Clear();
         to[0] = RecoveryVersion;
         to[1] = (byte)((recovery.IsIncomplete ? IncompleteBit : 0) | (recovery.LostLog ? LostBit : 0));
+        if (recovery is { LostLog: true, KnowsEnd: true }) { to[1] |= KnowsEndBit; }
         BinaryPrimitives.WriteUInt64LittleEndian(to[8..], incarnation);
         BinaryPrimitives.WriteUInt64LittleEndian(to[16..], recovery.VoteFloor.Term.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(to[24..], recovery.VoteFloor.Index.Value);
@@ -219,7 +221,8 @@ internal static class GroupRecords
         {
             LogEnd floor = new(new Term(BinaryPrimitives.ReadUInt64LittleEndian(from[16..])),
                 new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(from[24..])));
-            recovery = new GroupRecovery((from[1] & IncompleteBit) != 0, (from[1] & LostBit) != 0, floor);
+            recovery = new GroupRecovery((from[1] & IncompleteBit) != 0, (from[1] & LostBit) != 0, floor,
+                (from[1] & KnowsEndBit) != 0);
         }
         else
         {

@@ -8,12 +8,14 @@ namespace Fastblock.Roles.Shared.Replication.Records;
 /// <param name="MembersIndex">Index of the entry that brought the configuration.</param>
 /// <param name="Recovering">True if the state is incomplete: the node stopped during a
 /// state transfer, or records were lost.</param>
-/// <param name="LostLog">True if acknowledged entries are gone: the replica does not vote before a state
-/// transfer.</param>
+/// <param name="LostLog"><see cref="RaftStart.LostLog"/>.</param>
 /// <param name="VoteFloor"><see cref="RaftStart.VoteFloor"/>.</param>
 internal sealed record StoredGroup(PgId Id, GroupConfig Config, RaftMembers Members, LogIndex MembersIndex,
     bool Recovering, bool LostLog, LogEnd VoteFloor)
 {
+    /// <inheritdoc cref="RaftStart.KnowsEnd"/>
+    public bool KnowsEnd { get; init; }
+
     /// <summary>True if the replica no longer takes part: its group continued as another incarnation.</summary>
     public bool IsSuspended { get; init; }
 

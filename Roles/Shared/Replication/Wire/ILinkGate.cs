@@ -1,5 +1,4 @@
 using System;
-using Fastblock.Raft;
 
 namespace Fastblock.Roles.Shared.Replication.Wire;
 
@@ -9,10 +8,10 @@ namespace Fastblock.Roles.Shared.Replication.Wire;
 internal interface ILinkGate
 {
     /// <summary>Called when a link has a new connection.</summary>
-    void OnConnected(NodeId peer);
+    void OnConnected(PeerShard peer);
 
     /// <returns>False if the frame is malformed.</returns>
-    bool OnPosition(NodeId peer, ReadOnlySpan<byte> body);
+    bool OnPosition(PeerShard peer, ReadOnlySpan<byte> body);
 
     /// <summary>Called when a batch with entries or votes is durable, before any peer hears of them.</summary>
     void OnPromised(ulong batch, bool hasVote);

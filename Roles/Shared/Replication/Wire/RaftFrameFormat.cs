@@ -4,7 +4,7 @@ using Fastblock.Raft;
 // loop iteration for a peer.
 //
 //   header     8  u16 messages, u16 flags (1 = the sender's store is full, 2 = it is about to end,
-//                 4 = its log is short of room), 4 reserved (0)
+//                 4 = its log is short of room), u32 blocks that it grants (0 = no limit)
 //   message   72  u64 group, u64 incarnation, u64 term, u64 index, u64 log term, u64 commit, u64 hint, i64 stamp,
 //                 u8 kind, u8 flags, u16 entries, u32 reserved (0)
 //     entry   16  u64 term, u32 payload bytes (multiple of 4096), u16 header bytes, u8 kind, u8 reserved (0)
@@ -19,6 +19,7 @@ internal static class RaftFrameFormat
 {
     public const int HeaderBytes = 8;
     public const int FlagsOffset = 2;
+    public const int GrantOffset = 4;
     public const ushort SenderIsFull = 1;
     public const ushort SenderIsEnding = 2;
     public const ushort SenderIsShort = 4;

@@ -35,6 +35,9 @@ internal ref struct RaftFrameReader
     /// <summary>True if the sender's log is short of room: new entries should wait.</summary>
     public bool SenderIsShort { get; private init; }
 
+    /// <summary>Blocks of new data that may be on their way to the sender; 0 = no limit.</summary>
+    public uint GrantBlocks { get; private init; }
+
     /// <summary>True if all messages have been read.</summary>
     public readonly bool IsAtEnd => _left == 0;
 
@@ -55,6 +58,7 @@ internal ref struct RaftFrameReader
             SenderTakesOverwrites = (flags & RaftFrameFormat.SenderTakesOverwrites) != 0,
             SenderIsEnding = (flags & RaftFrameFormat.SenderIsEnding) != 0,
             SenderIsShort = (flags & RaftFrameFormat.SenderIsShort) != 0,
+            GrantBlocks = BinaryPrimitives.ReadUInt32LittleEndian(body[RaftFrameFormat.GrantOffset..]),
         };
         return true;
     }

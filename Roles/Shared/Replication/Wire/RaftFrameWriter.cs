@@ -40,6 +40,9 @@ internal sealed class RaftFrameWriter
     /// <summary>Tells the receiver that this node's log is short of room: new entries should wait.</summary>
     public bool SenderIsShort { get; set; }
 
+    /// <summary>Blocks of new data that may be on their way to the sender; 0 = no limit.</summary>
+    public uint GrantBlocks { get; set; }
+
     public ReadOnlySpan<byte> Body
     {
         get
@@ -50,6 +53,7 @@ internal sealed class RaftFrameWriter
                 | (SenderIsEnding ? RaftFrameFormat.SenderIsEnding : 0)
                 | (SenderIsShort ? RaftFrameFormat.SenderIsShort : 0);
             BinaryPrimitives.WriteUInt16LittleEndian(_body.AsSpan(RaftFrameFormat.FlagsOffset), (ushort)flags);
+            BinaryPrimitives.WriteUInt32LittleEndian(_body.AsSpan(RaftFrameFormat.GrantOffset), GrantBlocks);
             return _body.AsSpan(0, _bytes);
         }
     }

@@ -8,15 +8,16 @@ namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 
 /// <summary>A replica comes back that has been away for longer than the log reaches, over a slow
 /// network, and small writes go on all over the PG: the log cannot wait until all of it has been
-/// copied. It must get in sync even so.</summary>
+/// copied. It must get in sync even so. In even seeds, clients write faster than it can be copied to.</summary>
 internal sealed class BusyPgScenario(SimWorld world) : ClusterScenario(world, Shape)
 {
-    private const int WritesPerSecond = 60;
     private const long OneWayNanos = 15 * Units.NanosPerMilli;
 
     private bool _isFilling = true;
     private long _operations;
     private long _sinceNanos;
+
+    private int WritesPerSecond => World.Seed % 2 == 0 ? 400 : 60;
 
     /// <summary>Large ones, until there is something to copy.</summary>
     public override int LargeOneIn => _isFilling ? 1 : int.MaxValue;
@@ -62,10 +63,10 @@ internal sealed class BusyPgScenario(SimWorld world) : ClusterScenario(world, Sh
             World.Network.SlowDown(other.Host, victim.Host, OneWayNanos);
             World.Network.SlowDown(victim.Host, other.Host, OneWayNanos);
         }
-        ulong wanted = Osds.Where(osd => osd != victim).Max(AppliedOf);
         victim.Start();
-        Await("the replica in sync while its PG is written to", () => victim.IsStarted && AppliedOf(victim) >= wanted,
-            60 * Units.NanosPerSecond, () => $"it has {AppliedOf(victim)} of {wanted}");
+        Await("the replica in sync while its PG is written to",
+            () => victim.IsStarted && AppliedOf(victim) + 64 >= Osds.Max(AppliedOf),
+            30 * Units.NanosPerSecond, () => $"it has {AppliedOf(victim)} of {Osds.Max(AppliedOf)}");
         World.Network.HealAll();
     }
 

@@ -19,6 +19,10 @@ internal sealed record ClusterDraw
 
     public required int Osds { get; init; }
     public required int Shards { get; init; }
+
+    /// <summary>True if each OSD has one to four shards, unless the scenario sizes the devices.</summary>
+    public bool HasOwnShards { get; init; }
+
     public required uint Replicas { get; init; }
     public required uint PgCount { get; init; }
     public required int Images { get; init; }
@@ -76,6 +80,9 @@ internal sealed record ClusterDraw
     public long OutAfterNanos { get; init; }
 
     public int MaxRecoveries { get; init; } = 2;
+
+    /// <summary>Size from which a PG counts as a whole recovery. The default makes the tiny PGs here queue.</summary>
+    public long PlaceBytes { get; init; }
 
     /// <summary>Outcomes of commands that monitors keep.</summary>
     public ulong RememberedRequests { get; init; } = MonLimits.RememberedRequests;

@@ -59,10 +59,11 @@ internal partial class ClusterScenario
 
     /// <summary>Without monitors, a replica takes part after a start only if all other voters confirm it.</summary>
     private bool HasAllWitnesses(OsdNode osd) => osd.Server!.Shards.All(shard => shard.Pgs.All(pg =>
-        pg.Group!.Members.All.ToArray().All(id => _osds.Exists(other => Holds(other, id, pg, shard.Index)))));
+        pg.Group!.Members.All.ToArray().All(id => _osds.Exists(other => Holds(other, id, pg)))));
 
-    private static bool Holds(OsdNode osd, NodeId id, PgReplica pg, int shard) => osd.IsStarted && osd.Id == id.Value
-        && osd.Device == pg.Group!.Members.InstanceOf(id) && osd.Server!.Shards[shard].TryGetPg(pg.Id, out _);
+    private static bool Holds(OsdNode osd, NodeId id, PgReplica pg) => osd.IsStarted && osd.Id == id.Value
+        && osd.Device == pg.Group!.Members.InstanceOf(id)
+        && osd.Server!.Shards.Any(shard => shard.TryGetPg(pg.Id, out _));
 
     private bool HasWriter(SimImage image) =>
         _clients.Exists(client => client.WritesTo(image) && client.Work is { IsFenced: false });

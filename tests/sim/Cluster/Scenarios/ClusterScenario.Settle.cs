@@ -15,7 +15,7 @@ internal partial class ClusterScenario
     protected virtual int ReplicasAtEnd => (int)Draw.Replicas;
 
     /// <summary>Number of PGs in all pools.</summary>
-    protected virtual uint AllPgs => Draw.PgCount;
+    protected virtual uint AllPgs => Draw.PgCount + (Splitter?.Added ?? 0);
 
     private bool _stopped;
 

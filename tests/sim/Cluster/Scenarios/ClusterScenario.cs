@@ -6,6 +6,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Monitors;
 using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.Groups;
+using Fastblock.Tests.Sim.Growth;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Network;
 using Fastblock.Tests.Sim.World;
@@ -45,6 +46,7 @@ internal partial class ClusterScenario : Scenario
             Draw = Draw.ForLong(world.TroubleSeconds);
             _plan = _plan.ForLong(world.Prng);
         }
+        if (world.HasOwnShards) { Draw = Draw with { HasOwnShards = true }; }
         if (world.IsRoomShort) { Draw = Draw.WithShortRoom(lives: KeepsImages ? 1 : 2); }
         ClusterUuid = GroupsScenario.NewGuid(world.Prng);
         for (int i = 0; i < Draw.Mons + Draw.SpareMons; i++)
@@ -60,6 +62,9 @@ internal partial class ClusterScenario : Scenario
     public IReadOnlyList<OsdNode> Osds => _osds;
     public IReadOnlyList<SimImage> Images => _images;
     public IReadOnlyList<ClientNode> Clients => _clients;
+
+    /// <summary>Splits PGs during the trouble; null = they stay as they are.</summary>
+    public PoolSplitter? Splitter { get; set; }
 
     /// <summary>No image is removed under its clients.</summary>
     public virtual bool KeepsImages => true;
@@ -136,6 +141,9 @@ internal partial class ClusterScenario : Scenario
     /// <summary>Called with the latency of each I/O of a client.</summary>
     public virtual void OnIoEnded(long nanos) { }
 
+    /// <summary>Called at a moment that should meet some I/O.</summary>
+    public virtual void Burst() { }
+
     public long NextWrite() => _nextWrite++;
 
     public void Note(SimHost host, string text) => World.Trace.Add(World.Now, host.Name, TraceKind.Note, text: text);
@@ -163,15 +171,22 @@ internal partial class ClusterScenario : Scenario
 
     public override void Run()
     {
+        Splitter?.ChooseVersions();
         Build();
         if (KeepsItsWord) { WatchForDamage(); }
         BeginWork();
+        Splitter?.Begin();
         MakeTrouble();
         foreach (MonNode mon in _mons)
         {
             if (!mon.Host.IsRunning) { mon.Start(); }
         }
         World.RunFor(Units.NanosPerSecond);
+        if (Splitter is not null)
+        {
+            Splitter.End();
+            Await("all splits", () => Splitter.IsDone, 300 * Units.NanosPerSecond, () => $"{Splitter}{State()}");
+        }
         if (World.TroubleSeconds > 0 && World.Prng.Below(4) == 0) { LiveWithoutMonitors(); }
         Settle();
     }

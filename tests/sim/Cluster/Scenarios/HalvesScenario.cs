@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Checks;
@@ -208,6 +209,7 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
             {
                 Image = _admin.Map.Images.First().Id.Value,
                 Instance = UuidBytes.ToBytes(ClientOptions().Instance),
+                MoreFeatures = (ulong)HelloFeatures.Splits,
             },
         });
         Require(reply?.Status is ControlStatus.StatusWrongState, $"a plain open has taken a used image: {reply}");

@@ -253,7 +253,7 @@ internal sealed class LostMajorityScenario : ClusterScenario
         foreach (PoolInfo known in admin.Map.Pools) { pool = known; }
         _losses.BeginLearning((image, sector) =>
         {
-            PgId pg = Placement.PgOf(pool!,
+            PgId pg = admin.Map.PgOf(pool!,
                 new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes)));
             return _recovered.Contains(pg) ? pg : null;
         });

@@ -23,6 +23,11 @@ internal sealed class OldMonitorScenario(SimWorld world) : ClusterScenario(world
 
     public override string Describe() => $"{base.Describe()}; {_story}";
 
+    /// <summary>True if the monitor is lost while PGs split, of which its copy knows nothing.</summary>
+    private bool Splits => Mons.Count == 1 && World.Seed % 3 == 0;
+
+    protected override uint AllPgs => (Splits ? 4U : 1U) * Draw.PgCount;
+
     private static ClusterDraw Shape(ClusterDraw draw) => draw.WithSmallEntries() with
     {
         TakeOverPerMillion = 300_000,
@@ -47,6 +52,10 @@ internal sealed class OldMonitorScenario(SimWorld world) : ClusterScenario(world
         }, alsoFine: ControlStatus.StatusNotFound);
         _ = _made.Remove("removed");
         MakeImage(admin, "new");
+        if (Splits)
+        {
+            _ = admin.Command("pool set", new() { PoolSet = new() { Name = PoolName, Pgs = AllPgs } });
+        }
         World.RunFor(Millis(0, 3000));
         admin.Stop();
 
@@ -72,6 +81,11 @@ internal sealed class OldMonitorScenario(SimWorld world) : ClusterScenario(world
         if (isDeaf) { ServeOneClient(mon); } else { mon.Start(); }
         World.RunFor(Millis(0, 3000));
         Recover(mon);
+        if (Splits)
+        {
+            Await("the pool has split", () => mon.Server?.Store.Map.Pools.First().PgCount == AllPgs,
+                60 * Units.NanosPerSecond, State);
+        }
         base.MakeTrouble();
     }
 

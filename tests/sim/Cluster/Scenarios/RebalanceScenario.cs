@@ -33,7 +33,7 @@ internal class RebalanceScenario : ClusterScenario
     public RebalanceScenario(SimWorld world) : this(world, draw => draw) { }
 
     /// <param name="shape">Bends what this scenario makes of the seed's draw.</param>
-    protected RebalanceScenario(SimWorld world, Func<ClusterDraw, ClusterDraw> shape)
+    public RebalanceScenario(SimWorld world, Func<ClusterDraw, ClusterDraw> shape)
         : base(world, draw => shape(Shape(draw)))
     {
         _operator = world.AddHost("operator");
@@ -284,7 +284,7 @@ internal class RebalanceScenario : ClusterScenario
         }
     }
 
-    private string Places()
+    protected string Places()
     {
         var text = new StringBuilder();
         foreach (PgInfo pg in _mon!.Map.Pgs)
@@ -317,12 +317,13 @@ internal class RebalanceScenario : ClusterScenario
     {
         foreach (OsdNode osd in Osds)
         {
-            if (osd == _removed) { continue; }
+            if (IsRetired(osd)) { continue; }
             foreach (OsdShard shard in osd.Server!.Shards)
             {
                 foreach (PgInfo pg in _mon!.Map.Pgs)
                 {
-                    if (pg.Has(new OsdId(osd.Id!.Value), osd.Device) && pg.Shard == shard.Index) { continue; }
+                    OsdId id = new(osd.Id!.Value);
+                    if (pg.Has(id, osd.Device) && _mon.Map.ShardOf(pg, id) == shard.Index) { continue; }
                     if (shard.TryGetPg(pg.Id, out _)) { return $"{osd.Host.Name} still has pg {pg.Id}"; }
                     if (shard.Objects.UsedBytesOf(pg.Id) > 0)
                     {

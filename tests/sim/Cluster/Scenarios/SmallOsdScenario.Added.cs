@@ -79,6 +79,6 @@ internal sealed partial class SmallOsdScenario
     private bool IsInPlace()
     {
         StatusResult? status = _operator!.Try(new ControlRequest { Status = new StatusRequest() })?.StatusResult;
-        return status is { Recovery: { PgsMoving: 0, PgsWaiting: 0 } } && status.PgsClean == Draw.PgCount;
+        return status is { Recovery: { PgsMoving: 0, PgsWaiting: 0 } } && status.PgsClean == AllPgs;
     }
 }

@@ -13,6 +13,7 @@ namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 internal sealed partial class SmallOsdScenario(SimWorld world) : ClusterScenario(world, Shape)
 {
     private int _zeroPercent = 5;
+    private bool _wasOneAway;
 
     public override int ZeroPercent => _zeroPercent;
 
@@ -24,14 +25,16 @@ internal sealed partial class SmallOsdScenario(SimWorld world) : ClusterScenario
         Osds = 3,
         Replicas = 3,
         Shards = 1,
-        PgCount = IsOneAdded(draw) ? 4 : Math.Min(draw.PgCount, 4),
+        PgCount = IsOneAdded(draw) || IsFlooded(draw) ? 4 : Math.Min(draw.PgCount, 4),
         Images = 1,
         ObjectBytes = 4u << 20,
         ImageBytes = 48 * Units.MiB,
         LogBytes = 24 * Units.MiB,
         MaxOps = 4096,
-        Depth = 4 + draw.Depth,
-        MaxSectors = 250,
+        Depth = IsFlooded(draw) ? 64 : 4 + draw.Depth,
+        PauseMillis = IsFlooded(draw) ? 300 : draw.PauseMillis,
+        LeastReserveBytes = IsFlooded(draw) ? 768 * Units.KiB : draw.LeastReserveBytes,
+        MaxSectors = IsFlooded(draw) ? 8 : 250, // large writes would leave the client no buffer for answers
         ReadPercent = 20,
         TakeOverPerMillion = 0,
         KillClients = false,
@@ -42,6 +45,27 @@ internal sealed partial class SmallOsdScenario(SimWorld world) : ClusterScenario
     };
 
     private static bool IsOneAdded(ClusterDraw draw) => draw.Depth % 4 == 0;
+
+    /// <summary>True if two OSDs are small, and the writes under way need more than their reserve.</summary>
+    private static bool IsFlooded(ClusterDraw draw) => draw.Depth % 4 == 3;
+
+    protected override void BeginWork()
+    {
+        // Leaders hear late that one is full: only its grants limit what is on its way by then.
+        for (int i = 0; i < Draw.SmallOsds; i++) { SlowDown(Osds[i], Millis(50, 150)); }
+        WatchRoom();
+        base.BeginWork();
+    }
+
+    private void WatchRoom() => World.Schedule(10 * Units.NanosPerMilli, () =>
+    {
+        if (_wasOneAway || Draw.SmallOsds == 0) { return; }
+        for (int i = 0; i < Draw.SmallOsds; i++)
+        {
+            Require(!OnePg.ShardOf(Osds[i]).Objects.IsOverbooked, "an OSD that answers got more than it has room for");
+        }
+        WatchRoom();
+    });
 
     /// <summary>Anywhere: every write takes a unit of its own.</summary>
     public override long HotSpot(ImageHistory image, int spot) => World.Prng.Between(0, image.SectorCount - 1);
@@ -55,10 +79,9 @@ internal sealed partial class SmallOsdScenario(SimWorld world) : ClusterScenario
 
     private void LetSmallOnesFallBehind()
     {
-        // Leaders hear late that it is full: what is on its way by then is more than it has room for.
-        for (int i = 0; i < Draw.SmallOsds; i++) { SlowDown(Osds[i], Millis(50, 150)); }
         World.RunFor(Millis(1000, 4000));
         for (int i = 0; i < Draw.SmallOsds; i++) { SlowDown(Osds[i], 0); }
+        _wasOneAway = true;
         OsdNode small = Osds[World.Prng.Below(Draw.SmallOsds)];
         bool isKilled = World.Prng.Below(2) == 0;
         if (isKilled) { small.Host.Kill(); } else { World.Network.Isolate(small.Host); }

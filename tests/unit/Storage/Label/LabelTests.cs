@@ -100,11 +100,10 @@ public sealed class LabelTests : IDisposable
         Assert.Equal(LabelStatus.NotFormatted, Open(new DeviceExpectation()).Status);
         _ = Format();
         Assert.Equal(LabelStatus.Ok,
-            Open(new DeviceExpectation { Cluster = Cluster, Kind = NodeKind.Osd, NodeId = 5, Shards = 2 }).Status);
+            Open(new DeviceExpectation { Cluster = Cluster, Kind = NodeKind.Osd, NodeId = 5 }).Status);
         Check(new DeviceExpectation { Cluster = Guid.Empty }, LabelStatus.WrongCluster, "not to cluster 0000");
         Check(new DeviceExpectation { NodeId = 6 }, LabelStatus.WrongNode, "not to osd.6");
         Check(new DeviceExpectation { Kind = NodeKind.Mon }, LabelStatus.WrongNode, "not to a monitor");
-        Check(new DeviceExpectation { Shards = 4 }, LabelStatus.WrongShardCount, "the cluster has 4");
         void Check(DeviceExpectation expected, LabelStatus status, string text)
         {
             LabelResult result = Open(expected);

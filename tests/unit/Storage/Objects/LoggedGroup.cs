@@ -47,6 +47,9 @@ internal sealed class LoggedGroup
 
     public ulong Applied { get; set; }
 
+    /// <summary>Entries change only these objects.</summary>
+    public PgRange Range { get; set; }
+
     /// <summary>What the last leader did not have, as long as another one may still have it and lead.</summary>
     public Entry[] Missed => _missed.Length > 0 && _missed[0].Index > Committed ? _missed : [];
 
@@ -64,6 +67,15 @@ internal sealed class LoggedGroup
     {
         _written.Add(entry);
         _entries.Add(entry);
+    }
+
+    /// <summary>Begins a child with what its parent has applied. Its log has none of that.</summary>
+    public void Inherit(LoggedGroup parent, ulong index, PgRange range)
+    {
+        _written.Clear();
+        _entries.Clear();
+        foreach (Entry entry in parent._entries[..(int)index]) { Append(entry with { Sequence = 0, Place = default }); }
+        (Term, Committed, Applied, Range) = (parent.Term, index, index, range);
     }
 
     /// <summary>The present leader has other entries from there on.</summary>
@@ -125,7 +137,7 @@ internal sealed class LoggedGroup
         ulong[] stamps = new ulong[blocks];
         foreach (Entry entry in _entries[..(int)Applied])
         {
-            if (entry.Object != obj || entry.Follows >= snapshot) { continue; }
+            if (entry.Object != obj || entry.Follows >= snapshot || !Range.Covers(obj)) { continue; }
             for (int b = 0; b < entry.Blocks; b++)
             {
                 stamps[entry.First + b] = entry.Kind == PgOpKind.Discard ? 0 : entry.Stamp + (ulong)b;

@@ -219,6 +219,11 @@ internal sealed partial class LoggedObjectWorld
 
     private void Apply(PgId group, LoggedGroup.Entry entry)
     {
+        if (!_groups[group.Value].Range.Covers(entry.Object))
+        {
+            if (entry.Kind == PgOpKind.Write) { Store!.Release(group, entry.Object); }
+            return;
+        }
         if (entry.Kind == PgOpKind.Discard)
         {
             Store!.ApplyDiscard(group, entry.Object, entry.Index, entry.First, entry.Blocks, entry.Follows);

@@ -94,6 +94,9 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     /// <summary>Gets the index of each entry that is lost or damaged; null = that is a failure.</summary>
     public List<ulong>? Losses { get; init; }
 
+    /// <summary>Called in each opening, before the groups are replayed and the pages in use are rebuilt.</summary>
+    public Action? OnLoaded { get; set; }
+
     public long Refused { get; private set; }
 
     /// <summary>How many steps begin with a new leader.</summary>
@@ -146,6 +149,8 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
         Errno places = Run(Log.UsePlacesAsync(this));
         if (Device.IsCut) { return false; }
         Assert.Equal(Errno.None, places);
+        OnLoaded?.Invoke();
+        if (Device.IsCut) { return false; }
         for (int g = 0; g < _groups.Length; g++)
         {
             _groups[g].Restart(end);

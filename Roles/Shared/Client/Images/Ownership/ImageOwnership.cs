@@ -67,17 +67,6 @@ internal sealed class ImageOwnership
 
     private bool MayChangeRole => _image.State is not ClientState.Opening && _router.Options.ReadsAfterTakeover;
 
-    /// <summary>Returns new windows for the numbers of an owner's writes, one for each PG.</summary>
-    public SequenceWindow[] MakeWindows(int count)
-    {
-        SequenceWindow[] windows = new SequenceWindow[count];
-        for (int i = 0; i < count; i++)
-        {
-            windows[i] = _router.Options.IsShared ? new SharedSequenceWindow() : new SequenceWindow();
-        }
-        return windows;
-    }
-
     /// <summary>Tells the monitors of this reader, now and from now on.</summary>
     public void AnnounceReader() => _reactor.Arm(_renewTimer, _reactor.NowNanos);
 
@@ -159,7 +148,7 @@ internal sealed class ImageOwnership
         if (!_image.IsUsable || open.Generation == _image.Generation) { return false; }
         if (_image.GrantedGeneration != 0) { BecomeReader(); }
         if (open.Generation == 0) { return false; }
-        for (int i = 0; i < _router.Pgs.Length; i++) { _router.Pgs[i].Window = open.Windows[i]; }
+        _router.UseWindows(open.Windows);
         _image.GrantedGeneration = open.Generation;
         BecomeOwner(open.Stored);
         return true;
@@ -179,7 +168,7 @@ internal sealed class ImageOwnership
     /// <summary>Closes the session on every PG, within a time limit.</summary>
     public async ReactorTask CloseSessionsAsync(long deadline)
     {
-        _closedGeneration = Array.TrueForAll(_router.Pgs, static pg => pg.HasSession) ? _image.GrantedGeneration : 0;
+        _closedGeneration = _router.WithoutSession is null ? _image.GrantedGeneration : 0;
         if (await Sessions.AskAllAsync(DataOp.CloseSession, deadline) != Errno.None) { _closedGeneration = 0; }
     }
 
@@ -230,8 +219,8 @@ internal sealed class ImageOwnership
             return;
         }
         string text = status is Errno.NoSpace
-            ? $"PG {pg.Id} has no room for the records of one more image: remove images that are not needed, or "
-                + $"use larger devices or pools with fewer PGs"
+            ? $"PG {pg.Id} has no room for the records of one more image: remove images and empty the trash, or "
+                + "add OSDs; 'fastblock health' has the figures"
             : $"PG {pg.Id} refused the session";
         if (_image.State is not ClientState.ChangingRole) { _listener.Fence(status, text); }
         else if (!Sessions.HasEnded)
@@ -247,13 +236,7 @@ internal sealed class ImageOwnership
     {
         ImageOpenResult granted = await AcquireAsync(mode, onlyFrom, deadline);
         if (!granted.IsOk) { return granted; }
-        PgRequests[] pgs = _image.IsUsable ? _router.Pgs : [];
-        SequenceWindow[] windows = MakeWindows(pgs.Length);
-        for (int i = 0; i < pgs.Length; i++)
-        {
-            (pgs[i].Window, pgs[i].HasSession) = (windows[i], false);
-            pgs[i].IsOpen = !Sabotage.Is(SabotageKind.SessionsHalfOpen); // for the reads that go on
-        }
+        if (_image.IsUsable) { ForgetSessions(); }
         ImageOpenResult opened = await OpenSessionsAsync(deadline);
         if (opened.IsOk)
         {
@@ -264,6 +247,16 @@ internal sealed class ImageOwnership
         BecomeReader();
         await ReleaseAsync(generation);
         return opened;
+    }
+
+    private void ForgetSessions()
+    {
+        _router.UseWindows();
+        foreach (PgRequests pg in _router.Pgs)
+        {
+            pg.HasSession = false;
+            pg.IsOpen = !Sabotage.Is(SabotageKind.SessionsHalfOpen); // for the reads that go on
+        }
     }
 
     /// <param name="stored">Objects that may hold data. What a reader has listed does not count: the earlier owner may

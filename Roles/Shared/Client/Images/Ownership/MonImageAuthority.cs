@@ -171,6 +171,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Instance = UuidBytes.ToBytes(_instance),
                 Description = description,
                 Closed = !isOpen,
+                Features = (ulong)OwnFeatures,
                 Snapshot = snapshot,
                 Load = load,
             },

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -14,6 +15,7 @@ internal sealed class ImageRouter
     private const long MapWaitNanos = Units.NanosPerSecond;
 
     private readonly OsdLinks _links;
+    private readonly PgTable _pgs = new();
     private readonly List<OsdLink> _used = [];
     private readonly Dictionary<(uint Osd, int Shard), OsdLink> _usedIndex = []; // looked up, never iterated
     private readonly Dictionary<OsdLink, LinkDepth> _depths = []; // the same
@@ -43,11 +45,27 @@ internal sealed class ImageRouter
     /// <summary>Every request of the image, whatever PG it is for.</summary>
     public ImageRequests Requests { get; }
 
-    /// <summary>Null before <see cref="UsePool"/>.</summary>
+    /// <summary>The pool as it was at <see cref="UsePool"/>; null before.</summary>
     public PoolInfo? Pool { get; private set; }
 
-    /// <summary>The PGs of the pool, by number.</summary>
-    public PgRequests[] Pgs { get; private set; } = [];
+    /// <inheritdoc cref="PgTable.All"/>
+    public ReadOnlySpan<PgRequests> Pgs => _pgs.All;
+
+    /// <summary>The windows of the PGs that the pool was made with.</summary>
+    public SequenceWindow[] Windows { get; private set; } = [];
+
+    /// <summary>A PG that has not opened the session; null = all have.</summary>
+    public PgRequests? WithoutSession
+    {
+        get
+        {
+            foreach (PgRequests pg in Pgs)
+            {
+                if (!pg.HasSession) { return pg; }
+            }
+            return null;
+        }
+    }
 
     /// <summary>True if several clients take the numbers of their writes from one window.</summary>
     public bool IsShared => Options.IsShared || Image.HasJoined;
@@ -65,15 +83,31 @@ internal sealed class ImageRouter
 
     /// <summary>Makes the PGs. They send after the next <see cref="OnMapChanged"/>.</summary>
     /// <param name="areOpen">True if they need no session first.</param>
-    public void UsePool(PoolInfo pool, SequenceWindow[] windows, bool areOpen)
+    /// <param name="windows">Those of the client that this one joins; null = new ones.</param>
+    public void UsePool(PoolInfo pool, bool areOpen, SequenceWindow[]? windows = null)
     {
         Pool = pool;
-        Pgs = new PgRequests[windows.Length];
-        for (int i = 0; i < Pgs.Length; i++)
+        Windows = windows ?? MakeWindows();
+        for (uint number = 0; number < Windows.Length; number++)
         {
-            Pgs[i] = new PgRequests(this, new PgId(pool.Id, (uint)i), windows[i]) { IsOpen = areOpen };
+            PgRange range = new(number, PgRange.DepthOf(Windows.Length));
+            _pgs.Add(new PgRequests(this, range, Windows[number]) { IsOpen = areOpen });
         }
         _links.WatchKey();
+    }
+
+    /// <summary>Begins the numbers of another ownership. No request may hold a number.</summary>
+    /// <inheritdoc cref="UsePool"/>
+    public void UseWindows(SequenceWindow[]? windows = null) => _pgs.UseWindows(Windows = windows ?? MakeWindows());
+
+    private SequenceWindow[] MakeWindows()
+    {
+        SequenceWindow[] windows = new SequenceWindow[Pool!.FirstPgCount];
+        for (int i = 0; i < windows.Length; i++)
+        {
+            windows[i] = Options.IsShared ? new SharedSequenceWindow() : new SequenceWindow();
+        }
+        return windows;
     }
 
     /// <summary>Leaves the links. No request may be left.</summary>
@@ -84,8 +118,45 @@ internal sealed class ImageRouter
         _links.Leave(this, _used);
     }
 
-    public PgRequests PgOf(uint objectIndex) =>
-        Pgs[Placement.PgNumber(new ObjectId(Image.Id, objectIndex), Pool!.PgCount)];
+    public PgRequests PgOf(uint objectIndex) => _pgs.Find(new ObjectId(Image.Id, objectIndex));
+
+    /// <summary>Follows the splits of a PG that an OSD or another core has told of. The children begin to
+    /// send.</summary>
+    public void OnSplit(PgRequests pg, int depth)
+    {
+        int first = Pgs.Length;
+        Deepen(pg, depth);
+        FollowRecords(first);
+    }
+
+    private void Deepen(PgRequests pg, int depth)
+    {
+        while (pg.Range.Depth < depth) { _pgs.Add(pg.Split()); }
+    }
+
+    /// <summary>Applies the map to the PGs from <paramref name="first"/> on.</summary>
+    private void FollowRecords(int first)
+    {
+        bool wasRecovered = Map.TryGetPool(Pool!.Id, out PoolInfo? pool) && pool.RecoveredAt != 0;
+        // A request that ends here may let the image close, which must take no link after that.
+        for (int i = first; i < Pgs.Length && Image.Fault == Errno.None; i++)
+        {
+            PgRequests pg = Pgs[i];
+            if (Map.TryGetPg(pg.Id, out PgInfo? info)) { Deepen(pg, info.Depth); }
+            pg.OnRoutesChanged(info ?? RecordOfAncestor(pg.Id), wasRecovered || info?.Recovery is not null);
+        }
+    }
+
+    /// <summary>A child that the map lacks began on the OSDs of its parent.</summary>
+    private PgInfo? RecordOfAncestor(PgId id)
+    {
+        while (id.Number >= Windows.Length)
+        {
+            id = new PgId(id.Pool, PgRange.ParentOf(id.Number));
+            if (Map.TryGetPg(id, out PgInfo? info)) { return info; }
+        }
+        return null;
+    }
 
     /// <param name="imagesOnly">True if PGs, OSDs and pools have not changed.</param>
     public void OnMapChanged(bool imagesOnly)
@@ -94,8 +165,7 @@ internal sealed class ImageRouter
         if (imagesOnly && (_awaitedEpoch == default || Map.Epoch < _awaitedEpoch)) { return; }
         _awaitedEpoch = default;
         foreach (OsdLink link in _used) { link.OnMapChanged(); }
-        // A request that ends here may let the image close, which must take no link after that.
-        for (int i = 0; i < Pgs.Length && Image.Fault == Errno.None; i++) { Pgs[i].OnRoutesChanged(); }
+        FollowRecords(first: 0);
     }
 
     /// <summary>Notes that an OSD has asked for a newer map.</summary>
@@ -110,9 +180,10 @@ internal sealed class ImageRouter
         Options.Place is { } place && Map.TryGetOsd(osd, out OsdInfo? info) ? place.DistanceTo(info)
             : ClientLocation.Elsewhere;
 
-    /// <summary>Returns the link to one shard of one OSD, which the image uses from now on.</summary>
-    public OsdLink LinkOf(OsdId osd, int shard)
+    /// <summary>Returns the link to a PG's shard on one OSD, which the image uses from now on.</summary>
+    public OsdLink LinkOf(OsdId osd, PgInfo pg)
     {
+        int shard = Map.ShardOf(pg, osd);
         if (!_usedIndex.TryGetValue((osd.Value, shard), out OsdLink? link))
         {
             link = _links.Use(this, osd, shard);

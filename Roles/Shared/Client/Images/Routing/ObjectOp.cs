@@ -71,6 +71,9 @@ internal sealed class ObjectOp(int slot)
     public bool NeedsSequence =>
         Op is DataOp.Write or DataOp.Discard or DataOp.WriteZeroes or DataOp.CompareAndWrite or DataOp.Mask;
 
+    /// <summary>Number of sequences that the request takes, if it needs any.</summary>
+    public int Sequences => Op == DataOp.CompareAndWrite ? 2 : 1;
+
     /// <summary>True if the payload is the data to write, and nothing else.</summary>
     public bool IsWrite => Op is DataOp.Write or DataOp.Fill;
 

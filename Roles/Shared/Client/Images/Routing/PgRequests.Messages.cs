@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images.Ownership;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.ImageKeys;
 
 namespace Fastblock.Roles.Shared.Client.Images.Routing;
@@ -15,11 +16,10 @@ internal sealed partial class PgRequests
     /// <summary>Sends one request, and gives it a sequence if it needs one and has none yet.</summary>
     private Errno Send(ObjectOp op, OsdLink link, long now)
     {
-        // another client took the last number
         if (op.NeedsSequence && op.Sequence == 0)
         {
-            op.Sequence = op.Op == DataOp.CompareAndWrite ? Window.TryTakeTwo() : Window.TryTake();
-            if (op.Sequence == 0) { return Errno.Again; }
+            op.Sequence = Window.TryTake(op.Sequences, KnownSplits);
+            if (op.Sequence == 0) { return Errno.Again; } // another core took the last number, or knows of a split
         }
         if (op.Bounce is null && (op.WantsBounce || (_image.Cipher is not null && op.HasData)) && !op.IsZeroFill)
         {
@@ -184,6 +184,11 @@ internal sealed partial class PgRequests
     /// the request is the same. Other replies to earlier sendings are out of date.</summary>
     public void OnReply(ObjectOp op, bool isNewest, in DataReply reply, in Frame frame)
     {
+        if (reply.Depth > Range.Depth && !StaysAfterSplit(op, in reply))
+        {
+            Pump();
+            return;
+        }
         if (_stall is not null && reply.Status != DataStatus.Again && _stall.Covers(op))
         {
             (_stall, _pausedUntilNanos) = (null, 0);
@@ -271,6 +276,21 @@ internal sealed partial class PgRequests
         Pump();
     }
 
+    /// <summary>Follows the splits that a reply shows, before its request ends: rounds of sessions and of lists then
+    /// ask the children, too.</summary>
+    /// <returns>False if the request has gone to a child, or has ended.</returns>
+    private bool StaysAfterSplit(ObjectOp op, in DataReply reply)
+    {
+        if (reply.Depth > PgRange.DepthOf(ClusterLimits.MaxPgsPerPool)
+            || (op.Op == DataOp.OpenSession && Sabotage.Is(SabotageKind.DepthOfOpenIgnored)))
+        {
+            return true;
+        }
+        uint use = op.Generation;
+        _router.OnSplit(this, reply.Depth);
+        return op.Generation == use;
+    }
+
     /// <summary>Queues the request again after a reply that is not final, and decides where and when it goes.</summary>
     private void OnNotNow(ObjectOp op, in DataReply reply)
     {
@@ -312,9 +332,7 @@ internal sealed partial class PgRequests
                 PauseAbout(_router.Options.BackOffMinNanos); // the detour is full, and has room with its next answer
                 break;
             default:
-                _failures++;
-                PauseAbout(BackOff.After(_failures, _router.Options.BackOffMinNanos,
-                    _router.Options.BackOffMaxNanos));
+                PauseAfter(++_failures);
                 break;
         }
     }
@@ -354,7 +372,7 @@ internal sealed partial class PgRequests
     private void DiscardMasked(ObjectOp op)
     {
         Unlink(op);
-        Window.Finish(op.Sequence);
+        FinishSequences(op);
         (op.Op, op.Sequence, op.Generation) = (DataOp.Discard, 0, unchecked(op.Generation + 1));
         Submit(op);
     }

@@ -43,7 +43,7 @@ internal sealed partial class PgRequests
         {
             int distance = _router.DistanceTo(member.Osd);
             if (distance >= _nearDistance) { continue; }
-            _near = _router.LinkOf(member.Osd, info.Shard);
+            _near = _router.LinkOf(member.Osd, info);
             _nearDistance = distance;
         }
         _targetDistance = _router.DistanceTo(_target);

@@ -177,7 +177,10 @@ internal sealed class HistoryWorld(LoggedObjectWorld shard) : IDisposable
         (bool[] changed, ulong until) = (new bool[contents.Length], After(snapshot));
         for (ulong at = shard[g].Applied; at > 0 && shard[g][at] is var entry && entry.Follows >= snapshot; at--)
         {
-            if (entry.Object != Obj(index) || entry.Follows >= until) { continue; }
+            if (entry.Object != Obj(index) || entry.Follows >= until || !shard[g].Range.Covers(Obj(index)))
+            {
+                continue;
+            }
             for (int b = entry.First; b < entry.First + entry.Blocks; b++)
             {
                 changed[b] |= entry.Kind == PgOpKind.Write || contents[b] != 0;
@@ -186,7 +189,7 @@ internal sealed class HistoryWorld(LoggedObjectWorld shard) : IDisposable
         return changed;
     }
 
-    private KeptCounts.Line ExpectedLine(int g, ulong snapshot)
+    public KeptCounts.Line ExpectedLine(int g, ulong snapshot)
     {
         (uint blocks, uint holes) = (0, 0);
         for (uint index = 0; index < shard.Objects; index++)

@@ -3,11 +3,12 @@ using System.Collections.Generic;
 using System.IO;
 using System.Text.RegularExpressions;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.E2e.Packages;
 using Xunit;
 
-namespace Fastblock.Tests.E2e.Packages;
+namespace Fastblock.Tests.Soak;
 
-/// <summary>The life of one host with the package, under a real systemd. One test, since a boot is dear.</summary>
+/// <summary>The life of one host with the package, under a real systemd. Few tests, since a boot is dear.</summary>
 [Collection(E2eCollection.Guests)]
 public sealed class NewHostTests
 {
@@ -106,6 +107,27 @@ public sealed class NewHostTests
             + "&& systemctl enable fastblock-connect remote-fs.target && mount /mnt");
         // Not synced: the shutdown must unmount while the servers still run.
         _ = guest.Run("cp /usr/bin/bash /mnt/kept && truncate --size 1M /mnt/load");
+    }
+
+    /// <summary>Remakes the OSD of a disk, which udev starts. Then one in a file grows, and is remade.</summary>
+    [Needs("qemu-system-x86_64", "busybox", "cpio", "gcc", "debugfs", "dpkg-deb", "readelf")]
+    public void Osds_grow_and_are_remade_as_units()
+    {
+        using DebianGuest guest = new(disks: 3, TestPackages.Deb);
+        guest.Install(TestPackages.Deb);
+        BeginCluster(guest);
+        MountVolume(guest);
+        const string Store = "/var/lib/fastblock/osd.img";
+        const string Life = "systemctl show --property=MainPID,NRestarts,ActiveState,WatchdogUSec fastblock-osd@4";
+        _ = guest.Run("fastblock osd remake 2 --allow-less-safety --core-mask 1");
+        _ = guest.Run("systemctl is-active fastblock-osd@3 && ! systemctl is-active fastblock-osd@2");
+        _ = guest.Run($"truncate --size 64M {Store} && fastblock join --disks {Store} --yes");
+        string before = guest.Run(Life);
+        _ = guest.Run($"truncate --size 128M {Store} && fastblock osd grow 4");
+        Assert.Equal(before, guest.Run(Life));
+        _ = guest.Run("fastblock osd remake 4");
+        _ = guest.Run("systemctl is-enabled fastblock-osd@5 && ! systemctl is-enabled fastblock-osd@4");
+        _ = guest.Run("umount /mnt && mount /mnt && cmp /mnt/kept /usr/bin/bash");
     }
 
     /// <summary>tests/soak/mapped.py has the long trials.</summary>

@@ -1,0 +1,145 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Planner;
+using Fastblock.Roles.Mon.Reports;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides when a new OSD takes the place of an old one on its device. The check of the other copies and the
+/// removal are one decision, so two commands never destroy two copies (docs/decisions/remaking-osds.md).</summary>
+internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
+{
+    /// <summary>Least number of replicas that keep a majority without one of them.</summary>
+    private const int SparingReplicas = 3;
+
+    private ClusterMap Map => facts.Map;
+
+    public async ReactorTask<MonVerdict> DecideAsync(OsdRemakeRequest request, long nowNanos)
+    {
+        if (!Map.TryGetOsd(new OsdId(request.Id), out OsdInfo? old)) { return NoSuchOsd(request.Id); }
+        if (request.Successor?.Clone() is not { } successor || !UuidBytes.TryRead(successor.DeviceUuid, out Guid device)
+            || Map.Osds.Exists(osd => osd.Device == device))
+        {
+            return Invalid("the successor of an OSD needs a new uuid");
+        }
+        (successor.Host, successor.Rack, successor.Machine, successor.CheckOnly) = (old.Host, old.Rack, "", true);
+        if (osds.New(successor, nowNanos) is { Reply.Status: not ControlStatus.StatusOk } refusal) { return refusal; }
+        OsdRemakeResult result = new();
+        if (await JudgeAsync(old, request.AllowLessSafety, result, nowNanos) is { } never) { return WrongState(never); }
+        ControlReply reply = new() { OsdRemakeResult = result };
+        if (request.Successor.CheckOnly) { return Answer(reply); }
+        if (request.Commit && result.Wait.Length == 0 && old.Up) { result.Wait = $"osd.{request.Id} is still up"; }
+        if (request.Commit && result.Wait.Length == 0)
+        {
+            successor.CheckOnly = false;
+            ulong weight = old.WeightFor(successor.SizeBytes, request.UsedBytes);
+            return Replace(old, osds.New(successor, nowNanos), weight, reply);
+        }
+        MonChanges changes = new(facts.Store);
+        if (result.Moving > 0 && (old.In || old.AutoOut)) { changes.Put(old with { In = false, AutoOut = false }); }
+        return Do(changes, reply);
+    }
+
+    /// <summary>Finds out what becomes of the OSD's replicas, and what has to be waited for.</summary>
+    /// <returns>Null, or an obstacle that no wait ends.</returns>
+    private async ReactorTask<string?> JudgeAsync(OsdInfo old, bool mayDestroy, OsdRemakeResult result, long nowNanos)
+    {
+        string name = $"osd.{old.Id.Value}";
+        string? stuck = null, risk = null;
+        StopCheck check = new(facts, [], [], nowNanos);
+        foreach (PoolInfo pool in Map.Pools)
+        {
+            uint held = 0;
+            foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))
+            {
+                if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+                if (!DataHolders.Contain(pg, old.Id)) { continue; }
+                held++;
+                risk ??= WhyNotSpare(pool, pg, old, check) is { } why ? $"pg {pg.Id} is not clean: {why}" : null;
+            }
+            if (held == 0) { continue; }
+            bool isOnly = pool.Replicas < SparingReplicas;
+            if (isOnly) { result.Moving += held; } else { result.Destroyed += held; }
+            List<PlacementOsd> others = PlannerInput.PlaceableOsds(Map, pool).FindAll(osd => osd.Id != old.Id);
+            if (PlannerInput.CountDomains(others) >= pool.Replicas) { continue; }
+            if (isOnly) { return $"{name} has the only copy of PGs of pool {pool.Name}: add an OSD for them first"; }
+            stuck ??= $"pool {pool.Name} has no other place for the replicas of {name}";
+        }
+        if (result.Moving + result.Destroyed == 0) { return null; }
+        RoomForecast forecast = new(facts);
+        if (!forecast.IsPossible)
+        {
+            (result.Moving, result.Destroyed, result.Wait) = (0, 0, "some OSDs have not reported their room yet");
+            return null;
+        }
+        if (stuck is null && await forecast.FindCrampedAsync(osd => osd.Id == old.Id, mayWait: true) is { } cramped)
+        {
+            stuck = $"the other OSDs have no room for the replicas of pool {cramped.Name} on {name}";
+            if (cramped.Replicas < SparingReplicas && old.In) { return $"{stuck}: add OSDs first, or remove images"; }
+        }
+        if (stuck is not null && !mayDestroy)
+        {
+            stuck += ". Add OSDs first, or destroy these copies with --allow-less-safety";
+            if (old.In) { return stuck; } // else the data may have moved for hours, and the obstacle may pass
+        }
+        if (stuck is null || !mayDestroy) { (result.Moving, result.Destroyed) = (result.Moving + result.Destroyed, 0); }
+        if (result.Moving > 0 && Map.Cluster!.Has(ClusterFlag.Norebalance))
+        {
+            return "no data move until 'fastblock cluster unset norebalance'";
+        }
+        result.Wait = result.Moving == 0 ? risk ?? ""
+            : $"{result.Moving} PGs have to move{(stuck is null ? "" : $"; {stuck}")}";
+        return null;
+    }
+
+    /// <returns>Null if all other replicas that the pool asks for are there, up to date and without damage.</returns>
+    private string? WhyNotSpare(PoolInfo pool, PgInfo pg, OsdInfo old, StopCheck check)
+    {
+        if (pg.State is not PgState.Active) { return "it is being made"; }
+        if (pg.Recovery is { IsPending: true } || pg.Undecided(Map).Count > 0) { return "see 'fastblock pg recover'"; }
+        if (!pg.IsSettled) { return "its members are changing"; }
+        if (pg.Voters.Count < pool.Replicas) { return "it lacks a replica"; }
+        foreach (PgMember voter in pg.Voters)
+        {
+            if (facts.IsUp(voter) && facts.StatOf(pg, voter) is { DamagedBlocks: > 0 } or { Unrepairable: > 0 })
+            {
+                return $"osd.{voter.Osd.Value} has damaged blocks";
+            }
+            if (voter.Osd == old.Id) { continue; }
+            if (check.WhyNotLevel(pg, voter) is { } why) { return why; }
+            if (old.In && Map.TryGetOsd(voter.Osd, out OsdInfo? other) && !other.In)
+            {
+                return $"osd.{voter.Osd.Value} is out";
+            }
+        }
+        return null;
+    }
+
+    /// <param name="made">The decision that makes the successor.</param>
+    private static MonVerdict Replace(OsdInfo old, MonVerdict made, ulong weight, ControlReply reply)
+    {
+        if (made.Changes is not { } changes) { return made; }
+        byte[] record = changes.Entries[MapKeys.Osd(new OsdId(made.Reply.OsdNewResult.Id))]!;
+        bool isRead = OsdInfo.TryRead(record, default, out OsdInfo osd);
+        Invariant.Require(isRead);
+        changes.Put(osd with
+        {
+            Predecessor = old.Id,
+            PlacedOn = old.PlacedOn,
+            RunsOn = old.RunsOn,
+            DeviceClass = old.DeviceClass,
+            Disk = old.Disk,
+            Weight = weight,
+        });
+        changes.Delete(MapKeys.Osd(old.Id));
+        changes.Delete(OsdWitness.KeyOf(old.Id));
+        return Do(changes, reply);
+    }
+}

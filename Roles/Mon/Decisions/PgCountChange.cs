@@ -1,0 +1,50 @@
+using System.Numerics;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Planner;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides the part of 'pool set' that is about the number of PGs.</summary>
+internal static class PgCountChange
+{
+    /// <returns>Null if the number is valid or 0, otherwise the refusal.</returns>
+    public static MonVerdict? WhyInvalid(uint pgs) =>
+        BitOperations.PopCount(pgs) <= 1 && pgs <= ClusterLimits.MaxPgsPerPool ? null
+        : MonVerdict.Invalid($"the number of PGs must be a power of two, at most {ClusterLimits.MaxPgsPerPool}");
+
+    /// <summary>Returns the pool as a valid request wants it.</summary>
+    public static PoolInfo Apply(PoolInfo pool, PoolSetRequest request) =>
+        request.AutoPgs ? pool with { HasAutoPgs = true, NeedsSplits = pool.NeedsSplits || pool.IsHeld }
+        : request.Pgs == 0 ? pool : pool with
+        {
+            HasAutoPgs = false,
+            WantedPgCount = (int)request.Pgs,
+            NeedsSplits = pool.NeedsSplits || request.Pgs > pool.PgCount,
+        };
+
+    public static async ReactorTask<MonVerdict?> WhyNotAsync(MonFacts facts, PoolInfo pool, PoolSetRequest request,
+        long nowNanos)
+    {
+        if (WhyInvalid(request.Pgs) is { } invalid) { return invalid; }
+        if (request is { AutoPgs: true, Pgs: > 0 }) { return MonVerdict.Invalid("give a number of PGs, or auto"); }
+        int present = facts.Map.CountPgs(pool.Id, withForking: true);
+        if (request.Pgs > 0 && request.Pgs < present)
+        {
+            return MonVerdict.WrongState($"pool {pool.Name} has {present} PGs, and PGs never merge");
+        }
+        if (Apply(pool, request).NeedsSplits != pool.NeedsSplits && (GrowthSwitch.WhyNotServers(facts)
+            ?? (request.Force ? null : GrowthSwitch.WhyNotClients(facts, pool, nowNanos))) is { } old)
+        {
+            return MonVerdict.Answer(old);
+        }
+        if (request.Pgs <= int.Max(pool.PgCount, pool.WantedPgCount)) { return null; }
+        SplitRoom room = await SplitRoom.CountAsync(facts, pool);
+        return await room.FindCrampedAsync((int)request.Pgs, RecordBudget.ForImages) is not { } osd ? null
+            : MonVerdict.WrongState($"the log of osd.{osd.Value} has no room for the records of {request.Pgs} PGs: "
+                + "ask for fewer, add OSDs, or remove images");
+    }
+}

@@ -1,0 +1,178 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
+
+namespace Fastblock.Roles.Mon.Planner;
+
+/// <summary>Begins the splits of pools that are to have more PGs. A pool doubles in rounds: each PG splits once, and
+/// then the pool's count doubles. The map has all progress, so any monitor can continue.</summary>
+internal sealed class PgSplitter(MonFacts facts)
+{
+    /// <summary>Number of small PGs that fork on one shard at a time. Forks prolong each other's pauses.</summary>
+    public const int PlacesOfShard = 8;
+
+    /// <summary>A PG takes one more place for each of these, so a large one forks alone.</summary>
+    public const long BytesOfPlace = 256 * Units.MiB;
+
+    /// <summary>Pause between the splits of a pool whose images are being freed. That ends only when all PGs have
+    /// reported it, and a stream of new PGs would hold it up.</summary>
+    public const long FreeingNanos = 2 * Units.NanosPerSecond;
+
+    /// <summary>Time without a new split after which a pool counts as waiting.</summary>
+    public const long WaitingNanos = 30 * Units.NanosPerSecond;
+
+    private readonly Dictionary<(OsdId Osd, int Shard), int> _taken = []; // looked up only
+    private SortedDictionary<uint, Progress> _pools = [];
+
+    private ClusterMap Map => facts.Map;
+
+    private WorkSteps Steps => facts.Steps;
+
+    /// <summary>True if the PG's leader reaches all voters, and each has all data.</summary>
+    public static bool HasAllVoters(MonFacts facts, PgInfo pg) => facts.LeaderStat(pg) is { } leader
+        && pg.Voters.All(voter => facts.IsUp(voter) && leader.MembersSeen.Contains(voter.Osd.Value)
+            && IsComplete(facts.StatOf(pg, voter)));
+
+    public static bool IsComplete(PgStat? replica) =>
+        replica is { Durable: true, Role: not (PgRole.Lost or PgRole.CatchingUp) };
+
+    /// <summary>Describes the pools whose splits make no progress.</summary>
+    public List<string> ListWaiting(long nowNanos)
+    {
+        List<string> lines = [];
+        foreach ((uint id, Progress progress) in _pools)
+        {
+            if (nowNanos - Math.Max(progress.BegunNanos, facts.SinceNanos) >= WaitingNanos
+                && progress.Obstacle is { } why && Map.TryGetPool(new PoolId(id), out PoolInfo? pool))
+            {
+                lines.Add($"pool {pool.Name} has {Map.CountPgs(pool.Id)} of {pool.WantedPgCount} PGs: {why}");
+            }
+        }
+        return lines;
+    }
+
+    /// <param name="changes">Must have no record of a PG or a pool yet.</param>
+    public async ReactorTask SplitAsync(MonChanges changes, long nowNanos)
+    {
+        SortedDictionary<uint, Progress> before = _pools;
+        _pools = [];
+        _taken.Clear();
+        foreach (PoolInfo pool in Map.Pools.Where(pool => pool.IsSplitting))
+        {
+            Progress progress = _pools[pool.Id.Value] =
+                before.GetValueOrDefault(pool.Id.Value) ?? new Progress { BegunNanos = nowNanos };
+            await SurveyAsync(pool, progress, nowNanos);
+        }
+        foreach (PoolInfo pool in Map.Pools.Where(pool => pool.IsSplitting))
+        {
+            Progress progress = _pools[pool.Id.Value];
+            if (Map.CountPgs(pool.Id) == 2 * pool.PgCount)
+            {
+                changes.Put(pool with { PgCount = 2 * pool.PgCount, FirstPgCount = pool.FirstPgCount });
+            }
+            else if (progress.Ready.Count > 0 && !MustYield(pool, progress, nowNanos))
+            {
+                await BeginAsync(changes, pool, progress, nowNanos);
+            }
+        }
+    }
+
+    private async ReactorTask SurveyAsync(PoolInfo pool, Progress progress, long nowNanos)
+    {
+        progress.Ready.Clear();
+        progress.Forking.Clear();
+        progress.Obstacle = null;
+        foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))
+        {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
+            if (pool.RangeOf(pg).Depth > PgRange.DepthOf(pool.PgCount)) { continue; }
+            if (Map.ForkingChildOf(pg) is not null)
+            {
+                Take(pg);
+                progress.Forking.Add(pg);
+                progress.ForkingNanos = nowNanos;
+                progress.Obstacle ??= $"pg {pg.Id} has not finished its split";
+            }
+            else if (IsReady(pool, pg)) { progress.Ready.Add(pg); }
+            else { progress.Obstacle ??= $"pg {pg.Id} is not clean"; }
+        }
+    }
+
+    /// <summary>A PG that only waits for a move is ready: its halves may fit where it does not.</summary>
+    private bool IsReady(PoolInfo pool, PgInfo pg) =>
+        pg is { State: PgState.Active, IsSettled: true, Recovery: not { IsPending: true } }
+        && pg.Voters.Count >= (pool.GrowsFrom > 0 ? pool.GrowsFrom : pool.Replicas)
+        && (pg.Diverged.Count == 0 || pg.Undecided(Map).Count == 0)
+        && facts.LeaderStat(pg) is { RepeatsFreeing: false } && HasAllVoters(facts, pg);
+
+    private bool MustYield(PoolInfo pool, Progress progress, long nowNanos) =>
+        facts.GatedPools.Has(pool.Id, nowNanos)
+        || (nowNanos - progress.ForkingNanos < FreeingNanos && Map.Freeing.Any(image => image.Pool == pool.Id));
+
+    private async ReactorTask BeginAsync(MonChanges changes, PoolInfo pool, Progress progress, long nowNanos)
+    {
+        SplitRoom? room = null;
+        foreach (PgInfo pg in progress.Ready)
+        {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
+            if (changes.Entries.Count >= MonLimits.PgsPerTransaction) { return; }
+            int most = PlacesOfShard - PlacesOf(pg);
+            if (pg.Members.Any(member => _taken.GetValueOrDefault(ShardOf(pg, member)) > most)) { continue; }
+            if (room is null)
+            {
+                room = await SplitRoom.CountAsync(facts, pool);
+                foreach (PgInfo parent in progress.Forking) { _ = room.Book(parent, 1, logBytes => logBytes); }
+            }
+            if (room.Book(pg, 1, RecordBudget.ForImages) is { } cramped)
+            {
+                progress.Obstacle ??= SplitRoom.Describe(cramped);
+                continue;
+            }
+            if (HasUnlisted(pool, pg)) { continue; }
+            Take(pg);
+            PgForks.Begin(changes, pool, pg, changes.Take(StoreKeys.NextIncarnation, first: 1));
+            progress.BegunNanos = nowNanos;
+        }
+    }
+
+    /// <summary>True if a member has the child already. Its report may have come during this tick.</summary>
+    private bool HasUnlisted(PoolInfo pool, PgInfo pg) => pg.Members.Any(member =>
+        facts.OsdReports.Of(member.Osd).Unlisted.ContainsKey(new PgId(pool.Id, pool.RangeOf(pg).Child.Number)));
+
+    private int PlacesOf(PgInfo pg) => (int)Math.Min(PlacesOfShard, 1 + (facts.BytesOf(pg) / BytesOfPlace));
+
+    private (OsdId, int) ShardOf(PgInfo pg, PgMember member) => (member.Osd, Map.ShardOf(pg, member.Osd));
+
+    private void Take(PgInfo pg)
+    {
+        foreach (PgMember member in pg.Members)
+        {
+            _taken[ShardOf(pg, member)] = _taken.GetValueOrDefault(ShardOf(pg, member)) + PlacesOf(pg);
+        }
+    }
+
+    /// <summary>One pool's round, as of the last tick.</summary>
+    private sealed class Progress
+    {
+        public List<PgInfo> Ready { get; } = [];
+
+        /// <summary>The parents of the splits that are under way.</summary>
+        public List<PgInfo> Forking { get; } = [];
+
+        public string? Obstacle { get; set; }
+
+        /// <summary>Time at which the last split began.</summary>
+        public long BegunNanos { get; set; }
+
+        /// <summary>Last time at which a split was under way.</summary>
+        public long ForkingNanos { get; set; }
+    }
+}

@@ -1,0 +1,87 @@
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+
+namespace Fastblock.Roles.Mon.State;
+
+/// <summary>Switches splits and own shards on, once: for the cluster's servers, and for the clients of each pool. An
+/// older OSD would make a forking PG anew, and an older client would ask the wrong PG
+/// (docs/decisions/number-of-pgs.md).</summary>
+internal static class GrowthSwitch
+{
+    /// <returns>Null if the cluster admits a server with these features, otherwise the reason.</returns>
+    public static string? WhyTooOld(ClusterInfo? cluster, HelloFeatures features, string server) =>
+        cluster?.Has(ClusterFlag.Splits) != true || features.HasFlag(HelloFeatures.Splits) ? null
+        : $"the cluster uses split PGs or unequal OSDs, which the version of {server} does not know: upgrade "
+            + "fastblock there";
+
+    public static bool AllMonsKnow(MonFacts facts) =>
+        facts.Map.Cluster!.Has(ClusterFlag.Splits) || facts.AllMonsHave(HelloFeatures.Splits);
+
+    /// <returns>Null if all monitors and OSDs know splits, otherwise the refusal.</returns>
+    public static ControlReply? WhyNotServers(MonFacts facts)
+    {
+        if (facts.Map.Cluster!.Has(ClusterFlag.Splits)) { return null; }
+        if (!AllMonsKnow(facts)) { return Refuse("a monitor", mayPass: !facts.KnowsMons); }
+        foreach (OsdInfo osd in facts.Map.Osds)
+        {
+            _ = facts.TryGetReport(osd.Id, out OsdReport? report);
+            if (osd.Boots == 0 || report?.Features.HasFlag(HelloFeatures.Splits) == true) { continue; }
+            return Refuse($"osd.{osd.Id.Value}", mayPass: osd.Up && report is not { HasStats: true });
+        }
+        return null;
+
+        static ControlReply Refuse(string server, bool mayPass) => ControlCodec.Reply(
+            mayPass ? ControlStatus.StatusAgain : ControlStatus.StatusWrongState,
+            $"{server} is not known to have this version: start all monitors and OSDs, upgraded, or remove those "
+                + "that are gone for good", ErrorCode.UpgradeNeeded);
+    }
+
+    /// <returns>Null if no older client has an image of the pool open, otherwise the refusal.</returns>
+    public static ControlReply? WhyNotClients(MonFacts facts, PoolInfo pool, long nowNanos, string force = "--force")
+    {
+        if (pool.NeedsSplits) { return null; }
+        foreach (ImageInfo image in facts.Map.Images)
+        {
+            if (image.Pool == pool.Id && image is { Owned: true, IsNamed: true }
+                && !image.OwnerFeatures.HasFlag(HelloFeatures.Splits))
+            {
+                return Refuse(image.Id, ImageUsers.OwnerOf(image));
+            }
+        }
+        foreach (ImageReader reader in facts.ImageUsers.Readers(nowNanos))
+        {
+            if (!reader.KnowsSplits && facts.Map.TryGetImage(reader.Image, out ImageInfo? image)
+                && image.Pool == pool.Id)
+            {
+                return Refuse(image.Id, reader.Description);
+            }
+        }
+        return null;
+
+        ControlReply Refuse(ImageId image, string client) => ControlCodec.Reply(ControlStatus.StatusWrongState,
+            $"{client} has {facts.Map.FullName(image)} open with an older version, which would lose the pool: "
+                + $"upgrade and restart it, or end its I/O with {force}", ErrorCode.UpgradeNeeded);
+    }
+
+    /// <summary>True if the monitors may switch the pool without a command.</summary>
+    public static bool MayUse(MonFacts facts, PoolInfo pool) =>
+        pool.NeedsSplits || (!pool.IsHeld && WhyNotServers(facts) is null);
+
+    /// <summary>Sets the cluster's flag, unless it is set.</summary>
+    public static void TurnOn(ClusterInfo cluster, MonChanges changes)
+    {
+        if (cluster.Has(ClusterFlag.Splits)) { return; }
+        changes.Put(MapKeys.Cluster, (cluster with { Flags = cluster.Flags | (ulong)ClusterFlag.Splits }).ToBytes());
+    }
+
+    /// <summary>Sets the cluster's flag, and puts the pool as one that older clients do not see.</summary>
+    public static void TurnOn(ClusterInfo cluster, MonChanges changes, PoolInfo pool)
+    {
+        TurnOn(cluster, changes);
+        changes.Put(pool with { NeedsSplits = true, IsHeld = false });
+    }
+}

@@ -1,0 +1,11 @@
+using System;
+using Fastblock.Raft;
+
+namespace Fastblock.Roles.Shared.Replication.Wire;
+
+/// <summary>One shard of another node: the other end of a link.</summary>
+internal readonly record struct PeerShard(NodeId Id, int Shard) : IComparable<PeerShard>
+{
+    public int CompareTo(PeerShard other) =>
+        Id == other.Id ? Shard.CompareTo(other.Shard) : Id.Value.CompareTo(other.Id.Value);
+}
