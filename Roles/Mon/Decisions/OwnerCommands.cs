@@ -208,10 +208,20 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         facts.Servers.Saw(instance, keyName, "client", image!.FindWriter(request.Generation)!.Description,
             request.Version, nowNanos);
         facts.ImageLoads.Note(request, nowNanos, isShared: !image.Owned);
-        if (image.Owned) { return Answer(new ControlReply()); }
+        if (image.Owned) { return NoteFeatures(image, (HelloFeatures)request.Features); }
         float share = LimitShares.Grant(IoLimits.Of(Map, image), image.Writers.IndexOf(request.Generation),
             Array.ConvertAll(image.Writers.Open, one => facts.ImageLoads.Find(image.Id, one.Generation)));
         return Answer(new ControlReply { ImageAcquireResult = new ImageAcquireResult { LimitShare = share } });
+    }
+
+    /// <summary>Stores the features of an owner that has got its image from an older monitor.</summary>
+    private MonVerdict NoteFeatures(ImageInfo image, HelloFeatures features)
+    {
+        features &= ~HelloFeatures.EncryptedImages; // as in a request to own
+        if (image.OwnerFeatures != 0 || features == 0) { return Answer(new ControlReply()); }
+        MonChanges changes = new(facts.Store);
+        changes.Put(image with { OwnerFeatures = features });
+        return Do(changes);
     }
 
     private MonVerdict ReaderRenew(ImageInfo image, ImageRenewRequest request, string keyName, long nowNanos)

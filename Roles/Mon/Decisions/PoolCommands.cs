@@ -50,7 +50,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             DeviceClass = request.DeviceClass,
             CreatedMillis = wallMillis,
             HasAutoPgs = request.PgCount == 0,
-            IsHeld = !GrowthSwitch.AllMonsKnow(facts), // an older leader would not note older clients
+            IsHeld = GrowthSwitch.HoldsNewPools(facts),
         };
         if (WhyNot(facts, pool) is { } refusal) { return refusal; }
         List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);

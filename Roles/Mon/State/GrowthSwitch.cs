@@ -1,3 +1,4 @@
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -44,6 +45,11 @@ internal static class GrowthSwitch
     public static ControlReply? WhyNotClients(MonFacts facts, PoolInfo pool, long nowNanos, string force = "--force")
     {
         if (pool.NeedsSplits) { return null; }
+        if (pool.IsHeld && nowNanos - facts.Began.Nanos < facts.Options.OwnerTtlNanos / 2)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusAgain,
+                $"the monitors have not heard the versions of all clients yet: try again, or give {force}");
+        }
         foreach (ImageInfo image in facts.Map.Images)
         {
             if (image.Pool == pool.Id && image is { Owned: true, IsNamed: true }
@@ -67,9 +73,11 @@ internal static class GrowthSwitch
                 + $"upgrade and restart it, or end its I/O with {force}", ErrorCode.UpgradeNeeded);
     }
 
-    /// <summary>True if the monitors may switch the pool without a command.</summary>
-    public static bool MayUse(MonFacts facts, PoolInfo pool) =>
-        pool.NeedsSplits || (!pool.IsHeld && WhyNotServers(facts) is null);
+    /// <summary>True if a new pool begins as held. An older leader would not note older clients. And in a cluster that
+    /// older versions have used, only the operator may end downgrades.</summary>
+    public static bool HoldsNewPools(MonFacts facts) =>
+        !facts.Map.Cluster!.Has(ClusterFlag.Splits)
+        && (!AllMonsKnow(facts) || facts.Map.Pools.Any(pool => pool.IsHeld));
 
     /// <summary>Sets the cluster's flag, unless it is set.</summary>
     public static void TurnOn(ClusterInfo cluster, MonChanges changes)

@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 namespace Fastblock.Tests.E2e.Life;
 
 /// <summary>Goal: a cluster of each release is upgraded one process at a time, its devices are switched to writing
-/// once, it takes its first snapshot, its pool splits, and no client gets an error.
+/// once, it takes its first snapshot, its pool splits, and no client gets an error. The release keeps another pool.
 /// Method: the release's own vstart makes the cluster. Its NBD server carries one verified load, and one of this
 /// version another. In the end the devices must pass fsck.</summary>
 [Collection(E2eCollection.Name)]
@@ -58,6 +58,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             VstartCluster.Over(Path.Combine(Directory.CreateTempSubdirectory("fb").FullName, "c"), _ => []);
         _ = Shell.Run(released, "vstart", "--dir", cluster.Root, "--no-bench", "--detach", "--nbd-port", "0", "--size",
             "256M", "--pgs", "4", "--mons", "3", "--timeout", "240").Ok();
+        _ = Old("pool create same --replicas 3 --pgs 2 --failure-domain osd").Ok();
+        _ = Old("image create same/a --size 16M").Ok();
         using FioLoad old = FioLoad.Start(cluster.NbdUri, mib: 16, perSecond: 200);
         using LoadRig rig = new(cluster, "vol/load", perSecond: 200);
         foreach (string server in cluster.Servers().Where(name => name != "nbd").Order(StringComparer.Ordinal))
@@ -92,12 +94,14 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         string[] taken = DigestsOfSnapshots(cluster);
         rig.LetRun(2);
         Assert.Equal(taken, DigestsOfSnapshots(cluster));
-        cluster.Cli("pool", "set", "vol", "--pgs", "16").Refused(5, "--force");
+        cluster.Cli("pool", "set", "vol", "--pgs", "16").Refused(5, "has vol/demo open");
         _ = old.Finish(cluster);
         _ = cluster.StopCleanly("nbd");
         rig.Phase("split");
         _ = cluster.Cli("pool", "set", "vol", "--pgs", "16").Ok();
-        Shell.Until("16 PGs", () => cluster.Cli("status", "--json").Json().GetProperty("pgs_clean").GetInt32() == 16);
+        Shell.Until("splits", () => cluster.Cli("status", "--json").Json().GetProperty("pgs_clean").GetInt32() == 18);
+        _ = Old("bench rw same/a --rw randwrite --verify --time 1").Ok();
+        Assert.Contains("no pool", Old("bench rw vol/demo --rw randread --time 1").Error, StringComparison.Ordinal);
         Assert.Equal(taken, DigestsOfSnapshots(cluster));
         rig.End(output, stallMaxMillis: double.MaxValue);
         foreach (Faults.Dead dead in cluster.KillHard(osds))
@@ -108,6 +112,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             back.Refused(5, "use a newer fastblock");
             _ = Assert.Single(back.Error.Trim().Split('\n'));
         }
+
+        CommandResult Old(string line) =>
+            Shell.Run(released, [.. line.Split(' '), "--config", Path.Combine(cluster.Root, "fastblock.toml")]);
     }
 
     /// <summary>Asks for one moment of both images. One has an owner of the release.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Store;
@@ -47,6 +48,62 @@ public sealed class GrowthSwitchTests : SplitFixture
         Assert.Contains("upgrade fastblock there", Open().Text);
 
         ControlReply Open() => reads ? Mon.Renew(_image, Mon.Client, 0) : Mon.Acquire(_image, Mon.Client);
+    }
+
+    [Fact]
+    public void An_owner_that_came_under_older_monitors_tells_its_version_by_a_renewal()
+    {
+        ImageRenewRequest renewal = new()
+        {
+            Image = _image,
+            Instance = UuidBytes.ToBytes(Mon.Client),
+            Generation = Mon.Acquire(_image, Mon.Client).ImageAcquireResult.Generation,
+        };
+        Assert.Equal(ControlStatus.StatusAgain, Set(16).Status);
+        Wait();
+        Mon.Do(new() { ImageRenew = renewal });
+        Assert.Contains("has vol/demo open", Set(16).Text);
+        renewal.Features = (ulong)AnnouncedFeatures.OfClient;
+        ulong before = Mon.Store.Revision;
+        Mon.Do(new() { ImageRenew = renewal });
+        Mon.Do(new() { ImageRenew = renewal });
+        Assert.Equal(before + 1, Mon.Store.Revision);
+        Assert.Equal("", Set(16).Text);
+    }
+
+    [Fact]
+    public void An_older_client_that_was_closed_for_a_week_finds_its_pool_unchanged()
+    {
+        Set(0);
+        ImageReleaseRequest release = new()
+        {
+            Image = _image,
+            Instance = UuidBytes.ToBytes(Mon.Client),
+            Generation = Mon.Acquire(_image, Mon.Client).ImageAcquireResult.Generation,
+        };
+        Mon.Do(new() { ImageRelease = release });
+        Assert.False(Mon.Map.Images.Single().Owned);
+        const long Week = 7 * 24 * 3600;
+        Mon.Now += Week * Units.NanosPerSecond;
+        Mon.WallMillis += Week * 1000;
+        Report();
+        Wait();
+        Assert.Contains("should have 16", Detail("POOL_FEW_PGS"));
+        Assert.Equal((8, false), (Mon.Map.PgCount, Pool.NeedsSplits));
+        Assert.Equal("", Mon.Acquire(_image, Mon.Client).Text);
+    }
+
+    [Fact]
+    public void New_pools_are_held_beside_a_held_one_until_the_operator_lets_any_pool_split()
+    {
+        Assert.False(IsHeld("first"));
+        Mon.Acquire(_image, Mon.Client);
+        Assert.True(IsHeld("second"));
+        Wait();
+        Assert.Equal("", Set(0, force: true).Text);
+        Assert.False(IsHeld("third"));
+
+        bool IsHeld(string name) => Mon.WithPool(name, pgs: 2).Map.Pools.Single(pool => pool.Name == name).IsHeld;
     }
 
     [Theory]

@@ -150,6 +150,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
                 Version = ThisAssembly.Version,
                 Instance = UuidBytes.ToBytes(_instance),
                 Generation = generation,
+                Features = (ulong)OwnFeatures,
                 Load = load,
             },
         }, deadlineNanos - _reactor.NowNanos);
