@@ -685,6 +685,9 @@ internal enum SabotageKind
     /// <summary>A detach ends the writers of the moment, on whichever host.</summary>
     DetachFencesOwner,
 
+    /// <summary>Unfinished reads keep the buffers that their other replies need.</summary>
+    LastBuffersKept,
+
     /// <summary>A server whose attachment has ended gets the image again.</summary>
     EndedAttachmentReturns,
 

@@ -69,6 +69,9 @@ internal sealed unsafe class BufferPool : IBufferOwner, IDisposable
     /// <summary>Number of rented buffers, including those that only caches hold.</summary>
     public int Outstanding { get; private set; }
 
+    /// <summary>Number of times that data to keep has got a <see cref="PrivateCopy"/>.</summary>
+    public long Spills { get; private set; }
+
     /// <summary>Counts the buffers that are held outside caches: none when everything has come to rest. For checks: it
     /// visits all buffers.</summary>
     public int CountBusy()
@@ -86,6 +89,39 @@ internal sealed unsafe class BufferPool : IBufferOwner, IDisposable
         if (buffer is not null || _reclaimers.Count == 0) { return buffer; }
         foreach (Action reclaim in _reclaimers) { reclaim(); }
         return TakeFree(bytes, use);
+    }
+
+    /// <summary>Takes a reference for data that waits for further frames. Such data leaves half of the largest buffers
+    /// to those frames: docs/decisions/client-buffers.md.</summary>
+    /// <returns>The buffer, or a <see cref="PrivateCopy"/> of its first bytes.</returns>
+    public PooledBuffer Keep(PooledBuffer buffer, int bytes)
+    {
+        if (IsOfReserve(buffer))
+        {
+            PooledBuffer copy = Spill(bytes);
+            buffer.Span(0, bytes).CopyTo(copy.Span(0, bytes));
+            return copy;
+        }
+        buffer.Retain();
+        return buffer;
+    }
+
+    /// <summary>Rents a buffer by the rule of <see cref="Keep"/>.</summary>
+    public PooledBuffer RentToKeep(int bytes)
+    {
+        PooledBuffer? buffer = TryRent(bytes);
+        if (buffer is not null && !IsOfReserve(buffer)) { return buffer; }
+        buffer?.Release();
+        return Spill(bytes);
+    }
+
+    private bool IsOfReserve(PooledBuffer buffer) =>
+        buffer.Capacity == LargestBytes && buffer.IsScarce && !Sabotage.Is(SabotageKind.LastBuffersKept);
+
+    private PooledBuffer Spill(int bytes)
+    {
+        Spills++;
+        return PrivateCopy.Rent(bytes);
     }
 
     /// <summary>Gives each use a share of its own of every size class, and at least one of the largest buffers, in

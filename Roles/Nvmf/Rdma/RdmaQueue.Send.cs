@@ -40,7 +40,13 @@ internal sealed unsafe partial class RdmaQueue
             for (int end = at + piece.Length; at < end;)
             {
                 int bytes = Math.Min(end - at, buffer.Capacity);
-                _ = Move(RdmaWork.Kind.Result, request, at, buffer, piece.IsHole ? 0 : piece.Offset, bytes);
+                RdmaWork work = Move(RdmaWork.Kind.Result, request, at, buffer, piece.IsHole ? 0 : piece.Offset, bytes);
+                if (!_endpoint.Device!.Pool.Holds(buffer))
+                {
+                    // Only the pool has keys. The data gets one of its buffers when it is posted.
+                    (work.Copy, work.Buffer, work.Offset) = (buffer.Span(work.Offset, bytes).ToArray(), null, 0);
+                    buffer.Release();
+                }
                 at += bytes;
             }
         }

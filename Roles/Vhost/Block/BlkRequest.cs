@@ -6,7 +6,6 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Client.Images;
 using Fastblock.Roles.Shared.FrontEnd;
 using Fastblock.Roles.Shared.Metrics;
-using Fastblock.Roles.Vhost.Memory;
 using Fastblock.Roles.Vhost.Virtio;
 
 namespace Fastblock.Roles.Vhost.Block;

@@ -23,9 +23,12 @@ public sealed class RdmaHostTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    [Fact]
-    public void Data_of_every_size_goes_both_ways_on_every_core()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Data_of_every_size_goes_both_ways_on_every_core(bool spills)
     {
+        Array.ForEach(_bench.Images, image => image.SpillsReads = spills);
         HostController host = _bench.Host(queues: 2);
         Assert.Equal([2, 1], _bench.Cores.Select(core => core.RdmaCount));
         Assert.Equal(1u | 1 << 2 | 1 << 20, BinaryPrimitives.ReadUInt32LittleEndian(host.Page.AsSpan(536)));

@@ -195,8 +195,28 @@ public sealed class CloneRaceTests : IDisposable
             }
             clone = _rig.Make(1024, _rig.Snapshot(clone));
         }
-        _rig.Check(_rig.Open(clone, ImageOpenMode.ReadOnly, _rig.NewSeat([(4096, 64), (64 << 10, 8 + 3)])));
+        ClientSeat seat = _rig.NewSeat([(4096, 64), (64 << 10, 2 * (8 + 3))]);
+        _rig.Check(_rig.Open(clone, ImageOpenMode.ReadOnly, seat));
+        Assert.Equal(0, seat.Seat.Buffers.Spills);
     }
+
+    /// <param name="written">Of the 128 sectors of each object. The others are inherited.</param>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(8)]
+    [InlineData(128)]
+    public void A_read_may_have_more_parts_than_the_pool_has_buffers(int written)
+    {
+        VolumePort owner = _rig.Open(_rig.Clone());
+        for (int at = 0; at < 1024 && written > 0; at += 128) { _rig.Change(owner, ImageOp.Write, at, written); }
+        ClientSeat seat = _rig.NewSeat([(4096, 64), (64 << 10, 4)]);
+        _rig.Check(_rig.Open(owner.Volume, ImageOpenMode.ReadOnly, seat));
+        Assert.NotEqual(0, seat.Seat.Buffers.Spills);
+    }
+
+    [Fact]
+    public void A_read_that_keeps_the_last_buffers_is_noticed() => Defect.MustBeNoticed(SabotageKind.LastBuffersKept,
+        "the work ends", () => A_read_may_have_more_parts_than_the_pool_has_buffers(8));
 
     private void Fill(VolumePort port) =>
         Assert.Equal(Errno.None, _rig.Run(port.Seat, () => port.Client.Parent!.FillAsync(0, 64 << 10)));

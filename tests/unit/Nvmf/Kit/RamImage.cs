@@ -26,6 +26,9 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
     /// <summary>No change completes while set.</summary>
     public bool HoldsChanges { get; set; }
 
+    /// <summary>True if every other piece of a read lies outside the pool.</summary>
+    public bool SpillsReads { get; set; }
+
     public bool FailsWrites { get; set; }
 
     public bool MayDelayWrites { get; set; }
@@ -171,7 +174,8 @@ internal sealed class RamImage(Reactor reactor, byte[] data, Prng? order = null)
         for (int piece = 0; at < end; piece++)
         {
             int length = Math.Min(end - at, 65536 - (at % 65536));
-            PooledBuffer buffer = reactor.Buffers.TryRent(length) ?? throw new InvalidOperationException("no buffer");
+            PooledBuffer buffer = SpillsReads && piece % 2 == 0 ? PrivateCopy.Rent(length)
+                : reactor.Buffers.TryRent(length) ?? throw new InvalidOperationException("no buffer");
             data.AsSpan(at, length).CopyTo(buffer.Span(0, length));
             io.SetPiece(piece, new ReadPiece(buffer, 0, length));
             at += length;

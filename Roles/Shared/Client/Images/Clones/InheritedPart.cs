@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Shared.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
@@ -92,7 +93,7 @@ internal sealed class InheritedPart : IImageIoListener
         }
         Errno status = _parent.Judge(io.Status);
         if (status == Errno.None && io.Op == ImageOp.BlockMap) { TakeMap(); }
-        if (status == Errno.None && io.Op == ImageOp.Read && !io.IsHole && !TryTakeData()) { status = Errno.Again; }
+        if (status == Errno.None && io.Op == ImageOp.Read && !io.IsHole) { TakeData(); }
         io.Reset();
         End(status);
     }
@@ -123,7 +124,7 @@ internal sealed class InheritedPart : IImageIoListener
     }
 
     /// <summary>Frees an ancestor's buffer before the next ancestor is asked, if an heir has one. Front ends count one
-    /// buffer for a part. With one for each ancestor, none might be left for the answers.</summary>
+    /// buffer for a part. With one for each ancestor, reads would take a multiple of their budget.</summary>
     private void PassOwnBlocksOn()
     {
         InheritedPart? holder = Heir;
@@ -164,8 +165,7 @@ internal sealed class InheritedPart : IImageIoListener
     }
 
     /// <summary>Hands the parent's buffer on if it has the whole part. Otherwise copies its blocks.</summary>
-    /// <returns>False if no buffer is free.</returns>
-    private bool TryTakeData()
+    private void TakeData()
     {
         (ImageIo io, int skipped, int taken) = (_io!, Skipped, 0);
         for (int i = 0; i < _asked.LengthBytes / Block; i++)
@@ -180,9 +180,9 @@ internal sealed class InheritedPart : IImageIoListener
         {
             whole.Retain();
             io.SetPiece(_piece, new ReadPiece(whole, only.Offset + lead, own.Length));
-            return true;
+            return;
         }
-        if ((own.Buffer ?? _parent.Clone.Reactor.Buffers.TryRent(_blocks * Block)) is not { } target) { return false; }
+        PooledBuffer target = own.Buffer ?? _parent.Clone.Reactor.Buffers.RentToKeep(_blocks * Block);
         if (own.IsHole)
         {
             target.Span(0, _blocks * Block).Clear();
@@ -196,7 +196,6 @@ internal sealed class InheritedPart : IImageIoListener
                 if (IsInherited(block)) { piece.Buffer?.Span(at, Block).CopyTo(target.Span(block * Block, Block)); }
             }
         }
-        return true;
     }
 
     /// <summary>Ancestors share the clone's figures, and a block counts once.</summary>

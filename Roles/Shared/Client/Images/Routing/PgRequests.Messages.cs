@@ -380,7 +380,7 @@ internal sealed partial class PgRequests
     private static int MapBytesOf(ObjectOp op) =>
         (DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes) + 7) / 8;
 
-    /// <summary>Checks the data of a read against its checksums, and hands it to the I/O without copying.</summary>
+    /// <summary>Checks the data of a read against its checksums, and hands it to the I/O.</summary>
     private bool TryTakeData(ObjectOp op, in DataReply reply, in Frame frame)
     {
         int blocks = DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes);
@@ -394,9 +394,10 @@ internal sealed partial class PgRequests
         if (!IsIntact(in reply, in frame) || reply.BlockCrcs.Length != blocks) { return false; }
         if (_image.Cipher is { } cipher) { Decrypt(cipher, op, frame.Payload!, blocks); }
         else if (op.Io!.WantsCrcs) { reply.BlockCrcs.CopyTo(op.Io.CrcsOf(op.IoOffsetBytes, blocks)); }
-        frame.Payload!.Retain();
-        op.Io!.SetPiece(op.PieceIndex,
-            new ReadPiece(frame.Payload, (int)(op.OffsetBytes % Units.BlockBytes), op.LengthBytes));
+        PooledBuffer data = frame.Payload!;
+        bool awaitsMore = op.LengthBytes < op.Io!.LengthBytes || !reply.Map.IsEmpty || _image.Heir != default;
+        if (awaitsMore) { data = _router.Reactor.Buffers.Keep(data, frame.PayloadBytes); } else { data.Retain(); }
+        op.Io.SetPiece(op.PieceIndex, new ReadPiece(data, (int)(op.OffsetBytes % Units.BlockBytes), op.LengthBytes));
         return true;
     }
 

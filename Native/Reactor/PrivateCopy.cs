@@ -1,11 +1,10 @@
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
-using Fastblock.Native.Reactor;
 
-namespace Fastblock.Roles.Vhost.Memory;
+namespace Fastblock.Native.Reactor;
 
-/// <summary>Copy of a write's data, for a guest that is gone or may have reused its
-/// memory. Freed with its buffer.</summary>
+/// <summary>Memory outside the pool, for data that cannot stay where it is. It is freed with its buffer, and is
+/// registered nowhere. The caller limits the amount.</summary>
 internal sealed unsafe class PrivateCopy : IBufferOwner
 {
     private PrivateCopy() { }
