@@ -6,8 +6,8 @@ them and verifies, pass after pass. The old one is stopped before keys are requi
 finds its file after 'auth add', and works until after 'auth require'. Each load must finish a further pass after
 each step, and any failed I/O ends the script with an error. In the end the replicas must be equal, and each OSD's
 device must pass fsck.
-The new client's pool is split on the way. The old one must go on with its own pool, and open an image that it has
-closed before the upgrade. Its pool is split when it has gone.
+All servers go back to the release once. After their second upgrade, the new client's pool is split. The old client must
+go on with its own pool, and verify an image that it has closed before the upgrade. Its pool is split when it has gone.
 It starts from each release in turn, which tests/e2e/guest/released.sh builds once. --old names one version, or any
 older executable. The new one is out/fastblock or $FASTBLOCK_BINARY."""
 
@@ -25,29 +25,36 @@ NEW = servers.BINARY
 RELEASES = ["0.1.0", "0.2.0"]
 
 
+def export(cluster: servers.Cluster, name: str, binary: str, image: str) -> str:
+    """Starts an NBD server, and returns its URI."""
+    # A folder of its own: the key of the administrator will lie beside the cluster's configuration.
+    folder = cluster.path(name)
+    os.mkdir(folder)
+    sock = os.path.join(folder, "nbd.sock")
+    cluster.commands[name] = [binary, "nbd", image, "--listen", sock, "--config", shutil.copy(cluster.config, folder)]
+    cluster.restart(name)
+    cluster.until(lambda: os.path.exists(sock), f"the export of {image}")
+    return f"nbd+unix:///{image}?socket={sock}"
+
+
+def fio(uri: str, *options: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(["fio", "--name=v", "--ioengine=nbd", f"--uri={uri}", "--rw=randwrite", "--bs=4k",
+                           "--iodepth=4", "--size=16m", "--verify=crc32c", "--verify_fatal=1", "--verify_state_save=0",
+                           *options], capture_output=True, text=True)
+
+
 class Load(threading.Thread):
     """An NBD server that is never restarted, and passes of fio through it."""
 
     def __init__(self, cluster, name, binary, image):
         super().__init__(name=name, daemon=True)
         self.cluster, self.passes, self.failure, self.goes_on = cluster, 0, None, True
-        # A folder of its own: the key of the administrator will lie beside the cluster's configuration.
-        folder = cluster.path(name)
-        os.mkdir(folder)
-        self.key, sock = os.path.join(folder, "fastblock.key"), os.path.join(folder, "nbd.sock")
-        cluster.commands[name] = [binary, "nbd", image, "--listen", sock,
-                                  "--config", shutil.copy(cluster.config, folder)]
-        cluster.restart(name)
-        cluster.until(lambda: os.path.exists(sock), f"the export of {image}")
-        self.uri = f"nbd+unix:///{image}?socket={sock}"
+        self.key, self.uri = cluster.path(f"{name}/fastblock.key"), export(cluster, name, binary, image)
         self.start()
 
     def run(self):
         while self.goes_on and not self.failure:
-            done = subprocess.run(["fio", "--name=v", "--ioengine=nbd", f"--uri={self.uri}", "--rw=randwrite",
-                                   "--bs=4k", "--iodepth=4", "--size=16m", "--verify=crc32c", "--verify_fatal=1",
-                                   "--verify_state_save=0", f"--randseed={self.passes + 1}"],
-                                  capture_output=True, text=True)
+            done = fio(self.uri, f"--randseed={self.passes + 1}")
             if done.returncode != 0:
                 self.failure = done.stdout + done.stderr
             else:
@@ -76,9 +83,9 @@ def done(step, *loads):
     print(f"{step}: done under load", flush=True)
 
 
-def upgrade(cluster, name):
+def replace(cluster: servers.Cluster, name: str, executable: str) -> None:
     cluster.stop(name)
-    cluster.commands[name][0] = NEW
+    cluster.commands[name][0] = executable
     cluster.restart(name)
     cluster.until(cluster.is_whole, f"all PGs to be clean after {name}")
 
@@ -112,18 +119,21 @@ def check_devices(cluster: servers.Cluster) -> None:
         print(f"{osd}: sound, with {scattered} scattered pages", flush=True)
 
 
-def use_briefly(cluster: servers.Cluster, executable: str, image: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([executable, "bench", "rw", image, "--rw", "randwrite", "--verify", "--time", "1", "--config",
-                           cluster.config], capture_output=True, text=True)
+def use_closed_image(cluster: servers.Cluster, name: str, executable: str, *options: str) -> None:
+    fio(export(cluster, name, executable, "old/closed"), *options).check_returncode()
+    cluster.stop(name)
+
+
+def expect_refusal(cluster: servers.Cluster, executable: str, line: str, text: str) -> None:
+    result = subprocess.run([executable, *line.split(), "--config", cluster.config], capture_output=True, text=True)
+    if result.returncode == 0 or text not in result.stderr:
+        raise RuntimeError(f"'{line}' should fail with '{text}': {result}")
 
 
 def check_old_client(cluster: servers.Cluster, executable: str) -> None:
-    cluster.cli("pool", "set", "old", "--pgs", "16", check=False)
-    if cluster.status()["splits_left"] or cluster.status()["pgs"] != 20:
-        raise RuntimeError("the pool of the old client splits without --force")
-    use_briefly(cluster, executable, "old/closed").check_returncode()
-    if "no pool" not in (refusal := use_briefly(cluster, executable, "vol/b").stderr):
-        raise RuntimeError(f"the old client has met a pool that has split: {refusal}")
+    expect_refusal(cluster, NEW, "pool set old --pgs 16", "has old/a open")
+    use_closed_image(cluster, "after-upgrade", executable, "--verify_only")
+    expect_refusal(cluster, executable, "bench rw vol/b --rw randread --time 1", "no pool")
 
 
 def executable_of(old: str) -> str:
@@ -143,13 +153,18 @@ def upgrade_from(executable: str) -> None:
         for image in ("old/a", "old/closed", "vol/b"):
             cluster.cli("image", "create", image, "--size", "64M")
         cluster.until(cluster.is_whole, "all PGs to be clean")
-        use_briefly(cluster, executable, "old/closed").check_returncode()
+        use_closed_image(cluster, "before-upgrade", executable)
         old, new = Load(cluster, "old", executable, "old/a"), Load(cluster, "new", NEW, "vol/b")
         done("the start", old, new)
         servers.BINARY = NEW
         for name in cluster.nodes:
-            upgrade(cluster, name)
+            replace(cluster, name, NEW)
             done(f"the upgrade of {name}", old, new)
+        for step, binary, names in (("the downgrade", executable, cluster.nodes[::-1]),
+                                    ("the second upgrade", NEW, cluster.nodes)):
+            for name in names:
+                replace(cluster, name, binary)
+            done(step, old, new)
         split(cluster, "vol", 16, others=4)
         done("a split on devices of the older format", old, new)
         check_old_client(cluster, executable)
@@ -162,6 +177,7 @@ def upgrade_from(executable: str) -> None:
         done("auth add", old, new)
         old.finish()  # it has no key
         split(cluster, "old", 16, others=16)
+        use_closed_image(cluster, "after-split", NEW, "--verify_only")
         # Refused for as long as a connection without a key is left.
         cluster.until(lambda: "required" in cluster.cli("auth", "require", check=False), "keys to be required")
         done("auth require", new)
