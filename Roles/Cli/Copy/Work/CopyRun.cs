@@ -28,7 +28,7 @@ internal sealed class CopyRun
     /// <summary>Room for the replies and the ciphertext of the batches under way.</summary>
     private static readonly (int Bytes, int Count)[] BufferClasses =
     [
-        (Units.BlockBytes, 2048), ((int)(16 * Units.KiB), 256), ((int)(64 * Units.KiB), 128),
+        (Units.BlockBytes, 2048), ((int)(16 * Units.KiB), 256), ((int)(64 * Units.KiB), 288),
         ((int)(512 * Units.KiB), 80), ImageCopier.BufferClass,
     ];
 

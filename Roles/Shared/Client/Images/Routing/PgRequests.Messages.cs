@@ -380,7 +380,8 @@ internal sealed partial class PgRequests
     private static int MapBytesOf(ObjectOp op) =>
         (DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes) + 7) / 8;
 
-    /// <summary>Checks the data of a read against its checksums, and hands it to the I/O.</summary>
+    /// <summary>Checks the data of a read against its checksums, and hands it to the I/O, mostly without a
+    /// copy.</summary>
     private bool TryTakeData(ObjectOp op, in DataReply reply, in Frame frame)
     {
         int blocks = DataLimits.TouchedBlocks(op.OffsetBytes, (uint)op.LengthBytes);
