@@ -34,6 +34,4 @@ internal static class Placement
             if (seen.Add(id)) { yield return id; }
         }
     }
-
-    public static PgId PgOf(PoolInfo pool, ObjectId target) => new(pool.Id, PgNumber(target, pool.PgCount));
 }

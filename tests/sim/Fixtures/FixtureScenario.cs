@@ -167,7 +167,7 @@ internal sealed class FixtureScenario : ClusterScenario
             _ = await shard.AllowLostMarksAsync();
             _ = shard.Map.TryGetPool(image.Pool, out PoolInfo? pool);
             ObjectId first = new(image.Id, 0);
-            PgId pg = Placement.PgOf(pool!, first);
+            PgId pg = shard.Map.PgOf(pool!, first);
             _ = shard.Objects.MarkHoles(pg, first, shard.Pgs.Single(one => one.Id == pg).Group!.Applied.Value,
                 FixtureClient.SmallBytes / Units.BlockBytes);
             status = await shard.Objects.FlushAsync();

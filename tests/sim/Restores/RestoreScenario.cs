@@ -377,9 +377,9 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
     /// <summary>Reads everything, which must be one prefix of its history, and starts the clients again.</summary>
     private void LearnWhatIsLeft()
     {
-        PoolInfo pool = new() { Id = new PoolId(1), PgCount = (int)BitOperations.RoundUpToPowerOf2(AllPgs) };
-        _losses.BeginLearning((image, sector) => Placement.PgOf(pool,
-            new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes))));
+        int pgs = (int)BitOperations.RoundUpToPowerOf2(AllPgs);
+        _losses.BeginLearning((image, sector) => new PgId(new PoolId(1), Placement.PgNumber(
+            new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes)), pgs)));
         ReadAllBack();
         _story += $", {_losses.Check()} writes lost";
         StartClients();
