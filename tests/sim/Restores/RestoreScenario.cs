@@ -165,7 +165,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         _story = $"all but {left.Host.Name}, which was replaced";
         Copy(others);
         Work();
-        int held = RestoreOperator.ReplicasOf(left).Count();
+        HashSet<PgId> held = [.. RestoreOperator.ReplicasOf(left).Select(pg => pg.Id)];
         Crash([left]);
         RestoreOperator admin = new(this);
         admin.PutOut(left);
@@ -177,7 +177,8 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         left.Start();
         admin.AwaitCode("PG_NO_QUORUM");
         Wait(4000, 5000);
-        Require(RestoreOperator.ReplicasOf(left).Count() >= held, "the newest replica that is left was deleted");
+        Require(held.IsSubsetOf(RestoreOperator.ReplicasOf(left).Select(pg => pg.Id)),
+            "the newest replica that is left was deleted");
         Accept(admin, others, from: left);
         admin = new RestoreOperator(this);
         admin.PutIn(left);
