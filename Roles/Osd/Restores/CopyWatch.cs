@@ -135,12 +135,18 @@ internal sealed class CopyWatch : ILinkGate
         if (AreMonitorsOld || IsRemoved || Sabotage.Is(SabotageKind.StaleReplicaDeleted)) { return false; }
         foreach (NodeId id in group.Members.All)
         {
-            bool isSound = _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && osd.Up && !osd.IsRestored
-                && _peers.GetValueOrDefault(group.ShardOf(id)) is not { HasNewLine: true };
-            if (!isSound && id != _shard.Self && group.Members.IsVoter(id)) { return true; }
+            if (!IsSound(group, id) && id != _shard.Self && group.Members.IsVoter(id)) { return true; }
         }
         return false;
     }
+
+    /// <summary>True if another voter of a group has passed this shard's word, and has lost nothing.</summary>
+    public bool HasSoundVoter(RaftGroup group) =>
+        Array.Exists(group.Members.Voters, id => group.FindLink(id) is { IsUp: true } && IsSound(group, id));
+
+    private bool IsSound(RaftGroup group, NodeId id) =>
+        _shard.Map.TryGetOsd(new OsdId(id.Value), out OsdInfo? osd) && osd.Up && !osd.IsRestored
+        && _peers.GetValueOrDefault(group.ShardOf(id)) is not { HasNewLine: true };
 
     /// <summary>Called when any shard has found that the device is a copy.</summary>
     /// <param name="line">The line to begin.</param>

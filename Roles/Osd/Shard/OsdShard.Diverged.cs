@@ -36,7 +36,10 @@ internal sealed partial class OsdShard
     {
         RaftGroup group = pg.Group!;
         bool takesPart = pg.Aside.Reason is PgAside.None;
-        if (takesPart && !Copies.IsVouchedFor(group))
+
+        // A child that this replica has yet to fork may need its vote, just because another voter is down.
+        if (takesPart && Copies.HasSoundVoter(group) && !pg.Splits.TryLetGo()) { RetrySoon(); }
+        else if (takesPart && !Copies.IsVouchedFor(group))
         {
             Reached.Mark("osd: replica kept until its voters have heard the word");
             (_awaitsVoters, group.IsLetGo) = (true, true);

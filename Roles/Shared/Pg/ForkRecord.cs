@@ -39,8 +39,11 @@ internal readonly record struct ForkRecord(int Depth, LogEnd At = default, ForkC
         if (bytes.Length > SizeBytes)
         {
             if (bytes.Length < MembersOffset) { return false; }
-            if (!RaftMembers.TryDecode(bytes[MembersOffset..], out RaftMembers? members)) { return false; }
-            child = new ForkChild(NumberAt(bytes, 3), NumberAt(bytes, 4), members, IsWhole: bytes[2] == 1);
+            RaftMembers? members = RaftMembers.Unknown;
+            ReadOnlySpan<byte> encoded = bytes[MembersOffset..];
+            if (!encoded.IsEmpty && !RaftMembers.TryDecode(encoded, out members)) { return false; }
+            child = new(NumberAt(bytes, 3), NumberAt(bytes, 4), members, IsWhole: bytes[2] == 1,
+                IsAside: bytes[3] == 1);
         }
         record = new(bytes[1], new LogEnd(new Term(NumberAt(bytes, 1)), new LogIndex(NumberAt(bytes, 2))), child);
         return true;
@@ -48,18 +51,20 @@ internal readonly record struct ForkRecord(int Depth, LogEnd At = default, ForkC
 
     public byte[] ToBytes()
     {
-        byte[] bytes = new byte[Child is null ? SizeBytes : MembersOffset + Child.Members.EncodedBytes];
+        int membersBytes = Child is null || Child.Members == RaftMembers.Unknown ? 0 : Child.Members.EncodedBytes;
+        byte[] bytes = new byte[Child is null ? SizeBytes : MembersOffset + membersBytes];
         WireWriter writer = new(bytes);
         writer.U8(Version);
         writer.U8((byte)Depth);
         writer.U8(Child is { IsWhole: true } ? (byte)1 : (byte)0);
-        writer.Zeros(5);
+        writer.U8(Child is { IsAside: true } ? (byte)1 : (byte)0);
+        writer.Zeros(4);
         writer.U64(At.Term.Value);
         writer.U64(At.Index.Value);
         if (Child is null) { return bytes; }
         writer.U64(Child.Incarnation);
         writer.U64(Child.Epoch);
-        Child.Members.Encode(bytes.AsSpan(MembersOffset));
+        if (membersBytes > 0) { Child.Members.Encode(bytes.AsSpan(MembersOffset)); }
         return bytes;
     }
 

@@ -33,6 +33,9 @@ internal struct PgOpHeader
     /// <summary>Write: a copy of blocks that a clone inherits. It belongs to no session.</summary>
     public const byte Fills = 16;
 
+    /// <summary>Split: the child has gone on elsewhere, so the new replicas take no part in it.</summary>
+    public const byte SetsAside = 32;
+
     [FieldOffset(0)] public PgOpKind Kind;
     [FieldOffset(1)] public byte Flags;
     [FieldOffset(4)] public uint ObjectIndex;

@@ -21,8 +21,17 @@ public sealed class ForkRecordTests
         Assert.Equal(bytes, read.ToBytes());
         for (int length = 0; length < bytes.Length; length++)
         {
-            Assert.Equal(length == ForkRecord.SizeBytes, ForkRecord.TryRead(bytes.AsSpan(0, length), out _));
+            Assert.Equal(length is ForkRecord.SizeBytes or 40, ForkRecord.TryRead(bytes.AsSpan(0, length), out _));
         }
+    }
+
+    /// <summary>A replica that was made to join before the split may apply it before any configuration.</summary>
+    [Fact]
+    public void A_child_without_known_members_is_read_back()
+    {
+        ForkRecord record = new(5, default, new(8, 9, RaftMembers.Unknown, IsWhole: true, IsAside: true));
+        Assert.True(ForkRecord.TryRead(record.ToBytes(), out ForkRecord read));
+        Assert.Equal(record, read);
     }
 
     [Theory]

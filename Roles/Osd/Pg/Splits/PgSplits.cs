@@ -1,10 +1,13 @@
+using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
+using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Raft;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Replication;
+using Fastblock.Storage.Kv;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
@@ -101,7 +104,8 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     {
         if (op.SplitDepth <= Depth) { return; }
         pg.Group!.TellCommit();
-        ForkChild child = new(op.OwnerGeneration, op.Sequence, pg.Group.AppliedMembers, IsWhole: true);
+        ForkChild child = new(op.OwnerGeneration, op.Sequence, pg.Group.AppliedMembers, IsWhole: true,
+            IsAside: (op.Flags & PgOpHeader.SetsAside) != 0);
         Begin(new ForkRecord(op.SplitDepth, at, child), storable: at.Index.Value - 1);
     }
 
@@ -109,9 +113,12 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     public void Tend()
     {
         _fork?.Start();
-        if (IsForking || pg.IsRemoved || !TryFindChild(out PgInfo? child)) { return; }
+        if (IsForking || pg.IsRemoved) { return; }
+        if (HasLostDepth) { RestoreDepth(); }
+        if (!TryFindChild(out PgInfo? child)) { return; }
         bool appliesNothing = pg.Group!.IsSuspended || pg.Group.IsRecovering;
-        if (_offered.Depth > Depth || (appliesNothing && child.State is not PgState.Forking)) { ForkByMap(child); }
+        bool isPassed = _offered.Depth > Depth && !pg.Group.IsLeader; // a leader has the entry
+        if (isPassed || (appliesNothing && child.State is not PgState.Forking)) { ForkByMap(child); }
         else if (appliesNothing || !IsAskedFor(child) || _early is not null) { return; }
         else if (_prepared <= Range.Depth) { PrepareAsync(Range.Depth + 1).Start(); }
         else { Propose(child); }
@@ -171,15 +178,27 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
 
     private PgMember Self => new(shard.Identity.Id, shard.Identity.Device);
 
+    /// <summary>True if damage has taken the record of a PG that a split has made.</summary>
+    private bool HasLostDepth => !Range.Covers(pg.Id.Number);
+
+    /// <summary>Goes back to the depth at which the PG was made. The later splits then count as missed.</summary>
+    private void RestoreDepth()
+    {
+        if (pg.Known is not { Depth: > 0 }) { return; }
+        ForkRecord record = new(BitOperations.Log2(pg.Id.Number) + 1);
+        KvBatch batch = new();
+        record.AddTo(batch, pg.Id);
+        if (shard.Kv.Commit(batch, null, out _) is Errno.None) { Narrow(record); }
+    }
+
     /// <summary>Finds the record of the PG that the replica's next split makes.</summary>
     private bool TryFindChild([NotNullWhen(true)] out PgInfo? child) =>
         shard.Map.TryGetPg(new PgId(pg.Id.Pool, Range.Child.Number), out child) && child.Depth > Range.Depth
-        && shard.Map.TryGetPool(pg.Id.Pool, out _) && shard.Map.TryGetOsd(shard.Identity.Id, out _);
+        && !HasLostDepth && shard.Map.TryGetPool(pg.Id.Pool, out _) && shard.Map.TryGetOsd(shard.Identity.Id, out _);
 
     /// <summary>True if the split has yet to be logged. A leader meets an active child if its PG has gone on from old
     /// copies, and 'mon recover' has brought the newer map back.</summary>
-    private bool IsAskedFor(PgInfo child) =>
-        child.State is PgState.Forking || (child.State is PgState.Active && pg.IsServing && !IsMadeAgain(child));
+    private bool IsAskedFor(PgInfo child) => child.State is PgState.Forking || pg.IsServing;
 
     /// <summary>True if this OSD is a member of an active PG in the replica's range.</summary>
     private bool IsCountedOn()
@@ -196,7 +215,7 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
         return false;
     }
 
-    /// <summary>Does the slow part of a fork while clients are still served. The fork repeats what fails.</summary>
+    /// <summary>Does the slow part of a fork while clients are still served.</summary>
     private async ReactorTask PrepareAsync(int depth)
     {
         _early = shard.NewObjectFork(pg.Id, Range.Child);
@@ -204,28 +223,37 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
         Errno moved = await _early.MoveHomeAsync();
         _early = null;
 
-        // A lone replica that cannot fork would stop its PG. The next report tries again.
-        if (moved is not Errno.None && pg.Group!.Members.Voters.Length == 1) { return; }
+        // A leader that cannot fork would stop its PG, and the trims that make room. The next report tries again.
+        if (moved is not Errno.None) { return; }
         _prepared = depth;
         if (shard.Host.IsStarted) { Tend(); }
     }
 
-    /// <summary>Leader: logs the split, if the child would get the members that the map expects.</summary>
+    /// <summary>Leader: logs the split. A child that has gone on elsewhere must not get a second group, so its
+    /// replicas here are set aside.</summary>
     private void Propose(PgInfo child)
     {
         RaftGroup group = pg.Group!;
         int depth = Range.Depth + 1;
-        if (!pg.IsServing || _proposed == (depth, group.Term) || group.IsChanging
-            || !group.Members.IsSame(PgShard.MembersOf(child.Voters, [])))
-        {
-            return;
-        }
+        if (!pg.IsServing || _proposed == (depth, group.Term) || group.IsChanging) { return; }
         PgOpHeader header = PgOpHeader.ForSplit(depth, child.Incarnation, child.Changed);
+        if (!HasVoters(child.Voters) || (child.State is not PgState.Forking && IsMadeAgain(child)))
+        {
+            // The group may still be on its way to the child's members.
+            if (child.State is PgState.Forking || pg.Info is not { } own || !HasVoters(own.Members)) { return; }
+            header = PgOpHeader.ForSplit(depth, IncarnationFor(child, isAside: true), EpochBefore(child));
+            header.Flags = PgOpHeader.SetsAside;
+        }
         if (group.TryPropose(header.Bytes, null, 0, default, null, out _) is Errno.None)
         {
             _proposed = (depth, group.Term);
         }
     }
+
+    private bool HasVoters(IReadOnlyList<PgMember> voters) => pg.Group!.Members.IsSame(PgShard.MembersOf(voters, []));
+
+    /// <summary>Returns the epoch of a child that has yet to follow its record.</summary>
+    private static Epoch EpochBefore(PgInfo child) => new(ulong.Max(child.Changed.Value, 1) - 1);
 
     /// <summary>Forks without the Split entry, once the log has nothing more to give.</summary>
     private void ForkByMap(PgInfo info)
@@ -236,8 +264,8 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
         bool isWhole = group.IsSuspended && pg.IsWhole;
         _ = group.TryGetTerm(group.Applied, out Term term);
         LogEnd at = isWhole ? new LogEnd(term, group.Applied) : depth == _offered.Depth ? _offered.At : default;
-        ulong epoch = ulong.Max(info.Changed.Value, 1) - 1; // the child has yet to follow this record
-        ForkChild child = new(IncarnationFor(info), epoch, PgShard.MembersOf(info.Voters, []), isWhole);
+        ForkChild child = new(IncarnationFor(info, group.IsSuspended), EpochBefore(info).Value,
+            PgShard.MembersOf(info.Voters, []), isWhole);
         Begin(new ForkRecord(depth, at, child), storable: ulong.MaxValue);
     }
 
@@ -248,10 +276,10 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
 
     /// <summary>Returns the incarnation of a child. If its PG has gone on without this replica, that is an older one.
     /// The child then only passes objects on to its own children, and is deleted.</summary>
-    private ulong IncarnationFor(PgInfo child)
+    private ulong IncarnationFor(PgInfo child, bool isAside)
     {
         if (child.Recovery is { IsPending: true, From: not null } pending) { return pending.FromIncarnation; }
-        bool belongs = !IsMadeAgain(child) && (child.IsReported(Self) || pg.Group!.IsSuspended);
+        bool belongs = !IsMadeAgain(child) && (child.IsReported(Self) || isAside);
         return belongs ? child.Incarnation : ulong.Max(child.Incarnation, 1) - 1;
     }
 

@@ -49,6 +49,10 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
 
     private RaftGroup Group => parent.Group!;
 
+    /// <summary>True if a damaged parent repeats a split from before its OSD had any replica.</summary>
+    private bool IsOfAnotherShard => Group.IsCorrupted && !IsRecorded && shard.Map.TryGetOsd(shard.Identity.Id, out _)
+        && shard.Map.TryGetPg(Id, out PgInfo? info) && shard.Map.ShardOf(info, shard.Identity.Id) != shard.Layout.Shard;
+
     /// <summary>Returns the child of a PG's stored fork; null = none is unfinished.</summary>
     public static PgId? UnfinishedOf(KvStore kv, PgId pg) =>
         ForkRecord.TryLoad(kv, pg, out ForkRecord stored) && stored.Child is not null
@@ -74,11 +78,13 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
         {
             return;
         }
-        bool makesChild = place is Errno.None && (_child.IsWhole || !Sabotage.Is(SabotageKind.TransferDropsChild));
+        bool makesChild = place is Errno.None && !IsOfAnotherShard
+            && (_child.IsWhole || !Sabotage.Is(SabotageKind.TransferDropsChild));
         PgReplica? child = makesChild ? await MakeChildAsync() : null;
         if ((makesChild && child is null) || !await UntilAsync(() => TryRecord(null))) { return; }
         if (child is null) { await parent.Splits.RemoveStraysAsync(); }
         else if (!await TryLetInAsync(child)) { return; }
+        TellFollowers();
         parent.Splits.OnForked();
         shard.OnForked(parent, Id, shard.Reactor.NowNanos - _beganNanos);
     }
@@ -119,6 +125,15 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
     private bool IsWholeElsewhere() => !Group.IsSuspended && (Group.LeaderCommit > record.At.Index
         || (shard.Map.TryGetPg(Id, out PgInfo? info) && info.State is PgState.Active));
 
+    /// <summary>Leader of an idle PG: logs the split once more, for <see cref="IsWholeElsewhere"/>. The entry has no
+    /// effect.</summary>
+    private void TellFollowers()
+    {
+        if (!parent.IsServing || Group.LastIndex != record.At.Index || Group.Members.Voters.Length == 1) { return; }
+        PgOpHeader header = PgOpHeader.ForSplit(record.Depth, _child.Incarnation, new Epoch(_child.Epoch));
+        _ = Group.TryPropose(header.Bytes, null, 0, default, null, out _);
+    }
+
     private bool TryStore(PgSessions sessions)
     {
         for (bool isLast = false; !isLast; sessions.OnStored())
@@ -154,7 +169,8 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
 
         // A suspended parent may have applied entries that were never committed.
         AsideRecord aside = default;
-        if (Group.IsSuspended)
+        bool isAside = Group.IsSuspended || _child.IsAside;
+        if (isAside)
         {
             PgAside reason = parent.Aside.Reason is PgAside.Diverged ? PgAside.Diverged : PgAside.Restored;
             aside = new AsideRecord(reason, _child.Incarnation, shard.Reactor.Prng.Next());
@@ -165,7 +181,7 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
         StoredGroup stored = new(Id, new GroupConfig { Incarnation = _child.Incarnation }, _child.Members, default,
             Recovering: !_child.IsWhole || Group.IsRecovering, Group.IsCorrupted, default)
         {
-            IsSuspended = Group.IsSuspended,
+            IsSuspended = isAside,
         };
         if (!ForkedGroup.TryStore(shard.Host, stored, record.At, _batch)) { return null; }
         PgReplica child = shard.OpenFork(stored);

@@ -1,0 +1,128 @@
+using System;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Blobs;
+using Fastblock.Storage.Kv;
+using Fastblock.Tests.Sim.Cluster;
+using Xunit;
+using static Fastblock.Tests.Sim.Forks.ForkBench;
+
+namespace Fastblock.Tests.Sim.Forks;
+
+/// <summary>Goal: a split stops no PG when two troubles meet. Method: as in <see cref="ForkTests"/>.</summary>
+public sealed class HardForkTests
+{
+    [Fact]
+    public void A_replica_that_its_PG_has_replaced_still_votes_in_the_child()
+    {
+        using ForkBench bench = new(osds: 4);
+        OsdNode late = bench.Followers[0];
+        late.Host.Kill();
+        bench.Split(2);
+        OsdNode leader = bench.LeaderOf(1);
+        PutOut(bench, late);
+        for (int millis = 0; millis < 30_000 && Has(bench, 0, late); millis++)
+        {
+            Do(leader, () => On(leader, 1)!.Group!.SetTarget(null)); // the child's move takes longer
+            bench.World.RunFor(Units.NanosPerMilli);
+        }
+        Assert.True(!Has(bench, 0, late) && Has(bench, 1, late));
+        leader.Host.Kill();
+        late.Start();
+        bench.RequireAllWritten();
+    }
+
+    [Fact]
+    public void A_follower_without_room_votes_in_the_child_of_an_idle_PG()
+    {
+        using ForkBench bench = new(osds: 3, WriteOnceMode.None);
+        Fill(bench.Followers[0]);
+        bench.Followers[1].Host.Kill();
+        bench.BeginSplit(2);
+        bench.Until("the child has a leader", () => On(bench.Leader, 1) is { Group.IsLeader: true });
+    }
+
+    [Fact]
+    public void A_PG_that_has_room_on_no_replica_serves_and_does_not_split()
+    {
+        using ForkBench bench = new(osds: 3, WriteOnceMode.None);
+        foreach (OsdNode osd in bench.Osds) { Fill(osd); }
+        bench.BeginSplit(2);
+        bench.World.RunFor(3 * Units.NanosPerSecond);
+        bench.RequireAllWritten();
+    }
+
+    /// <summary>The offer stands for one that came before the election, and before the child's record.</summary>
+    [Fact]
+    public void A_leader_forks_by_its_log_although_it_was_offered_a_state()
+    {
+        using ForkBench bench = new(osds: 1);
+        Do(bench.Leader, () => On(bench.Leader, 0)!.Splits.TryReach(new ForkRecord(1)));
+        bench.Split(2);
+        bench.RequireAllWritten();
+    }
+
+    [Fact]
+    public void A_child_whose_log_has_lost_its_depth_is_repaired()
+    {
+        using ForkBench bench = new(osds: 3);
+        OsdNode osd = bench.Followers[0];
+        bench.Split(2);
+        Do(osd, () =>
+        {
+            byte[] key = new byte[PgKeys.StateBytes];
+            PgKeys.Fork(Id(1), key);
+            KvBatch batch = new();
+            Assert.True(batch.TryDelete(key));
+            Assert.Equal(Errno.None, OnePg.ShardOf(osd).Kv.Commit(batch, null, out _));
+        });
+        bench.World.RunFor(Units.NanosPerSecond);
+        osd.Host.Kill();
+        osd.Start();
+        bench.Until("the replica is open", () => On(osd, 1) is not null);
+        Do(osd, () => On(osd, 1)!.Group!.OnLogLost());
+        bench.Write(Given);
+        bench.Until("the replica is whole", () => On(osd, 1) is { IsWhole: true, Splits.Depth: 1 });
+        bench.RequireRest();
+    }
+
+    /// <summary>The test plays the map that 'mon recover' brings back to OSDs on old copies.</summary>
+    [Fact]
+    public void A_PG_whose_child_has_other_voters_splits_again_and_sets_it_aside()
+    {
+        using ForkBench bench = new(osds: 4);
+        OsdNode spare = bench.Osds.Single(osd => On(osd, 0) is null);
+        OsdNode[] members = [bench.Leader, .. bench.Followers];
+        PgInfo parent = bench.Admin.Map.Pgs.Single();
+        PgMember[] voters = [.. parent.Members.Take(2), new(new OsdId(spare.Id!.Value), spare.Device)];
+        PgInfo child = parent with { Id = Id(1), Depth = 1, Incarnation = 99, Members = voters, Reported = null };
+        bench.Mons[0].Host.Kill();
+        foreach (OsdNode osd in members)
+        {
+            Do(osd, () => OneShard.Put(OnePg.ShardOf(osd), MapKeys.Pg(child.Id), child.ToBytes(), 1000));
+        }
+        bench.World.RunFor(3 * Units.NanosPerSecond);
+        Assert.All(members, osd => Assert.True(
+            On(osd, 1) is { IsWhole: true, Aside.Reason: PgAside.Restored, Group.IsSuspended: true }
+            && OnePg.ShardOf(osd).Objects.VersionOf(Id(1), ObjectOf(Given)) > 0));
+        bench.Write(Kept);
+    }
+
+    private static void Do(OsdNode osd, Action action) => osd.Host.Process!.Seats[0].Do(action);
+
+    private static void PutOut(ForkBench bench, OsdNode osd) =>
+        bench.Admin.Command("osd out", new ControlRequest { OsdMark = new() { Ids = { osd.Id!.Value } } });
+
+    private static bool Has(ForkBench bench, uint pg, OsdNode osd) =>
+        bench.Admin.Map.TryGetPg(Id(pg), out PgInfo? info) && info.Has(new OsdId(osd.Id!.Value));
+
+    private static void Fill(OsdNode osd)
+    {
+        SpaceAllocator space = OnePg.ShardOf(osd).Objects.Blobs;
+        while (space.TryAllocateAus(1) != BlobGeometry.None) { }
+    }
+}
