@@ -35,6 +35,9 @@ internal sealed class MoveRig : ClusterScenario, IDisposable
         AwaitRest();
     }
 
+    /// <summary>Most PGs that were seen to move together.</summary>
+    public int MostMoving { get; private set; }
+
     public static IEnumerable<RaftGroup> GroupsOf(OsdNode osd) =>
         osd.IsStarted ? OnePg.ShardOf(osd).Pgs.Select(pg => pg.Group!) : [];
 
@@ -46,6 +49,7 @@ internal sealed class MoveRig : ClusterScenario, IDisposable
         for (int i = 0; !IsAtRest(); i++)
         {
             if (i == 600) { Require(false, $"the PGs do not come to rest:{State()}"); }
+            MostMoving = Math.Max(MostMoving, _operator.Map.Pgs.Count(pg => !pg.IsSettled));
             World.RunFor(100 * Units.NanosPerMilli);
         }
     }

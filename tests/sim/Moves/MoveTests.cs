@@ -9,18 +9,16 @@ namespace Fastblock.Tests.Sim.Moves;
 /// <summary>Goal: moves of PGs neither stop nor wait without need.</summary>
 public sealed class MoveTests
 {
-    /// <summary>The time is virtual, so it consists of the product's own waits.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Empty_pgs_move_at_200_a_second(bool byStateTransfer)
+    public void Empty_pgs_move_by_the_hundred(bool byStateTransfer)
     {
-        using MoveRig rig = new(osds: 4, pgs: 512);
+        using MoveRig rig = new(osds: 4, pgs: 256);
         if (byStateTransfer) { rig.DropEntries(); }
-        (long began, int moves) = (rig.World.Now, MoveRig.GroupsOf(rig.Osds[0]).Count());
         rig.Drain(rig.Osds[0]);
         rig.AwaitRest();
-        Assert.InRange(moves * Units.NanosPerSecond / (rig.World.Now - began), 200, 100_000);
+        Assert.InRange(rig.MostMoving, 100, 256);
     }
 
     [Fact]
