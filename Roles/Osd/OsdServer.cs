@@ -107,6 +107,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         Invariant.Require(_seats.Count == label.Shards);
         Identity = new OsdIdentity(new OsdId(label.NodeId), label.Device, label.Cluster, label.Shards);
         _log.Name = $"osd.{Identity.Id.Value}";
+        if (layout.Text.Length > 0) { _log.Warn($"this OSD keeps its size: {layout.Text}"); }
         if (_options.Secrets is { } secrets) { await OpenKeysAsync(label, secrets); }
         if (_options.GreetFirstNanos > 0 && await RefusalAsync() is { } refusal)
         {

@@ -38,21 +38,29 @@ internal static class DeviceGrowth
         return grown;
     }
 
-    /// <summary>Opens the device of an OSD, and finishes a growth that was cut short.</summary>
+    /// <summary>Opens the device of an OSD, mends its labels, and finishes a growth that was cut short.</summary>
     /// <param name="grows">True to take the room that the device has gained, if there is any.</param>
     public static async ReactorTask<LabelResult> OpenAsync(Reactor reactor, IBlockDevice device, bool grows)
     {
         LabelResult opened = await LabelledDevice.OpenAsync(reactor, device, new() { Kind = NodeKind.Osd });
-        if (opened is { Status: LabelStatus.Ok, Label.Extensions.Count: > 0 })
-        {
-            opened = await FinishAsync(reactor, device, opened.Label);
-        }
-        if (!grows || opened is not { Status: LabelStatus.Ok, Label: { } label }) { return opened; }
+        if (opened is not { Status: LabelStatus.Ok, Label: { } label }) { return opened; }
+        bool mayLack = opened.LacksCopies || label.Extensions.Count > 0;
+        if (!grows && !mayLack) { return opened; }
+
+        // Before any write: a device that another program has taken may still have a copy of the label.
         ShardLayoutResult first = await OpenShardAsync(reactor, device, label, 0);
         if (first.Layout is null) { return new LabelResult(first.Status, label, first.Text); }
+        if (mayLack) { opened = await FinishAsync(reactor, device, label); }
+        if (!grows || opened.Status is not LabelStatus.Ok) { return opened; }
+
         DeviceLabel grown = Plan(label, first.Layout.LogBytes, device.SizeBytes, out _);
         if (grown.Sequence == label.Sequence) { return opened; }
-        Errno status = await CommitAsync(device, label, grown);
+        Errno status = await PrepareAsync(device, label, grown);
+        if (status is not Errno.None)
+        {
+            return opened with { Text = $"the added room cannot be written: {ErrnoText.Of(status)}" };
+        }
+        status = await WriteLabelAsync(device, grown, LabelFormat.Copies - 1); // commits the growth
         return status is Errno.None ? await FinishAsync(reactor, device, grown) : Failed(status);
     }
 
@@ -60,8 +68,8 @@ internal static class DeviceGrowth
         (deviceBytes - Margins.TailBytesOf(deviceBytes) - Units.RoundUp(formerBytes, HeaderBlock.AreaBytes))
             / shards / HeaderBlock.AreaBytes * HeaderBlock.AreaBytes;
 
-    /// <summary>Prepares the new end. The first label there commits the growth.</summary>
-    private static async ReactorTask<Errno> CommitAsync(IBlockDevice device, DeviceLabel old, DeviceLabel grown)
+    /// <summary>Prepares the new end. After a failure the OSD can go on with its former size.</summary>
+    private static async ReactorTask<Errno> PrepareAsync(IBlockDevice device, DeviceLabel old, DeviceLabel grown)
     {
         long end = grown.DeviceBytes;
         using AlignedMemory zeros = new(HeaderBlock.AreaBytes);
@@ -76,11 +84,11 @@ internal static class DeviceGrowth
         {
             status = await key.WriteAsync(device, old.Device, end);
         }
-        return status is Errno.None ? await WriteLabelAsync(device, grown, LabelFormat.Copies - 1) : status;
+        return status;
     }
 
-    /// <summary>Writes what the newest growth still lacks: labels, zeros over the former end, and the shards' feature.
-    /// </summary>
+    /// <summary>Writes the labels that are missing or old. After a growth, also zeroes the former end, and gives the
+    /// shards their feature.</summary>
     private static async ReactorTask<LabelResult> FinishAsync(Reactor reactor, IBlockDevice device, DeviceLabel label)
     {
         using AlignedMemory block = new(HeaderBlock.BlockBytes);
@@ -93,8 +101,10 @@ internal static class DeviceGrowth
             if (found?.Sequence == label.Sequence) { continue; }
             // No older label may stay. A dead block holds none, and does not prevent the start.
             Errno written = await WriteLabelAsync(device, label, copy);
-            if (written is not Errno.None && read is Errno.None) { return Failed(written); }
+            if (written is not Errno.None && found is not null) { return Failed(written); }
         }
+        if (label.Extensions.Count == 0) { return new LabelResult(LabelStatus.Ok, label, ""); }
+
         // Nothing reads the former end any more, but it has the node's secret.
         long former = label.Extensions[^1].FormerBytes;
         _ = await Margins.ClearAsync(device, former - HeaderBlock.AreaBytes, former);

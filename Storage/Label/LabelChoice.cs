@@ -9,6 +9,7 @@ internal sealed class LabelChoice
     private DeviceLabel? _newest;
     private ushort _otherVersion;
     private int _damaged;
+    private int _valid;
     private Errno _error;
 
     public void Add(Errno status, ReadOnlySpan<byte> block, long ownOffset)
@@ -25,6 +26,7 @@ internal sealed class LabelChoice
                 // The end of a device that was copied to a larger disk may have the label of that disk's earlier use.
                 bool isNewer = _newest is null || (label.Device == _newest.Device && label.Sequence > _newest.Sequence);
                 if (isNewer) { _newest = label; }
+                _valid++;
                 break;
             case BlockState.Damaged or BlockState.Misdirected: _damaged++; break;
             default: break;
@@ -39,7 +41,7 @@ internal sealed class LabelChoice
                 $"the device has format version {_otherVersion}, this program knows version {LabelFormat.Version}: "
                 + $"use the fastblock version that formatted or upgraded it");
         }
-        if (_newest is not null) { return new LabelResult(LabelStatus.Ok, _newest, ""); }
+        if (_newest is not null) { return new LabelResult(LabelStatus.Ok, _newest, "", _valid < LabelFormat.Copies); }
         if (_error is not Errno.None)
         {
             return new LabelResult(LabelStatus.Io, null, $"reading the device failed: {ErrnoText.Of(_error)}");

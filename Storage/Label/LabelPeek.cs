@@ -52,6 +52,16 @@ internal static class LabelPeek
         return OtherUse.Find(head, hasTail ? tail[..(int)(bytes - from)] : [], bytes);
     }
 
+    /// <summary>Returns the size of a device, whole blocks only; 0 if it cannot be opened.</summary>
+    public static long SizeOf(string path)
+    {
+        int fd = Open(path);
+        if (fd < 0) { return 0; }
+        using SafeFileHandle file = new(fd, ownsHandle: true);
+        return Libc.fstat(fd, out FileStatus status) != 0 ? 0
+            : UringFile.SizeOf(fd, status.IsBlockDevice) / Units.BlockBytes * Units.BlockBytes;
+    }
+
     private static int Open(string path)
     {
         // The page cache may be older than the disk, and its pages would slow down a server's direct writes.

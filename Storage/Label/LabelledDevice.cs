@@ -68,7 +68,8 @@ internal static class LabelledDevice
         DeviceExpectation expected)
     {
         LabelResult read = await ReadLabelAsync(device);
-        return read.Status is LabelStatus.Ok ? Judge(read.Label!, device.SizeBytes, expected) : read;
+        return read.Status is LabelStatus.Ok
+            ? Judge(read.Label!, device.SizeBytes, expected) with { LacksCopies = read.LacksCopies } : read;
     }
 
     /// <summary>Reads the label only. For tools, which also inspect devices that cannot be opened.</summary>

@@ -21,6 +21,9 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
     /// <summary>Memory of an OSD for each TiB of data (docs/overview.md).</summary>
     private const long MemoryPerTib = 350 * Units.MiB;
 
+    /// <summary>Boots without a growth that end the command. The first one may have had another cause.</summary>
+    private const ulong VainBoots = 2;
+
     private readonly string _name = $"osd.{id}";
     private OsdInfo _osd = new();
 
@@ -93,18 +96,25 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
     {
         using RestartTurn turn = new(cluster, HostName.Full, Guid.NewGuid(), isAlone: false);
         (OsdGrowResult now, ulong boots) = (before, _osd.Boots);
+        ulong? firstAsked = null;
         cluster.Until($"{_name} to grow", async session =>
         {
             Find(await cluster.MapAsync(session));
-            if (!_osd.Up) { return "it is not up"; }
+            if (!_osd.Up) { return $"it is not up; if that lasts, see its log on {_osd.Host}"; }
             now = await AskAsync(session, restart: false);
             if (now.UsedBytes > before.UsedBytes) { return _osd.Boots > boots ? null : "it is not up yet"; }
             if (now.GrownBytes == now.UsedBytes)
             {
                 throw new OperatorException(ExitCode.WrongState, $"osd grow: the device of {_name} has lost the room");
             }
+            if (_osd.Boots >= firstAsked + VainBoots)
+            {
+                throw new OperatorException(ExitCode.Failed,
+                    $"osd grow: {_name} has restarted without growing: see its log on {_osd.Host}");
+            }
             if ((await turn.WhyNotAsync(session) ?? await WhyNotStopAsync(session)) is { } why) { return why; }
             boots = _osd.Boots;
+            firstAsked ??= boots;
             _ = await AskAsync(session, restart: true);
             return "it restarts";
         });

@@ -158,6 +158,31 @@ public sealed class DeviceGrowthTests : IDisposable
         Assert.Equal(LabelStatus.Damaged, _bench.Run(ShardLayout.OpenAsync(_bench.Reactor, part, first, 1)).Status);
     }
 
+    [Fact]
+    public void A_start_mends_the_first_labels_on_which_an_enlarged_device_depends()
+    {
+        _ = Format(8 * Mib);
+        _disk.Media[..Block].Clear();
+        _disk.Media[HeaderBlock.SecondCopyOffset + 100] ^= 1;
+        _ = Open(FirstBytes, grows: false);
+        _ = Assert.Single(Open(8 * Mib).Extensions);
+
+        // Another program takes the device, and leaves the last labels.
+        _disk.Media[..Mib].Fill(0xEE);
+        Assert.NotEqual(LabelStatus.Ok, _bench.Run(DeviceGrowth.OpenAsync(_bench.Reactor, _disk, grows: false)).Status);
+        Assert.False(_disk.Media[..Mib].ContainsAnyExcept((byte)0xEE));
+    }
+
+    [Fact]
+    public void Added_room_that_cannot_be_written_does_not_prevent_the_start()
+    {
+        _ = Format(8 * Mib);
+        _disk.Fails = (_, offset, _) => offset >= FirstBytes;
+        Assert.Empty(Open(8 * Mib).Extensions);
+        _disk.Fails = null;
+        _ = Assert.Single(Open(8 * Mib).Extensions);
+    }
+
     private DevicePartition Head(long bytes) => new(_bench.Reactor, _disk, 0, bytes);
 
     private DeviceLabel Open(long bytes, bool grows = true)
