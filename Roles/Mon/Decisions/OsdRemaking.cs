@@ -8,6 +8,8 @@ using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Storage.Label;
+using Google.Protobuf;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
 namespace Fastblock.Roles.Mon.Decisions;
@@ -32,7 +34,7 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
         (successor.Host, successor.Rack, successor.Machine, successor.CheckOnly) = (old.Host, old.Rack, "", true);
         if (osds.New(successor, nowNanos) is { Reply.Status: not ControlStatus.StatusOk } refusal) { return refusal; }
         OsdRemakeResult result = new();
-        if (await JudgeAsync(old, request.AllowLessSafety, result, nowNanos) is { } never) { return WrongState(never); }
+        if (await JudgeAsync(old, request, result, nowNanos) is { } never) { return WrongState(never); }
         ControlReply reply = new() { OsdRemakeResult = result };
         if (request.Successor.CheckOnly) { return Answer(reply); }
         if (request.Commit && result.Wait.Length == 0 && old.Up) { result.Wait = $"osd.{request.Id} is still up"; }
@@ -49,8 +51,10 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
 
     /// <summary>Finds out what becomes of the OSD's replicas, and what has to be waited for.</summary>
     /// <returns>Null, or an obstacle that no wait ends.</returns>
-    private async ReactorTask<string?> JudgeAsync(OsdInfo old, bool mayDestroy, OsdRemakeResult result, long nowNanos)
+    private async ReactorTask<string?> JudgeAsync(OsdInfo old, OsdRemakeRequest request, OsdRemakeResult result,
+        long nowNanos)
     {
+        (bool mayDestroy, Int128 lostBytes) = (request.AllowLessSafety, 0);
         string name = $"osd.{old.Id.Value}";
         string? stuck = null, risk = null;
         StopCheck check = new(facts, [], [], nowNanos);
@@ -62,6 +66,7 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
                 if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
                 if (!DataHolders.Contain(pg, old.Id)) { continue; }
                 held++;
+                lostBytes += pool.Replicas < SparingReplicas ? 0 : facts.BytesOf(pg);
                 risk ??= WhyNotSpare(pool, pg, old, check) is { } why ? $"pg {pg.Id} is not clean: {why}" : null;
             }
             if (held == 0) { continue; }
@@ -90,6 +95,11 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
             if (old.In) { return stuck; } // else the data may have moved for hours, and the obstacle may pass
         }
         if (stuck is null || !mayDestroy) { (result.Moving, result.Destroyed) = (result.Moving + result.Destroyed, 0); }
+        if (result.Destroyed > 0 && RoomOf(request.Successor, old) is var room && lostBytes > room)
+        {
+            return $"{name} has {lostBytes / Units.MiB} MiB of copies, and the new OSD would take only "
+                + $"{room / Units.MiB} MiB back: enlarge the device, add OSDs, or remove images";
+        }
         if (result.Moving > 0 && Map.Cluster!.Has(ClusterFlag.Norebalance))
         {
             return "no data move until 'fastblock cluster unset norebalance'";
@@ -97,6 +107,28 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
         result.Wait = result.Moving == 0 ? risk ?? ""
             : $"{result.Moving} PGs have to move{(stuck is null ? "" : $"; {stuck}")}";
         return null;
+    }
+
+    /// <summary>Returns the bytes that recovery may copy to the successor. Clients can fill an OSD further than that,
+    /// and more shards may take more room for logs.</summary>
+    private long RoomOf(OsdNewRequest successor, OsdInfo old)
+    {
+        int shards = successor.Shards > 0 ? (int)successor.Shards : Map.Cluster!.Shards;
+        FormatOptions format = new()
+        {
+            Cluster = Guid.Empty,
+            Kind = NodeKind.Osd,
+            NodeId = 0,
+            Device = Guid.Empty,
+            Shards = shards,
+            HasMargins = true,
+        };
+        _ = DeviceGeometry.TryPlan(successor.SizeBytes, format, out DeviceGeometry geometry, out _);
+        long promised = geometry.DataBytes * shards;
+        // A sparse file gets no more than its file system has.
+        long size = facts.TryGetReport(old.Id, out OsdReport? now) && now!.Room.WantedBytes > now.Room.FreeBytes
+            ? Math.Min(promised, now.SizeBytes) : promised;
+        return CopyRoom.OfEmpty(facts, new DeviceSpace(size, 0, promised), shards);
     }
 
     /// <returns>Null if all other replicas that the pool asks for are there, up to date and without damage.</returns>
@@ -123,7 +155,7 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
     }
 
     /// <param name="made">The decision that makes the successor.</param>
-    private static MonVerdict Replace(OsdInfo old, MonVerdict made, ulong weight, ControlReply reply)
+    private MonVerdict Replace(OsdInfo old, MonVerdict made, ulong weight, ControlReply reply)
     {
         if (made.Changes is not { } changes) { return made; }
         byte[] record = changes.Entries[MapKeys.Osd(new OsdId(made.Reply.OsdNewResult.Id))]!;
@@ -138,6 +170,13 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
             Disk = old.Disk,
             Weight = weight,
         });
+        if (StoredSettings.Of(facts.Store, $"osd.{old.Id.Value}") is { Settings.Count: > 0 } stored)
+        {
+            string name = $"osd.{osd.Id.Value}";
+            foreach (Setting setting in stored.Settings) { setting.Source = name; }
+            changes.Put(StoreKeys.Config + name, stored.ToByteArray());
+            changes.Delete($"{StoreKeys.Config}osd.{old.Id.Value}");
+        }
         changes.Delete(MapKeys.Osd(old.Id));
         changes.Delete(OsdWitness.KeyOf(old.Id));
         return Do(changes, reply);

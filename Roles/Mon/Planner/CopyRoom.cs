@@ -214,6 +214,10 @@ internal sealed class CopyRoom
         return source;
     }
 
+    /// <summary>Returns the bytes that copies may put on an empty device.</summary>
+    public static long OfEmpty(MonFacts facts, DeviceSpace device, int shards) =>
+        new CopyRoom(facts).SpaceOf(device, shards, parts: 1).Left;
+
     /// <summary>Makes an empty space with the limits of one of a device's equal parts.</summary>
     private Space SpaceOf(DeviceSpace device, int shards, int parts)
     {

@@ -24,6 +24,7 @@ public sealed class OsdRemakeTests
     {
         Begin(4);
         _ = Mon.Do(new() { OsdMove = new() { Ids = { 0u }, Rack = "r", SetRack = true, DeviceClass = "own" } });
+        _ = Mon.Do(new() { ConfigSet = new() { Target = "osd.0", Name = "osd.slow_op_ms", Value = "777" } });
         OsdInfo old = Osd(0);
         Assert.NotEqual(0u, Ask(0, checks: true).OsdRemakeResult.Moving);
         Assert.True(Osd(0).In);
@@ -41,6 +42,20 @@ public sealed class OsdRemakeTests
         Assert.Equal((old.Id, old.Host, "r", "own", 2 * old.Weight, true),
             (made.Predecessor!.Value, made.Host, made.Rack, made.DeviceClass, made.Weight, made.In));
         Assert.Equal(ControlStatus.StatusNotFound, Ask(0).Status);
+        Setting kept = Assert.Single(Mon.Do(new() { ConfigList = new() { Target = "osd" } }).ConfigListResult.Stored);
+        Assert.Equal(("osd.4", "777"), (kept.Source, kept.Value));
+    }
+
+    [Fact]
+    public void No_copies_are_destroyed_that_recovery_would_not_bring_back()
+    {
+        Begin(3);
+        _world.PgSize = _ => 25;
+        _world.Report();
+        RequireRefusal(Ask(0), "has 800 MiB of copies");
+        _world.PgSize = _ => 23;
+        _world.Report();
+        RequireWait(0, "still up");
     }
 
     [Fact]
