@@ -29,7 +29,8 @@ internal static class SplitWait
         {
             Console.Error.WriteLine(
                 $"pool '{pool.Name}' has too few PGs to use {shards} shards evenly: run 'fastblock pool set "
-                    + $"{pool.Name} --pgs {ShardDeals.EvenCount(pool.PgCount, shards)}' before this OSD's first start");
+                    + $"{pool.Name} --pgs {ShardDeals.EvenCount(pool.PgCount, shards)}' before this OSD's first start"
+                    + "; if that is too late, also 'fastblock osd remake'");
         }
 
         IEnumerable<PoolInfo> Uneven() => map().Pools.Where(pool => !ShardDeals.IsEven(pool.PgCount, shards));

@@ -6,7 +6,7 @@ using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
-using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Spdk;
 
 namespace Fastblock.Roles.Setup.Growth;
 
@@ -35,9 +35,13 @@ internal sealed class HostOsd(HostLayout files, HostServers servers, string devi
             : throw new OperatorException(ExitCode.Permission, "osd remake changes this host: run it as root");
 
         // An OSD of another cluster may have the same number.
-        bool IsOurs(Server osd) => ThisHost.LabelOf(servers.DeviceOf(osd))?.Device == ThisHost.LabelOf(device)?.Device
+        bool IsOurs(Server osd) => IsSame(servers.DeviceOf(osd))
             && (File.Exists(files.EnvironmentOf(osd))
                 || (servers is SystemdServers && (state.Exists || servers.Running().Contains(osd))));
+
+        // A disk of SPDK shows no label. Another device has none in the middle of its mkfs.
+        bool IsSame(string other) => SpdkName.IsMeant(device) || SpdkName.IsMeant(other) ? other == device
+            : ThisHost.LabelOf(other)?.Device == ThisHost.LabelOf(device)?.Device;
     }
 
     public void Start(OsdInfo osd)
@@ -53,19 +57,18 @@ internal sealed class HostOsd(HostLayout files, HostServers servers, string devi
 
     public void HandOver(uint id, OsdInfo successor)
     {
-        string from = files.EnvironmentOf(Server.Osd(id)), to = files.EnvironmentOf(Server.Osd(successor.Id.Value));
-        if (File.Exists(from)) { DurableFile.Rename(from, to); }
+        servers.HandOver(Server.Osd(id), Server.Osd(successor.Id.Value));
+        string to = files.EnvironmentOf(Server.Osd(successor.Id.Value));
         NoteFile environment = new(to);
         // That link ends with the old label.
         bool namesLink = environment[HostServers.DeviceVariable] == $"/dev/fastblock/osd-{id}";
         if (namesLink) { environment[HostServers.DeviceVariable] = ""; }
         if (mask is not null)
         {
-            List<string> words = [.. environment.WordsOf(HostServers.OptionsVariable)];
+            List<string> words = environment.ArgumentsOf(HostServers.OptionsVariable);
             int at = words.FindIndex(word => word.StartsWith(MaskOption, StringComparison.Ordinal));
             if (at >= 0) { words.RemoveRange(at, words[at] == MaskOption && at + 1 < words.Count ? 2 : 1); }
-            words.Add($"{MaskOption} 0x{mask:x}");
-            environment[HostServers.OptionsVariable] = string.Join(' ', words);
+            environment.SetArguments(HostServers.OptionsVariable, [.. words, MaskOption, $"0x{mask:x}"]);
         }
         else if (successor.Shards > 1)
         {

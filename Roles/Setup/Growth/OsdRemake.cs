@@ -43,7 +43,8 @@ internal sealed class OsdRemake(
         bool isSpdk = SpdkName.IsMeant(path);
         DeviceLabel? label = isSpdk ? null : ThisHost.LabelOf(path);
         if (isSpdk ? old.RunsOn != HostName.Full : label?.Device != old.Device) { throw NotHere(old); }
-        Plan(label?.DeviceBytes ?? old.SizeBytes);
+        RequireNoOtherUse();
+        Plan(isSpdk ? old.SizeBytes : LabelPeek.SizeOf(path));
         OsdRemakeResult result = new();
         _ = ClusterSession.Run(cluster.Config(), json: false, cluster.Timeout, async session =>
         {
@@ -63,12 +64,12 @@ internal sealed class OsdRemake(
             runner?.Stop(request.Id);
             try
             {
-                WithDevice(old, (session, device) => TryCommitAsync(session, device, old));
+                WithDevice((session, device) => TryCommitAsync(session, device, old));
             }
             catch (OperatorException) when (runner is not null)
             {
                 // The cluster may need it. If it was replaced after all, the next run stops it again.
-                runner.Start(old);
+                _ = TryStart(runner, old);
                 throw;
             }
         }
@@ -80,21 +81,23 @@ internal sealed class OsdRemake(
         Guid ours = cluster.Map().Cluster!.Uuid;
         bool IsOld(DeviceLabel? label) =>
             (label?.Kind, label?.Cluster, label?.NodeId) == (NodeKind.Osd, ours, _id.Value);
-        if (ThisHost.LabelOf(path) is { } seen && !IsOld(seen) && seen.Device != osd.Device) { throw NotHere(osd); }
+        DeviceLabel? seen = ThisHost.LabelOf(path);
+        bool mayBeUnfinished = osd.Boots == 0 && (seen is null || IsOld(seen));
+        if (seen?.Device != osd.Device && !mayBeUnfinished && !SpdkName.IsMeant(path)) { throw NotHere(osd); }
         if (osd.Boots == 0)
         {
             runner?.Stop(request.Id);
             runner?.Stop(osd.Id.Value);
-            runner?.HandOver(request.Id, osd); // first: udev starts an OSD as soon as it has a label
-            WithDevice(osd, async (session, device) =>
+            WithDevice(async (session, device) =>
             {
                 ClusterMap map = await session.MapAsync();
                 DeviceLabel? label = (await LabelledDevice.ReadLabelAsync(device)).Label;
                 bool isBegun = await MkfsMark.ReadAsync(device, NodeKind.Osd) == osd.Device;
                 bool isWanted = map.TryGetOsd(osd.Id, out OsdInfo? now) && now.Boots == 0;
-                if (!isWanted || (label?.Device == osd.Device && !isBegun)) { return; }
-                if (!isBegun && !IsOld(label)) { throw NotHere(osd); }
-                await format(session, device, osd);
+                bool isDue = isBegun || IsOld(label);
+                if (!isDue && label?.Device != osd.Device) { throw NotHere(osd); }
+                runner?.HandOver(request.Id, osd); // first: udev starts an OSD as soon as it has a label
+                if (isWanted && isDue) { await format(session, device, osd); }
             });
         }
         if (runner is null) { return; }
@@ -124,11 +127,25 @@ internal sealed class OsdRemake(
             if (runner is null) { return $"{wait}. Start {_name} again"; }
             if (session.Reactor.NowNanos >= startAt)
             {
-                runner.Start(old);
-                startAt = session.Reactor.Clock.NowNanos + StartAgainNanos;
+                startAt = TryStart(runner, old) ? session.Reactor.Clock.NowNanos + StartAgainNanos : long.MaxValue;
             }
             return wait;
         });
+    }
+
+    /// <summary>Starts the old OSD. If it is broken, the other replicas supply its data.</summary>
+    private static bool TryStart(IOsdRunner starter, OsdInfo old)
+    {
+        try
+        {
+            starter.Start(old);
+            return true;
+        }
+        catch (OperatorException failure)
+        {
+            ClusterCalls.Tell(failure.Message);
+            return false;
+        }
     }
 
     /// <summary>Asks for the replacement. The lock of the device keeps the OSD from starting meanwhile.</summary>
@@ -158,15 +175,22 @@ internal sealed class OsdRemake(
         }
     }
 
-    private void WithDevice(OsdInfo osd, Func<ClusterSession, IBlockDevice, ReactorTask> work) =>
+    private void WithDevice(Func<ClusterSession, IBlockDevice, ReactorTask> work) =>
         _ = ClusterSession.Run(cluster.Config(), json: false, cluster.Timeout, async session =>
         {
-            // Another program leaves some copies of the label.
-            if (LabelPeek.OtherUseOf(path) is not null) { throw NotHere(osd); }
+            RequireNoOtherUse();
             using IDeviceFile file = DeviceFile.Open(path, cluster.Doing, access);
             await work(session, file.On(session.Reactor));
             return ExitCode.Ok;
         });
+
+    /// <summary>Refuses a device that another program has taken. That leaves some copies of the label.</summary>
+    private void RequireNoOtherUse()
+    {
+        if (LabelPeek.OtherUseOf(path) is not { } other) { return; }
+        throw new OperatorException(ExitCode.WrongState, $"{cluster.Doing}: {path} has another use: {other.What} (at "
+            + $"byte {other.Offset}). Find out whose data these are before you erase them");
+    }
 
     /// <summary>Refuses a number of shards that the device cannot have.</summary>
     private void Plan(long deviceBytes)

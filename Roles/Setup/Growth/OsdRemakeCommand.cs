@@ -157,7 +157,9 @@ internal static class OsdRemakeCommand
             json.WriteEndObject();
         }, output =>
         {
-            output.WriteLine($"osd.{id}: {plan.Moving} PGs would move away, and {plan.Destroyed} would lose a copy");
+            output.WriteLine(plan is { Moving: 0, Destroyed: 0, Wait.Length: > 0 }
+                ? $"osd.{id}: it is not known yet whether its PGs can move"
+                : $"osd.{id}: {plan.Moving} PGs would move away, and {plan.Destroyed} would lose a copy");
             if (plan is { Moving: 0, Wait.Length: > 0 }) { output.WriteLine($"The command would wait: {plan.Wait}"); }
         });
         return ExitCode.Ok;

@@ -36,7 +36,7 @@ internal sealed class DetachedServers(HostLayout files, string host) : HostServe
         string[] mark = MarkOf(server);
         if (Find(server, mark).Count > 0) { return; }
         string[] more = server == Server.Nvmf ? ["--name", host, "--rpc-socket", SocketOf(server)] : [];
-        Spawn(server, [.. mark, .. more, .. new NoteFile(Files.EnvironmentOf(server)).WordsOf(OptionsVariable)]);
+        Spawn(server, [.. mark, .. more, .. new NoteFile(Files.EnvironmentOf(server)).ArgumentsOf(OptionsVariable)]);
     }
 
     public override void StartOsd(Server osd, string device)

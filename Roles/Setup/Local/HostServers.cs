@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.IO;
 using Fastblock.Roles.Shared.Access;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Local;
 
@@ -32,6 +33,13 @@ internal abstract class HostServers(HostLayout files)
     /// <param name="mayWrite">False = only the group changes.</param>
     public abstract void SetFileOwner(string path, bool mayWrite);
 
+    /// <summary>Gives the local settings of an OSD to its successor.</summary>
+    public virtual void HandOver(Server osd, Server successor)
+    {
+        string from = Files.EnvironmentOf(osd);
+        if (File.Exists(from)) { DurableFile.Rename(from, Files.EnvironmentOf(successor)); }
+    }
+
     /// <summary>Returns the device of a monitor or an OSD.</summary>
     public string DeviceOf(Server server) =>
         new NoteFile(Files.EnvironmentOf(server))[DeviceVariable] is { Length: > 0 } named ? named
@@ -47,7 +55,8 @@ internal abstract class HostServers(HostLayout files)
             foreach (string path in Directory.Exists(folder) ? Directory.GetFiles(folder, "osd-*") : [])
             {
                 Server osd = new("osd", Path.GetFileNameWithoutExtension(path)["osd-".Length..]);
-                if (osd.Id is not null && !osds.Contains(osd)) { osds.Add(osd); }
+                bool isBackup = folder == Files.Etc && path != Files.EnvironmentOf(osd); // such as osd-3.env~
+                if (osd.Id is not null && !isBackup && !osds.Contains(osd)) { osds.Add(osd); }
             }
         }
         osds.Sort(Server.Compare);

@@ -6,6 +6,7 @@ using System.IO;
 using System.Threading.Tasks;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Setup.Local;
@@ -118,6 +119,31 @@ internal sealed class SystemdServers(HostLayout files) : HostServers(files)
         if (IsEnabled(server)) { _ = Require("systemctl", "disable", server.Unit); }
         _ = Require("systemctl", "stop", server.Unit);
         _ = Run("systemctl", "reset-failed", server.Unit); // a removed server ends with an error
+    }
+
+    public override void HandOver(Server osd, Server successor)
+    {
+        base.HandOver(osd, successor);
+        if (MoveDropIns(osd, successor)) { _ = Require("systemctl", "daemon-reload"); }
+    }
+
+    /// <summary>Renames the folders of 'systemctl edit' and 'systemctl set-property'.</summary>
+    /// <returns>True if the successor has one.</returns>
+    internal bool MoveDropIns(Server osd, Server successor)
+    {
+        bool hasAny = false;
+        foreach (string units in (string[])["etc/systemd/system", "etc/systemd/system.control"])
+        {
+            string from = Path.Combine(Files.Root, units, $"{osd.Unit}.d");
+            string to = Path.Combine(Files.Root, units, $"{successor.Unit}.d");
+            if (Directory.Exists(from) && !Directory.Exists(to))
+            {
+                Directory.Move(from, to);
+                DurableFile.SyncFolderOf(to);
+            }
+            hasAny |= Directory.Exists(to);
+        }
+        return hasAny;
     }
 
     public static void Restart(Server server) => Control("restart", server);

@@ -156,6 +156,11 @@ internal sealed class ThisHost : IDisposable
             {
                 continue;
             }
+            if (map.Osds.Exists(one => one.Predecessor?.Value == osd.Id && one.Boots == 0))
+            {
+                ClusterCalls.Tell($"{osd.Name} is half remade: repeat 'fastblock osd remake {osd.Id}'");
+                continue; // its successor needs the file
+            }
             // Without systemd a server goes by its device, which may be that of its successor by now.
             if (servers is SystemdServers || label is null || label.NodeId == osd.Id) { servers.Stop(osd); }
             HostLayout.Delete(Files.EnvironmentOf(osd));

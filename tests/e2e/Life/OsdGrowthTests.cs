@@ -55,6 +55,8 @@ public sealed class OsdGrowthTests
         byte[] data = Import(cluster.Cli, cluster.Root, 8);
         cluster.Cli("osd", "remake", "0", "--shards", "2").Refused(5, "--allow-less-safety");
         cluster.Cli("osd", "remake", "0", "--shards", "16").Refused(2, "fewer shards");
+        Enlarge($"{cluster.Root}/osd.2.img", 1024);
+        cluster.Cli("osd", "remake", "2", "--shards", "16").Refused(5, "--allow-less-safety");
         cluster.Cli("osd", "remake", "0", "--shards", "4", "--allow-less-safety").Refused(5, "--pgs 4");
         cluster.Cli("osd", "remake", "0", "--device", $"{cluster.Root}/osd.1.img").Refused(5, "not the device");
 
