@@ -31,6 +31,10 @@ internal sealed partial class HealthReport
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             PgHealth health = _conditions.HealthOf(pg, nowNanos);
+            if (health is PgHealth.Degraded or PgHealth.Inactive && upkeep.Planned.Explains(pg, nowNanos))
+            {
+                health = pg.IsSettled ? PgHealth.Misplaced : PgHealth.Recovering;
+            }
             bool lacksOne = health is PgHealth.Degraded or PgHealth.NoQuorum or PgHealth.Inactive;
             found[health].Add(lacksOne && found[health].Count < MonLimits.DetailsListed ? $"pg {pg.Id}{MissingIn(pg)}"
                 : $"pg {pg.Id}");

@@ -29,6 +29,8 @@ internal sealed class MonUpkeep(MonFacts facts)
 
     public PgPlanner Planner { get; } = new(facts);
 
+    public PlannedChanges Planned => field ??= new PlannedChanges(facts, Planner);
+
     public PgSplitter Splitter { get; } = new(facts);
 
     public AutoPgs AutoPgs { get; } = new(facts);
@@ -55,6 +57,7 @@ internal sealed class MonUpkeep(MonFacts facts)
         if (changes.IsEmpty && facts.Options.MovesPgs) { await Planner.RebalanceAsync(changes); }
         if (changes.IsEmpty) { await Splitter.SplitAsync(changes, nowNanos); }
         if (changes.IsEmpty) { await AutoPgs.RaiseAsync(changes, nowNanos); }
+        await Planned.NoteAsync(changes, nowNanos);
         await Planner.Progress.MeasureAsync(nowNanos);
         facts.Witness.Store(changes, nowNanos);
         facts.Locks.Store(changes, nowNanos);
