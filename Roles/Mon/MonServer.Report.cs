@@ -56,6 +56,7 @@ internal sealed partial class MonServer
             return;
         }
         ServerReport report = Settings.Describe(Name);
+        report.LogBytes = _diskLog!.TotalBytes;
         if (_reportedIn != LeaderMemory || !report.Equals(_reported)) { ReportAsync(leader, report).Start(); }
     }
 

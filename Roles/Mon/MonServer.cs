@@ -93,7 +93,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             Steps = _queue.Steps,
             ListMons = ListMons,
             AllMonsHave = features => Group!.CanAll(features),
-            HasRoomForSnapshots = () => _kv.LogBytes <= RecordBudget.ForImages(_diskLog!.TotalBytes),
+            HasRoomForSnapshots = () => _kv.LogBytes <= RecordBudget.ForImages(_facts!.SmallestStore().LogBytes),
             MeasureStore = () => (_kv.LogBytes, _diskLog!.TotalBytes),
             Self = () => (Id.Value, _keys?.Own?.Key.Secret.ToArray() ?? []),
         };

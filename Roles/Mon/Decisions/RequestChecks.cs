@@ -39,7 +39,7 @@ internal static class RequestChecks
     /// <returns>Null if there is room for further records, otherwise the refusal.</returns>
     public static MonVerdict? WhyNoRoom(MonFacts facts, string what)
     {
-        (long records, long log) = facts.MeasureStore();
+        (long records, long log, _) = facts.SmallestStore();
         return records <= RecordBudget.FullFrom(log) ? null
             : MonVerdict.WrongState($"the monitor's device is too small for more {what}: see MON_STORE in "
                 + "'fastblock health'").With(ErrorCode.NoSpace);

@@ -224,7 +224,7 @@ internal sealed class HealthCode
             + "of memory ends");
 
     public static readonly HealthCode MonStore = new("MON_STORE", HealthLevel.HealthWarn,
-        "the leading monitor's store is short of room",
+        "a monitor's store is short of room",
         "remove snapshots, labels or images; or replace one monitor after the other: 'fastblock mon add' with a "
             + "larger --size, up to 4G, then 'fastblock mon rm'");
 

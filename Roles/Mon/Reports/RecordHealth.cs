@@ -52,9 +52,10 @@ internal static class RecordHealth
     /// <summary>Returns the details of <see cref="HealthCode.MonStore"/>.</summary>
     public static List<string> OfStore(MonFacts facts)
     {
-        (long records, long log) = facts.MeasureStore();
+        (long records, long log, string monitor) = facts.SmallestStore();
         return records <= RecordBudget.WarnFrom(log) ? []
-            : [$"{SizeText.Format(records)} of records; {Bounds(log, "new snapshots and labels", "images and pools")}"];
+            : [$"{monitor}: {SizeText.Format(records)} of records; "
+                + Bounds(log, "new snapshots and labels", "images and pools")];
     }
 
     private static string Bounds(long logBytes, string first, string second) =>

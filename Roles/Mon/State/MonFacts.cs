@@ -169,4 +169,20 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         }
         return best;
     }
+
+    /// <summary>Same as <see cref="MeasureStore"/>, for the monitor with the smallest known log. All monitors store
+    /// the same records.</summary>
+    public (long RecordBytes, long LogBytes, string Monitor) SmallestStore()
+    {
+        (long records, long log) = MeasureStore();
+        string smallest = "the leading monitor";
+        foreach (MonStatus mon in Mons)
+        {
+            if (Servers.OfNode($"mon.{mon.Id}") is { LogBytes: > 0 } report && report.LogBytes < log)
+            {
+                (log, smallest) = (report.LogBytes, report.Name);
+            }
+        }
+        return (records, log, smallest);
+    }
 }

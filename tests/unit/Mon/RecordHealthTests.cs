@@ -58,6 +58,19 @@ public sealed class RecordHealthTests
         Assert.Equal(ErrorCode.NoSpace, _mon.Do(new() { PoolCreate = new() { Name = "more" } }).Code);
     }
 
+    [Fact]
+    public void The_smallest_monitor_counts_until_it_is_removed()
+    {
+        _mon.Facts.MeasureStore = () => (33 * Units.MiB, Units.GiB);
+        _mon.Facts.Mons = [new MonStatus { Id = 0 }, new MonStatus { Id = 1 }];
+        ServerReport report = new() { Name = "mon.1", LogBytes = 96 * Units.MiB, Settings = { new Setting() } };
+        Assert.True(_mon.Facts.Servers.Take(report, client: null, _mon.Now));
+        Assert.StartsWith("mon.1: ", Detail("MON_STORE"), System.StringComparison.Ordinal);
+        Assert.Equal(ErrorCode.NoSpace, _mon.CreateImage().Code);
+        _mon.Facts.Mons = [new MonStatus { Id = 0 }];
+        Assert.Equal(ControlStatus.StatusOk, _mon.CreateImage().Status);
+    }
+
     private string Detail(string code) => Assert.Single(_mon.Health().Items.Single(item => item.Code == code).Details);
 
     private void Tell(uint osd, ShardRecords second, bool ofMachine = false)
