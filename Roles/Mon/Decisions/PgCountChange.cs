@@ -4,7 +4,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
@@ -18,7 +17,12 @@ internal static class PgCountChange
 
     /// <summary>Returns the pool as a valid request wants it.</summary>
     public static PoolInfo Apply(PoolInfo pool, PoolSetRequest request) =>
-        request.AutoPgs ? pool with { HasAutoPgs = true, NeedsSplits = pool.NeedsSplits || pool.IsHeld }
+        request.AutoPgs ? pool with
+        {
+            HasAutoPgs = true,
+            WantedPgCount = int.Min(pool.WantedPgCount, 2 * pool.PgCount), // only the present round must end
+            NeedsSplits = pool.NeedsSplits || pool.IsHeld,
+        }
         : request.Pgs == 0 ? pool : pool with
         {
             HasAutoPgs = false,
@@ -42,9 +46,7 @@ internal static class PgCountChange
             return MonVerdict.Answer(old);
         }
         if (request.Pgs <= int.Max(pool.PgCount, pool.WantedPgCount)) { return null; }
-        SplitRoom room = await SplitRoom.CountAsync(facts, pool);
-        return await room.FindCrampedAsync((int)request.Pgs, RecordBudget.ForImages) is not { } osd ? null
-            : MonVerdict.WrongState($"the log of osd.{osd.Value} has no room for the records of {request.Pgs} PGs: "
-                + "ask for fewer, add OSDs, or remove images");
+        return await SplitRoom.WhyNotAsync(facts, pool, (int)request.Pgs, isAutomatic: false) is not { } why ? null
+            : MonVerdict.WrongState($"{why}: ask for fewer than {request.Pgs}, add OSDs, or remove images");
     }
 }

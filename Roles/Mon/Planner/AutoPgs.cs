@@ -5,54 +5,88 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Mon.Planner;
 
-/// <summary>Applies <see cref="PgCountRule"/> to the automatic pools, one doubling at a time.</summary>
+/// <summary>Applies <see cref="PgCountRule"/> to the automatic pools, one doubling at a time. Notes for health
+/// where only the operator can help.</summary>
 internal sealed class AutoPgs(MonFacts facts)
 {
     /// <summary>Time between two looks at all pools, and before the first look of a leader.</summary>
     public const long LookNanos = 2 * Units.NanosPerSecond;
+
+    /// <summary>Data from which a pool's fixed number, or its uneven deal, wastes enough room for a note.</summary>
+    public const long NotableBytes = 16 * Units.GiB;
+
+    /// <summary>A fixed number gets a note once the rule asks for this multiple.</summary>
+    private const int NotableFactor = 4;
 
     private long _lookedNanos;
 
     /// <summary>Pools that have too few PGs and get no more, each with the reason; as of the last look.</summary>
     public List<string> Notes { get; } = [];
 
+    /// <summary>OSDs whose shards a pool would fill more evenly if they were made again; as of the last look.</summary>
+    public List<string> Uneven { get; } = [];
+
     public async ReactorTask RaiseAsync(MonChanges changes, long nowNanos)
     {
         if (nowNanos - long.Max(_lookedNanos, facts.SinceNanos) < LookNanos) { return; }
         _lookedNanos = nowNanos;
         Notes.Clear();
+        List<PoolInfo> large = [];
         foreach (PoolInfo pool in facts.Map.Pools)
         {
-            if (pool.IsSplitting || pool is { HasAutoPgs: false, WantedPgCount: > 0 }) { continue; }
-            int wanted = await PgCountRule.WantedAsync(facts, pool);
-            if (wanted == pool.PgCount) { continue; }
+            long bytes = await PgCountRule.BytesAsync(facts, pool);
+            if (bytes >= NotableBytes) { large.Add(pool); }
+            if (pool.IsSplitting || (IsFixed(pool) && bytes < NotableBytes)) { continue; }
+            if (facts.Steps.IsDue(facts.Map.OsdCount / 16)) { await facts.Steps.RestAsync(); }
+            int wanted = PgCountRule.Wanted(facts.Map, pool, bytes);
+            if (wanted < pool.PgCount * (IsFixed(pool) ? NotableFactor : 2)) { continue; }
             if (await WhyNotAsync(pool, nowNanos) is { } why)
             {
                 Notes.Add($"pool {pool.Name} has {pool.PgCount} PGs, and should have {wanted}: {why}");
             }
-            else if (await IsWholeAsync(pool))
+            else if (changes.IsEmpty && await IsWholeAsync(pool)) // the room was counted for one more pool
             {
                 GrowthSwitch.TurnOn(facts.Map.Cluster!, changes, pool with { WantedPgCount = 2 * pool.PgCount });
-                return; // the room in the logs was counted for this pool alone
+            }
+        }
+        await NoteUnevenAsync(large);
+    }
+
+    private static bool IsFixed(PoolInfo pool) => pool is { HasAutoPgs: false, WantedPgCount: > 0 };
+
+    private async ReactorTask NoteUnevenAsync(List<PoolInfo> pools)
+    {
+        Uneven.Clear();
+        foreach (OsdInfo osd in facts.Map.Osds)
+        {
+            if (facts.Steps.IsDue(pools.Count)) { await facts.Steps.RestAsync(); }
+            if (osd.Shards <= 1 || !PlannerInput.IsPlaceable(osd)) { continue; }
+            foreach (PoolInfo pool in pools)
+            {
+                int dealt = pool.Deals?.PgCountOf(osd.Id) ?? pool.FirstPgCount;
+                if (pool.Admits(osd) && !ShardDeals.IsEven(dealt, osd.Shards)
+                    && ShardDeals.IsEven(pool.PgCount, osd.Shards))
+                {
+                    Uneven.Add($"osd.{osd.Id.Value}: pool {pool.Name} had {dealt} PGs for its {osd.Shards} shards");
+                    break;
+                }
             }
         }
     }
 
     private async ReactorTask<string?> WhyNotAsync(PoolInfo pool, long nowNanos)
     {
+        if (IsFixed(pool)) { return $"its number is fixed; see 'fastblock pool set {pool.Name} --pgs auto'"; }
         if (GrowthSwitch.WhyNotServers(facts) is { } old) { return old.Text; }
         if (!pool.HasAutoPgs || pool.IsHeld || GrowthSwitch.WhyNotClients(facts, pool, nowNanos) is not null)
         {
             return $"upgrade all its clients, then: fastblock pool set {pool.Name} --pgs auto";
         }
         if (facts.Map.Cluster!.Has(ClusterFlag.Norebalance)) { return "norebalance is set"; }
-        SplitRoom room = await SplitRoom.CountAsync(facts, pool);
-        return await room.FindCrampedAsync(2 * pool.PgCount, RecordBudget.WarnFrom) is { } osd
-            ? SplitRoom.Describe(osd) : null;
+        return await SplitRoom.WhyNotAsync(facts, pool, 2 * pool.PgCount, isAutomatic: true);
     }
 
     private async ReactorTask<bool> IsWholeAsync(PoolInfo pool)
@@ -60,7 +94,8 @@ internal sealed class AutoPgs(MonFacts facts)
         foreach (PgInfo pg in PlannerInput.PgsOf(facts.Map, pool))
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            if (pg.State is not PgState.Active || !PgSplitter.HasAllVoters(facts, pg)) { return false; }
+            if (pg.State is not PgState.Active || pg.Voters.Count < pool.Replicas) { return false; }
+            if (!PgSplitter.HasAllVoters(facts, pg)) { return false; }
         }
         return true;
     }

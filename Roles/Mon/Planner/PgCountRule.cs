@@ -19,8 +19,8 @@ internal static class PgCountRule
     /// <summary>The mean PG takes at most this part of the median shard.</summary>
     private const int PartsOfShard = 32;
 
-    /// <summary>Same as <see cref="Wanted"/>, with the bytes that the PGs report.</summary>
-    public static async ReactorTask<int> WantedAsync(MonFacts facts, PoolInfo pool)
+    /// <summary>Returns the size of one copy of the pool's data, as its PGs report it.</summary>
+    public static async ReactorTask<long> BytesAsync(MonFacts facts, PoolInfo pool)
     {
         long bytes = 0;
         foreach (PgInfo pg in PlannerInput.PgsOf(facts.Map, pool))
@@ -28,8 +28,7 @@ internal static class PgCountRule
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             bytes = Units.SaturatingAdd(bytes, facts.BytesOf(pg));
         }
-        if (facts.Steps.IsDue(facts.Map.OsdCount / 16)) { await facts.Steps.RestAsync(); }
-        return Wanted(facts.Map, pool, bytes);
+        return bytes;
     }
 
     /// <summary>Returns at least the pool's present number. OSDs count before their first start.</summary>

@@ -128,7 +128,7 @@ internal sealed class PgSplitter(MonFacts facts)
             if (pg.Members.Any(member => _taken.GetValueOrDefault(ShardOf(pg, member)) > most)) { continue; }
             if (room is null)
             {
-                room = await SplitRoom.CountAsync(facts, pool);
+                room = await SplitRoom.CountAsync(facts);
                 foreach (PgInfo parent in progress.Forking) { _ = room.Book(parent, 1, logBytes => logBytes); }
             }
             if (room.Book(pg, 1, RecordBudget.ForImages) is { } cramped)

@@ -9,42 +9,45 @@ using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Mon.Planner;
 
-/// <summary>Books the records that splits of one pool add to the logs of their members. A child gets a copy of its
-/// parent's sessions, and a shard with too many records takes no writes.</summary>
+/// <summary>Books the records that splits add to the logs and the memory of their members. A child gets a copy of
+/// its parent's sessions, and a shard with too many records takes no writes.</summary>
 internal sealed class SplitRoom
 {
     private readonly MonFacts _facts;
-    private readonly PoolInfo _pool;
     private readonly Dictionary<(OsdId Osd, int Shard), long> _booked = []; // looked up only
-    private long _images;
+    private readonly Dictionary<OsdId, long> _memory = []; // looked up only
+    private readonly Dictionary<PoolId, long> _images = []; // looked up only
 
-    private SplitRoom(MonFacts facts, PoolInfo pool) => (_facts, _pool) = (facts, pool);
+    private SplitRoom(MonFacts facts) => _facts = facts;
 
-    public static async ReactorTask<SplitRoom> CountAsync(MonFacts facts, PoolInfo pool)
+    public static async ReactorTask<SplitRoom> CountAsync(MonFacts facts)
     {
-        SplitRoom room = new(facts, pool);
+        SplitRoom room = new(facts);
         foreach (ImageInfo image in facts.Map.Images)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            if (image.Pool == pool.Id) { room._images++; }
+            room._images[image.Pool] = room._images.GetValueOrDefault(image.Pool) + 1;
         }
         return room;
     }
 
     public static string Describe(OsdId osd) => $"the log of osd.{osd.Value} has no room for the records of more PGs";
 
-    /// <summary>Tries all splits up to a number of PGs, and forgets earlier bookings.</summary>
-    /// <inheritdoc cref="Book"/>
-    public async ReactorTask<OsdId?> FindCrampedAsync(int pgCount, Func<long, long> limitOf)
+    /// <summary>Tries all splits of a pool up to a number of PGs, after those that other pools have yet to
+    /// make.</summary>
+    /// <param name="isAutomatic">True if the splits must not even raise a warning.</param>
+    /// <returns>Null if they fit, otherwise the reason.</returns>
+    public static async ReactorTask<string?> WhyNotAsync(MonFacts facts, PoolInfo pool, int pgCount, bool isAutomatic)
     {
-        _booked.Clear();
-        foreach (PgInfo pg in PlannerInput.PgsOf(_facts.Map, _pool))
+        SplitRoom room = await CountAsync(facts);
+        foreach (PoolInfo other in facts.Map.Pools)
         {
-            if (_facts.Steps.IsDue()) { await _facts.Steps.RestAsync(); }
-            int children = pg.State is PgState.Forking ? 0 : (pgCount >> _pool.RangeOf(pg).Depth) - 1;
-            if (children > 0 && Book(pg, children, limitOf) is { } cramped) { return cramped; }
+            if (!other.IsSplitting || other.Id == pool.Id) { continue; }
+            _ = await room.BookAllAsync(other, other.WantedPgCount, static _ => long.MaxValue);
         }
-        return null;
+        Func<long, long> limitOf = isAutomatic ? RecordBudget.WarnFrom : RecordBudget.ForImages;
+        return await room.BookAllAsync(pool, pgCount, limitOf) is { } cramped ? Describe(cramped)
+            : room.WhyNoMemory(isAutomatic);
     }
 
     /// <summary>Books children of a PG, if they fit.</summary>
@@ -52,19 +55,54 @@ internal sealed class SplitRoom
     /// <returns>A member that lacks the room; null = none does.</returns>
     public OsdId? Book(PgInfo pg, int children, Func<long, long> limitOf)
     {
-        List<((OsdId, int) Place, long Bytes)> sums = [];
+        List<(OsdId Osd, int Shard, long Bytes, long Memory)> sums = [];
+        long images = _images.GetValueOrDefault(pg.Id.Pool);
         foreach (PgMember member in pg.Members)
         {
             int shard = _facts.Map.ShardOf(pg, member.Osd);
             if (!_facts.TryGetReport(member.Osd, out OsdReport? report) || shard >= report!.Records.Count) { continue; }
             ShardRecords records = report.Records[shard];
-            long sessions = Math.Min(_images * RecordBudget.OpenSessionBytes, records.SessionBytes);
+            long sessions = Math.Min(images * RecordBudget.OpenSessionBytes, records.SessionBytes);
             long sum = _booked.GetValueOrDefault((member.Osd, shard))
                 + (children * (RecordBudget.ReplicaBytes + sessions));
             if (sum > limitOf(records.LogBytes) - records.RecordBytes) { return member.Osd; }
-            sums.Add(((member.Osd, shard), sum));
+            long memory = RecordBudget.ReplicaMemoryBytes + sessions
+                + (Math.Min(images, records.Sessions) * RecordBudget.SessionMemoryBytes);
+            sums.Add((member.Osd, shard, sum, children * memory));
         }
-        foreach (((OsdId, int) place, long bytes) in sums) { _booked[place] = bytes; }
+        foreach ((OsdId osd, int shard, long bytes, long memory) in sums)
+        {
+            _booked[(osd, shard)] = bytes;
+            _memory[osd] = _memory.GetValueOrDefault(osd) + memory;
+        }
+        return null;
+    }
+
+    private async ReactorTask<OsdId?> BookAllAsync(PoolInfo pool, int pgCount, Func<long, long> limitOf)
+    {
+        foreach (PgInfo pg in PlannerInput.PgsOf(_facts.Map, pool))
+        {
+            if (_facts.Steps.IsDue()) { await _facts.Steps.RestAsync(); }
+            int children = pg.State is PgState.Forking ? 0 : (pgCount >> pool.RangeOf(pg).Depth) - 1;
+            if (children > 0 && Book(pg, children, limitOf) is { } cramped) { return cramped; }
+        }
+        return null;
+    }
+
+    private string? WhyNoMemory(bool isAutomatic)
+    {
+        SortedDictionary<string, RecordMemory> users = RecordMemory.Count(_facts);
+        foreach (OsdInfo osd in _facts.Map.Osds)
+        {
+            if (_memory.TryGetValue(osd.Id, out long more) && RecordMemory.UserOf(_facts, osd) is { } user)
+            {
+                RecordMemory used = users[user] = users[user] with { Bytes = users[user].Bytes + more };
+                if (used.Bytes > (isAutomatic ? used.WarnFrom : used.LimitBytes / 3 * 2))
+                {
+                    return $"{user} lacks the memory for the records of more PGs";
+                }
+            }
+        }
         return null;
     }
 }

@@ -36,6 +36,10 @@ internal sealed class HealthCode
     public static readonly HealthCode PoolFewPgs = new("POOL_FEW_PGS", HealthLevel.HealthOk,
         "{0} pools have too few PGs for their OSDs or their data", "each line says why the pool gets no more");
 
+    public static readonly HealthCode OsdUneven = new("OSD_UNEVEN", HealthLevel.HealthOk,
+        "{0} OSDs fill their shards unevenly, and will be full early",
+        "a pool had too few PGs when it came to them: run 'fastblock osd remake' for one after the other");
+
     // For information: a half-split pool is as safe as any other.
     public static readonly HealthCode SplitWaits = new("SPLIT_WAITS", HealthLevel.HealthOk,
         "the splits of {0} pools wait",

@@ -55,6 +55,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         AddItem(result, HealthCode.KeyProgramHung, await _unopened.ListAsync(view, nowNanos, of => of.HungPrograms));
         AddItem(result, HealthCode.PoolCouldBeSafer, SafetyNotes.OfPools(Map));
         AddItem(result, HealthCode.PoolFewPgs, upkeep.AutoPgs.Notes);
+        AddItem(result, HealthCode.OsdUneven, upkeep.AutoPgs.Uneven);
         AddItem(result, HealthCode.SplitWaits, upkeep.Splitter.ListWaiting(nowNanos));
         AddItem(result, HealthCode.MonCouldBeSafer, SafetyNotes.OfMonitors(Map));
         CheckKeys(result);

@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Net.Proto;
@@ -30,21 +29,12 @@ internal static class RecordHealth
     /// <summary>Returns the details of <see cref="HealthCode.OsdMemory"/>.</summary>
     public static List<string> OfMemory(MonFacts facts)
     {
-        SortedDictionary<string, (long Bytes, long Sessions, long Limit)> users = new(StringComparer.Ordinal);
-        foreach ((OsdInfo osd, OsdReport report) in Reporting(facts))
-        {
-            if (report.Memory.Bytes == 0) { continue; }
-            string user = !report.Memory.IsOfMachine ? $"osd.{osd.Id.Value}"
-                : $"host {(osd.RunsOn.Length > 0 ? osd.RunsOn : osd.Host)}";
-            (long bytes, long sessions, _) = users.GetValueOrDefault(user);
-            users[user] = (bytes + report.Records.Sum(static one => one.MemoryBytes),
-                sessions + report.Records.Sum(static one => one.Sessions), report.Memory.Bytes);
-        }
         List<string> found = [];
-        foreach ((string user, (long bytes, long sessions, long limit)) in users)
+        foreach ((string user, RecordMemory used) in RecordMemory.Count(facts))
         {
-            if (bytes <= limit / 2) { continue; }
-            found.Add($"{user}: about {SizeText.Format(bytes)} of {SizeText.Format(limit)}, with {sessions} sessions");
+            if (used.Bytes <= used.WarnFrom) { continue; }
+            found.Add($"{user}: about {SizeText.Format(used.Bytes)} of {SizeText.Format(used.LimitBytes)}, with "
+                + $"{used.Sessions} sessions");
         }
         return found;
     }

@@ -1,5 +1,7 @@
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Upkeep;
 using Xunit;
 
@@ -8,6 +10,33 @@ namespace Fastblock.Tests.Unit.Mon.Splits;
 /// <summary>Goal: health is quiet while a sound cluster grows, and names what the growth has left behind.</summary>
 public sealed class GrowthHealthTests : SplitFixture
 {
+    [Fact]
+    public void A_pool_with_data_has_notes_on_its_fixed_number_and_then_on_its_uneven_osds()
+    {
+        Mon.WithOsds(3).WithPool(pgs: 1);
+        Wait();
+        Assert.False(Mon.HasHealth("POOL_FEW_PGS"));
+        Fill();
+        Assert.Contains("is fixed", Detail("POOL_FEW_PGS"));
+        Assert.Equal((1, false), (Mon.Map.PgCount, Mon.HasHealth("OSD_UNEVEN")));
+        Begin(4);
+        Wait();
+        Mon.WithOsds(1);
+        Wait();
+        Fill();
+        Assert.Equal(3, Mon.Health().Items.Single(item => item.Code == "OSD_UNEVEN").Details.Count);
+
+        void Fill()
+        {
+            Mon.Now += AutoPgs.LookNanos;
+            Report(change: beat =>
+            {
+                beat.SizeBytes = Units.TiB;
+                foreach (PgStat stat in beat.Pgs) { stat.UsedBytes = AutoPgs.NotableBytes; }
+            });
+        }
+    }
+
     [Theory]
     [InlineData("PG_INACTIVE", false)]
     [InlineData("PG_DEGRADED", false)]

@@ -80,14 +80,16 @@ public sealed class SplitterTests : SplitFixture
         Assert.Equal(isSabotaged ? 32 : 64, Pool.PgCount);
     }
 
-    [Fact]
-    public void A_target_can_be_lowered_but_no_round_is_left_unfinished()
+    [Theory]
+    [InlineData(64u)]
+    [InlineData(0u)]
+    public void A_target_can_be_lowered_but_no_round_is_left_unfinished(uint lower)
     {
         Mon.WithOsds(3).WithPool(pgs: 32);
         Assert.All((uint[])[48, 32_768, 1U << 31], pgs => Assert.Equal(ControlStatus.StatusInvalid, Set(pgs).Status));
         Begin(1024);
         Assert.Contains("never merge", Set(32).Text);
-        Set(64);
+        Set(lower);
         Wait();
         Assert.Equal(64, Mon.Map.PgCount);
     }
@@ -109,6 +111,24 @@ public sealed class SplitterTests : SplitFixture
 
         void ReportRoom(long bytes) => Report(change: beat => beat.ShardRecords.Add(Enumerable.Repeat(
             new ShardRecords { LogBytes = 4 * Units.MiB, RecordBytes = beat.Id == 1 ? Units.MiB - bytes : 0 }, 2)));
+    }
+
+    [Fact]
+    public void Splits_need_memory_beside_those_that_other_pools_have_yet_to_make()
+    {
+        Mon.WithOsds(3).WithPool(pgs: 8).WithPool("other");
+        Set(0);
+        Mon.Now += 2 * AutoPgs.LookNanos;
+        Report(change: beat =>
+        {
+            beat.MemoryLimitBytes = 8 * Units.MiB;
+            beat.ShardRecords.Add(
+                Enumerable.Repeat(new ShardRecords { LogBytes = Units.GiB, MemoryBytes = 2 * Units.MiB }, 2));
+        });
+        Assert.Contains("lacks the memory", Detail("POOL_FEW_PGS"));
+        Assert.Contains("lacks the memory", Set(128).Text);
+        Assert.Equal("", Mon.Do(new() { PoolSet = new() { Name = "other", Pgs = 64 } }).Text);
+        Assert.Contains("lacks the memory", Set(64).Text);
     }
 
     [Fact]
