@@ -37,10 +37,10 @@ internal static class PoolCommand
             HelpName = "N",
             DefaultValueFactory = _ => 3,
         };
-        Option<uint> pgs = new("--pgs")
+        Option<string?> pgs = new("--pgs")
         {
-            Description = "A fixed number of placement groups, a power of two; 0 = it grows as needed (default).",
-            HelpName = "N",
+            Description = "A fixed number of placement groups, a power of two; auto = it grows as needed (default).",
+            HelpName = "N|auto",
         };
         Option<string?> objectSize = new("--object-size")
         {
@@ -68,7 +68,7 @@ internal static class PoolCommand
             {
                 Name = ImageSpec.ParseName(parsed.GetRequiredValue(name), "pool"),
                 Replicas = CheckReplicas(parsed.GetValue(replicas)),
-                PgCount = parsed.GetValue(pgs),
+                PgCount = ParsePgs(parsed.GetValue(pgs)),
                 ObjectBytes = parsed.GetValue(objectSize) is string size ? ParseObjectBytes(size) : 0,
                 FailureDomain = ParseDomain(parsed.GetValue(domain)),
                 DeviceClass = ParseClass(parsed.GetValue(deviceClass)),
@@ -109,6 +109,10 @@ internal static class PoolCommand
         : throw new OperatorException(ExitCode.Usage,
             $"--replicas {replicas}: must be 1, 3 or 5. An even number tolerates no more "
             + "failures than the odd one below it and costs one more copy of every byte");
+
+    /// <summary>Returns 0 for an automatic pool. The monitors check the number.</summary>
+    private static uint ParsePgs(string? text) => text is null or "auto" ? 0
+        : uint.TryParse(text, CultureInfo.InvariantCulture, out uint pgs) ? pgs : throw PoolSetCommand.WrongPgs(text);
 
     private static uint ParseObjectBytes(string text)
     {

@@ -101,7 +101,10 @@ internal static class PoolSetCommand
 
     private static uint ParsePgs(string? text) => text is null or "auto" ? 0
         : uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint pgs) && uint.IsPow2(pgs) ? pgs
-        : throw new OperatorException(ExitCode.Usage, $"--pgs '{text}': must be a power of two, or auto");
+        : throw WrongPgs(text);
+
+    public static OperatorException WrongPgs(string text) =>
+        new(ExitCode.Usage, $"--pgs '{text}': must be a power of two, or auto");
 
     private static bool Moves(PoolSetRequest request) =>
         request is not { Replicas: 0, SetDomain: false, SetClass: false };
@@ -111,7 +114,8 @@ internal static class PoolSetCommand
         string bytes = SizeText.Format(result.CopyBytes), set = $"pool '{request.Name}' is set";
         output.WriteLine(request.CheckOnly ? $"{bytes} would be copied; nothing was changed"
             : Moves(request) ? $"{set}; {bytes} will be copied, as 'fastblock status' shows"
-            : request.Pgs > 0 ? $"{set} to {request.Pgs} PGs; 'fastblock pool ls' shows how many it has" : set);
+            : request.Pgs > 0 ? $"{set} to {request.Pgs} PGs; 'fastblock pool ls' shows how many it has"
+            : request.AutoPgs ? $"{set} to get PGs as it needs them" : set);
         if (result.Hides)
         {
             output.WriteLine($"clients before 0.3.0 {(request.CheckOnly ? "would " : "")}no longer find this pool");
