@@ -176,9 +176,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     {
         (long records, long log) = MeasureStore();
         string smallest = "the leading monitor";
-        foreach (MonStatus mon in Mons)
+        foreach (MonInfo mon in Map.Cluster!.Mons)
         {
-            if (Servers.OfNode($"mon.{mon.Id}") is { LogBytes: > 0 } report && report.LogBytes < log)
+            if (Servers.OfNode($"mon.{mon.Id.Value}") is { LogBytes: > 0 } report && report.LogBytes < log)
             {
                 (log, smallest) = (report.LogBytes, report.Name);
             }

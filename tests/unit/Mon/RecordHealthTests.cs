@@ -1,6 +1,9 @@
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon;
@@ -59,16 +62,22 @@ public sealed class RecordHealthTests
     }
 
     [Fact]
-    public void The_smallest_monitor_counts_until_it_is_removed()
+    public void The_smallest_monitor_of_the_map_counts()
     {
         _mon.Facts.MeasureStore = () => (33 * Units.MiB, Units.GiB);
-        _mon.Facts.Mons = [new MonStatus { Id = 0 }, new MonStatus { Id = 1 }];
-        ServerReport report = new() { Name = "mon.1", LogBytes = 96 * Units.MiB, Settings = { new Setting() } };
-        Assert.True(_mon.Facts.Servers.Take(report, client: null, _mon.Now));
-        Assert.StartsWith("mon.1: ", Detail("MON_STORE"), System.StringComparison.Ordinal);
+        MonChanges changes = new(_mon.Store);
+        Assert.True(NetAddress.TryParse("10.0.0.1", 7300, out NetAddress? address));
+        MonInfo member = new(new MonId(0), address);
+        changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Mons = [member] }).ToBytes());
+        _mon.Apply(changes);
+        Report("mon.9");
+        Assert.False(_mon.HasHealth("MON_STORE"));
+        Report("mon.0");
+        Assert.StartsWith("mon.0: ", Detail("MON_STORE"), System.StringComparison.Ordinal);
         Assert.Equal(ErrorCode.NoSpace, _mon.CreateImage().Code);
-        _mon.Facts.Mons = [new MonStatus { Id = 0 }];
-        Assert.Equal(ControlStatus.StatusOk, _mon.CreateImage().Status);
+
+        void Report(string name) => _mon.Facts.Servers.Take(
+            new() { Name = name, LogBytes = 96 * Units.MiB, Settings = { new Setting() } }, client: null, _mon.Now);
     }
 
     private string Detail(string code) => Assert.Single(_mon.Health().Items.Single(item => item.Code == code).Details);
