@@ -186,6 +186,12 @@ internal enum SabotageKind
     /// <summary>A damaged replica votes by an end that it had logged before the lost batches.</summary>
     EndsBeforeGap,
 
+    /// <summary>A replica repeats a fork that a gap in its log has taken, and the child votes like a new one.</summary>
+    ForgottenForkVotes,
+
+    /// <summary>A state transfer sends only the written units of an object that has left a lost range.</summary>
+    LostRangeSentAsChanges,
+
     /// <summary>A damaged replica applies its entries again while newer blocks are still in the log.</summary>
     SalvagedOverNewerBlocks,
 

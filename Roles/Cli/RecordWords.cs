@@ -182,6 +182,9 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
                 _ = row.With("record", "fork").With("depth", fork.Depth).With("split_index", fork.At.Index.Value)
                     .With("finished", fork.Child is null ? "yes" : "no");
                 return true;
+            case (1, 'g') when value is [byte depth, ..]:
+                _ = row.With("record", "forgotten_forks").With("depth", (uint)depth);
+                return true;
             case (1, 't') when IndexTimes.IsSound(value):
                 _ = row.With("record", "times").With("samples", value.Length / IndexTimes.SampleBytes);
                 return true;

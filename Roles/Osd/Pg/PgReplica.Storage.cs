@@ -118,7 +118,8 @@ internal sealed partial class PgReplica : ILogListener
     {
         if (!_shard.SharedLog.TryGetGroup(Id, out LogGroupInfo info)) { return; }
         _sessions.Refused.ForgetUpTo(info.BaseIndex);
-        _shard.Objects.ForgetBelow(Id, info.BaseIndex + 1);
+        // The lost ranges that a state transfer brings would cover a forgotten object again.
+        if (!Group!.IsRecovering) { _shard.Objects.ForgetBelow(Id, info.BaseIndex + 1); }
     }
 
     public void OnLogDurable(ulong sequence)

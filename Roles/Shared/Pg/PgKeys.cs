@@ -13,6 +13,7 @@ namespace Fastblock.Roles.Shared.Pg;
 /// - "t": the times of some indexes
 /// - "m": the progress of the scrub
 /// - "f": the depth, and an unfinished fork
+/// - "g": the depth of forks that a gap in the log may have taken
 /// - "x": the mark of a replica that is set aside
 /// docs/internals/on-disk-format.md, "PG state".</summary>
 internal static class PgKeys
@@ -55,6 +56,12 @@ internal static class PgKeys
     {
         Prefix(pg, key);
         key[PrefixBytes] = (byte)'f';
+    }
+
+    public static void Forgotten(PgId pg, Span<byte> key)
+    {
+        Prefix(pg, key);
+        key[PrefixBytes] = (byte)'g';
     }
 
     public static void Aside(PgId pg, Span<byte> key)

@@ -274,6 +274,9 @@ internal sealed partial class RaftGroup : IHeartbeatView
 
     public RaftMembers AppliedMembers => _node.MembersAt(_applied, out _);
 
+    /// <summary>Leader: shows an entry behind <see cref="Applied"/>.</summary>
+    public EntryView ViewUnapplied(LogIndex index) => _pending[(int)(index - _applied) - 1].View(index);
+
     /// <inheritdoc cref="RaftNode.LeaderCommit"/>
     public LogIndex LeaderCommit => _node.LeaderCommit;
 

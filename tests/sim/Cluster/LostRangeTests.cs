@@ -39,6 +39,92 @@ public sealed class LostRangeTests
     public void New_replicas_get_the_ranges_and_scrubs_agree()
     {
         using OnePg pg = new(3);
+        _ = Salvage(pg);
+        ImageId image = OneClient.Image.Id;
+        foreach (OsdShard one in pg.Osds.Select(OnePg.ShardOf))
+        {
+            Assert.True(one.Objects.IsLost(OneShard.Pg, new ObjectId(image, (1 << 24) - 1), 1023));
+            Assert.True(HasFeature(one));
+        }
+        OsdNode leader = pg.Osds.Single(osd => OnePg.GroupOn(osd).IsLeader);
+        OneClient reader = new(OnePg.ShardOf(leader)) { Generation = 0 };
+        pg.Do(leader, one => reader.Read(one, tag: 1, blocks: 1));
+        pg.Do(leader, one => reader.Read(one, tag: 2, blocks: 1, DataFlags.Inherits)); // as for a clone
+        pg.Until("the reads are answered", () => reader.Answers.Count == 2);
+        Assert.Equal([DataStatus.Io, DataStatus.Io], reader.Answers.Values);
+        pg.Scrub();
+    }
+
+    /// <summary>Of every three objects, one is trimmed, one is written, and one stays lost.</summary>
+    [Fact]
+    public void Ranges_outlast_a_transfer_of_changes_and_a_split()
+    {
+        const uint Objects = 24;
+        using OnePg pg = new(3);
+        Assert.Equal(DataStatus.Ok, pg.Ask(tag: 2, shard => pg.Client.Write(shard, sequence: 1, Units.BlockBytes)));
+        AdminNode admin = Salvage(pg);
+        OsdNode leader = pg.Osds.Single(osd => OnePg.GroupOn(osd).IsLeader), late = pg.Osds.First(osd => osd != leader);
+        pg.Do(late, shard =>
+        {
+            while (shard.Recovery.TryBeginIn(isUrgent: true)) { } // the leader notes changes from its first attempt on
+            shard.Host.OnEntryLost(OneShard.Pg, 1);
+        });
+        pg.World.RunFor(2 * Units.NanosPerSecond);
+        ulong fenced = OnePg.ShardOf(leader).Pgs[0].Sessions.Find(OneClient.Image.Id)!.OwnerGeneration;
+        OneClient client = new(OnePg.ShardOf(leader)) { Generation = fenced + 1 };
+        Ask(client.Open);
+        for (uint index = 0; index < Objects; index++)
+        {
+            client.ObjectIndex = index;
+            if (index % 3 == 0) { Ask(shard => client.DiscardObject(shard, index + 1)); }
+            if (index % 3 == 1) { Ask(shard => client.Write(shard, index + 1, Units.BlockBytes)); }
+        }
+        pg.Do(late, shard =>
+        {
+            while (shard.Recovery.In > 0) { shard.Recovery.EndIn(); }
+        });
+        Check(pgs: 1);
+        _ = admin.Command("pool set", new ControlRequest { PoolSet = new() { Name = "vol", Pgs = 2, Force = true } });
+        Check(pgs: 2);
+        foreach (OsdNode osd in pg.Osds)
+        {
+            osd.Host.CutPower();
+            osd.Start();
+        }
+        Check(pgs: 2);
+
+        void Ask(Action<OsdShard> send)
+        {
+            client.Answers.Clear();
+            pg.Do(leader, send);
+            pg.Until("the request is answered", () => client.Answers.Count > 0);
+            Assert.Equal([DataStatus.Ok], client.Answers.Values);
+        }
+
+        void Check(int pgs)
+        {
+            pg.Until("all replicas are whole", () => pg.Osds.All(osd => osd.IsStarted && OnePg.ShardOf(osd).Pgs
+                .Count(one => one.IsWhole && one.Group!.Applied == one.Group.LastIndex) == pgs));
+            foreach (OsdShard shard in pg.Osds.Select(OnePg.ShardOf))
+            {
+                for (uint index = 0; index < Objects; index++)
+                {
+                    ObjectId obj = new(OneClient.Image.Id, index);
+                    PgId id = shard.Pgs.Single(one => one.Range.Covers(obj)).Id;
+                    Assert.True((shard.Objects.IsLost(id, obj, 0), shard.Objects.IsLost(id, obj, 1023))
+                        == (index % 3 == 2, index % 3 != 0), $"object {index} has wrong marks in pg {id} of {pgs}");
+                }
+            }
+        }
+    }
+
+    [Fact]
+    public void A_transfer_that_leaves_marks_out_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.LostRangeSentAsChanges, "wrong marks", Ranges_outlast_a_transfer_of_changes_and_a_split);
+
+    /// <summary>Gives the image 64 TiB, damages all replicas, and lets the PG go on from one.</summary>
+    private static AdminNode Salvage(OnePg pg)
+    {
         AdminNode admin = new(pg);
         admin.Start();
         ImageId image = OneClient.Image.Id;
@@ -66,17 +152,7 @@ public sealed class LostRangeTests
         pg.Until("all replicas are whole",
             () => pg.Osds.All(osd => OnePg.ShardOf(osd).Pgs.Any(one => one.IsWhole && !one.Group!.IsSuspended)));
         pg.World.RunFor(5 * Units.NanosPerSecond);
-        foreach (OsdShard one in pg.Osds.Select(OnePg.ShardOf))
-        {
-            Assert.True(one.Objects.IsLost(OneShard.Pg, new ObjectId(image, (1 << 24) - 1), 1023));
-            Assert.True(HasFeature(one));
-        }
-        OsdNode leader = pg.Osds.Single(osd => OnePg.GroupOn(osd).IsLeader);
-        OneClient reader = new(OnePg.ShardOf(leader)) { Generation = 0 };
-        pg.Do(leader, one => reader.Read(one, tag: 1, blocks: 1));
-        pg.Until("the read is answered", () => reader.Answers.Count > 0);
-        Assert.Equal(DataStatus.Io, reader.Answers[1]);
-        pg.Scrub();
+        return admin;
     }
 
     private static bool HasFeature(OsdShard shard) =>

@@ -178,8 +178,9 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
             aside.Write(value);
             _ = _batch.TryPut(key, value);
         }
+        bool isLost = Group.IsCorrupted || ForgottenForks.MayInclude(shard.Kv, parent.Id, record.Depth);
         StoredGroup stored = new(Id, new GroupConfig { Incarnation = _child.Incarnation }, _child.Members, default,
-            Recovering: !_child.IsWhole || Group.IsRecovering, Group.IsCorrupted, default)
+            Recovering: !_child.IsWhole || Group.IsRecovering || isLost, isLost, default)
         {
             IsSuspended = isAside,
         };

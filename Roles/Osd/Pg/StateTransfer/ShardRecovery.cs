@@ -32,7 +32,6 @@ internal sealed class ShardRecovery : IRunnable
     /// <summary>Followers that were too busy for their last state transfer, and when each is asked again.</summary>
     private readonly SortedDictionary<uint, long> _busyUntil = [];
 
-
     /// <summary>End of each follower's last successful state transfer.</summary>
     private readonly SortedDictionary<uint, long> _doneAt = [];
     private bool _isCounting;

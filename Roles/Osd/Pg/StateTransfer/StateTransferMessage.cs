@@ -65,7 +65,7 @@ internal ref struct StateTransferMessage
     /// <summary>Epoch of the newest map by which the leader has left out what snapshots had kept.</summary>
     public ulong TrimEpoch;
 
-    /// <summary>Data: number that the answer repeats.</summary>
+    /// <summary>Data: number that the answer repeats. Begin: depth of a split behind the state, or 0.</summary>
     public uint Tag;
 
     /// <summary>Sessions, list lines, (Data) a CRC-32C for each block and then the

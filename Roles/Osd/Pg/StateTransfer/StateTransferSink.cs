@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Replication;
 using Fastblock.Roles.Shared.Replication.Records;
@@ -143,7 +144,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             Answer(StateTransferOp.Begin, message.Pg, Errno.BadMessage);
             return;
         }
-        if (!pg.Splits.TryReach(message.Split))
+        if (!pg.Splits.TryReach(message.Split) || !ForgottenForks.TryNote(shard.Kv, pg, message.Tag))
         {
             Answer(StateTransferOp.Begin, message.Pg, Errno.Again);
             return;

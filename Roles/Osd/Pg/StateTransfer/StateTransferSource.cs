@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Replication.Records;
@@ -203,7 +204,10 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         bool isKnown = _changes.TryFind(listed.Object, theirs, _shard.Objects.VersionOf(_pg.Id, listed.Object),
             out ulong units);
         // The first change in a lost range has marked blocks in all units.
-        if (theirs <= _shard.Objects.LostRanges.Find(_pg.Id, listed.Object.Image)?.Version) { isKnown = false; }
+        if (theirs <= _shard.Objects.LostRanges.Find(_pg.Id, listed.Object.Image)?.Version)
+        {
+            isKnown &= Sabotage.Is(SabotageKind.LostRangeSentAsChanges);
+        }
         if (isKnown) { Reached.Mark("osd: state transfer sends only what has changed"); }
         if (Sabotage.Is(SabotageKind.RowsListedBeforeBlocks)) { _hadHistory = HasHistory(listed.Object); }
         return _stream.SendObjectAsync(listed.Object, listed.Version, isKnown ? units : null);
@@ -227,7 +231,11 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     {
         StateTransferMessage message = MessageOf(op, flags, count);
         message.Items = items;
-        if (op == StateTransferOp.Begin) { (message.Version, message.PurgeEpoch) = (_lastIndex, _purgeEpoch); }
+        if (op == StateTransferOp.Begin)
+        {
+            (message.Version, message.PurgeEpoch) = (_lastIndex, _purgeEpoch);
+            message.Tag = ForgottenForks.DepthAhead(_pg);
+        }
         if (op == StateTransferOp.Begin && _depth > 0)
         {
             byte[] withSplit = [.. _pg.Splits.Newest.ToBytes(), .. items];
