@@ -93,8 +93,8 @@ def life(pgs: int, has_host: bool) -> None:
         cluster.cli("pool", "create", "vol", "--pgs", "16", "--failure-domain", "osd", "--object-size", "64K")
         make(cluster, "vol/base", 64)
         cluster.cli("snap", "create", "vol/base@template")
-        for clone in "vol/clone", "vol/disk":
-            cluster.cli("image", "clone", "vol/base@template", clone)
+        cluster.cli("image", "clone", "vol/base@template", "vol/clone")
+        cluster.cli("image", "create", "vol/disk", "--size", "64M")  # the guest expects zeros
         guest = start_host(stack, cluster, "vol/disk") if has_host else None
         loads = []
         for name in "base", "clone":
