@@ -56,8 +56,9 @@ internal static class PgScrubCommand
         }
         SortedDictionary<ulong, PgStatus> before = await StatsAsync(session, pg);
         List<string> refused = [];
-        foreach (PgStatus status in before.Values)
+        foreach (PgStatus status in new List<PgStatus>(before.Values))
         {
+            if (pg is null && status.State == "forking" && before.Remove(status.Pg)) { continue; }
             string? why = await AskAsync(session, map, status);
             if (why is not null) { refused.Add($"pg {new PgId(status.Pg)}: {why}"); }
         }
@@ -79,6 +80,7 @@ internal static class PgScrubCommand
             (int done, ulong damaged, ulong unrepairable) = (0, 0, 0);
             foreach ((ulong id, PgStatus status) in now)
             {
+                NoteNew(before, status);
                 done += before.TryGetValue(id, out PgStatus? old) && HasEnded(old, status) ? 1 : 0;
                 if (old is not null && IsForgotten(old, status) && await AskAsync(session, map, status) is null)
                 {
@@ -87,12 +89,18 @@ internal static class PgScrubCommand
                 damaged += status.DamagedBlocks;
                 unrepairable += status.Unrepairable;
             }
-            if (done < before.Count) { continue; }
+            if (done < int.Max(before.Count, now.Count)) { continue; }
             Print(session, done, damaged, unrepairable);
             return unrepairable > 0 ? ExitCode.Failed : ExitCode.Ok;
         }
         throw new OperatorException(ExitCode.Timeout,
             "the scrub continues in the background; 'fastblock pg ls' shows how far it is");
+    }
+
+    /// <summary>Adds a PG that a split has made since the start, as one whose leader has yet to be asked.</summary>
+    internal static void NoteNew(SortedDictionary<ulong, PgStatus> before, PgStatus now)
+    {
+        if (now.HasLeader && !before.ContainsKey(now.Pg)) { before.Add(now.Pg, new PgStatus(now) { Term = 0 }); }
     }
 
     /// <summary>True if a pass has ended since <paramref name="before"/>. Only a leader can tell: without one the
@@ -110,7 +118,7 @@ internal static class PgScrubCommand
         SortedDictionary<ulong, PgStatus> stats = [];
         foreach (PgStatus status in reply.PgStatsResult.Pgs)
         {
-            if (pg is null ? status.State != "forking" : status.Pg == pg.Value.Value) { stats[status.Pg] = status; }
+            if (pg is null || status.Pg == pg.Value.Value) { stats[status.Pg] = status; }
         }
         return stats;
     }

@@ -37,21 +37,30 @@ internal sealed class ReplicaCompare(ClusterSession session)
     {
         ClusterMap map = await session.MapAsync();
         PoolInfo? pool = poolName is null ? null : ImageShowCommands.FindPool(session, map, poolName);
-        List<PgInfo> pgs = [];
-        foreach (PgInfo pg in map.Pgs)
-        {
-            if (pg.State is not PgState.Forking && (pool is null || pg.Id.Pool == pool.Id)) { pgs.Add(pg); }
-        }
-        await CompareAllAsync(map, pgs);
+        await CompareAllAsync(pool);
         CommandOutput.Print(session.Json, WriteJson, WriteText);
         return _different.Count + _damaged.Count > 0 ? ExitCode.Failed
             : _unknown.Count > 0 ? ExitCode.Timeout : ExitCode.Ok;
     }
 
+    /// <summary>Returns the PGs that are not in <paramref name="seen"/>, and adds them. A split may take objects from
+    /// a PG before its turn, even while the child is forking.</summary>
+    internal static List<PgInfo> TakeNew(ClusterMap map, PoolInfo? pool, HashSet<PgId> seen)
+    {
+        List<PgInfo> pgs = [];
+        foreach (PgInfo pg in map.Pgs)
+        {
+            if ((pool is null || pg.Id.Pool == pool.Id) && seen.Add(pg.Id)) { pgs.Add(pg); }
+        }
+        return pgs;
+    }
+
     /// <summary>Goes through all PGs that have no verdict yet. A PG that cannot be compared takes no time from the
     /// others.</summary>
-    private async ReactorTask CompareAllAsync(ClusterMap map, List<PgInfo> pending)
+    private async ReactorTask CompareAllAsync(PoolInfo? pool)
     {
+        HashSet<PgId> seen = []; // looked up only
+        List<PgInfo> pending = TakeNew(session.Mon.Map, pool, seen);
         for (bool isFirst = true; ; isFirst = false)
         {
             List<PgInfo> again = [];
@@ -59,11 +68,18 @@ internal sealed class ReplicaCompare(ClusterSession session)
             _silent.Clear();
             for (int i = 0; i < pending.Count; i++)
             {
+                ClusterMap map = session.Mon.Map;
+                if (map.TryGetPg(pending[i].Id, out PgInfo? moved)) { pending[i] = moved; }
                 (bool settled, string text) = await RoundAsync(map, pending[i], isFirst,
                     isLast: i == pending.Count - 1 && again.Count == 0);
                 if (settled) { continue; }
                 again.Add(pending[i]);
                 _unknown.Add((pending[i].Id, text));
+            }
+            foreach (PgInfo child in TakeNew(session.Mon.Map, pool, seen))
+            {
+                again.Add(child);
+                _unknown.Add((child.Id, "it is new, and no time was left to ask"));
             }
             if (again.Count == 0 || session.LeftNanos < 2 * RetryNanos) { return; }
             pending = again;

@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli;
 using Xunit;
@@ -19,6 +20,16 @@ public sealed class PgScrubTests
     [InlineData(1, 2000, false)]
     public void A_new_leader_is_asked_unless_the_pass_has_ended(uint term, uint scrubbed, bool isAsked) => Assert.Equal(
         isAsked, PgScrubCommand.IsForgotten(_before, new() { HasLeader = true, Term = term, ScrubbedMs = scrubbed }));
+
+    [Fact]
+    public void A_child_is_asked_and_its_inherited_pass_does_not_count()
+    {
+        SortedDictionary<ulong, PgStatus> before = [];
+        PgStatus child = new() { Pg = 7, HasLeader = true, Term = 2, ScrubbedMs = 1000 };
+        PgScrubCommand.NoteNew(before, new PgStatus { Pg = 7 });
+        PgScrubCommand.NoteNew(before, child);
+        Assert.True(PgScrubCommand.IsForgotten(before[7], child));
+    }
 
     [Fact]
     public void A_pg_that_has_lost_its_leader_has_not_been_scrubbed()
