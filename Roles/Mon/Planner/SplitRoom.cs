@@ -39,6 +39,8 @@ internal sealed class SplitRoom
     /// <returns>Null if they fit, otherwise the reason.</returns>
     public static async ReactorTask<string?> WhyNotAsync(MonFacts facts, PoolInfo pool, int pgCount, bool isAutomatic)
     {
+        (long records, long log, string monitor) = facts.SmallestStore();
+        if (records > RecordBudget.FullFrom(log)) { return $"{monitor} has no room for more PGs (see MON_STORE)"; }
         SplitRoom room = await CountAsync(facts);
         foreach (PoolInfo other in facts.Map.Pools)
         {

@@ -48,7 +48,7 @@ internal sealed class StopCheck(MonFacts facts, SortedSet<uint> osds, SortedSet<
 
     private void CheckPg(PgInfo pg)
     {
-        if (pg.State is PgState.Forking && facts.LeaderStat(pg) is null) { return; } // its parent stands for it
+        if (PgForks.StandIn(facts, pg) is not null && facts.LeaderStat(pg) is null) { return; }
         if (!IsConcerned(pg)) { return; }
         _result.Pgs++;
         int elsewhere = 0;

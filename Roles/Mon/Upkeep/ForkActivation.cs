@@ -58,7 +58,7 @@ internal sealed class ForkActivation(MonFacts facts)
                     || id.Number / pool.PgCount != 1
                     || !Map.TryGetPg(new PgId(id.Pool, PgRange.ParentOf(id.Number)), out PgInfo? parent)
                     || parent is not { State: PgState.Active, Recovery: not { IsPending: true } }
-                    || !parent.Has(report.Id))
+                    || !parent.Voters.Any(voter => voter.Osd == report.Id) || MayHaveMoved(parent))
                 {
                     continue;
                 }
@@ -69,4 +69,8 @@ internal sealed class ForkActivation(MonFacts facts)
             }
         }
     }
+
+    /// <summary>True if the map may lack the end of a move. The split came after that, so its voters differ.</summary>
+    private bool MayHaveMoved(PgInfo parent) => !parent.IsSettled
+        && (facts.LeaderStat(parent) is not { } leader || leader.Membership?.Index > parent.Reported!.Index);
 }

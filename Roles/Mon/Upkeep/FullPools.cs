@@ -23,8 +23,8 @@ internal sealed class FullPools(MonFacts facts)
         foreach (PoolInfo pool in facts.Map.Pools)
         {
             if (pool.MaxUsedBytes == 0) { continue; }
-            (long stored, bool isAll) = await MeasureAsync(pool);
-            bool isFull = stored >= pool.MaxUsedBytes || (pool.IsFull && !isAll);
+            (long stored, long most) = await MeasureAsync(pool);
+            bool isFull = stored >= pool.MaxUsedBytes || (pool.IsFull && most >= pool.MaxUsedBytes);
             if (isFull != pool.IsFull) { changes.Put(pool with { IsFull = isFull }); }
         }
     }
@@ -45,17 +45,18 @@ internal sealed class FullPools(MonFacts facts)
         return texts;
     }
 
-    /// <returns>The bytes of one copy, as 'df' counts them, and whether every leader has reported.</returns>
-    public async ReactorTask<(long Bytes, bool IsAll)> MeasureAsync(PoolInfo pool)
+    /// <returns>The bytes of one copy, as 'df' counts them, and the most that it may have.</returns>
+    public async ReactorTask<(long Bytes, long Most)> MeasureAsync(PoolInfo pool)
     {
-        (long bytes, bool isAll) = (0, true);
+        (long bytes, long forking, bool isAll) = (0, 0, true);
         for (int i = 0; i < facts.Map.PgsOf(pool.Id).Length; i++)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (facts.Map.PgsOf(pool.Id)[i] is not { } pg) { continue; }
-            if (pg.State is PgState.Forking)
+            if (facts.Map.ParentOfForking(pg) is { } parent)
             {
-                isAll = false; // its parent's report may still include it
+                // Its parent's report may or may not include it. Until it reports, it counts as large as that.
+                forking = Units.SaturatingAdd(forking, Math.Max(facts.BytesOf(pg), facts.BytesOf(parent)));
                 continue;
             }
             PgStat? leader = facts.LeaderStat(pg);
@@ -66,6 +67,6 @@ internal sealed class FullPools(MonFacts facts)
             }
             (bytes, isAll) = (Units.SaturatingAdd(bytes, largest), isAll && leader is not null);
         }
-        return (bytes, isAll);
+        return (bytes, isAll ? Units.SaturatingAdd(bytes, forking) : long.MaxValue);
     }
 }

@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
@@ -49,6 +50,45 @@ public sealed class SplitRecoveryTests : SplitFixture
         Assert.All(Mon.Map.Pgs, pg => Assert.Equal((1, PgState.Creating), (pg.Depth, pg.State)));
         Wait();
         Assert.Equal(2, Pool.PgCount);
+    }
+
+    [Fact]
+    public void No_osd_may_stop_while_a_child_lacks_a_replica_and_a_leader()
+    {
+        Begin(2);
+        Mon.Now += 3 * Units.NanosPerSecond;
+        Report(forked: []);
+        Assert.Equal(StopVerdict.StopYes, Ask());
+        Report(forked: [], beat => beat.Pgs.Add(new PgStat(MonFixture.Stat(Pg(1), beat.Id))
+        {
+            Role = beat.Id == 0 ? PgRole.Candidate : PgRole.CatchingUp,
+        }));
+        Assert.Equal(StopVerdict.StopWait, Ask());
+
+        StopVerdict Ask() => Mon.Do(new() { OkToStop = new() { Osds = { 0 } } }).OkToStopResult.Verdict;
+    }
+
+    [Fact]
+    public void A_child_that_the_map_lacks_gets_the_voters_to_which_its_parent_had_moved()
+    {
+        PgMember[] kept = [Pg(0).Members[0]];
+        MonChanges changes = new(Mon.Store);
+        changes.Put(Pool with { Replicas = 1 });
+        changes.Put(Pg(0) with
+        {
+            Members = kept,
+            PreferredLeader = kept[0].Osd,
+            Reported = new(1, 1) { Voters = Pg(0).Members },
+        });
+        Mon.Apply(changes);
+        Report(change: beat =>
+        {
+            if (beat.Id != kept[0].Osd.Value) { return; }
+            beat.Pgs[0].Membership = new PgMembership(1, 9) { Voters = kept }.ToRecord();
+            beat.Pgs.Add(new PgStat { Pg = new PgId(Pool.Id, 1).Value, Incarnation = 77, Durable = true });
+        });
+        Mon.Tick();
+        Assert.Equal(kept, Pg(1).Members);
     }
 
     [Fact]

@@ -1,6 +1,9 @@
+using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Cli;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Upkeep;
 using Fastblock.Roles.Shared.Cluster;
@@ -157,9 +160,43 @@ public sealed class SplitterTests : SplitFixture
         Mon.WithOsds(3).WithPool(pgs: 32);
         Begin(64);
         Mon.ReportAll();
-        Assert.Equal((32 * Mon.PgBytes, false), Mon.Upkeep.FullPools.MeasureAsync(Pool).TakeResult());
+        Assert.Equal((32 * Mon.PgBytes, 48 * Mon.PgBytes), Mon.Upkeep.FullPools.MeasureAsync(Pool).TakeResult());
         Mon.Tick();
-        Assert.Equal((48 * Mon.PgBytes, true), Mon.Upkeep.FullPools.MeasureAsync(Pool).TakeResult());
+        Assert.Equal((48 * Mon.PgBytes, 48 * Mon.PgBytes), Mon.Upkeep.FullPools.MeasureAsync(Pool).TakeResult());
+    }
+
+    [Fact]
+    public void A_full_pool_gets_room_from_a_trim_during_a_split_but_not_from_the_split()
+    {
+        Mon.WithOsds(3).WithPool(pgs: 1);
+        Begin(2);
+        Mon.OsdFeatures |= HelloFeatures.Snapshots;
+        Report(forked: []);
+        Mon.Do(new() { PoolQuota = new() { Name = "vol", MaxUsedBytes = Mon.PgBytes } });
+        foreach (bool isFull in (bool[])[true, false])
+        {
+            Mon.PgBytes /= 2;
+            Report(forked: []);
+            Assert.Equal(isFull, Pool.IsFull);
+        }
+    }
+
+    [Fact]
+    public void A_full_monitor_takes_no_more_pgs()
+    {
+        Mon.WithOsds(3).WithPool(pgs: 1);
+        Mon.Facts.MeasureStore = () => (33 * Units.MiB, 96 * Units.MiB);
+        Assert.Contains("MON_STORE", Set(2).Text);
+    }
+
+    [Fact]
+    public void A_comparison_of_replicas_takes_up_new_children()
+    {
+        Mon.WithOsds(3).WithPool(pgs: 1);
+        HashSet<PgId> seen = [];
+        Assert.Single(ReplicaCompare.TakeNew(Mon.Map, Pool, seen));
+        Begin(2);
+        Assert.Equal(Forking, ReplicaCompare.TakeNew(Mon.Map, Pool, seen));
     }
 
     [Fact]
