@@ -115,6 +115,12 @@ internal sealed partial class RaftGroup
         return true;
     }
 
+    /// <summary>Leader: returns the last index for which lost acknowledgements of a member can count. A ready leader
+    /// knows all commits, and none follows from them once the member has asked for the state: links keep their order.
+    /// A voter must not wait for later entries, which <see cref="RaftNode.GiveWay"/> may drop.</summary>
+    public LogIndex LastCountedFor(NodeId member) => _node.IsReady && _node.PeerIndex(member) is >= 0 and int at
+        && _node.Peers[at] is { IsVoter: true, NeedsState: true } ? _node.Commit : LastIndex;
+
     /// <summary>True while the replica looks for its leader beyond the members that it
     /// knows: they may all be gone.</summary>
     internal bool IsSeeking => _isSeeking;

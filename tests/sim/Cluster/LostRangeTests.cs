@@ -4,11 +4,13 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
+using Fastblock.Tests.Sim.Forks;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 
@@ -121,6 +123,32 @@ public sealed class LostRangeTests
     [Fact]
     public void A_transfer_that_leaves_marks_out_is_noticed() => Defect.MustBeNoticed(
         SabotageKind.LostRangeSentAsChanges, "wrong marks", Ranges_outlast_a_transfer_of_changes_and_a_split);
+
+    /// <summary>The call stands for a store of the PG's state that a full log has put off.</summary>
+    [Fact]
+    public void Only_a_whole_replica_forgets_a_trimmed_object()
+    {
+        using ForkBench bench = new(osds: 3);
+        bench.TurnLogsOver();
+        bench.Write(ForkBench.Kept);
+        bench.World.RunFor(Units.NanosPerSecond);
+        ObjectId obj = ForkBench.ObjectOf(ForkBench.Given);
+        foreach (OsdNode osd in bench.Followers)
+        {
+            (OsdShard shard, PgReplica pg) = (OnePg.ShardOf(osd), ForkBench.On(osd, 0)!);
+            bool needsState = osd == bench.Followers[1];
+            bool? isKept = null;
+            osd.Host.Process!.Seats[0].Do(() =>
+            {
+                shard.Objects.ApplyDiscard(pg.Id, obj, pg.Group!.BaseIndex.Value, 0, pg.BlocksPerObject);
+                if (needsState) { pg.Group.OnLogLost(); }
+                pg.OnReleaseWanted(pg.Group.Applied);
+                isKept = shard.Objects.VersionOf(pg.Id, obj) > 0;
+            });
+            bench.Until("the loop turns", () => isKept is not null);
+            Assert.Equal(needsState, isKept);
+        }
+    }
 
     /// <summary>Gives the image 64 TiB, damages all replicas, and lets the PG go on from one.</summary>
     private static AdminNode Salvage(OnePg pg)

@@ -90,6 +90,15 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
         return Osds.First(osd => On(osd, pg) is { IsServing: true });
     }
 
+    public OsdNode StartOsd(int shards)
+    {
+        OsdNode osd = new(this, Osds.Count) { Shards = shards };
+        AddOsd(osd);
+        osd.Start();
+        Until("the OSD has booted", () => Admin.Map.Osds.Count(one => one.Boots > 0) == Osds.Count);
+        return osd;
+    }
+
     public void BeginSplit(uint pgs) =>
         Admin.Command("pool set", new ControlRequest { PoolSet = new() { Name = PoolName, Pgs = pgs, Force = true } });
 

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Settings;
@@ -72,22 +73,24 @@ public sealed class HardForkTests
         using ForkBench bench = new(osds: 3);
         OsdNode osd = bench.Followers[0];
         bench.Split(2);
-        Do(osd, () =>
-        {
-            byte[] key = new byte[PgKeys.StateBytes];
-            PgKeys.Fork(Id(1), key);
-            KvBatch batch = new();
-            Assert.True(batch.TryDelete(key));
-            Assert.Equal(Errno.None, OnePg.ShardOf(osd).Kv.Commit(batch, null, out _));
-        });
-        bench.World.RunFor(Units.NanosPerSecond);
-        osd.Host.Kill();
-        osd.Start();
-        bench.Until("the replica is open", () => On(osd, 1) is not null);
-        Do(osd, () => On(osd, 1)!.Group!.OnLogLost());
+        LoseDepth(bench, osd, shard: 0, pg: 1);
         bench.Write(Given);
         bench.Until("the replica is whole", () => On(osd, 1) is { IsWhole: true, Splits.Depth: 1 });
         bench.RequireRest();
+    }
+
+    [Fact]
+    public void A_parent_that_has_lost_its_depth_makes_no_child_that_another_shard_has()
+    {
+        using ForkBench bench = new(osds: 3);
+        bench.Split(2);
+        OsdNode osd = bench.StartOsd(shards: 2);
+        PutOut(bench, bench.Followers[0]);
+        bench.Until("both PGs have moved", () => Has(bench, 0, osd) && Has(bench, 1, osd)
+            && bench.Admin.Map.Pgs.All(pg => pg.IsSettled));
+        LoseDepth(bench, osd, shard: 1, pg: 0);
+        bench.Until("the parent is whole", () => Find(osd, 1, 0) is { IsWhole: true, Splits.Depth: 1 });
+        Assert.True(Find(osd, 0, 1) is not null && Find(osd, 1, 1) is null);
     }
 
     /// <summary>The test plays the map that 'mon recover' brings back to OSDs on old copies.</summary>
@@ -110,6 +113,26 @@ public sealed class HardForkTests
             On(osd, 1) is { IsWhole: true, Aside.Reason: PgAside.Restored, Group.IsSuspended: true }
             && OnePg.ShardOf(osd).Objects.VersionOf(Id(1), ObjectOf(Given)) > 0));
         bench.Write(Kept);
+    }
+
+    private static PgReplica? Find(OsdNode osd, int shard, uint pg) =>
+        osd.IsStarted && osd.Server!.Shards[shard].TryGetPg(Id(pg), out PgReplica? replica) ? replica : null;
+
+    private static void LoseDepth(ForkBench bench, OsdNode osd, int shard, uint pg)
+    {
+        osd.Host.Process!.Seats[shard].Do(() =>
+        {
+            byte[] key = new byte[PgKeys.StateBytes];
+            PgKeys.Fork(Id(pg), key);
+            KvBatch batch = new();
+            Assert.True(batch.TryDelete(key));
+            Assert.Equal(Errno.None, osd.Server!.Shards[shard].Kv.Commit(batch, null, out _));
+        });
+        bench.World.RunFor(Units.NanosPerSecond);
+        osd.Host.Kill();
+        osd.Start();
+        bench.Until("the replica is open", () => Find(osd, shard, pg) is not null);
+        osd.Host.Process!.Seats[shard].Do(Find(osd, shard, pg)!.Group!.OnLogLost);
     }
 
     private static void Do(OsdNode osd, Action action) => osd.Host.Process!.Seats[0].Do(action);

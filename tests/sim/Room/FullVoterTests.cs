@@ -15,15 +15,18 @@ public sealed class FullVoterTests : IDisposable
     private readonly OnePg _pg = new(seed: 2);
 
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    public void A_trim_commits_although_no_majority_takes_an_earlier_write(bool isOneAway, bool isOfOlderTerm)
+    [InlineData(false, false, false)]
+    [InlineData(true, false, false)]
+    [InlineData(false, true, false)]
+    [InlineData(true, false, true)]
+    public void A_trim_commits_although_no_majority_takes_an_earlier_write(bool isOneAway, bool isOfOlderTerm,
+        bool isOneDamaged)
     {
         foreach (OsdNode follower in _pg.Followers) { _pg.Do(follower, TakeAllRoom); }
         if (isOneAway) { _pg.Followers[0].Host.Kill(); }
         _pg.Do(_pg.Leader, shard => _pg.Client.Write(shard, sequence: 1, Units.BlockBytes));
         if (isOfOlderTerm) { ElectLeaderAgain(); }
+        if (isOneDamaged) { _pg.Do(_pg.Followers[1], shard => shard.Host.OnEntryLost(OneShard.Pg, 1)); }
         _pg.Until("the leader gives way", () => HasLogged("gives way"));
         _pg.Until("a leader is ready", () => _pg.Osds.Any(IsReady));
         OsdNode leader = _pg.Osds.First(IsReady);

@@ -92,14 +92,15 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
             // Fixed now, in one go: index, term and sessions belong together.
             _index = _pg.Group!.Applied.Value;
             _changes.Begin();
-            _lastIndex = _pg.Group.LastIndex.Value;
+            _lastIndex = _pg.Group.LastCountedFor(_peer).Value;
             _purgeEpoch = _pg.Sessions.PurgeEpoch.Value;
             _term = _pg.Group.TryGetTerm(new LogIndex(_index), out Term term) ? term.Value : 0;
             bool isKnown = _pg.Group.TryDescribeBase(new LogIndex(_index), out RaftSnapshotMetadata? description);
             status = isKnown && _term != 0 && _pg.Group.PinLog(new LogIndex(_index)) ? Errno.None : Errno.Busy;
             if (status == Errno.None)
             {
-                _base = description!.EncodeForPeer(_pg.Group.MembersIndex);
+                LogEnd end = new(description!.LeaderEnd.Term, new LogIndex(_lastIndex));
+                _base = (description with { LeaderEnd = end }).EncodeForPeer(_pg.Group.MembersIndex);
                 List<byte[]> sessions = PackSessions();
                 // A follower that does not understand the state would refuse it, and ask again immediately.
                 bool isTooOld = _base.Length > 0
