@@ -147,12 +147,15 @@ internal sealed partial class OsdShard
                 $"osd.{Identity.Id.Value} holds no replica of pg {id}");
         }
         if (pg.Group.IsRecovering) { return BeingSupplied(id); }
+        if (pg.Splits.IsForking) { return Splitting(id); }
+        int depth = pg.Splits.Depth;
         ObjectAudit audit = new(Objects);
         List<ObjectChecksum> objects = [];
         DigestDamage damage = new(Objects, Repairs);
         ulong applied = pg.Group.Applied.Value;
         _ = await audit.ChecksumAsync(id, objects, damage);
         if (pg.Group.IsRecovering) { return BeingSupplied(id); }
+        if (pg.Splits.Depth != depth) { return Splitting(id); }
         OnDamageFound(id, damage);
         // Damage is reported even if the PG was written meanwhile: writes elsewhere do not undo it.
         if (damage.Blocks == 0 && pg.Group.Applied.Value != applied)
@@ -176,6 +179,10 @@ internal sealed partial class OsdShard
     /// and will be replaced anyway.</summary>
     private static ControlReply BeingSupplied(PgId id) =>
         ControlCodec.Reply(ControlStatus.StatusAgain, $"pg {id} is still being supplied with its state");
+
+    /// <summary>Refuses a digest during a fork. Objects then leave while the applied index stays.</summary>
+    private static ControlReply Splitting(PgId id) =>
+        ControlCodec.Reply(ControlStatus.StatusAgain, $"pg {id} is splitting");
 
     /// <summary>Logs all damage that a digest found in a single line.</summary>
     private void OnDamageFound(PgId id, DigestDamage damage)

@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
@@ -55,6 +56,20 @@ public sealed class HardForkTests
         bench.BeginSplit(2);
         bench.World.RunFor(3 * Units.NanosPerSecond);
         bench.RequireAllWritten();
+    }
+
+    [Fact]
+    public void A_replica_gives_no_digest_in_the_middle_of_its_fork()
+    {
+        using ForkBench bench = new(osds: 1);
+        ControlReply? reply = null;
+        bench.BeginSplit(2);
+        bench.Until("it forks", () => On(bench.Leader, 0)!.Splits.IsForking);
+        Do(bench.Leader, () => AskAsync().Start());
+        bench.Until("it answers", () => reply is not null);
+        Assert.Equal(ControlStatus.StatusAgain, reply?.Status);
+
+        async ReactorTask AskAsync() => reply = await OnePg.ShardOf(bench.Leader).DigestAsync(Id(0));
     }
 
     /// <summary>The offer stands for one that came before the election, and before the child's record.</summary>
