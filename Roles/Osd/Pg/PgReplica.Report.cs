@@ -50,6 +50,7 @@ internal sealed partial class PgReplica
         ulong index = Group!.CommittedMembersIndex.Value;
         if (index <= _hastened || !IsServing || Info is null || index <= (Info.Reported?.Index ?? 0)) { return; }
         _hastened = index;
+        Ages.FollowMembers(_shard.Census.Now);
         _shard.ReportSoon(Id);
     }
 

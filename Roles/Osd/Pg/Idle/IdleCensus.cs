@@ -26,7 +26,7 @@ internal sealed class IdleCensus(PgShard shard)
     private readonly byte[] _key = new byte[PgKeys.StateBytes];
     private int _turn;
 
-    private long Now => shard.Reactor.Clock.WallMillis / 1000;
+    public long Now => shard.Reactor.Clock.WallMillis / 1000;
 
     /// <summary>Called before each report.</summary>
     public void Tend()

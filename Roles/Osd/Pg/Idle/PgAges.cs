@@ -18,8 +18,8 @@ internal sealed class PgAges(PgReplica pg, PgShard shard)
     private bool _countsWeek;
     private (long? Day, long? Week) _idleBytes;
 
-    /// <summary>Gives the samples to new members. That cannot wait: this replica may be the last of the old
-    /// ones.</summary>
+    /// <summary>Gives the samples to new members. That cannot wait for a report: this replica may be the last of the
+    /// old ones, and be gone by then.</summary>
     public void FollowMembers(long now)
     {
         if (pg.Group is null || pg.Group.CommittedMembersIndex == _toldMembers) { return; }
