@@ -80,7 +80,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [Theory]
     [InlineData(nameof(SabotageKind.RecoveryStopsAtFirstBadRecord), 1, 300)]
     [InlineData(nameof(SabotageKind.FlushSkipped), 1, 100)]
-    [InlineData(nameof(SabotageKind.LeaseRenewedAfterVote), 313, 800)]
+    [InlineData(nameof(SabotageKind.LeaseRenewedAfterVote), 34, 800)]
     public void The_replication_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("groups", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
