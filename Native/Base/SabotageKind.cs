@@ -544,6 +544,9 @@ internal enum SabotageKind
     /// <summary>A state transfer looks for an object's rows before it reads the blocks.</summary>
     RowsListedBeforeBlocks,
 
+    /// <summary>A state transfer replaces a block that is the last good copy of a snapshot's.</summary>
+    LastKeptCopyReplaced,
+
     /// <summary>A row keeps the checksum that another replica has for the newer contents.</summary>
     RowWithNewerChecksum,
 

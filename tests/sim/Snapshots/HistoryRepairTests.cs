@@ -161,11 +161,30 @@ public sealed class HistoryRepairTests : IDisposable
     public void A_kept_block_without_a_good_copy_holds_up_no_state_transfer()
     {
         ulong second = LeaveBehind();
+        _rig.RotLive(Follower);
         _rig.Rot(Pg.Leader, root: false);
         _rig.Rot(Pg.Followers[1], root: false);
         _rig.BringBack(Follower);
         Assert.Equal((HistoryRig.Unreadable, 2), (_rig.Stored(Follower, _first), _rig.Stored(Follower, second)));
     }
+
+    /// <summary>The follower has missed the write that made the others keep the block.</summary>
+    [Fact]
+    public void A_state_transfer_saves_the_last_good_copy_of_a_kept_block()
+    {
+        _ = LeaveBehind();
+        _rig.Rot(Pg.Leader, root: false);
+        _rig.Rot(Pg.Followers[1], root: false);
+        _rig.BringBack(Follower);
+        Assert.True(_rig.Stored(Follower, _first) == 1, "wrong contents");
+        Pg.World.Network.HealAll();
+        _rig.AwaitRepairs();
+        Assert.All(Pg.Osds, osd => Assert.Equal(1, _rig.Stored(osd, _first)));
+    }
+
+    [Fact]
+    public void A_last_good_copy_that_is_replaced_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.LastKeptCopyReplaced, "wrong contents", A_state_transfer_saves_the_last_good_copy_of_a_kept_block);
 
     /// <summary>The follower's map still lists the snapshot, but the state that it gets is trimmed.</summary>
     [Fact]

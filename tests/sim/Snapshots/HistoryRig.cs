@@ -100,6 +100,13 @@ internal sealed class HistoryRig : IDisposable
         RotPage(osd, root ? store.History.Of(Key).Stored.Root.Page : list.Rows[0].Page);
     }
 
+    /// <summary>Damages the first block of the object itself.</summary>
+    public void RotLive(OsdNode osd)
+    {
+        OsdShard shard = OnePg.ShardOf(osd);
+        Assert.True(osd.Disk.TryRot(OsdNode.OffsetOf(shard, shard.Objects.Locate(OneShard.Pg, Target, 0).Address), 9));
+    }
+
     /// <summary>Damages the object's page of checksums, and empties the cache by a restart.</summary>
     public unsafe void RotChecksums(OsdNode osd)
     {

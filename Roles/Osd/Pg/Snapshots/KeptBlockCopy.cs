@@ -110,13 +110,25 @@ internal sealed class KeptBlockCopy(
             return status;
         }
         if (status == Errno.NotConnected) { return status; }
-        if (count == 1) { GoWithout(first, status); }
+        if (count == 1) { return await SalvageAsync(first, status); }
         status = Errno.None;
-        for (int i = 0; count > 1 && i < count && status == Errno.None; i++)
+        for (int i = 0; i < count && status == Errno.None; i++)
         {
             status = await FetchAsync(first + i, 1);
         }
         return status;
+    }
+
+    /// <summary>Looks for a block that no peer has in this replica's old version of the object. A replica that has
+    /// missed the write over it has no row for it, but may have the last good copy.</summary>
+    private async ReactorTask<Errno> SalvageAsync(int index, Errno why)
+    {
+        bool mayBeHere = own.BinarySearch(rows[index], Order) < 0 && !SelfCheckedCrcs.Contains(rows[index].Crc)
+            && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced);
+        Errno status = mayBeHere ? await CopyOwnAsync(index, 1) : Errno.BadMessage;
+        if (status != Errno.BadMessage) { return status; }
+        GoWithout(index, why);
+        return Errno.None;
     }
 
     private void GoWithout(int index, Errno why)

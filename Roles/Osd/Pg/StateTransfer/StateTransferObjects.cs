@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Storage.Objects;
 
@@ -23,11 +24,6 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
 
     /// <summary>Maximum number of histories that are fetched at a time.</summary>
     private const int MaxPulls = 4;
-
-    /// <summary>Checksums of all blocks whose pieces of 4,096, 2,048, 1,024 or 512 bytes each end in their own CRC-32C,
-    /// with and without its final inversion. They do not tell an old version of such a block from a new one.</summary>
-    private static ReadOnlySpan<uint> SelfCheckedCrcs =>
-        [0x48674BC7, 0xFFFFFFFF, 0x91C6333B, 0xA489834F, 0x4CD53132, 0x6A8A1C90, 0xA36D06C2, 0x15799716];
 
     /// <summary>One message.</summary>
     private sealed class Part
