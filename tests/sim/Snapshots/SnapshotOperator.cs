@@ -87,7 +87,8 @@ internal sealed class SnapshotOperator(VolumeScenario scenario, ClientSeat seat)
             TakenSnapshot?[] bases = earlier.Count == 0 ? [null] : [null, earlier[^1], Any(earlier)];
             foreach (TakenSnapshot? since in bases)
             {
-                int damaged = scenario.MayBeDamaged ? (int)(scenario.Draw.ObjectBytes / Units.BlockBytes) : 0;
+                int damaged = scenario.MayBeDamaged && seat.Mon.Map.TryGetPool(snapshot.Volume.Pool, out PoolInfo? pool)
+                    ? pool.ObjectBytes / Units.BlockBytes : 0;
                 // A flatten stores what the damaged history of an ancestor has named.
                 if (scenario.HasDamage && snapshot.Volume.Parent is not null) { damaged = 1; }
                 if (await port.MapAsync(since?.Id ?? 0) is { } map) { snapshot.OnMapped(map, since, damaged); }
