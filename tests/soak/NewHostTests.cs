@@ -137,7 +137,9 @@ public sealed class NewHostTests
             + "&& systemctl enable --now fastblock-map && fastblock image create disks/map --size 16M --timeout 200 "
             + "&& disk=$(fastblock map disks/map --at-boot --timeout 200) "
             + "&& mkfs.ext4 -q -L mapped -b 4096 -E nodiscard,lazy_journal_init $disk");
-        _ = guest.Run("systemctl start media.mount && cp /usr/bin/ls /media/kept && truncate --size 1M /media/load");
+        _ = guest.Run("timeout 90 systemctl start media.mount "
+            + "|| { systemctl list-jobs; udevadm info /dev/fastblock/images/disks/map; false; }");
+        _ = guest.Run("cp /usr/bin/ls /media/kept && truncate --size 1M /media/load");
         Assert.Equal("CapPrm:\t0000000000000000", guest.Run(
             "grep -h CapPrm /proc/$(systemctl show --value --property=MainPID fastblock-osd@0)/task/*/status | uniq"));
     }
