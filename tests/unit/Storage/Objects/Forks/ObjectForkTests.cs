@@ -79,6 +79,22 @@ public sealed class ObjectForkTests
     }
 
     [Fact]
+    public void A_log_that_closes_during_the_renaming_is_sound()
+    {
+        const int Objects = 8192;
+        using ForkWorld world = new(1, writesOnce: true, segments: 200);
+        MarkLost(world, Objects);
+        ReactorTask<Errno> rename = world.NewFork().RenameAsync();
+        world.Shard.RunUntil(() => world.Store.HasGroup(Child));
+        Assert.Equal(Errno.None, world.Shard.Run(world.Shard.Log!.CloseAsync()));
+        Assert.NotEqual(Errno.None, world.Shard.Run(rename));
+        world.Snapshots.Restart();
+        Assert.False(world.Shard.Log!.IsDamaged);
+        Assert.Equal(Errno.None, world.Shard.Run(world.NewFork().RenameAsync()));
+        Assert.Equal(0, CountLeft(world, Objects));
+    }
+
+    [Fact]
     public void Each_object_has_one_name_after_every_write_to_a_full_log()
     {
         const int Objects = 1500;
