@@ -12,6 +12,8 @@ namespace Fastblock.Tests.Sim.Room;
 /// they have granted it.</summary>
 public sealed class FullVoterTests : IDisposable
 {
+    private static readonly PgId Filler = new(new PoolId(9), 0);
+
     private readonly OnePg _pg = new(seed: 2);
 
     [Theory]
@@ -35,6 +37,29 @@ public sealed class FullVoterTests : IDisposable
         _pg.Do(leader, shard => client.DiscardObject(shard, sequence: 2));
         _pg.Until("both are answered", () => client.Answers.Count == 2);
         Assert.Equal([DataStatus.NoSpace, DataStatus.Ok], client.Answers.Values);
+    }
+
+    /// <summary>The absent voter may have the write, so it may be committed.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_write_of_an_older_term_waits_for_room_while_a_voter_is_absent(bool isOtherDamaged)
+    {
+        OsdNode full = _pg.Followers[1];
+        _pg.Do(full, TakeAllRoom);
+        _pg.Followers[0].Host.Kill();
+        _pg.Do(_pg.Leader, shard => _pg.Client.Write(shard, sequence: 1, Units.BlockBytes));
+        ulong write = OnePg.GroupOn(_pg.Leader).LastIndex.Value;
+        ElectLeaderAgain();
+        if (isOtherDamaged) { _pg.Do(full, shard => shard.Host.OnEntryLost(OneShard.Pg, 1)); }
+        _pg.Until("the leader gives way", () => HasLogged("gives way"));
+        _pg.Until("it leads again", () => OnePg.GroupOn(_pg.Leader).IsLeader);
+        _pg.World.RunFor(Units.NanosPerSecond);
+        Assert.DoesNotContain(_pg.Osds, IsReady);
+
+        _pg.Do(full, shard => shard.Objects.ReleaseAll(Filler));
+        _pg.Until("it has the write", () => OnePg.ShardOf(full).Objects.LastVersionOf(OneShard.Pg) == write);
+        _pg.Until("a leader is ready", () => _pg.Osds.Any(IsReady));
     }
 
     [Fact]
@@ -70,7 +95,7 @@ public sealed class FullVoterTests : IDisposable
     {
         for (uint index = 0; !shard.Objects.IsOverbooked; index++)
         {
-            shard.Objects.ReserveLogged(new PgId(new PoolId(9), 0), new ObjectId(new ImageId(9), index), 0, 1);
+            shard.Objects.ReserveLogged(Filler, new ObjectId(new ImageId(9), index), 0, 1);
         }
         while (shard.TakesBeyondRoom(Units.BlockBytes)) { }
     }
