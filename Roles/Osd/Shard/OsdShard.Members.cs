@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Raft;
@@ -35,8 +36,8 @@ internal sealed partial class OsdShard
     private ulong _boots;
     private bool _hasHeardOfBoot;
 
-    /// <summary>PGs that the map assigns to this device but that are missing here.</summary>
-    public IReadOnlyCollection<PgId> Lost => _lost;
+    /// <summary>PGs that count on this device by the map, but that are missing here.</summary>
+    public IEnumerable<PgId> Lost => _lost.Where(id => !Map.TryGetPg(id, out PgInfo? info) || !IsCalledOff(info));
 
     private PgMember OwnMember => new(Identity.Id, Identity.Device);
 
@@ -107,7 +108,7 @@ internal sealed partial class OsdShard
         if (info.State is PgState.Creating) { Create(info); }
         else if (!info.IsReported(OwnMember)) { Join(info); }
         else if (Sabotage.Is(SabotageKind.EmptiedDeviceVotes)) { Create(info); }
-        else if (_lost.Add(info.Id))
+        else if (_lost.Add(info.Id) && !IsCalledOff(info))
         {
             Reached.Mark("osd: emptied device stays out");
             _log.Error(
@@ -115,6 +116,11 @@ internal sealed partial class OsdShard
                     + "out of the PG until the others replace it; without them, see 'fastblock pg recover'");
         }
     }
+
+    /// <summary>True if this OSD is only a learner that is no longer wanted. It may have deleted its replica before it
+    /// heard that it is one. The monitors must know that the replica is missing, but nothing is lost.</summary>
+    private bool IsCalledOff(PgInfo info) =>
+        !info.IsTarget(OwnMember) && PgMembership.Contains(info.Reported?.Learners ?? [], OwnMember);
 
     /// <summary>True if a replica of this shard will fork the PG. Nothing else may make it, and it is not lost.
     /// </summary>

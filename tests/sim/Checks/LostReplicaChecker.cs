@@ -15,11 +15,6 @@ internal sealed class LostReplicaChecker(IReadOnlyList<OsdNode> osds)
 {
     private const long PatienceNanos = Units.NanosPerSecond;
 
-    /// <summary>The monitors may call a move off before they or the newcomer have heard that it is a learner. It then
-    /// deletes its empty replica, and the group has to remove it. A leader may first wait for an absent member.
-    /// </summary>
-    private const long LearnerNanos = 20 * Units.NanosPerSecond;
-
     private readonly Dictionary<(string Osd, PgId Pg), long> _since = [];
     private readonly HashSet<(string Osd, PgId Pg)> _seen = [];
 
@@ -40,8 +35,7 @@ internal sealed class LostReplicaChecker(IReadOnlyList<OsdNode> osds)
                     }
                     (string, PgId) key = (osd.Host.Name, pg);
                     _ = _seen.Add(key);
-                    long patience = leader.Members.IsVoter(new NodeId(osd.Id.Value)) ? PatienceNanos : LearnerNanos;
-                    if (_since.TryAdd(key, nowNanos) || nowNanos - _since[key] < patience) { continue; }
+                    if (_since.TryAdd(key, nowNanos) || nowNanos - _since[key] < PatienceNanos) { continue; }
                     throw new SimFailure(
                         $"{osd.Host.Name} has no replica of pg {pg}, and its group counts on it: {leader.Members}");
                 }

@@ -208,7 +208,7 @@ internal sealed class OneShard : IShardOwner, IDisposable
 
     /// <summary>The map says who should hold the PG of <see cref="PutPool"/>, and that its
     /// leader has reported 1, 2 and 3.</summary>
-    public void TellMembers(uint[] target, ulong epoch, ulong incarnation = 7)
+    public void TellMembers(uint[] target, ulong epoch, ulong incarnation = 7, bool isLearner = false)
     {
         PoolInfo pool = new()
         {
@@ -224,7 +224,11 @@ internal sealed class OneShard : IShardOwner, IDisposable
             Members = Array.ConvertAll(target, Member),
             Incarnation = incarnation,
             State = PgState.Active,
-            Reported = new PgMembership(2, 4) { Voters = [Member(1), Member(2), Member(3)] },
+            Reported = new PgMembership(2, isLearner ? 5UL : 4)
+            {
+                Voters = [Member(1), Member(2), Member(3)],
+                Learners = isLearner ? [Self] : [],
+            },
         };
         Do(shard =>
         {
