@@ -46,6 +46,17 @@ public sealed class ForkTests
     }
 
     [Fact]
+    public void A_follower_without_the_map_keeps_older_versions_out_before_it_logs_a_split()
+    {
+        using ForkBench bench = new(osds: 3);
+        OsdNode deaf = bench.Followers[0];
+        bench.World.Network.Cut(bench.Mons[0].Host, deaf.Host);
+        bench.SplitUntilLogged(deaf);
+        Assert.False(OnePg.ShardOf(deaf).Map.TryGetPg(Id(1), out _));
+        Assert.NotEqual(0UL, OnePg.ShardOf(deaf).Layout.Superblock.RefuseFeatures & ShardSuperblock.Depths);
+    }
+
+    [Fact]
     public void A_write_that_is_logged_behind_the_split_changes_nothing()
     {
         using ForkBench bench = new(osds: 1);
