@@ -127,12 +127,7 @@ internal sealed partial class OsdShard
     public override async ReactorTask<Errno> AllowLostRangesAsync()
     {
         Errno status = await AllowLostMarksAsync();
-        for (int pair = 0; pair < 2 && status == Errno.None; pair++)
-        {
-            status = await Layout.UpdateAsync(
-                static old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.LostRanges });
-        }
-        return status;
+        return status == Errno.None ? await Layout.RefuseAsync(ShardSuperblock.LostRanges) : status;
     }
 
     private bool IsGone(PgReplica pg) =>

@@ -4,11 +4,14 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Kv;
+using Fastblock.Storage.Objects.Lost;
+using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster;
 using Xunit;
 using static Fastblock.Tests.Sim.Forks.ForkBench;
@@ -128,6 +131,22 @@ public sealed class HardForkTests
             On(osd, 1) is { IsWhole: true, Aside.Reason: PgAside.Restored, Group.IsSuspended: true }
             && OnePg.ShardOf(osd).Objects.VersionOf(Id(1), ObjectOf(Given)) > 0));
         bench.Write(Kept);
+    }
+
+    [Fact]
+    public void Lost_ranges_of_a_leader_that_has_not_forked_yet_name_no_object_of_the_child()
+    {
+        using ForkBench bench = new(osds: 1);
+        bench.Split(2);
+        PgReplica pg = On(bench.Leader, 0)!;
+        ImageId image = ObjectOf(Given).Image;
+        LostImage sent = new(new ImageKey(pg.Id, image), depth: 0, version: 1, blocks: 1024, pg.BlocksPerObject);
+        byte[] page = LostRangePages.Pack([sent], Units.BlockBytes)[0];
+        LostRanges ranges = OnePg.ShardOf(bench.Leader).Objects.LostRanges;
+        bench.Leader.Host.Process!.Seats[0].Do(() => Assert.Equal(Errno.None, LostRangePages.Unpack(page, pg, ranges)));
+        bench.Until("the ranges are there", () => !ranges.IsEmpty);
+        LostImage taken = ranges.Find(pg.Id, image)!;
+        Assert.Equal((Kept, LostImage.None), (taken.Next(0), taken.Next(Given, Given + 1)));
     }
 
     private static PgReplica? Find(OsdNode osd, int shard, uint pg) =>

@@ -45,7 +45,8 @@ internal static class LostRangePages
             {
                 break;
             }
-            into.Put(image);
+            // A restarted leader may not have forked yet.
+            into.Put(image.Depth < pg.Splits.Depth ? image.CopyFor(pg.Id, pg.Splits.Depth) : image);
             page = page[end..];
         }
         return page.IsEmpty ? Errno.None : Errno.BadMessage;
