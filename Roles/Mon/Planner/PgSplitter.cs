@@ -30,6 +30,10 @@ internal sealed class PgSplitter(MonFacts facts)
     public const long WaitingNanos = 30 * Units.NanosPerSecond;
 
     private readonly Dictionary<(OsdId Osd, int Shard), int> _taken = []; // looked up only
+
+    /// <summary>The parents of the splits that are under way, in all pools.</summary>
+    private readonly List<PgInfo> _forking = [];
+
     private SortedDictionary<uint, Progress> _pools = [];
 
     private ClusterMap Map => facts.Map;
@@ -65,6 +69,7 @@ internal sealed class PgSplitter(MonFacts facts)
         SortedDictionary<uint, Progress> before = _pools;
         _pools = [];
         _taken.Clear();
+        _forking.Clear();
         foreach (PoolInfo pool in Map.Pools.Where(pool => pool.IsSplitting))
         {
             Progress progress = _pools[pool.Id.Value] =
@@ -78,7 +83,7 @@ internal sealed class PgSplitter(MonFacts facts)
             {
                 changes.Put(pool with { PgCount = 2 * pool.PgCount, FirstPgCount = pool.FirstPgCount });
             }
-            else if (progress.Ready.Count > 0 && !MustYield(pool, progress, nowNanos))
+            else if (!MustYield(pool, progress, nowNanos))
             {
                 await BeginAsync(changes, pool, progress, nowNanos);
             }
@@ -87,8 +92,7 @@ internal sealed class PgSplitter(MonFacts facts)
 
     private async ReactorTask SurveyAsync(PoolInfo pool, Progress progress, long nowNanos)
     {
-        progress.Ready.Clear();
-        progress.Forking.Clear();
+        progress.Unsplit.Clear();
         progress.Obstacle = null;
         foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))
         {
@@ -97,12 +101,10 @@ internal sealed class PgSplitter(MonFacts facts)
             if (Map.ForkingChildOf(pg) is not null)
             {
                 Take(pg);
-                progress.Forking.Add(pg);
                 progress.ForkingNanos = nowNanos;
                 progress.Obstacle ??= $"pg {pg.Id} has not finished its split";
             }
-            else if (IsReady(pool, pg)) { progress.Ready.Add(pg); }
-            else { progress.Obstacle ??= $"pg {pg.Id} is not clean"; }
+            else { progress.Unsplit.Add(pg); }
         }
     }
 
@@ -113,23 +115,42 @@ internal sealed class PgSplitter(MonFacts facts)
         && (pg.Diverged.Count == 0 || pg.Undecided(Map).Count == 0)
         && facts.LeaderStat(pg) is { RepeatsFreeing: false } && HasAllVoters(facts, pg);
 
+    /// <summary>Such a leader logs no split. A PG that waited for it could not move, and so make no room.</summary>
+    private bool IsLeaderClogged(PgInfo pg) => facts.LeaderStat(pg, out OsdId leader) is not null
+        && facts.OsdReports.Of(leader).Records.ElementAtOrDefault(Map.ShardOf(pg, leader)) is { Clogged: true };
+
     private bool MustYield(PoolInfo pool, Progress progress, long nowNanos) =>
         facts.GatedPools.Has(pool.Id, nowNanos)
         || (nowNanos - progress.ForkingNanos < FreeingNanos && Map.Freeing.Any(image => image.Pool == pool.Id));
 
     private async ReactorTask BeginAsync(MonChanges changes, PoolInfo pool, Progress progress, long nowNanos)
     {
+        if (SplitRoom.WhyNotStore(facts) is { } full)
+        {
+            progress.Obstacle ??= full;
+            return;
+        }
         SplitRoom? room = null;
-        foreach (PgInfo pg in progress.Ready)
+        foreach (PgInfo pg in progress.Unsplit)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (changes.Entries.Count >= MonLimits.PgsPerTransaction) { return; }
-            int most = PlacesOfShard - PlacesOf(pg);
-            if (pg.Members.Any(member => _taken.GetValueOrDefault(ShardOf(pg, member)) > most)) { continue; }
+            // Nearly all PGs of a large pool wait for a place, so their reports are not looked up.
+            if (!HasPlaces(pg, 1) || !HasPlaces(pg, PlacesOf(pg))) { continue; }
+            if (!IsReady(pool, pg))
+            {
+                progress.Obstacle ??= $"pg {pg.Id} is not clean";
+                continue;
+            }
+            if (IsLeaderClogged(pg))
+            {
+                progress.Obstacle ??= $"the leader of pg {pg.Id} is too full to empty its log";
+                continue;
+            }
             if (room is null)
             {
                 room = await SplitRoom.CountAsync(facts);
-                foreach (PgInfo parent in progress.Forking) { _ = room.Book(parent, 1, logBytes => logBytes); }
+                foreach (PgInfo parent in _forking) { _ = room.Book(parent, 1, logBytes => logBytes); }
             }
             if (room.Book(pg, 1, RecordBudget.ForImages) is { } cramped)
             {
@@ -139,7 +160,7 @@ internal sealed class PgSplitter(MonFacts facts)
             if (HasUnlisted(pool, pg)) { continue; }
             Take(pg);
             PgForks.Begin(changes, pool, pg, changes.Take(StoreKeys.NextIncarnation, first: 1));
-            progress.BegunNanos = nowNanos;
+            progress.BegunNanos = progress.ForkingNanos = nowNanos; // it may end before the next survey
         }
     }
 
@@ -151,8 +172,18 @@ internal sealed class PgSplitter(MonFacts facts)
 
     private (OsdId, int) ShardOf(PgInfo pg, PgMember member) => (member.Osd, Map.ShardOf(pg, member.Osd));
 
+    private bool HasPlaces(PgInfo pg, int places)
+    {
+        for (int i = 0; i < pg.Members.Count; i++)
+        {
+            if (_taken.GetValueOrDefault(ShardOf(pg, pg.Members[i])) + places > PlacesOfShard) { return false; }
+        }
+        return true;
+    }
+
     private void Take(PgInfo pg)
     {
+        _forking.Add(pg);
         foreach (PgMember member in pg.Members)
         {
             _taken[ShardOf(pg, member)] = _taken.GetValueOrDefault(ShardOf(pg, member)) + PlacesOf(pg);
@@ -162,10 +193,8 @@ internal sealed class PgSplitter(MonFacts facts)
     /// <summary>One pool's round, as of the last tick.</summary>
     private sealed class Progress
     {
-        public List<PgInfo> Ready { get; } = [];
-
-        /// <summary>The parents of the splits that are under way.</summary>
-        public List<PgInfo> Forking { get; } = [];
+        /// <summary>The PGs whose split has not begun.</summary>
+        public List<PgInfo> Unsplit { get; } = [];
 
         public string? Obstacle { get; set; }
 

@@ -33,14 +33,20 @@ internal sealed class SplitRoom
 
     public static string Describe(OsdId osd) => $"the log of osd.{osd.Value} has no room for the records of more PGs";
 
+    /// <returns>Null if all monitors have room for the records of further PGs, otherwise the reason.</returns>
+    public static string? WhyNotStore(MonFacts facts)
+    {
+        (long records, long log, string monitor) = facts.SmallestStore();
+        return records > RecordBudget.FullFrom(log) ? $"{monitor} has no room for more PGs (see MON_STORE)" : null;
+    }
+
     /// <summary>Tries all splits of a pool up to a number of PGs, after those that other pools have yet to
     /// make.</summary>
     /// <param name="isAutomatic">True if the splits must not even raise a warning.</param>
     /// <returns>Null if they fit, otherwise the reason.</returns>
     public static async ReactorTask<string?> WhyNotAsync(MonFacts facts, PoolInfo pool, int pgCount, bool isAutomatic)
     {
-        (long records, long log, string monitor) = facts.SmallestStore();
-        if (records > RecordBudget.FullFrom(log)) { return $"{monitor} has no room for more PGs (see MON_STORE)"; }
+        if (WhyNotStore(facts) is { } full) { return full; }
         SplitRoom room = await CountAsync(facts);
         foreach (PoolInfo other in facts.Map.Pools)
         {

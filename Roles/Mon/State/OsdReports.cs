@@ -139,6 +139,7 @@ internal sealed class OsdReports
         SessionBytes = Math.Clamp(told.SessionBytes, 0, Units.TiB),
         Sessions = Math.Clamp(told.Sessions, 0, Units.TiB),
         MemoryBytes = Math.Clamp(told.MemoryBytes, 0, Units.TiB),
+        Clogged = told.Clogged,
     };
 
     private static bool IsNews(PgStat? before, PgStat now) => before is null || now.Membership is not null

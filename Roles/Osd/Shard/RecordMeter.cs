@@ -34,6 +34,7 @@ internal static class RecordMeter
             MemoryBytes = shard.Kv.MemoryBytes + shard.Objects.Onodes.MemoryBytes
                 + (sessions * RecordBudget.SessionMemoryBytes)
                 + ((long)replicas.Count * RecordBudget.ReplicaMemoryBytes),
+            Clogged = shard.Host.IsStoreFull && !shard.Host.TakesOverwrites,
         };
     }
 }

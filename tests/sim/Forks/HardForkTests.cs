@@ -51,13 +51,18 @@ public sealed class HardForkTests
         bench.Until("the child has a leader", () => On(bench.Leader, 1) is { Group.IsLeader: true });
     }
 
-    [Fact]
-    public void A_PG_that_has_room_on_no_replica_serves_and_does_not_split()
+    /// <summary>Monitors that know of it do not begin the split, which would keep the PG from moving.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_PG_that_has_room_on_no_replica_serves_and_does_not_split(bool isReported)
     {
         using ForkBench bench = new(osds: 3, WriteOnceMode.None);
         foreach (OsdNode osd in bench.Osds) { Fill(osd); }
+        if (isReported) { bench.World.RunFor(3 * Units.NanosPerSecond); }
         bench.BeginSplit(2);
         bench.World.RunFor(3 * Units.NanosPerSecond);
+        Assert.Equal(isReported ? 1 : 2, bench.Admin.Map.PgCount);
         bench.RequireAllWritten();
     }
 

@@ -7,6 +7,7 @@ using Fastblock.Roles.Cli;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Upkeep;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Pg;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon.Splits;
@@ -117,6 +118,18 @@ public sealed class SplitterTests : SplitFixture
     }
 
     [Fact]
+    public void The_splits_of_all_pools_share_the_room_of_a_log()
+    {
+        Mon.WithOsds(3).WithPool(pgs: 2).WithPool("other", pgs: 2);
+        PlayedGroups.Settle(Mon);
+        Set(4);
+        Mon.Do(new() { PoolSet = new() { Name = "other", Pgs = 4 } });
+        Report(change: beat => beat.ShardRecords.Add(Enumerable.Repeat(
+            new ShardRecords { LogBytes = 4 * Units.MiB, RecordBytes = Units.MiB - RecordBudget.ReplicaBytes }, 2)));
+        Assert.Equal(2, Forking.Length);
+    }
+
+    [Fact]
     public void Splits_need_memory_beside_those_that_other_pools_have_yet_to_make()
     {
         Mon.WithOsds(3).WithPool(pgs: 8).WithPool("other");
@@ -134,8 +147,10 @@ public sealed class SplitterTests : SplitFixture
         Assert.Contains("lacks the memory", Set(64).Text);
     }
 
-    [Fact]
-    public void A_removal_waits_for_each_child_and_further_splits_give_it_time()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_removal_waits_for_each_child_and_further_splits_give_it_time(bool forksAtOnce)
     {
         Mon.WithOsds(3).WithPool(pgs: 2);
         ulong image = Mon.CreateImage().ImageCreateResult.Id;
@@ -144,7 +159,7 @@ public sealed class SplitterTests : SplitFixture
         Set(8, force: true);
         Report();
         Mon.Do(new() { ImageRemove = new() { Pool = "vol", Name = "demo" } });
-        Report(forked: [], Purged);
+        if (!forksAtOnce) { Report(forked: [], Purged); }
         for (int i = 0; i < 5; i++) { Report(); }
         Assert.Equal((1, 4), (Mon.Map.ImageCount, Mon.Map.PgCount));
         Report(change: Purged);
@@ -185,8 +200,13 @@ public sealed class SplitterTests : SplitFixture
     public void A_full_monitor_takes_no_more_pgs()
     {
         Mon.WithOsds(3).WithPool(pgs: 1);
+        Assert.Equal("", Set(2).Text);
         Mon.Facts.MeasureStore = () => (33 * Units.MiB, 96 * Units.MiB);
-        Assert.Contains("MON_STORE", Set(2).Text);
+        Assert.Contains("MON_STORE", Set(4).Text);
+        Report();
+        Mon.Now += PgSplitter.WaitingNanos;
+        Report();
+        Assert.Contains("MON_STORE", Detail("SPLIT_WAITS"));
     }
 
     [Fact]
