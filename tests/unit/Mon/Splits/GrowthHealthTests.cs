@@ -2,7 +2,9 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Planner;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
+using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon.Splits;
@@ -35,6 +37,26 @@ public sealed class GrowthHealthTests : SplitFixture
                 foreach (PgStat stat in beat.Pgs) { stat.UsedBytes = AutoPgs.NotableBytes; }
             });
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_learner_has_lost_data_only_while_it_is_wanted(bool isWanted)
+    {
+        Mon.WithOsds(3).WithPool(pgs: 1).WithOsds(1);
+        PgMember learner = new(new OsdId(3), MonFixture.Device(3));
+        MonChanges changes = new(Mon.Store);
+        changes.Put(Pg(0) with
+        {
+            Members = isWanted ? [.. Pg(0).Members, learner] : Pg(0).Members,
+            Reported = new PgMembership(1, 1) { Voters = Pg(0).Members, Learners = [learner] },
+        });
+        Mon.Apply(changes);
+        OsdHeartbeatRequest beat = Mon.HeartbeatOf(3);
+        (beat.Pgs[0].Role, beat.Pgs[0].Durable) = (PgRole.Lost, false);
+        Mon.Do(new() { OsdHeartbeat = beat });
+        Assert.Equal(isWanted, Mon.HasHealth("OSD_LOST_DATA"));
     }
 
     [Theory]
