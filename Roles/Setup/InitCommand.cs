@@ -7,7 +7,6 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Access.KeyFiles;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
@@ -40,14 +39,11 @@ internal static class InitCommand
         return init.Does(parsed =>
         {
             HostOptions wishes = HostOptions.Of(parsed);
-            if (parsed.GetValue(shards) is < 1 or > ClusterLimits.MaxShards)
-            {
-                throw new OperatorException(ExitCode.Usage, $"--shards: must be 1 to {ClusterLimits.MaxShards}");
-            }
+            int? count = ShardOptions.Check(parsed.GetValue(shards));
             Subnet? second = parsed.GetValue(between) is { } text
                 ? HostNetwork.Named(text, between.Name, ListenPlace.Own()).Network : null;
             using ThisHost host = new(parsed, HostSetup.Patience);
-            Run(host, wishes, second, parsed.GetValue(shards)).Print();
+            Run(host, wishes, second, count).Print();
             return ExitCode.Ok;
         });
     }

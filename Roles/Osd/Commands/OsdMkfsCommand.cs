@@ -70,12 +70,9 @@ internal static class OsdMkfsCommand
             parsed.GetRequiredValue(device),
             parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : 0,
             new OsdMkfs.Place(parsed.GetValue(host) ?? HostName.Full, parsed.GetValue(rack) ?? "",
-                parsed.GetValue(weight), ShardsOf(parsed.GetValue(shards)), parsed.GetValue(drop)),
+                parsed.GetValue(weight), ShardOptions.Check(parsed.GetValue(shards)) ?? 0, parsed.GetValue(drop)),
             parsed.GetValue(force), parsed.GetValue(DeviceFile.NoIommuOption))));
     }
-
-    private static int ShardsOf(int? given) => given is not (< 1 or > ClusterLimits.MaxShards) ? given ?? 0
-        : throw new OperatorException(ExitCode.Usage, $"--shards: must be 1 to {ClusterLimits.MaxShards}");
 
     private static async ReactorTask<ExitCode> RunAsync(
         ClusterSession session, string path, long newBytes, OsdMkfs.Place place, bool force, bool allowsNoIommu)
@@ -109,7 +106,7 @@ internal static class OsdMkfsCommand
             isAsked = true;
             OsdMkfs.Registered osd = await RegisterAsync(session, device, path, cluster, begun, place, force);
             // before the label, at which udev may start the OSD
-            await SplitWait.RunAsync(session.Reactor, () => session.Mon.Map, osd.Format.Shards);
+            await SplitWait.RunAsync(session.Reactor, session.Mon.Map, osd.Format.Shards);
             await OsdMkfs.FormatAsync(session.Reactor, device, osd);
             Require(await MkfsMark.ClearAsync(device), path);
             Print(session.Json, path, osd.Format);

@@ -71,10 +71,7 @@ internal static class OsdRemakeCommand
     private static ExitCode Run(ParseResult parsed, OsdRemake.Formatter format, Func<string, IOsdRunner?> otherRunner)
     {
         uint id = OsdName.Parse(parsed.GetRequiredValue(IdArgument));
-        if (parsed.GetValue(ShardsOption) is < 1 or > ClusterLimits.MaxShards)
-        {
-            throw new OperatorException(ExitCode.Usage, $"--shards: must be 1 to {ClusterLimits.MaxShards}");
-        }
+        int? given = ShardOptions.Check(parsed.GetValue(ShardsOption));
         ulong? mask = parsed.GetValue(MaskOption) is { } text ? CoreMask.Parse(text) : null;
         CoreMask.Require(mask ?? 0);
         HostLayout files = ThisHost.FilesOf(parsed);
@@ -82,7 +79,7 @@ internal static class OsdRemakeCommand
             () => files.IsSystem ? CommonOptions.ConfigOf(parsed) : ThisHost.ConfigOf(parsed, files, null));
         ClusterMap map = cluster.Map();
         OsdInfo osd = Find(map, id);
-        int shards = parsed.GetValue(ShardsOption) ?? osd.Shards;
+        int shards = given ?? osd.Shards;
         (bool isOld, bool checks) = (osd.Id.Value == id, parsed.GetValue(CheckOption));
         if (!isOld && (checks || shards != osd.Shards))
         {
@@ -139,9 +136,8 @@ internal static class OsdRemakeCommand
         foreach (PoolInfo pool in map.Pools)
         {
             if (!pool.Admits(osd) || ShardDeals.IsEven(pool.PgCount, shards)) { continue; }
-            int enough = ShardDeals.EvenCount(pool.PgCount, shards);
             throw new OperatorException(ExitCode.WrongState, $"{Doing}: the {pool.PgCount} PGs of pool {pool.Name} "
-                + $"would fill {shards} shards unevenly: first run 'fastblock pool set {pool.Name} --pgs {enough}'");
+                + $"would fill {shards} shards unevenly: first {ShardOptions.AdviceFor(pool, shards)}");
         }
     }
 

@@ -26,12 +26,14 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
     private const long TellFirstNanos = 2 * Units.NanosPerSecond;
     private const long TellAgainNanos = 5 * Units.NanosPerSecond;
 
-    /// <summary>Returns the cluster of a command whose waits have no time limit, unless --timeout is given.</summary>
-    public static ClusterCalls Of(ParseResult parsed, string doing, Func<FastblockConfig> config)
+    /// <summary>Returns the cluster of a command.</summary>
+    /// <param name="patience">Time limit of each wait, unless --timeout is given; null = none.</param>
+    public static ClusterCalls Of(ParseResult parsed, string doing, Func<FastblockConfig> config,
+        TimeSpan? patience = null)
     {
         TimeSpan timeout = CommonOptions.TimeoutOf(parsed);
         bool isGiven = parsed.GetResult(CommonOptions.Timeout) is { Implicit: false };
-        return new ClusterCalls(config, doing, timeout, isGiven ? timeout : null);
+        return new ClusterCalls(config, doing, timeout, isGiven ? timeout : patience);
     }
 
     /// <summary>Sends a request with a key that the cluster may not know. If the monitors that answer refuse the key,

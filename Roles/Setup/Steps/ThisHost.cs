@@ -40,7 +40,8 @@ internal sealed class ThisHost : IDisposable
     public ThisHost(ParseResult parsed, TimeSpan? patience)
     {
         (_parsed, Doing, Files) = (parsed, parsed.CommandResult.Command.Name, FilesOf(parsed));
-        TimeSpan timeout = CommonOptions.TimeoutOf(parsed);
+        Cluster = ClusterCalls.Of(parsed, Doing,
+            () => ConfigOf(parsed, Files, File.Exists(Files.HostKey) ? Files.HostKey : null), patience);
         if (Files.IsSystem && !Environment.IsPrivilegedProcess)
         {
             throw new OperatorException(ExitCode.Permission,
@@ -52,8 +53,6 @@ internal sealed class ThisHost : IDisposable
         }
         _lock = Files.Lock();
         State = new HostState(Files);
-        Cluster = new ClusterCalls(() => ConfigOf(parsed, Files, File.Exists(Files.HostKey) ? Files.HostKey : null),
-            Doing, timeout, parsed.GetResult(CommonOptions.Timeout) is { Implicit: false } ? timeout : patience);
     }
 
     /// <summary>The command, for messages.</summary>
