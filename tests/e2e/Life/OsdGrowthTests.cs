@@ -6,11 +6,20 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Setup.Growth;
+using Fastblock.Roles.Setup.Steps;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
+using Fastblock.Roles.Shared.Settings;
+using Fastblock.Roles.Vstart;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.E2e.Packages;
 using Fastblock.Tests.E2e.Setup;
 using Xunit;
+using VstartCluster = Fastblock.Tests.E2e.Kit.VstartCluster;
 
 namespace Fastblock.Tests.E2e.Life;
 
@@ -59,6 +68,10 @@ public sealed class OsdGrowthTests
         cluster.Cli("osd", "remake", "2", "--shards", "16").Refused(5, "--allow-less-safety");
         cluster.Cli("osd", "remake", "0", "--shards", "4", "--allow-less-safety").Refused(5, "--pgs 4");
         cluster.Cli("osd", "remake", "0", "--device", $"{cluster.Root}/osd.1.img").Refused(5, "not the device");
+        string taken = $"{cluster.Root}/taken";
+        File.WriteAllText(taken, "XFSB"); // a file system that leaves the labels at the end
+        _ = Shell.Run("dd", $"if={cluster.Root}/osd.0.img", $"of={taken}", "bs=1M", "skip=255", "seek=255").Ok();
+        cluster.Cli("osd", "remake", "0", "--device", taken, "--check").Refused(5, "XFS");
 
         string[] remake = ["osd", "remake", "--shards", "2", "--allow-less-safety", "--json"];
         string[] line = [.. remake, "0", "--config", $"{cluster.Root}/fastblock.toml"];
@@ -66,10 +79,42 @@ public sealed class OsdGrowthTests
         JsonElement[] results = [cluster.Cli([.. remake, "1"]).Json(), Shell.Finish(other, Binary.Path, line).Json()];
         Assert.Equal([3, 4], results.Select(result => result.GetProperty("osd").GetInt32()).Order());
         Assert.All(results, result => Assert.Equal(2, result.GetProperty("destroyed_copies").GetInt32()));
+        cluster.Cli("osd", "remake", "0", "--device", $"{cluster.Root}/in").Refused(5, "not the device");
         Shell.Until("both to be filled", () => cluster.PgsOn(3) + cluster.PgsOn(4) == 4);
         cluster.UntilNothingMoves();
         cluster.Kill("osd.2");
         RequireData(cluster.Cli, cluster.Root, data);
+    }
+
+    [Needs("prlimit")]
+    public void Grow_gives_up_on_room_that_takes_no_writes_and_remake_outlasts_an_osd_that_does_not_start()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "2", "--size", "256M", "--pgs", "2");
+        VstartDirectory directory = new(cluster.Root);
+        VstartSettings settings = VstartSettings.Load(directory.Settings);
+        ClusterCalls calls = new(() => VstartKeys.With(ConfigReader.Load(directory.Config), settings, directory),
+            "osd remake", TimeSpan.FromMinutes(2), Patience: TimeSpan.Zero);
+        using VstartOsd osd = new(directory, 0);
+        string device = directory.OsdDevice(0);
+        osd.Stop(0);
+        Shell.Until("osd.0 to be down", () => !calls.Map().Osds[0].Up);
+
+        using BrokenUnit unit = new();
+        OsdNewRequest successor = new() { DeviceUuid = UuidBytes.ToBytes(Guid.NewGuid()), SizeBytes = 256 * Units.MiB };
+        OsdRemake remake = new(calls, new OsdRemakeRequest { Successor = successor }, device, new(), unit);
+        Shell.Until("remake to go on waiting after a failed start", () =>
+        {
+            Assert.Equal(ExitCode.Timeout, Assert.Throws<OperatorException>(remake.Replace).Code);
+            return unit.Starts > 0;
+        });
+        _ = cluster.Cli("osd", "in", "0").Ok();
+
+        Enlarge(device, 512);
+        cluster.Run("osd.0", ["/bin/sh", "-c", $"trap '' XFSZ; exec prlimit --fsize={256 * Units.MiB} \"$@\"", "sh",
+            Binary.Path, .. VstartOsd.ArgumentsOf(directory, settings, 0, device)]);
+        Shell.Until("osd.0 to be up", () => calls.Map().Osds[0].Up);
+        cluster.Cli("osd", "grow", "0").Refused(1, "has restarted without growing");
+        Assert.True(cluster.IsRunning("osd.0"));
     }
 
     [Needs("ip", "nft", "nsenter")]
@@ -128,5 +173,19 @@ public sealed class OsdGrowthTests
     {
         _ = cli(["image", "export", Image, $"{folder}/out", "--timeout", "120"]).Ok();
         Assert.True(data.AsSpan().SequenceEqual(File.ReadAllBytes($"{folder}/out")), "the image has changed");
+    }
+
+    /// <summary>Fails like a unit of systemd, whose start waits for the server.</summary>
+    private sealed class BrokenUnit : IOsdRunner
+    {
+        public int Starts { get; private set; }
+
+        public void Start(OsdInfo osd) => throw new OperatorException(ExitCode.Failed, $"start {++Starts} has failed");
+
+        public void Stop(uint id) => Assert.Fail("its data have not moved");
+
+        public void RequireAlive(uint id) => Assert.Fail("it has no successor");
+
+        public void Dispose() { }
     }
 }

@@ -1,9 +1,13 @@
 using System;
+using System.CommandLine;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Setup.Growth;
 using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Tests.Unit.Mon;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Setup;
@@ -42,6 +46,22 @@ public sealed class HostOsdTests : IDisposable
         Assert.Contains("# it's mine\n", File.ReadAllText(to), StringComparison.Ordinal);
         Assert.Equal(HostLayout.ForOwner, File.GetUnixFileMode(to));
         Assert.Equal([Server.Osd(4)], new DetachedServers(_files, "").Osds());
+    }
+
+    [Theory]
+    [InlineData(0u, true)]
+    [InlineData(1u, false)]
+    public void The_file_of_a_removed_osd_is_kept_until_its_successor_has_run(uint boots, bool isKept)
+    {
+        ClusterMap map = new MonFixture().WithOsds(1).Map;
+        OsdInfo made = map.Osds[0] with { Id = new OsdId(4), Predecessor = new OsdId(3), Boots = boots };
+        Assert.True(map.TryPut(MapKeys.Osd(made.Id), made.ToBytes(), map.Epoch));
+        string file = _files.EnvironmentOf(Server.Osd(3));
+        File.WriteAllText(file, "");
+        Command restart = new("restart") { ThisHost.RootOption, CommonOptions.Timeout };
+        using ThisHost host = new(restart.Parse(["--root", _files.Root]), patience: null);
+        host.ForgetRemovedOsds(map);
+        Assert.Equal(isKept, File.Exists(file));
     }
 
     [Fact]
