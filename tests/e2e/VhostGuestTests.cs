@@ -62,6 +62,10 @@ public sealed class VhostGuestTests
         using Guest guest = new(vhost, isPacked: true, files: 32, next);
         guest.Until("wrote 2");
         vhost.KillAndStartAgain();
+        // QEMU would move a guest without its server, too, and lose its requests.
+        Shell.Until("QEMU to connect again",
+            () => vhost.Disk("ls", "--json").Json()[0].GetProperty("connected").GetBoolean());
+        File.WriteAllText($"{next.SocketOf("vm")}.move", "");
         guest.Until("waits for a larger disk");
         Shell.Until("the guest to have moved",
             () => vhost.Disk("ls", "--json").Json()[0].GetProperty("incoming").GetBoolean());

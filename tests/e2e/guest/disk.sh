@@ -2,7 +2,7 @@
 # disk.sh SOCKET CONSOLE [on|off] [FILES] [NEXT] [SECONDS] - a guest with one disk, the vhost-user-blk device at SOCKET, over a packed ring or a split one.
 #
 # It makes an ext4 file system, writes FILES files with checksums (default 60) and flushes each, deletes nine, waits until the disk has grown, discards what is free, mounts again and verifies, restarts, and
-# verifies once more; then the disk is unplugged, comes back as another device, and is verified again. With NEXT, another socket, it is not unplugged, but moves to another QEMU that finds its disk there, while it writes, when a fourth of its files is written. What it prints is in the file CONSOLE while it runs; the lines that start with "guest:" are for the caller, who may kill servers meanwhile.
+# verifies once more; then the disk is unplugged, comes back as another device, and is verified again. With NEXT, another socket, it is not unplugged, but moves to another QEMU that finds its disk there, while it writes, when a fourth of its files is written and the caller has made the file NEXT.move. What it prints is in the file CONSOLE while it runs; the lines that start with "guest:" are for the caller, who may kill servers meanwhile.
 #
 # Exit codes: 0 all of it succeeded; 1 something failed in the guest; 2 wrong usage; 3 the guest did not end in SECONDS (default 240); 77 not possible here, the reason is on stderr.
 set -u
@@ -90,6 +90,7 @@ monitor=(-chardev "pipe,id=monitor,path=$work/monitor" -mon)
 if [ -n "$next" ]; then
     machine "$socket" "${monitor[@]}" chardev=monitor
     until_text "$console" "^guest: wrote $((files / 4))"
+    until [ -e "$next.move" ] || ! kill -0 "$qemu" 2> /dev/null || [ $SECONDS -ge $end ]; do sleep 0.1; done
     machine "$next" -incoming "unix:$work/move"
     until [ -S "$work/move" ] || ! kill -0 "$qemu" 2> /dev/null; do sleep 0.1; done
     # An emulated CPU may write to a page in the moment in which it is copied, and nobody notices: so nearly all of the memory is copied when the guest stands still already.
