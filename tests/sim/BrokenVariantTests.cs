@@ -91,7 +91,6 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.MergeWithoutWaiting), 1, 100)]
     [InlineData(nameof(SabotageKind.ExtentNeverFreed), 1, 100)]
     [InlineData(nameof(SabotageKind.OperationKept), 1, 100)]
-    [InlineData(nameof(SabotageKind.NoLogReserve), 61, 400)]
     [InlineData(nameof(SabotageKind.ReplicaReadUnasked), 1, 20)]
     [InlineData(nameof(SabotageKind.WatchersSkipChanges), 21, 200)]
     public void The_cluster_scenario_notices(string kind, ulong first, ulong last) =>

@@ -24,6 +24,7 @@ while read -r scenario kind; do
         status=1
     fi
 done <<'DEFECTS'
+cluster SabotageKind.NoLogReserve
 damage SabotageKind.RepairFromAnotherVersion
 images SabotageKind.CutsForgotten
 latemaps SabotageKind.StaleMapTaken
