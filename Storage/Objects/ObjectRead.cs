@@ -63,6 +63,10 @@ internal abstract unsafe class ObjectRead : IRunnable
     /// <summary>True if a block came from a row, not from the object as it is now.</summary>
     public bool HasKeptBlocks { get; internal set; }
 
+    /// <summary>True if a block is marked as lost, so no replica has it. Its checksum does not tell: that is also 0
+    /// where only this replica has lost the page of checksums.</summary>
+    public bool HasLostBlocks { get; internal set; }
+
     /// <summary>True if a client waits for the read. Objects that clients read in large requests are
     /// gathered.</summary>
     protected internal virtual bool IsForClient => false;
@@ -89,7 +93,7 @@ internal abstract unsafe class ObjectRead : IRunnable
         }
         BadBlock = -1;
         (Version, Snapshot) = (0, snapshot);
-        (KnowsCrcs, KnowsPlaces, KnowsHistory, HasKeptBlocks) = (true, true, true, false);
+        (KnowsCrcs, KnowsPlaces, KnowsHistory, HasKeptBlocks, HasLostBlocks) = (true, true, true, false, false);
     }
 
     /// <summary>Receives the outcome, inside the reactor's loop: None, BadMessage (a checksum does not match:

@@ -116,10 +116,7 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
             else if (!isKept && (onode->HomeBlocks == 0 || !_onodes.IsAtHome(onode, block)))
             {
                 FillHoles(read, i, 1);
-                if (store.IsLost(onode, block))
-                {
-                    (read.Sources[i], read.ExpectedCrcs[i]) = (ObjectRead.Source.Log, ObjectStore.LostCrc);
-                }
+                if (store.IsLost(onode, block)) { LoseHole(read, i); }
             }
             else if (onode->FindPatch(block) is var patch && patch is not null
                 && !(isKept && rows[i].Page == HistoryRow.Beneath))
@@ -174,6 +171,7 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
                 AddBlock(read, index, (long)_overlay[row.Crc]->LogBlock * Units.BlockBytes, ref part);
                 return true;
             default:
+                read.HasLostBlocks |= row.Page == HistoryRow.Lost && !row.IsDamaged;
                 (read.Sources[index], read.ExpectedCrcs[index]) = (ObjectRead.Source.Patch, row.Crc);
                 AddPage(read, index, row.Page, ref part);
                 return true;
@@ -270,8 +268,14 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         for (int i = 0; i < Math.Min(lost, read.Blocks); i++)
         {
             if (read.Sources[i] is not ObjectRead.Source.Hole || (!rows.IsEmpty && rows[i].Stamp != 0)) { continue; }
-            (read.Sources[i], read.ExpectedCrcs[i]) = (ObjectRead.Source.Log, ObjectStore.LostCrc);
+            LoseHole(read, i);
         }
+    }
+
+    private static void LoseHole(ObjectRead read, int index)
+    {
+        (read.Sources[index], read.ExpectedCrcs[index]) = (ObjectRead.Source.Log, ObjectStore.LostCrc);
+        read.HasLostBlocks = true;
     }
 
     private void FillHoles(ObjectRead read, int first, int count)

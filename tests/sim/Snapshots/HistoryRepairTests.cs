@@ -267,6 +267,19 @@ public sealed class HistoryRepairTests : IDisposable
     public void A_row_with_a_newer_checksum_is_noticed() => Defect.MustBeNoticed(SabotageKind.RowWithNewerChecksum,
         "wrong contents", A_kept_block_is_repaired_when_its_checksum_comes_from_another_replica);
 
+    [Fact]
+    public void A_snapshot_is_read_and_repaired_where_one_replica_has_lost_its_checksums()
+    {
+        _rig.Fold(Follower);
+        _rig.Write(blocks: 4);
+        Pg.World.RunFor(Units.NanosPerSecond);
+        _rig.LoseChecksums(Follower);
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(Follower, _first));
+        Assert.Equal(1, _rig.Ask(Follower, _first));
+        _rig.AwaitRepairs();
+        Assert.Equal(1, _rig.Stored(Follower, _first));
+    }
+
     /// <summary>Acts when the leader has chosen the object's version, and waits for a buffer to read it.</summary>
     private void DuringTransfer(Action act)
     {

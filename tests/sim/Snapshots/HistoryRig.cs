@@ -111,9 +111,19 @@ internal sealed class HistoryRig : IDisposable
     public unsafe void RotChecksums(OsdNode osd)
     {
         RotPage(osd, OnePg.ShardOf(osd).Objects.History.Find(Key)->Crcs.Page);
-        osd.Host.Kill();
-        osd.Start();
-        Pg.World.RunFor(5 * Units.NanosPerSecond);
+        Restart(osd);
+    }
+
+    /// <summary>Has a follower fold the object while it can neither read its page of checksums nor ask for one.
+    /// </summary>
+    public unsafe void LoseChecksums(OsdNode follower)
+    {
+        follower.Disk.AddLatentError(OffsetOf(follower, OnePg.ShardOf(follower).Objects.History.Find(Key)->Crcs.Page));
+        Restart(follower);
+        Pg.World.Network.Isolate(follower.Host);
+        Fold(follower);
+        Pg.World.Network.HealAll();
+        Pg.World.RunFor(90 * Units.NanosPerSecond); // it may be shunned for a minute
     }
 
     /// <summary>Makes a replica forget the history without a trace, as a bug might.</summary>
@@ -148,10 +158,19 @@ internal sealed class HistoryRig : IDisposable
     public void AwaitRepairs() =>
         Pg.Until("the repairs end", () => Pg.Osds.All(osd => OnePg.ShardOf(osd).Repairs.Known == 0));
 
-    private static void RotPage(OsdNode osd, uint page)
+    private static void RotPage(OsdNode osd, uint page) => Assert.True(osd.Disk.TryRot(OffsetOf(osd, page), 9));
+
+    private static long OffsetOf(OsdNode osd, uint page)
     {
         OsdShard shard = OnePg.ShardOf(osd);
-        Assert.True(osd.Disk.TryRot(OsdNode.OffsetOf(shard, shard.Objects.Blobs.Geometry.AddressOfPage(page)), 9));
+        return OsdNode.OffsetOf(shard, shard.Objects.Blobs.Geometry.AddressOfPage(page));
+    }
+
+    private void Restart(OsdNode osd)
+    {
+        osd.Host.Kill();
+        osd.Start();
+        Pg.World.RunFor(5 * Units.NanosPerSecond);
     }
 
     /// <summary>The client has no map, so the leader must have the new one before the next write.</summary>

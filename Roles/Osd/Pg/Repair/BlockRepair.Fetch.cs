@@ -21,9 +21,9 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// applied are applied here.</summary>
     private const int AppliedTries = 200;
 
-    /// <summary>Stands for a checksum that no replica knows any more. The zeros in place of
+    /// <summary>Stands for a checksum that a replica no longer knows. The zeros in place of
     /// such a block do not match it.</summary>
-    private const uint LostCrc = 0;
+    private const uint LostCrc = ObjectStore.LostCrc;
 
     private readonly SortedDictionary<PeerShard, RepairLink> _links = [];
 

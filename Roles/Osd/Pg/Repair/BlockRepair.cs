@@ -118,7 +118,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     public void OnReadFailed(ObjectRead read)
     {
         if (read.KnowsHistory && !read.HasKeptBlocks) { OnReadFailed(read.Group, read.Object, read.FirstBlock); }
-        else if (!read.KnowsCrcs || read.Crcs[0] != LostCrc) { AddHistory(read.Group, read.Object, read.FirstBlock); }
+        else if (!read.HasLostBlocks) { AddHistory(read.Group, read.Object, read.FirstBlock); }
     }
 
     /// <summary>Notes a damaged history.</summary>

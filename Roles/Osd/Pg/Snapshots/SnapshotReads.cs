@@ -71,7 +71,7 @@ internal sealed class SnapshotReads(PgReplica pg, PgShard shard)
                 Errno own = await read.RunAsync(pg.Id, target, block, 1, buffer, offset, snapshot);
                 crcs[i] = read.Crcs[0];
                 if (own == Errno.None) { continue; }
-                if (read.KnowsCrcs && crcs[i] == ObjectStore.LostCrc) { return Errno.BadMessage; }
+                if (read.HasLostBlocks) { return Errno.BadMessage; }
                 shard.Repairs.OnReadFailed(read);
             }
             (Errno status, RepairCall? call) = await new HistoryPeers(shard, pg, target).ReadAsync(snapshot, block, 1);
