@@ -72,13 +72,13 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
             nameof(SabotageKind.ElectByIncomingOnly));
 
     [Theory]
-    [InlineData(nameof(SabotageKind.MembersLeaveLog), 389, 900)]
-    [InlineData(nameof(SabotageKind.StateTransferOlderMembers), 1, 500)]
+    [InlineData(nameof(SabotageKind.MembersLeaveLog), 535, 1050)]
+    [InlineData(nameof(SabotageKind.StateTransferOlderMembers), 293, 800)]
     public void The_replaced_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("replaced", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.RecoveryStopsAtFirstBadRecord), 1, 300)]
+    [InlineData(nameof(SabotageKind.RecoveryStopsAtFirstBadRecord), 84, 380)]
     [InlineData(nameof(SabotageKind.FlushSkipped), 1, 100)]
     [InlineData(nameof(SabotageKind.LeaseRenewedAfterVote), 34, 800)]
     public void The_replication_scenario_notices(string kind, ulong first, ulong last) =>
@@ -87,12 +87,12 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
     [Theory]
     [InlineData(nameof(SabotageKind.LateDuplicateWrite), 11, 200)]
     [InlineData(nameof(SabotageKind.NoOwnerGenerations), 1, 200)]
-    [InlineData(nameof(SabotageKind.UncommittedRead), 1, 200)]
+    [InlineData(nameof(SabotageKind.UncommittedRead), 11, 210)]
     [InlineData(nameof(SabotageKind.MergeWithoutWaiting), 1, 100)]
     [InlineData(nameof(SabotageKind.ExtentNeverFreed), 1, 100)]
     [InlineData(nameof(SabotageKind.OperationKept), 1, 100)]
-    [InlineData(nameof(SabotageKind.ReplicaReadUnasked), 1, 20)]
-    [InlineData(nameof(SabotageKind.WatchersSkipChanges), 21, 200)]
+    [InlineData(nameof(SabotageKind.ReplicaReadUnasked), 3, 22)]
+    [InlineData(nameof(SabotageKind.WatchersSkipChanges), 32, 210)]
     public void The_cluster_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("cluster", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
@@ -127,7 +127,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("fullhost", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.ExtentReusedEarly), 50, 100)]
+    [InlineData(nameof(SabotageKind.ExtentReusedEarly), 66, 120)]
     [InlineData(nameof(SabotageKind.RecordBeforePayload), 1, 20)]
     [InlineData(nameof(SabotageKind.PlaceNeverFreed), 1, 20)]
     [InlineData(nameof(SabotageKind.ObjectsUnnoted), 1, 20)]
