@@ -41,7 +41,7 @@ internal sealed partial class HealthReport
             foreach (PgMember member in pg.Holders)
             {
                 if (facts.StatOf(pg, member) is not { Role: PgRole.Lost, Aside: not PgAside.Diverged } stat
-                    || IsCalledOff(pg, member, stat))
+                    || (stat is { Durable: false, Aside: PgAside.None } && pg.IsCalledOff(member)))
                 {
                     continue;
                 }
@@ -67,11 +67,6 @@ internal sealed partial class HealthReport
         AddItem(result, HealthCode.PgDiverged, diverged);
         CheckRestored(result, restored);
     }
-
-    /// <summary>True for a learner whose move was given up. It may have deleted its replica itself.</summary>
-    private static bool IsCalledOff(PgInfo pg, PgMember member, PgStat stat) =>
-        stat is { Durable: false, Aside: PgAside.None } && !pg.IsTarget(member)
-        && PgMembership.Contains(pg.Reported?.Learners ?? [], member);
 
     /// <param name="waiting">Number of replicas that are set aside, by OSD.</param>
     private void CheckRestored(HealthResult result, SortedDictionary<uint, int> waiting)

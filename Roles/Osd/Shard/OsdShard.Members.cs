@@ -37,7 +37,8 @@ internal sealed partial class OsdShard
     private bool _hasHeardOfBoot;
 
     /// <summary>PGs that count on this device by the map, but that are missing here.</summary>
-    public IEnumerable<PgId> Lost => _lost.Where(id => !Map.TryGetPg(id, out PgInfo? info) || !IsCalledOff(info));
+    public IEnumerable<PgId> Lost =>
+        _lost.Where(id => !Map.TryGetPg(id, out PgInfo? info) || !info.IsCalledOff(OwnMember));
 
     private PgMember OwnMember => new(Identity.Id, Identity.Device);
 
@@ -108,7 +109,7 @@ internal sealed partial class OsdShard
         if (info.State is PgState.Creating) { Create(info); }
         else if (!info.IsReported(OwnMember)) { Join(info); }
         else if (Sabotage.Is(SabotageKind.EmptiedDeviceVotes)) { Create(info); }
-        else if (_lost.Add(info.Id) && !IsCalledOff(info))
+        else if (_lost.Add(info.Id) && !info.IsCalledOff(OwnMember))
         {
             Reached.Mark("osd: emptied device stays out");
             _log.Error(
@@ -116,11 +117,6 @@ internal sealed partial class OsdShard
                     + "out of the PG until the others replace it; without them, see 'fastblock pg recover'");
         }
     }
-
-    /// <summary>True if this OSD is only a learner that is no longer wanted. It may have deleted its replica before it
-    /// heard that it is one. The monitors must know that the replica is missing, but nothing is lost.</summary>
-    private bool IsCalledOff(PgInfo info) =>
-        !info.IsTarget(OwnMember) && PgMembership.Contains(info.Reported?.Learners ?? [], OwnMember);
 
     /// <summary>True if a replica of this shard will fork the PG. Nothing else may make it, and it is not lost.
     /// </summary>

@@ -93,6 +93,11 @@ internal sealed record PgInfo
     /// <summary>True if the member takes part by the last report, as a voter or as a learner.</summary>
     public bool IsReported(PgMember member) => Reported?.Has(member) ?? IsTarget(member);
 
+    /// <summary>True for a learner that is no longer wanted. It may have deleted its replica before it heard that it is
+    /// one. The monitors must know that the replica is missing, but nothing is lost.</summary>
+    public bool IsCalledOff(PgMember member) =>
+        !IsTarget(member) && PgMembership.Contains(Reported?.Learners ?? [], member);
+
     /// <summary>Returns the diverged replicas that wait for the operator: neither they nor their OSDs are given
     /// up.</summary>
     public List<PgMember> Undecided(ClusterMap map)
