@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -10,18 +11,23 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// cluster, and not know it yet. So numbers that PGs remember are taken with random gaps.</summary>
 internal sealed class FreshIds(MonFacts facts, Prng prng)
 {
-    /// <summary>Skips a random number of ids until an OSD has shown that it knows no newer map. This store may be an
-    /// old copy, and its cluster may have given out the next ids. PGs know images and pools by their ids.</summary>
+    /// <summary>End of the last gap in each counter. Never iterated.</summary>
+    private readonly Dictionary<string, ulong> _gapEnds = [];
+
+    /// <summary>Leaves a random gap in the ids, unless all OSDs have shown that they know no newer map. This store may
+    /// be an old copy, and its cluster may have given out the next ids. PGs know images and pools by their ids. One gap
+    /// is enough for this process, once it is stored.</summary>
     public void SkipUnheard(MonChanges changes, string counter, int most)
     {
-        if (facts.OsdReports.HasAny || Sabotage.Is(SabotageKind.IdsRepeat)) { return; }
-        foreach (OsdInfo osd in facts.Map.Osds)
+        if ((_gapEnds.TryGetValue(counter, out ulong end) && facts.Store.Counter(counter) >= end)
+            || !facts.Map.Osds.Exists(osd => osd.Boots > 0 && !facts.OsdReports.HasHeard(osd.Id))
+            || Sabotage.Is(SabotageKind.IdsRepeat))
         {
-            if (osd.Boots == 0) { continue; }
-            Reached.Mark("mon: ids passed by before an OSD is heard");
-            _ = changes.Take(counter, first: 1, count: (ulong)prng.Between(most / 10, most));
             return;
         }
+        Reached.Mark("mon: ids passed by before an OSD is heard");
+        ulong count = (ulong)prng.Between(most / 10, most);
+        _gapEnds[counter] = changes.Take(counter, first: 1, count) + count;
     }
 
     /// <summary>Returns a generation that exceeds all that this store has given out for the image, by a random step. A

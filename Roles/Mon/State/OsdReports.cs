@@ -25,7 +25,7 @@ internal sealed class OsdReports
     public IEnumerable<OsdReport> All => _osds.Values;
 
     /// <summary>True if any OSD has been heard since this monitor began to lead.</summary>
-    public bool HasAny => _osds.Count > 0;
+    public bool HasAny => _osds.Values.Exists(osd => HasHeard(osd.Id));
 
     /// <inheritdoc cref="MonFacts.Reset"/>
     public void Reset(long nowNanos)
@@ -53,6 +53,10 @@ internal sealed class OsdReports
 
     /// <returns>False if the OSD has not been heard since this monitor began to lead.</returns>
     public bool TryGet(OsdId id, out OsdReport? osd) => _osds.TryGetValue(id.Value, out osd);
+
+    /// <summary>True if the OSD has booted or reported at this leader. <see cref="Of"/> also makes empty reports.
+    /// </summary>
+    public bool HasHeard(OsdId id) => TryGet(id, out OsdReport? osd) && (osd!.HasStats || osd.IsBack);
 
     /// <summary>Returns the time since the OSD was heard; at most since this leadership began.</summary>
     public long SilenceNanos(OsdId id, long nowNanos)

@@ -48,31 +48,46 @@ public sealed class RestoredMonitorTests : IDisposable
         AwaitUp("osd.103");
     }
 
+    /// <summary>Nothing tells a cluster that all its devices went back together.</summary>
     [Fact]
     public void Two_images_with_one_id_are_named()
     {
-        _cluster.Kill("osd.0");
-        _cluster.Kill("mon.0");
-        File.Copy($"{_cluster.Root}/mon.0.img", Store);
-        _cluster.Run("mon.0", [Binary.Path, "mon", "--device", $"{_cluster.Root}/mon.0.img"]);
-        AwaitUp("osd.1");
-        Assert.Equal(MakeNewerImage(), MakeImageOnOldStore());
+        string[] servers = ["mon.0", "osd.0", "osd.1", "osd.2"];
+        string root = _cluster.Root;
+        _cluster.Stop();
+        foreach (string one in servers) { File.Copy($"{root}/{one}.img", $"{root}/{one}.old"); }
+        StartAll();
+        long alice = MakeNewerImage();
+        File.Move($"{root}/osd.1.img", $"{root}/osd.1.new");
+        foreach (string one in servers) { File.Move($"{root}/{one}.old", $"{root}/{one}.img", overwrite: true); }
+        StartAll();
+        Assert.Equal(alice, Make("vol/bob"));
+        foreach (string osd in servers[1..]) { _cluster.Kill(osd); }
+        File.Move($"{root}/osd.1.new", $"{root}/osd.1.img", overwrite: true);
         AwaitNewerMap();
 
-        _cluster.Cli("mon", "recover").Refused(5, "vol/alice has the id that the old store gave to vol/bob");
-        Assert.Contains("MIXED DATA: image vol/alice", _cluster.Cli("mon", "recover", "--force").Ok().Output,
-            StringComparison.Ordinal);
+        _cluster.Cli("mon", "recover", "--without-osds")
+            .Refused(5, "vol/alice has the id that the old store gave to vol/bob");
+        Assert.Contains("MIXED DATA: image vol/alice",
+            _cluster.Cli("mon", "recover", "--force", "--without-osds").Ok().Output, StringComparison.Ordinal);
     }
 
     public void Dispose() => _cluster.Dispose();
 
-    /// <summary>Only osd.1 and osd.2 hear of the image. Then all servers stop.</summary>
+    /// <summary>The OSDs that run hear of the image. Then all servers stop.</summary>
     private long MakeNewerImage()
     {
         long id = Make("vol/alice");
         _ = _cluster.Cli("bench", "rw", "vol/alice", "--fill", "--time", "0.1").Ok();
         _cluster.Stop();
         return id;
+    }
+
+    private void StartAll()
+    {
+        _cluster.Run("mon.0", [Binary.Path, "mon", "--device", $"{_cluster.Root}/mon.0.img"]);
+        StartOsds(_cluster, 0, 1, 2);
+        for (int id = 0; id < 3; id++) { AwaitUp($"osd.{id}"); }
     }
 
     private long MakeImageOnOldStore()
