@@ -55,11 +55,19 @@ internal static class MonRecoverCommand
 
     private static async ReactorTask<ExitCode> RunAsync(ClusterSession session, MonRecoverRequest wish)
     {
-        ControlRequest request = new() { MonRecover = wish };
-        MonRecoverResult result = (await session.AskAsync(request, "mon recover")).MonRecoverResult;
+        if (wish.KeepOsds.Count > 0
+            && await AskAsync(session, new(wish) { CheckOnly = true }) is { KnownEpoch: > 0, KeepsOsds: false })
+        {
+            throw new OperatorException(ExitCode.WrongState, "mon recover: the leading monitor is older than 0.4.0, "
+                + "and would drop the OSDs of --keep-osd: restart the monitors with this version");
+        }
+        MonRecoverResult result = await AskAsync(session, wish);
         CommandOutput.Print(session.Json, json => WriteJson(json, result), output => WriteText(output, result));
         return ExitCode.Ok;
     }
+
+    private static async ReactorTask<MonRecoverResult> AskAsync(ClusterSession session, MonRecoverRequest wish) =>
+        (await session.AskAsync(new ControlRequest { MonRecover = wish }, "mon recover")).MonRecoverResult;
 
     internal static void WriteText(TextWriter output, MonRecoverResult result)
     {

@@ -226,6 +226,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         kept.ForEach(newest.Keep);
         MonRecoverResult result = newest.Compare(_store.Map);
+        result.KeepsOsds = true;
         result.LostKeys.AddRange(newest.WithoutKeys(_store, onlyLocked: false));
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
