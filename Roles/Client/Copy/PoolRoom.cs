@@ -60,10 +60,11 @@ internal sealed class PoolRoom(ClusterSession session, string pool, string refus
     private static long AvailableOf(PoolUsage usage) =>
         usage is { HasUnreported: false, UsedBytes: 0, AvailableBytes: 0 } ? long.MaxValue : usage.AvailableBytes;
 
-    /// <returns>Null if the key has no right to the pool as a whole, or there is no such pool.</returns>
+    /// <returns>Null if there is no such pool, or an older monitor hides it from a key for single images.</returns>
     private async ReactorTask<PoolUsage?> AskAsync()
     {
-        ControlReply reply = await session.Mon.RequestAsync(new ControlRequest { Df = new() }, session.TimeoutNanos);
+        ControlRequest request = new() { Df = new() { WithRoom = true } };
+        ControlReply reply = await session.Mon.RequestAsync(request, session.TimeoutNanos);
         ClusterSession.Require(reply, refused);
         return reply.DfResult.Pools.FirstOrDefault(one => one.Name == pool);
     }

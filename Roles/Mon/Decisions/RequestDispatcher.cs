@@ -170,8 +170,10 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.Df when request.Df.LeavingHost.Length > 0
                 && !new RoomForecast(_facts).IsPossible =>
                 Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their room yet"),
-            ControlRequest.CommandOneofCase.Df => Answer(
-                new ControlReply { DfResult = await _reports.DfAsync(View(rights), request.Df.LeavingHost) }),
+            ControlRequest.CommandOneofCase.Df => Answer(new ControlReply
+            {
+                DfResult = await _reports.DfAsync(View(rights), request.Df.LeavingHost, request.Df.WithRoom),
+            }),
             ControlRequest.CommandOneofCase.PgStats => Answer(
                 new ControlReply
                 {

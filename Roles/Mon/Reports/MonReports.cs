@@ -89,7 +89,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
     public ReactorTask<HealthResult> HealthAsync(MapView view, long nowNanos) => _health.MakeAsync(view, nowNanos);
 
     /// <inheritdoc cref="StatusAsync"/>
-    public async ReactorTask<DfResult> DfAsync(MapView view, string leavingHost = "")
+    public async ReactorTask<DfResult> DfAsync(MapView view, string leavingHost = "", bool withRoom = false)
     {
         DfResult whole = await _usage.MakeAsync(view.SeesStatus ? leavingHost : "");
         if (view.SeesStatus) { return whole; }
@@ -97,6 +97,15 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
         foreach (PoolUsage pool in whole.Pools)
         {
             if (view.SeesWhole(new PoolId(pool.Id))) { result.Pools.Add(pool); }
+            else if (withRoom && view.SingleImages.Values.Contains(pool.Id))
+            {
+                result.Pools.Add(new PoolUsage
+                {
+                    Name = pool.Name,
+                    AvailableBytes = pool.AvailableBytes,
+                    Unreported = pool.Unreported,
+                });
+            }
         }
         return result;
     }
