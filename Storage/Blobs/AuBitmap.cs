@@ -47,6 +47,10 @@ internal sealed unsafe class AuBitmap : IDisposable
     /// <summary>Number of freed units whose old contents the device still holds.</summary>
     public int Freed => _freed.Count;
 
+    /// <summary>Number of free units for which the device can get no storage. While there are such, freed units go
+    /// first: only they are sure to have some.</summary>
+    public long Unbacked { get; set; }
+
     public bool IsUsed(uint au) => Has(_used, au);
 
     /// <returns>False if the unit does not exist or is already taken. During recovery the latter is a double
@@ -66,7 +70,7 @@ internal sealed unsafe class AuBitmap : IDisposable
     public uint TryAllocate()
     {
         if (Free == 0) { return BlobGeometry.None; }
-        if (Free == (uint)_freed.Count) { return UseFreed(1); }
+        if (Free == (uint)_freed.Count || (Unbacked > 0 && _freed.Count > 0)) { return UseFreed(1); }
         uint au = NextFree();
         Set(_taken, au);
         Use(au);
@@ -84,6 +88,7 @@ internal sealed unsafe class AuBitmap : IDisposable
             if (found == count) { return UseFreed(count); }
             for (; found > 0; found--) { _freed.PushBack(_freed.PopFront()); }
         }
+        if (Unbacked > 0 && count > 1 && Free - _freed.Count - Unbacked < count) { return BlobGeometry.None; }
         if (Free - (uint)_freed.Count < (uint)count) { return LetFreedMerge(); }
         uint at = NextFree();
         int run = 0;
@@ -138,6 +143,21 @@ internal sealed unsafe class AuBitmap : IDisposable
         return count;
     }
 
+    /// <summary>Like <see cref="BeginDiscard"/>, for the next free units that are not known as freed.</summary>
+    /// <param name="first">The search begins here. Gets the first of the units.</param>
+    public int BeginDiscardOfUnknown(int most, ref uint first)
+    {
+        while (first < _count && Has(_taken, first))
+        {
+            first = _taken[first >> 6] == ulong.MaxValue ? (first | 63) + 1 : first + 1;
+        }
+        long end = Math.Min(_count, first + Math.Min(most, (Free + 1) / 2));
+        uint au = first;
+        for (; au < end && !Has(_taken, au); au++) { Set(_taken, au); }
+        Free -= au - first;
+        return (int)(au - first);
+    }
+
     /// <summary>Makes the units free, like those never used.</summary>
     public void EndDiscard(uint first, int count)
     {
@@ -181,9 +201,10 @@ internal sealed unsafe class AuBitmap : IDisposable
     }
 
     /// <summary>Moves freed units to those never used, where they may form runs with their neighbours. Called when
-    /// there was no run. These units are not discarded.</summary>
+    /// there was no run. These units are not discarded, so a device that lacks storage keeps them known.</summary>
     private uint LetFreedMerge()
     {
+        if (Unbacked > 0) { return BlobGeometry.None; }
         for (int i = 0; i < RunReach && _freed.TryPopFront(out uint au); i++) { Clear(_taken, au); }
         _unneeded = Math.Min(_unneeded, _freed.Count);
         return BlobGeometry.None;

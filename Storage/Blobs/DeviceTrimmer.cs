@@ -23,6 +23,8 @@ internal sealed class DeviceTrimmer(
 
     private bool _running;
     private bool _stopped;
+    private bool _hasSwept;
+    private bool _isSweeping;
 
     /// <summary>Starts the rounds after units have been freed. They continue until all of these units are used again or
     /// discarded.</summary>
@@ -31,6 +33,16 @@ internal sealed class DeviceTrimmer(
         if (_running || _stopped) { return; }
         _running = true;
         RunAsync(store).Start();
+    }
+
+    /// <summary>Discards all free units that no round will, once each time that the device runs short of storage. A
+    /// start forgets which units were freed, so their storage would count as room although no write finds it.</summary>
+    public void SweepIfShort(SpaceAllocator store)
+    {
+        _hasSwept &= store.UnbackedAus > 0;
+        if (store.UnbackedAus == 0 || store.IsIncomplete || _hasSwept || _isSweeping) { return; }
+        _hasSwept = _isSweeping = true;
+        SweepAsync(store).Start();
     }
 
     /// <summary>Stops the rounds. The store is not used after that.</summary>
@@ -58,6 +70,18 @@ internal sealed class DeviceTrimmer(
         _running = false;
     }
 
+    private async ReactorTask SweepAsync(SpaceAllocator store)
+    {
+        uint first = 0;
+        int most = MaxBytes / store.Geometry.AuBytes;
+        while (!_stopped && _hasSwept && store.BeginDiscardOfUnknown(most, ref first) is > 0 and int count)
+        {
+            await DiscardRunAsync(store, first, count);
+            first += (uint)count;
+        }
+        _isSweeping = false;
+    }
+
     /// <param name="keepsSpare">True = ends early if writes or load leave only spare units.</param>
     /// <returns>Number of the units that were not discarded.</returns>
     private async ReactorTask<int> DiscardAsync(SpaceAllocator store, int units, bool keepsSpare)
@@ -66,14 +90,19 @@ internal sealed class DeviceTrimmer(
         {
             int count = store.BeginDiscard(Math.Min(units, MaxBytes / store.Geometry.AuBytes), out uint first);
             if (count == 0) { break; }
-            long began = reactor.NowNanos;
-            _ = await device.DiscardAsync(store.Geometry.AddressOfAu(first), count * store.Geometry.AuBytes);
-            if (_stopped) { break; }
-            store.EndDiscard(first, count);
+            await DiscardRunAsync(store, first, count);
             units -= count;
-            await RestAsync(store, reactor.NowNanos - began);
         }
         return units;
+    }
+
+    private async ReactorTask DiscardRunAsync(SpaceAllocator store, uint first, int count)
+    {
+        long began = reactor.NowNanos;
+        _ = await device.DiscardAsync(store.Geometry.AddressOfAu(first), count * store.Geometry.AuBytes);
+        if (_stopped) { return; }
+        store.EndDiscard(first, count);
+        await RestAsync(store, reactor.NowNanos - began);
     }
 
     private long CountSpare(SpaceAllocator store) => policy.CountSpareAus(Yields(store));

@@ -51,6 +51,9 @@ internal sealed class SpaceAllocator : IDisposable
     /// <summary>Units that can be allocated now.</summary>
     public uint FreeAus => _bitmap.Free;
 
+    /// <inheritdoc cref="AuBitmap.Unbacked"/>
+    public long UnbackedAus { get => _bitmap.Unbacked; set => _bitmap.Unbacked = value; }
+
     /// <summary>Free pages in units that have used ones.</summary>
     public long Vacancies => _pages.Vacancies;
 
@@ -152,6 +155,9 @@ internal sealed class SpaceAllocator : IDisposable
         if (_bitmap.Freed > 0) { _trimmer?.Start(this); }
     }
 
+    /// <inheritdoc cref="DeviceTrimmer.SweepIfShort"/>
+    public void SweepIfShort() => _trimmer?.SweepIfShort(this);
+
     /// <summary>Number of free units whose old contents the device still holds.</summary>
     internal int FreedAus => _bitmap.Freed;
 
@@ -162,6 +168,14 @@ internal sealed class SpaceAllocator : IDisposable
     internal int BeginDiscard(int most, out uint first)
     {
         int count = _bitmap.BeginDiscard(most, out first);
+        LeavingAus += count;
+        return count;
+    }
+
+    /// <inheritdoc cref="AuBitmap.BeginDiscardOfUnknown"/>
+    internal int BeginDiscardOfUnknown(int most, ref uint first)
+    {
+        int count = _bitmap.BeginDiscardOfUnknown(most, ref first);
         LeavingAus += count;
         return count;
     }

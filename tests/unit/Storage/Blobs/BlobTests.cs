@@ -31,6 +31,38 @@ public sealed class BlobTests
         }
     }
 
+    [Fact]
+    public void A_device_that_lacks_storage_gets_freed_units_first_and_no_run_beyond_its_storage()
+    {
+        using AuBitmap bitmap = new(100) { Unbacked = 91 };
+        Assert.Equal(0u, bitmap.TryAllocateRun(8));
+        uint[] freed = [1, 3, 5];
+        foreach (uint au in freed) { bitmap.Release(au); }
+        Assert.Equal(BlobGeometry.None, bitmap.TryAllocateRun(2));
+        Assert.All(freed, _ => Assert.Contains(bitmap.TryAllocate(), freed));
+        Assert.Equal(8u, bitmap.TryAllocate());
+    }
+
+    [Fact]
+    public void A_sweep_takes_each_free_unit_that_is_not_known_as_freed()
+    {
+        using AuBitmap bitmap = new(300);
+        List<uint> unknown = [], swept = [];
+        for (uint au = 0; au < 300; au++)
+        {
+            if (au % 7 == 0 || au is >= 60 and < 192) { Assert.True(bitmap.TryMark(au)); } else { unknown.Add(au); }
+        }
+        bitmap.Release(14);
+        uint first = 0;
+        while (bitmap.BeginDiscardOfUnknown(most: 4, ref first) is > 0 and int count)
+        {
+            Assert.Equal(unknown.Count + 1 - count, (int)bitmap.Free);
+            bitmap.EndDiscard(first, count);
+            for (int i = 0; i < count; i++) { swept.Add(first++); }
+        }
+        Assert.Equal(unknown, swept);
+    }
+
     [Theory]
     [InlineData(1u)]
     [InlineData(63u)]
