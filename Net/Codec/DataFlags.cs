@@ -13,6 +13,9 @@ internal enum DataFlags : byte
     /// space are sent as a Write.</summary>
     NoHole = 1,
 
+    /// <summary>Fill only: a trim covers a part of the block, and waits for it. Older OSDs ignore it.</summary>
+    ForTrim = NoHole,
+
     /// <summary>True if this request was sent before, perhaps to another OSD. For statistics: duplicates
     /// are known by their sequence.</summary>
     Resent = 2,

@@ -107,6 +107,9 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>Features that the peer announced on its last connection; null = it was never connected.</summary>
     public HelloFeatures? Features { get; private set; }
 
+    /// <summary>True if both ends have <see cref="HelloFeatures.RoomLadder"/>.</summary>
+    public bool KnowsLadder => (_host.Options.Features & (Features ?? 0) & HelloFeatures.RoomLadder) != 0;
+
     /// <summary>Time at which the link went down.</summary>
     public long DownSince { get; private set; }
 
@@ -239,7 +242,17 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>Sends the frame under construction.</summary>
     public void Flush()
     {
-        if (_writer.IsEmpty) { return; }
+        if (!_writer.IsEmpty) { SendFrame(); }
+    }
+
+    /// <summary>Sends the grant in a frame without messages, unless a frame is about to leave.</summary>
+    public void TellGrant()
+    {
+        if (IsUp && _writer.IsEmpty && KnowsLadder) { SendFrame(); }
+    }
+
+    private void SendFrame()
+    {
         _writer.SenderIsFull = _host.IsStoreFull;
         _writer.SenderTakesOverwrites = _host.TakesOverwrites;
         _writer.GrantBlocks = _host.Grants.OwnBlocks;

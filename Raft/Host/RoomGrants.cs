@@ -30,6 +30,9 @@ internal sealed class RoomGrants(RaftHost host)
     /// <summary>Upper bound of the room that uncommitted entries have taken of this shard's own share.</summary>
     private long _ownBytes;
 
+    /// <summary>The largest grant that a peer may still count on.</summary>
+    private uint _toldBlocks;
+
     /// <summary>Blocks that this shard grants each peer; 0 = it sets no limit.</summary>
     public uint OwnBlocks { get; private set; }
 
@@ -43,6 +46,16 @@ internal sealed class RoomGrants(RaftHost host)
         }
         _offeredBytes = bytes;
         OwnBlocks = (uint)Math.Clamp(bytes / Units.BlockBytes / _shares, 1, uint.MaxValue);
+        _toldBlocks = uint.Max(_toldBlocks, OwnBlocks);
+    }
+
+    /// <summary>Tells all peers when the grant of a full shard has halved. An idle leader would otherwise count on room
+    /// that a busy one has used up.</summary>
+    public void TellIfShrunk()
+    {
+        if (!host.IsStoreFull || OwnBlocks > _toldBlocks / 2) { return; }
+        _toldBlocks = OwnBlocks;
+        foreach (PeerLink link in host.Links) { link.TellGrant(); }
     }
 
     /// <summary>Called when a link has come or gone, or has got its first group or lost its last. The next frame

@@ -1,12 +1,11 @@
 using System;
 using Fastblock.Native.Base;
-using Fastblock.Net.Transport;
 
 namespace Fastblock.Raft.Host;
 
 /// <summary>Leader: what the room of the other members allows a group. See docs/decisions/full-clusters.md.
 /// <para>A voter is <em>fit</em> unless it is slow, away, overbooked, or lacks an entry that its grant does not
-/// cover: an old one, or one that it has missed. If the fit voters are a majority, all other members are
+/// cover: an old one, or one that it has missed or refused. If the fit voters are a majority, all other members are
 /// <em>spare</em>. A spare member may refuse entries for which it has no room. It is not enough that the others are a
 /// majority without one member: two slow followers would both be spare, and refuse the same entry for ever.
 /// </para></summary>
@@ -50,12 +49,9 @@ internal sealed class VoterRoom(RaftHost host, RaftGroup group, RaftNode node)
     {
         get
         {
-            long since = host.Reactor.NowNanos - host.ElectionTimeoutNanos;
             for (int i = 0; i < group.Peers.Length; i++)
             {
-                Progress peer = node.Peers[i];
-                bool refuses = peer.State == ProgressState.Snapshot
-                    || (peer.RefusedAt > since && peer.RefusesSince != long.MaxValue);
+                bool refuses = node.Peers[i].State == ProgressState.Snapshot || Refuses(i);
                 if (refuses && IsFullVoter(i) && !node.CanCommitWithout(i, host.Reactor.NowNanos)) { return true; }
             }
             return false;
@@ -135,8 +131,11 @@ internal sealed class VoterRoom(RaftHost host, RaftGroup group, RaftNode node)
         return node.IsMajority(!IsSelfOverbooked, counts);
     }
 
-    private bool IsFit(int at) =>
-        node.Peers[at].Match >= LogIndex.Max(_old, group.Peers[at].MissedUpTo) && IsPresent(at) && !IsOverbooked(at);
+    private bool IsFit(int at) => node.Peers[at].Match >= LogIndex.Max(_old, group.Peers[at].MissedUpTo)
+        && IsPresent(at) && !IsOverbooked(at) && !(group.Peers[at].Link.IsFull && Refuses(at));
+
+    private bool Refuses(int at) => node.Peers[at].RefusesSince != long.MaxValue
+        && node.Peers[at].RefusedAt > host.Reactor.NowNanos - host.ElectionTimeoutNanos;
 
     /// <summary>True for a voter that only counts as slow, and has more entries than another. Two voters are never
     /// ahead of each other, so one of them is needed.</summary>
@@ -153,6 +152,5 @@ internal sealed class VoterRoom(RaftHost host, RaftGroup group, RaftNode node)
     /// <summary>A full follower of release 0.2.0 or earlier never says that it takes overwrites.</summary>
     private bool IsOverbooked(int at) => group.Peers[at].Link is { IsFull: true, TakesOverwrites: false };
 
-    private bool KnowsLadder(int at) =>
-        (host.Options.Features & (group.Peers[at].Link.Features ?? 0) & HelloFeatures.RoomLadder) != 0;
+    private bool KnowsLadder(int at) => group.Peers[at].Link.KnowsLadder;
 }

@@ -32,7 +32,7 @@ internal static class CsiRoutes
         Catalog catalog = new(cluster);
         VolumeRemoval removal = new(cluster, catalog, busy, log);
         VolumeCreation creation = new(cluster, catalog, busy, removal);
-        VolumeChanges changes = new(cluster, catalog, busy);
+        VolumeChanges changes = new(cluster, catalog, busy, log);
         VolumeQuestions questions = new(cluster, catalog);
         SnapshotChanges snapshots = new(catalog, busy, removal);
         SnapshotQuestions lists = new(cluster, catalog);

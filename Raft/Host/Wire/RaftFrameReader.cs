@@ -48,7 +48,7 @@ internal ref struct RaftFrameReader
         reader = default;
         if (body.Length < RaftFrameFormat.HeaderBytes) { return false; }
         int messages = BinaryPrimitives.ReadUInt16LittleEndian(body);
-        if (messages is 0 or > RaftFrameFormat.MaxMessages) { return false; }
+        if (messages > RaftFrameFormat.MaxMessages) { return false; }
         // other bits belong to a later version
         ushort flags = BinaryPrimitives.ReadUInt16LittleEndian(body[RaftFrameFormat.FlagsOffset..]);
         reader = new RaftFrameReader(body, payloadBytes, messages)

@@ -90,5 +90,5 @@ internal sealed class ClientCore : IRunnable, IDisposable
 
     private ImageCore ImagesOn(Reactor reactor, ITransport transport, MonClient mon) => new(reactor, transport,
         new MonImageAuthority(reactor, mon, _session.Instance) { Processes = OwnerProcesses.Instance },
-        _session.ImageOptions);
+        _session.ImageOptions with { LogsNoSpace = true });
 }

@@ -158,15 +158,22 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         else if (op.WaitsForRoom)
         {
             Stats.WaitsForRoom++;
-            if (Reactor.NowNanos >= _nextFullLineNanos)
+            if (BeginsToLackRoom())
             {
                 _options.Log?.Warn($"{Name}: writes wait for room, since the pool is full: see 'fastblock health'");
             }
-            _nextFullLineNanos = Reactor.NowNanos + (60 * _options.FullRetryNanos);
         }
         else if (Parent is null) { op.Pg.Unpark(op, Errno.Io); }
         else { Parent.FillEdgesAsync(op).Start(); }
         ServeStalled();
+    }
+
+    /// <summary>Notes a change without room. True for the first one after a pause, which gets a log line.</summary>
+    private bool BeginsToLackRoom()
+    {
+        bool isFirst = Reactor.NowNanos >= _nextFullLineNanos;
+        _nextFullLineNanos = Reactor.NowNanos + (60 * _options.FullRetryNanos);
+        return isFirst;
     }
 
     void IRequestListener.OnFinished(ObjectOp op, Errno status)
@@ -203,7 +210,15 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             ServeStalled();
             return;
         }
-        if (status != Errno.None) { io.Fail(status); }
+        if (status == Errno.NoSpace && kind is DataOp.Discard or DataOp.WriteZeroes or DataOp.Mask)
+        {
+            io.Progress.LackedRoom = true;
+        }
+        else if (status != Errno.None) { io.Fail(status); }
+        if (status == Errno.NoSpace && _options.LogsNoSpace && BeginsToLackRoom())
+        {
+            _options.Log?.Warn($"{Name}: writes fail with ENOSPC, since the pool is full: see 'fastblock health'");
+        }
         // A stalled I/O is continued by ServeStalled. It may have ended there and belong to its owner again.
         bool waits = io.Progress.IsStalled;
 
@@ -428,7 +443,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         _holes.ListIfDue();
         progress.IsIssuing = false;
         bool isIssued = progress.IssuedBytes == io.LengthBytes || io.Status != Errno.None;
-        if (isIssued && progress.PartsInFlight == 0 && !progress.IsStalled) { End(io); }
+        if (!isIssued || progress.PartsInFlight > 0 || progress.IsStalled) { return; }
+        if (progress.LackedRoom) { io.Fail(Errno.NoSpace); }
+        End(io);
     }
 
     private PgRequests FillNextPart(ObjectOp op, ImageIo io, ref ImageIoProgress progress)
@@ -462,7 +479,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         {
             _image.Stored.Add(index);
         }
-        op.Flags = DataFlags.None;
+        op.Flags = io.IsForTrim ? DataFlags.ForTrim : DataFlags.None;
         op.ObjectIndex = index;
         op.OffsetBytes = (uint)within;
         op.LengthBytes = (int)Math.Min(end - within, io.LengthBytes - progress.IssuedBytes);
@@ -483,7 +500,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         if (io.IsChange) { _image.Stored.Add(op.ObjectIndex); }
         long at = io.OffsetBytes + op.IoOffsetBytes, end = at + op.LengthBytes;
         if (io.ChangedSince == 0 && (_holes.OfParent?.FindData(at, end) ?? end) == end) { return false; }
-        op.Flags = DataFlags.Inherits;
+        op.Flags |= DataFlags.Inherits;
         if (op.Op is DataOp.Discard or DataOp.WriteZeroes && Units.BlocksRoundedUp(at) < end / Units.BlockBytes)
         {
             op.Op = DataOp.Mask;

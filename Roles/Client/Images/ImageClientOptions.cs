@@ -30,6 +30,9 @@ internal sealed record ImageClientOptions
     /// <summary>Tells whether a change waits for room instead of failing; null = it fails. Any thread.</summary>
     public Func<bool>? WaitsWhenFull { get; init; }
 
+    /// <summary>True if changes that fail for lack of room get a log line. A command reports that itself.</summary>
+    public bool LogsNoSpace { get; init; }
+
     /// <summary>Pause between the attempts of changes that wait for room.</summary>
     public long FullRetryNanos { get; init; } = Units.NanosPerSecond;
 

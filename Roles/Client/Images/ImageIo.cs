@@ -43,6 +43,9 @@ internal sealed class ImageIo(IImageIoListener listener)
     /// <summary>True if a BlockMap reports only data that a clone inherits; set after <see cref="Prepare"/>.</summary>
     public bool OnlyInherited { get; set; }
 
+    /// <summary>True if a trim waits for this Fill; set after <see cref="Prepare"/>.</summary>
+    public bool IsForTrim { get; set; }
+
     /// <summary>True if the owner wants the checksums of a Read: see <see cref="BlockCrcs"/>.</summary>
     public bool WantsCrcs { get; set; }
 
@@ -206,7 +209,7 @@ internal sealed class ImageIo(IImageIoListener listener)
         Array.Clear(_data, 0, _dataCount);
         _dataCount = 0;
         Op = ImageOp.None;
-        (NoHole, WantsCrcs, HasCrcs) = (false, false, false);
+        (NoHole, IsForTrim, WantsCrcs, HasCrcs) = (false, false, false, false);
         (IsMapHole, ChangedSince, OnlyInherited) = (false, 0, false);
     }
 

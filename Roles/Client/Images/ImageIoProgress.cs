@@ -31,6 +31,10 @@ internal struct ImageIoProgress
     /// the expected contents.</summary>
     public ulong Holes;
 
+    /// <summary>True if a part of a trim has found no room. The trim fails only at its end: other parts may free some.
+    /// </summary>
+    public bool LackedRoom;
+
     /// <summary>True while parts of the I/O are being made.</summary>
     public bool IsIssuing;
 }

@@ -79,13 +79,14 @@ internal sealed class Catalog(ClusterLink cluster)
 
     /// <summary>Labels an image that the operator has made, so that the monitors refuse to rename it. The driver would
     /// take a renamed volume as deleted, while its node still writes.</summary>
-    public void Adopt(KnownVolume volume)
+    /// <returns>False if there is no room for the label.</returns>
+    public bool TryAdopt(KnownVolume volume)
     {
-        if (volume.Labels.ContainsKey(CsiLabels.Name) || volume.Labels.ContainsKey(CsiLabels.Adopted)) { return; }
-        // An image without room for one more label is attached all the same.
-        if (LabelRules.WhyNot(new() { volume.Labels, { CsiLabels.Adopted, "yes" } }) is not null) { return; }
+        if (volume.Labels.ContainsKey(CsiLabels.Name) || volume.Labels.ContainsKey(CsiLabels.Adopted)) { return true; }
+        if (LabelRules.WhyNot(new() { volume.Labels, { CsiLabels.Adopted, "yes" } }) is not null) { return false; }
         try { Label(volume, CsiLabels.Adopted, "yes"); }
-        catch (OperatorException full) when (full.Reason is ErrorCode.NoSpace) { }
+        catch (OperatorException full) when (full.Reason is ErrorCode.NoSpace) { return false; }
+        return true;
     }
 
     private void RequireSeen(string pool)

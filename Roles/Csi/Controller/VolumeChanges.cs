@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Csi.Calls;
 using Fastblock.Roles.Csi.Cluster;
@@ -7,7 +8,7 @@ using Fastblock.Roles.Csi.Proto;
 namespace Fastblock.Roles.Csi.Controller;
 
 /// <summary>Attaches, detaches, expands and limits volumes.</summary>
-internal sealed class VolumeChanges(ClusterLink cluster, Catalog catalog, BusyNames busy)
+internal sealed class VolumeChanges(ClusterLink cluster, Catalog catalog, BusyNames busy, Log log)
 {
     public Nothing Attach(AttachCall call)
     {
@@ -24,7 +25,10 @@ internal sealed class VolumeChanges(ClusterLink cluster, Catalog catalog, BusyNa
         }
         AttachMode mode = call.ReadOnly || use.IsReadOnly ? AttachMode.ReadOnly
             : use.IsShared ? AttachMode.Shared : AttachMode.Write;
-        catalog.Adopt(volume);
+        if (!catalog.TryAdopt(volume))
+        {
+            log.Warn($"{volume.Spec} has no room for the label that protects its name: do not rename it");
+        }
         ImageAttachRequest request = new() { Image = volume.Id, Host = host, Mode = mode };
         cluster.Ask($"attaching {volume.Spec}", () => cluster.Attachments.AttachAsync(request));
         return new Nothing();

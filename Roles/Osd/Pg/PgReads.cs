@@ -84,12 +84,13 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
     /// <summary>Goes on with a confirmed read of a leader that cannot commit, unless its result is open.</summary>
     public void OnUncommitted(ReadOp op)
     {
-        if (!UncommittedReads.MayServe(_pg, op))
+        if (!UncommittedReads.MayServe(_pg, op, out bool isOpening))
         {
             FinishRead(op, DataStatus.Again);
             return;
         }
         Reached.Mark("osd: read without a commit");
+        op.IsOpening = isOpening;
         OnConfirmed(op);
     }
 
@@ -137,8 +138,9 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         // fenced.
         if (op.OwnerGeneration != 0)
         {
-            SessionVerdict verdict = _pg.Sessions.Find(op.Target.Image)?.JudgeOwner(op.OwnerGeneration)
-                ?? SessionVerdict.UnknownSession;
+            ImageSession? session = _pg.Sessions.Find(op.Target.Image);
+            SessionVerdict verdict = op.IsOpening && op.OwnerGeneration > (session?.OwnerGeneration ?? 0)
+                ? SessionVerdict.Fresh : session?.JudgeOwner(op.OwnerGeneration) ?? SessionVerdict.UnknownSession;
             if (verdict != SessionVerdict.Fresh)
             {
                 FinishRead(op, PgReplica.StatusOf(verdict));

@@ -37,7 +37,7 @@ internal sealed partial class PgReplica : IStateMachine
         BlocksPerObject = blocksPerObject;
         _sessions = new PgSessions(blocksPerObject);
         Scrub = new PgScrub(shard, this);
-        Room = new EntryRoom(id, shard.Objects, shard.Space);
+        Room = new EntryRoom(id, shard.Objects, shard.Space, shard.Host);
         Admission = new WriteAdmission(this, shard);
         Writes = new PgWrites(this, shard);
         Reads = new PgReads(this, shard);

@@ -177,8 +177,13 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _ => (request.OffsetBytes | request.LengthBytes) % Units.BlockBytes == 0 ? PgOpKind.Discard
                 : PgOpKind.WriteZeroes,
         },
-        Flags = request.Op == DataOp.Fill ? PgOpHeader.Fills
-            : (request.Flags & DataFlags.Flat) != 0 ? PgOpHeader.Flat : (byte)0,
+        Flags = request.Op switch
+        {
+            DataOp.Fill when (request.Flags & DataFlags.ForTrim) != 0 && request.Blocks == 1 =>
+                PgOpHeader.Fills | PgOpHeader.ForTrim,
+            DataOp.Fill => PgOpHeader.Fills,
+            _ => (request.Flags & DataFlags.Flat) != 0 ? PgOpHeader.Flat : (byte)0,
+        },
         ObjectIndex = request.Op == DataOp.Mask ? request.Object.ToMask().Index : request.ObjectIndex,
         Image = request.Image.Value,
         OwnerGeneration = request.OwnerGeneration,

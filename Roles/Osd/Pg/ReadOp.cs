@@ -45,6 +45,9 @@ internal sealed class ReadOp : ObjectRead
     /// <summary>True if this replica was a follower when the read began.</summary>
     public bool IsByFollower { get; set; }
 
+    /// <summary>True if the entry that opens the client's session is in the log, and not applied.</summary>
+    public bool IsOpening { get; set; }
+
     /// <summary>Maximum bytes of data in the answer.</summary>
     public int AnswerBytes => Op == DataOp.BlockMap ? 0 : Count * Units.BlockBytes;
 
@@ -92,7 +95,7 @@ internal sealed class ReadOp : ObjectRead
         IsGivenUp = false;
         Inherits = (request.Flags & DataFlags.Inherits) != 0;
         IsForAnyReplica = (request.Flags & DataFlags.AnyReplica) != 0;
-        OwnerGeneration = request.OwnerGeneration;
+        (OwnerGeneration, IsOpening) = (request.OwnerGeneration, false);
         Target = request.Object;
         From = request.FirstBlock;
         Count = request.Blocks;

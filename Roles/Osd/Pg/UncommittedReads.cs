@@ -1,3 +1,4 @@
+using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Raft;
@@ -12,20 +13,25 @@ namespace Fastblock.Roles.Osd.Pg;
 internal static class UncommittedReads
 {
     /// <summary>True if a read is independent of all entries that the leader has not applied.</summary>
-    public static bool MayServe(PgReplica pg, ReadOp read)
+    /// <param name="isOpening">Gets true if one of them opens the reader's session.</param>
+    public static bool MayServe(PgReplica pg, ReadOp read, out bool isOpening)
     {
+        isOpening = false;
         if (pg.Splits.IsForking) { return false; }
         for (LogIndex index = pg.Group!.LastIndex; index > pg.Group.Applied; index = index.Previous)
         {
             EntryView entry = pg.Group.ViewUnapplied(index);
             if (entry.Kind != EntryKind.Data || Sabotage.Is(SabotageKind.ReadIgnoresUnapplied)) { continue; }
-            if (!PgOpHeader.TryRead(entry.Header, pg.BlocksPerObject, out PgOpHeader op) || Changes(in op, read))
-            {
-                return false;
-            }
+            if (!PgOpHeader.TryRead(entry.Header, pg.BlocksPerObject, out PgOpHeader op)) { return false; }
+            if (LetsIn(in op, PgOpHeader.FellowsOf(entry.Header), read)) { isOpening = true; }
+            else if (Changes(in op, read)) { return false; }
         }
         return true;
     }
+
+    private static bool LetsIn(in PgOpHeader op, ReadOnlySpan<ulong> fellows, ReadOp read) =>
+        op.Kind == PgOpKind.OpenSession && op.ImageId == read.Target.Image
+        && (op.OwnerGeneration == read.OwnerGeneration || fellows.Contains(read.OwnerGeneration));
 
     private static bool Changes(in PgOpHeader op, ReadOp read) => op.Kind switch
     {
@@ -37,7 +43,9 @@ internal static class UncommittedReads
             when read.Op != DataOp.ListObjects => op.ObjectId == read.Target.ToMask() || (op.ObjectId == read.Target
                 && op.FirstBlock < read.From + read.Count && read.From < op.FirstBlock + op.Blocks),
         // A map names the newest writer. By that a clone's reader knows that it may still read the parent.
-        PgOpKind.OpenSession or PgOpKind.CloseSession => read.OwnerGeneration != 0 || read.Op == DataOp.BlockMap,
+        PgOpKind.OpenSession or PgOpKind.CloseSession when read.OwnerGeneration == 0 => read.Op == DataOp.BlockMap,
+        PgOpKind.OpenSession => op.OwnerGeneration > read.OwnerGeneration,
+        PgOpKind.CloseSession => op.OwnerGeneration == read.OwnerGeneration,
         _ => true, // the image's size, or its list of objects
     };
 }

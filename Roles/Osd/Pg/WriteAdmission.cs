@@ -64,8 +64,10 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
 
     private RaftGroup Group => pg.Group!;
 
-    /// <summary>True if one of the replicas has no room for new data.</summary>
-    public bool IsFull => shard.Space.IsFull || Group.Voters.HasFullVoter || IsMarked(shard.Map, Group.Members);
+    /// <summary>True if one of the replicas has no room for new data. The marks of a map that has not been
+    /// renewed for long do not count: the room may be back.</summary>
+    public bool IsFull => shard.Space.IsFull || Group.Voters.HasFullVoter
+        || (IsMarked(shard.Map, Group.Members) && shard.HasMonitors(shard.Reactor.NowNanos - RoomSpell.PatienceNanos));
 
     /// <summary>The table of request, state and answer.</summary>
     /// <returns>Ok; Again; NoSpace.</returns>
@@ -185,7 +187,8 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
         {
             return Need.Overwrite;
         }
-        return purpose is RoomPurpose.Data ? Need.Data : Need.Relief;
+        // A tenant could otherwise pass its quota by trimming one sector of each inherited block.
+        return purpose is RoomPurpose.Data || (header.IsFill && IsOverQuota) ? Need.Data : Need.Relief;
     }
 
     /// <summary>True if no block of a change is a hole. A hole may need room even inside an allocated unit, if the

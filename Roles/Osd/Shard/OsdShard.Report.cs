@@ -91,6 +91,7 @@ internal sealed partial class OsdShard
         DeleteRemovedSessions();
         Census.Tend();
         TendPages();
+        Objects.Blobs.SweepIfShort();
         Host.Grants.Tend();
         _format.Follow(_options.WriteOnce);
         Copies.Tend();

@@ -16,7 +16,8 @@ internal sealed partial class OsdShard
     private void MeasureRoom()
     {
         bool wasMissing = Space.Device.MissingBytes > 0;
-        DeviceRoom room = Space.Device = Sabotage.Is(SabotageKind.NoStoreReserve) ? default : Part.MeasureRoom();
+        DeviceRoom room = Sabotage.Is(SabotageKind.NoStoreReserve) ? default : Part.MeasureRoom();
+        Space.OnMeasured(room);
         if (wasMissing || room.MissingBytes == 0) { return; }
         // A file in memory reserves nothing while it fits. The logs of its neighbours would now take the last room.
         if (!_hasMissedRoom) { ReserveLog(); }

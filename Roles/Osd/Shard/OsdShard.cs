@@ -172,6 +172,7 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         Host.IsStoreFull = Space.IsFull;
         Host.TakesOverwrites = !Host.IsStoreFull || !Space.IsOverbooked;
         Host.Grants.Offer(Space.OfferedBytes);
+        Host.Grants.TellIfShrunk();
         Space.OnIterationEnd();
         if (_toPump.Count == 0) { return; }
         _pumping.AddRange(_toPump);

@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Raft.Host;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Places;
@@ -6,12 +7,15 @@ using Fastblock.Storage.Objects.Places;
 namespace Fastblock.Roles.Osd.Space;
 
 /// <summary>The room of one replica's entries, from their append until they are applied or dropped.</summary>
-internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space)
+internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, RaftHost host)
 {
     private readonly EntryPromises _promises = new(objects.Budget);
 
     /// <summary>The newest entry that was accepted although there was no room for it.</summary>
     private ulong _lastBeyondRoom;
+
+    /// <summary>The entry that would overbook the shard, and since when the leader has sent it as needed.</summary>
+    private (ulong Index, long Nanos) _doubted;
 
     /// <summary>Pages that the pending entries are promised for snapshots.</summary>
     public long PromisedPages => _promises.Pages;
@@ -19,6 +23,7 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space)
     /// <summary>Returns the rung of an entry that a leader proposes.</summary>
     public RoomPurpose PurposeOf(in PgOpHeader op) => op.Kind switch
     {
+        PgOpKind.Write when (op.Flags & PgOpHeader.ForTrim) != 0 => RoomPurpose.Relief,
         PgOpKind.Write when !op.ObjectId.IsMask => RoomPurpose.Data,
         // The discard that follows the mask of a stored object may free much more.
         PgOpKind.Write => objects.VersionOf(pg, op.ObjectId.FromMask()) == 0 ? RoomPurpose.Relief : RoomPurpose.Needed,
@@ -114,16 +119,25 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space)
         // A discard keeps its blocks where they are, so it waits for no borrowed pages.
         Errno status = !space.Fits(in cost, purpose) ? Errno.NoSpace
             : op.PayloadBlocks > 0 ? objects.Admit(in cost) : Errno.None;
+        if (status != Errno.NoSpace) { return status; }
+        space.OnWanted(in cost, purpose);
+        if (standing is EntryStanding.Spare) { _doubted = default; }
         // A follower cannot refuse the entry, which is in its leader's log. The entry that makes room again comes after
         // it, and may need this replica's acknowledgement. A shrink cannot be refused either: the map has the new size.
-        bool isNeeded = standing is EntryStanding.Needed
+        bool isNeeded = (standing is EntryStanding.Needed && (space.Fits(in cost, purpose) || IsNeedProven(index)))
             || (standing is EntryStanding.Proposed && op.Kind == PgOpKind.CutImage);
-        if (status != Errno.NoSpace || !isNeeded || !space.TakesBeyondRoom(op.PayloadBlocks * Units.BlockBytes))
-        {
-            return status;
-        }
+        if (!isNeeded || !space.TakesBeyondRoom(op.PayloadBlocks * Units.BlockBytes)) { return status; }
         Reached.Mark("osd: follower takes an entry beyond its room");
         _lastBeyondRoom = index;
         return Errno.None;
+    }
+
+    /// <summary>A leader that has counted on a grant calls this replica spare only after it has refused. So an entry
+    /// overbooks the shard only if it still comes as needed after one election time.</summary>
+    private bool IsNeedProven(ulong index)
+    {
+        if (space.FreeBytes == 0 && (objects.IsOverbooked || objects.Budget.IsThin)) { return true; }
+        if (_doubted.Index != index) { _doubted = (index, host.Reactor.NowNanos); }
+        return host.Reactor.NowNanos - _doubted.Nanos >= host.ElectionTimeoutNanos;
     }
 }

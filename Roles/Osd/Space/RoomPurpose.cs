@@ -12,7 +12,7 @@ internal enum RoomPurpose : byte
     /// </summary>
     CatchUp,
 
-    /// <summary>Trims under snapshots, masks of clones, and marks of lost objects. They leave a quarter.</summary>
+    /// <summary>Trims under snapshots and in clones, and marks of lost objects. They leave a quarter.</summary>
     Relief,
 
     /// <summary>Entries for a voter that its PG needs, the last block of a shrink, and the mask of a stored object.

@@ -23,8 +23,12 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     private long _heldByLog;
     private bool _hasRefused;
 
+    /// <summary>Free bytes that refused entries would have needed: since the last report, and since the one before.
+    /// </summary>
+    private long _wantedBytes, _latelyWantedBytes;
+
     /// <summary>The last measurement of the storage beneath the device.</summary>
-    public DeviceRoom Device { get; set; }
+    public DeviceRoom Device { get; private set; }
 
     /// <summary>Bytes that new writes can still get: the store's free space, less what the device cannot
     /// hold.</summary>
@@ -62,10 +66,21 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     public long OfferedBytes => objects.FreeBytes - FloorOf(IsFull ? RoomPurpose.Relief : RoomPurpose.Data);
 
     /// <summary>This shard's part of the bytes that its device promises but cannot hold.</summary>
-    private long MissingBytes => Device.MissingBytes / shards;
+    private long MissingBytes { get; set; }
 
-    /// <summary>True if only the reserve is left. Replaced objects count as free, up to half of it.</summary>
-    private bool IsAtReserve => FreeBytes + Math.Min(objects.ReplacingBytes, ReserveBytes / 2) < ReserveBytes;
+    /// <summary>True if only the reserve is left. Replaced objects count as free, up to half of it. Also true
+    /// while an entry that was just refused would still not fit.</summary>
+    private bool IsAtReserve => FreeBytes + Math.Min(objects.ReplacingBytes, ReserveBytes / 2) < ReserveBytes
+        || (_latelyWantedBytes > 0 && objects.FreeBytes < _latelyWantedBytes);
+
+    /// <summary>Takes a new measurement. The shards share what is missing equally, but none counts on more than the
+    /// file system has: the emptiest one may have nearly all holes of the file.</summary>
+    public void OnMeasured(DeviceRoom room)
+    {
+        long holes = (objects.Blobs.FreeAus - objects.Blobs.FreedAus) * objects.Options.AuBytes;
+        long beyond = objects.Blobs.IsIncomplete ? 0 : Math.Min(holes, room.WantedBytes) - room.FreeBytes;
+        (Device, MissingBytes) = (room, Math.Max(room.MissingBytes / shards, beyond));
+    }
 
     /// <summary>Returns the bytes of the store that work of one kind must leave free.</summary>
     public long FloorOf(RoomPurpose purpose) => Sabotage.Is(SabotageKind.NoStoreReserve) ? 0 : purpose switch
@@ -73,7 +88,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
         RoomPurpose.Data => MissingBytes + (ReserveBytes / 4 * 3),
         RoomPurpose.CatchUp => MissingBytes + (ReserveBytes / 2),
         RoomPurpose.Relief => MissingBytes + (ReserveBytes / 4),
-        _ => 0,
+        _ => MissingBytes,
     };
 
     /// <summary>True if a change leaves the floor of its purpose free.</summary>
@@ -97,6 +112,13 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     /// <summary>Undoes <see cref="TakesBeyondRoom"/> for an entry that the log did not take.</summary>
     public void GiveBackBeyondRoom(int bytes) => _beyondRoomBytes = Math.Max(0, _beyondRoomBytes - bytes);
 
+    /// <summary>Notes an entry that does not fit.</summary>
+    public void OnWanted(in RoomCost cost, RoomPurpose purpose)
+    {
+        _wantedBytes = Math.Max(_wantedBytes, FloorOf(purpose) + objects.Room.BytesOf(in cost));
+        _latelyWantedBytes = Math.Max(_latelyWantedBytes, _wantedBytes);
+    }
+
     /// <summary>Notes that a client's request has found no room in this shard.</summary>
     public void OnRefused() => _hasRefused = true;
 
@@ -105,7 +127,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     public bool TakeLackOfRoom()
     {
         bool lacksRoom = _hasRefused || IsFull;
-        _hasRefused = false;
+        (_hasRefused, _latelyWantedBytes, _wantedBytes) = (false, _wantedBytes, 0);
         return lacksRoom;
     }
 
@@ -121,6 +143,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
         objects.Budget.KeptFree = (ReserveBytes + MissingBytes) / Units.BlockBytes;
         objects.Budget.IsThin = MissingBytes > 0;
         objects.Budget.IsStorageScarce = Device.IsScarce;
+        objects.Blobs.UnbackedAus = objects.Budget.IsThin ? objects.Budget.KeptFree / objects.Options.BlocksPerAu : 0;
     }
 
     /// <summary>Makes the log release the space of large writes, even of trimmed ones. A full shard takes no writes

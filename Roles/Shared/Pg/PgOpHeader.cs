@@ -39,6 +39,9 @@ internal struct PgOpHeader
     /// <summary>An entry with payload: its checksums may be sums (<see cref="BlockSum"/>).</summary>
     public const byte HasSums = 64;
 
+    /// <summary>With <see cref="Fills"/>: a trim needs the block, so it may use the reserve.</summary>
+    public const byte ForTrim = 128;
+
     [FieldOffset(0)] public PgOpKind Kind;
     [FieldOffset(1)] public byte Flags;
     [FieldOffset(4)] public uint ObjectIndex;

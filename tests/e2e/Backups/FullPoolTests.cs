@@ -7,7 +7,7 @@ namespace Fastblock.Tests.E2e.Backups;
 [Collection(E2eCollection.Name)]
 public sealed class FullPoolTests
 {
-    [Fact]
+    [Needs("qemu-io")]
     public void A_rollback_begins_only_if_it_may_fit()
     {
         using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "512M", "--pgs", "4");
@@ -20,6 +20,9 @@ public sealed class FullPoolTests
         }
         Assert.NotEqual(0, Run($"bench rw vol/rest {Fill}").Code);
         Shell.Until("a full pool", () => Run("health").Output.Contains("OSD_FULL", System.StringComparison.Ordinal));
+        Assert.NotEqual(0, Shell.Run("qemu-io", "-f", "raw", "-c", "write 100M 16M", cluster.NbdUri).Code);
+        Shell.Until("the line of the front end",
+            () => cluster.Logs().Contains("vol/demo: writes fail with ENOSPC", System.StringComparison.Ordinal));
         Run("snap rollback vol/a@new").Refused(5, "nothing was rolled back: that needs about 35.4 MiB");
         Assert.Equal(2, Run("snap ls vol/a --json").Json().GetArrayLength());
         _ = Run("snap rollback vol/a@new --no-undo").Ok();

@@ -163,6 +163,20 @@ public sealed class CloneRaceTests : IDisposable
     }
 
     [Fact]
+    public void A_quota_stops_a_trim_only_in_the_object_with_an_inherited_edge()
+    {
+        (_rig.MaxRequests, _rig.FailsWhenFull) = (1, true);
+        VolumePort owner = _rig.Open(_rig.Clone());
+        _rig.Change(owner, ImageOp.Write, 896, 128);
+        _rig.Command(new() { PoolQuota = new() { Name = owner.Volume.Pool, MaxUsedBytes = 1 } });
+        _rig.World.RunFor(4 * Units.NanosPerSecond);
+        Assert.Equal(Errno.NoSpace, _rig.Run(owner.Seat, () => owner.ChangeAsync(ImageOp.Discard, 1, 1023)));
+        long[] sectors = _rig.Run(owner.Seat, () => owner.CheckLiveAsync(0, 1024));
+        Assert.DoesNotContain(0, sectors[..8]);
+        Assert.All(sectors[128..], value => Assert.Equal(0, value));
+    }
+
+    [Fact]
     public void An_answer_to_a_sequence_that_was_given_up_is_noticed() => Defect.MustBeNoticed(
         SabotageKind.LateReplyTaken, "sector", Overwrites_pass_writes_that_wait_for_room_or_for_a_fill);
 

@@ -37,10 +37,14 @@ internal sealed class FamilyRig : FamilyScenario, IDisposable
 
     protected override uint AllPgs => (uint)Seat.Mon.Map.Pgs.Count();
 
-    public override bool WaitsWhenFull => true;
+    public bool FailsWhenFull { get; set; }
+
+    public override bool WaitsWhenFull => !FailsWhenFull;
+
+    public override bool IsTight => FailsWhenFull;
 
     public override ImageClientOptions Vary(ImageClientOptions options) =>
-        options with { Place = null, MaxRequests = MaxRequests, WaitsWhenFull = () => true };
+        options with { Place = null, MaxRequests = MaxRequests, WaitsWhenFull = () => WaitsWhenFull };
 
     public void Dispose() => World.Dispose();
 

@@ -57,6 +57,8 @@ internal sealed class OneClient
 
     public ulong Generation { get; set; } = 1;
 
+    public ulong LowestUnfinished { get; set; } = 1;
+
     public uint ObjectIndex { get; set; } = 1;
 
     public void Open(OsdShard shard) => Open(shard, tag: 1);
@@ -140,8 +142,8 @@ internal sealed class OneClient
     /// <summary>Writes from the start of a block.</summary>
     public void Write(OsdShard shard, ulong sequence, int bytes, uint block = 0, ulong tag = 0)
     {
-        PooledBuffer data = shard.Reactor.Buffers.TryRent(Units.BlockBytes)!;
-        data.Span(0, Units.BlockBytes).Fill((byte)sequence);
+        PooledBuffer data = shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.Client)!;
+        data.Span(0, Units.BlockBytes).Fill(unchecked((byte)sequence));
         Send(shard, new DataRequest
         {
             Tag = tag > 0 ? tag : 1 + sequence,
@@ -197,7 +199,7 @@ internal sealed class OneClient
         request.Image = Image.Id;
         request.ObjectIndex = request.Op == DataOp.OpenSession ? 0U : ObjectIndex;
         request.OwnerGeneration = Generation;
-        request.LowestUnfinished = request.Op == DataOp.OpenSession ? 0UL : 1UL;
+        request.LowestUnfinished = request.Op == DataOp.OpenSession ? 0UL : LowestUnfinished;
         shard.OnDataRequest(_link, in request, data);
     }
 }

@@ -244,6 +244,9 @@ public sealed class OneShardTests
         using OneShard world = new(4);
         world.Start();
         world.PutPool(replicas);
+        world.Do(shard => FillUp(shard, taken: 0)); // the leader may yet call it spare
+        world.Sim.RunFor(world.Shard!.Host.ElectionTimeoutNanos);
+        world.Do(shard => shard.Objects.ReleaseAll(OneShard.Pg));
         for (int round = 0; round < 2; round++)
         {
             world.Do(shard => FillUp(shard, taken));

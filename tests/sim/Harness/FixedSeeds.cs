@@ -106,7 +106,8 @@ internal static class FixedSeeds
         ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257],
         ["stalls"] = [101004, 101091], // a shortage begins long after the stall; PGs stall in turn
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
-        ["brim"] = [774], // a paused voter beside a shunned one
+        ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
+        ["fullsnapshots"] = [103, 106], // entries of several leaders meet the last room of a follower
         ["splits"] = [3291], // a fence ends two fills that one write waits for
         ["hardsplits"] = [779], // new peers get the grants of a slow, small OSD
     };

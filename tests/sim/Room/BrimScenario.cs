@@ -149,8 +149,6 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
         foreach (VolumePort port in (VolumePort[])[clone, plain])
         {
             int first = World.Prng.Below(2) * World.Prng.Below(64);
-            // A trim of part of an inherited block copies that block, which is new data.
-            if (port == clone) { first -= first % Volume.BlockSectors; }
             Errno status = Run("a trim", Seat, () => port.ChangeAsync(ImageOp.Discard, first, Sectors - first));
             Require(status == Errno.None || HasOlderOsd, $"the trim of {port.Volume.Name} ends with {status}{Rooms()}");
             _ = Run("a read", Seat, () => port.CheckLiveAsync(0, VolumePort.MaxSectors));

@@ -66,6 +66,19 @@ public sealed class FullShardTests
     }
 
     [Fact]
+    public void A_mark_that_no_monitor_renews_stops_refusing_a_shard_with_room()
+    {
+        using OneShard world = new(35);
+        OneClient client = new(world);
+        world.MarkFull();
+        world.Do(shard => shard.OnHeartbeat(shard.Reactor.NowNanos));
+        world.Sim.RunFor(RoomSpell.PatienceNanos - Units.NanosPerSecond);
+        Assert.Equal(DataStatus.NoSpace, Run(world, client, 1, (s, n) => client.WriteBlocks(s, n, 1)));
+        world.Sim.RunFor(2 * Units.NanosPerSecond);
+        Assert.Equal(DataStatus.Ok, Run(world, client, 2, (s, n) => client.WriteBlocks(s, n, 1)));
+    }
+
+    [Fact]
     public void A_refusal_without_a_mark_is_noticed() => Defect.MustBeNoticed(SabotageKind.RefusalUnexplained,
         "without a mark", A_write_without_room_waits_for_the_mark_in_the_map_but_not_for_ever);
 

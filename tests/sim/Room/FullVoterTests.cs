@@ -5,12 +5,15 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Raft;
 using Fastblock.Raft.Host;
+using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.Space;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Client;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Room;
@@ -74,7 +77,7 @@ public sealed class FullVoterTests : IDisposable
     /// <summary>The absent voter may have the opening, and writes behind it that the readers' blocks do not show.
     /// </summary>
     [Fact]
-    public void An_opening_that_may_be_committed_holds_up_its_writer_and_maps_but_no_reader()
+    public void An_opening_that_may_be_committed_holds_up_only_the_former_writer_and_the_maps_of_readers()
     {
         _pg.Do(_pg.Followers[1], TakeAllRoom);
         _pg.Followers[0].Host.Kill();
@@ -84,10 +87,43 @@ public sealed class FullVoterTests : IDisposable
         ElectLeaderAgain();
         _pg.World.RunFor(10 * Units.NanosPerSecond);
         Assert.NotEqual(DataStatus.Ok, _pg.Client.Answers.GetValueOrDefault(9UL, DataStatus.Again));
+        Assert.Equal(DataStatus.Ok, _pg.Ask(tag: 8, shard => _pg.Client.Read(shard, tag: 8, blocks: 1)));
+        _pg.Client.Generation = 3;
+        Assert.Equal(PgReplica.StatusOf(SessionVerdict.UnknownSession),
+            _pg.Ask(tag: 7, shard => _pg.Client.Read(shard, tag: 7, blocks: 1)));
+        _pg.Client.Generation = 1;
         Assert.Equal(DataStatus.Again, _pg.Ask(tag: 10, shard => _pg.Client.Read(shard, tag: 10, blocks: 1)));
         _pg.Client.Generation = 0;
         Assert.Equal(DataStatus.Ok, _pg.Ask(tag: 11, shard => _pg.Client.Read(shard, tag: 11, blocks: 1)));
         Assert.Equal(DataStatus.Again, _pg.Ask(tag: 12, shard => _pg.Client.MapBlock(shard, tag: 12)));
+    }
+
+    /// <summary>Without the stamp on a majority, a later leader could put a late write into the snapshot.</summary>
+    [Fact]
+    public void The_first_read_of_a_snapshot_waits_until_its_PG_can_commit()
+    {
+        OsdNode full = _pg.Followers[1];
+        _pg.Do(full, TakeAllRoom);
+        _pg.Followers[0].Host.Kill();
+        _pg.Do(_pg.Leader, shard => _pg.Client.Write(shard, sequence: 1, Units.BlockBytes));
+        ElectLeaderAgain();
+        _pg.World.RunFor(10 * Units.NanosPerSecond);
+        ulong snapshot = OnePg.ShardOf(_pg.Leader).Map.Epoch.Value + 100, tag = 10;
+        _pg.Mons[0].Host.Kill();
+        _pg.Do(_pg.Leader, shard =>
+            OneClient.PutImage(shard, OneClient.Image with { Snapshots = ChangeGateTests.Taken(snapshot) }, snapshot));
+        (_pg.Client.Generation, _pg.Client.ObjectIndex, _pg.Client.Stamp) = (0, 0, snapshot);
+        Assert.Equal(DataStatus.Again, ReadTwice());
+        _pg.Do(full, shard => shard.Objects.ReleaseAll(Filler));
+        _pg.Until("the leader is ready", () => IsReady(_pg.Leader));
+        Assert.Equal(DataStatus.Ok, ReadTwice());
+
+        DataStatus ReadTwice()
+        {
+            _ = _pg.Ask(++tag, shard => _pg.Client.Read(shard, tag, blocks: 1));
+            _pg.World.RunFor(Units.NanosPerSecond);
+            return _pg.Ask(++tag, shard => _pg.Client.Read(shard, tag, blocks: 1));
+        }
     }
 
     [Fact]
@@ -113,6 +149,22 @@ public sealed class FullVoterTests : IDisposable
         });
         _pg.World.RunFor(100 * Units.NanosPerMilli);
         Assert.True(_pg.Client.Answers.GetValueOrDefault(2UL, DataStatus.Again) == DataStatus.Ok, "no commit");
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void A_follower_that_has_lost_its_granted_room_overbooks_only_if_it_is_needed(int full, bool overbooks)
+    {
+        foreach (OsdNode follower in _pg.Followers[..full])
+        {
+            _pg.World.Network.SlowDown(follower.Host, _pg.Leader.Host, 10 * Units.NanosPerMilli);
+            _pg.Do(follower, shard => TakeRoom(shard, () =>
+                !shard.Space.Fits(new RoomCost(1, NeedsTables: true, 0), RoomPurpose.Needed)));
+        }
+        Assert.Equal(DataStatus.Ok, WriteUnit(0, sequence: 1));
+        _pg.World.RunFor(3 * Units.NanosPerSecond);
+        Assert.Equal(overbooks, _pg.Followers.Any(osd => OnePg.ShardOf(osd).Objects.IsOverbooked));
     }
 
     [Fact]

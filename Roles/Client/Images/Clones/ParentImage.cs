@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images.Routing;
 
@@ -66,11 +67,11 @@ internal sealed class ParentImage : TimerEntry, IRunnable
 
     /// <summary>Copies those blocks of a range into the clone that it still inherits.</summary>
     /// <param name="length">Whole blocks, within one multiple of <see cref="ImageClient.AtomicBytes"/>.</param>
-    public async ReactorTask<Errno> FillAsync(long offset, int length)
+    public async ReactorTask<Errno> FillAsync(long offset, int length, bool isForTrim = false)
     {
         while (!IsClosed && _image.Fault == Errno.None)
         {
-            Errno status = await TryFillAsync(offset, length);
+            Errno status = await TryFillAsync(offset, length, isForTrim);
             if (status != Errno.Again) { return status; }
             await Clone.Reactor.Delay(RetryNanos);
         }
@@ -84,8 +85,9 @@ internal sealed class ParentImage : TimerEntry, IRunnable
         (long wait, long from) = (op.TimesParked, op.Io!.OffsetBytes + op.IoOffsetBytes);
         (long first, long last) = (from / Block * Block, (from + op.LengthBytes - 1) / Block * Block);
         bool isLastCut = last > first && (from + op.LengthBytes) % Block != 0;
-        Errno status = from > first || first == last ? await FillAsync(first, Block) : Errno.None;
-        if (status == Errno.None && isLastCut) { status = await FillAsync(last, Block); }
+        bool isTrim = op.Op is DataOp.Discard or DataOp.WriteZeroes;
+        Errno status = from > first || first == last ? await FillAsync(first, Block, isTrim) : Errno.None;
+        if (status == Errno.None && isLastCut) { status = await FillAsync(last, Block, isTrim); }
         if (op.TimesParked == wait && op.State == ObjectOpState.Parked) { op.Pg.Unpark(op, status); }
     }
 
@@ -146,7 +148,7 @@ internal sealed class ParentImage : TimerEntry, IRunnable
 
     private InheritedPart Take() => _free.TryPop(out InheritedPart? part) ? part : new InheritedPart(this);
 
-    private async ReactorTask<Errno> TryFillAsync(long offset, int length)
+    private async ReactorTask<Errno> TryFillAsync(long offset, int length, bool isForTrim)
     {
         AwaitedIo awaited = new();
         int inherited = (int)Math.Clamp(Client.SizeBytes - offset, 0, length);
@@ -158,7 +160,7 @@ internal sealed class ParentImage : TimerEntry, IRunnable
             data.Span(0, length)[inherited..].Clear();
             awaited.Io.CopyTo(data.Span(0, inherited));
             Clone.Stats.InheritedBytes += inherited;
-            status = await WriteAsync(awaited, offset, new PayloadPart(data, 0, length));
+            status = await WriteAsync(awaited, offset, new PayloadPart(data, 0, length), isForTrim);
             data.Release();
         }
         awaited.Io.Reset();
@@ -166,9 +168,11 @@ internal sealed class ParentImage : TimerEntry, IRunnable
     }
 
     /// <summary>Sends a Fill. If the clone has some of its blocks by now, each half gets one of its own.</summary>
-    private async ReactorTask<Errno> WriteAsync(AwaitedIo awaited, long offset, PayloadPart data)
+    private async ReactorTask<Errno> WriteAsync(AwaitedIo awaited, long offset, PayloadPart data,
+        bool isForTrim = false)
     {
         awaited.Io.Prepare(ImageOp.Fill, offset + data.Offset, data.Length);
+        awaited.Io.IsForTrim = isForTrim;
         awaited.Io.AddData(data.Buffer, data.Offset, data.Length);
         Errno status = await awaited.RunAsync(Clone);
         int half = data.Length / Units.BlockBytes / 2 * Units.BlockBytes;
