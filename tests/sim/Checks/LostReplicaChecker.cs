@@ -34,10 +34,11 @@ internal sealed class LostReplicaChecker(IReadOnlyList<OsdNode> osds)
         Dictionary<(OsdNode Osd, PgId Pg), long> missing = [];
         foreach (RaftGroup leader in _leaders)
         {
-            if (_newest[leader.Id] != (leader.Config.Incarnation, leader.Term.Value)) { continue; }
+            bool isNewest = _newest[leader.Id] == (leader.Config.Incarnation, leader.Term.Value);
+            if (!isNewest && _leaders.Exists(other => other.Id == leader.Id && other.Term > leader.Term)) { continue; }
             foreach (OsdNode osd in osds)
             {
-                if (!osd.IsStarted || osd.IsDamaged || osd.WasEmptied || !Lacks(osd, leader)) { continue; }
+                if (!osd.IsStarted || osd.IsDamaged || osd.WasEmptied || !Lacks(osd, leader, isNewest)) { continue; }
                 long since = missing[(osd, leader.Id)] = _since.GetValueOrDefault((osd, leader.Id), nowNanos);
                 if (nowNanos - since < PatienceNanos) { continue; }
                 throw new SimFailure(
@@ -65,11 +66,13 @@ internal sealed class LostReplicaChecker(IReadOnlyList<OsdNode> osds)
     }
 
     /// <summary>True if the OSD has no replica, and the group counts on one.</summary>
-    private bool Lacks(OsdNode osd, RaftGroup leader)
+    /// <param name="isNewest">False if the leader is only the newest of those that run.</param>
+    private bool Lacks(OsdNode osd, RaftGroup leader, bool isNewest)
     {
         NodeId id = new(osd.Id!.Value);
         if (!leader.Members.IsMember(id)) { return false; }
         if (osd.Server!.Shards.Any(shard => shard.IsLost(leader.Id))) { return true; }
+        if (!isNewest) { return false; }
         foreach (OsdShard shard in osd.Server.Shards)
         {
             if (shard.TryGetPg(leader.Id, out _) || PgSplits.TryFindAncestor(shard, leader.Id, out _)) { return false; }

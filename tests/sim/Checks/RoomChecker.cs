@@ -51,7 +51,8 @@ internal sealed class RoomChecker(IReadOnlyList<OsdNode> osds, TroubleWatch trou
                 if (!shard.Objects.IsOverbooked) { _ = _withinRoom.Add(shard); }
                 else if (before.Contains(shard) && !MayBeNeeded(osd, shard, now))
                 {
-                    throw new SimFailure($"{osd.Host.Name} is overbooked, although all its PGs could spare it");
+                    throw new SimFailure($"{osd.Host.Name} is overbooked, although all its PGs could spare it; free "
+                        + $"pages: {string.Join(", ", Shards.Select(one => one.Objects.Budget.Free))}");
                 }
             }
         }

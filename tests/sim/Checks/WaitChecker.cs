@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
@@ -29,7 +30,9 @@ internal sealed class WaitChecker(SimWorld world, IReadOnlyList<OsdNode> osds, T
 
         /// <summary>Time at which the last excuse ended.</summary>
         public long Since { get; set; } = begun;
-        public bool LackedRoom { get; set; }
+
+        /// <summary>True if it is a change, and a map has not shown a full OSD as such.</summary>
+        public bool LackedMark { get; set; }
 
         /// <summary>True if its client lets it wait for room, instead of failing it.</summary>
         public bool WaitsWhenFull { get; init; }
@@ -64,8 +67,11 @@ internal sealed class WaitChecker(SimWorld world, IReadOnlyList<OsdNode> osds, T
         if (_requests.Count == 0) { return; }
         OsdShard[] shards = [.. osds.Where(osd => osd.IsStarted).SelectMany(osd => osd.Server!.Shards)];
         bool lacksRoom = shards.Any(shard => shard.Space.IsFull || RoomChecker.HasMark(shard.Map));
+        bool lacksMark = shards.Any(full => full.Space.IsFull && !shards.All(shard =>
+            shard.Map.TryGetOsd(full.Identity.Id, out OsdInfo? osd) && osd is { Up: true, Full: true }));
         foreach ((ImageIo io, Request request) in _requests)
         {
+            request.LackedMark |= lacksMark && io.IsChange;
             if (!request.Process.IsAlive) { OnEnded(io); } else { Judge(io, request, lacksRoom && io.IsChange); }
         }
     }
@@ -77,7 +83,6 @@ internal sealed class WaitChecker(SimWorld world, IReadOnlyList<OsdNode> osds, T
 
     private void Judge(ImageIo io, Request request, bool lacksRoom)
     {
-        request.LackedRoom |= lacksRoom;
         long since = long.Max(request.Since, long.Max(trouble.ReadableSince, trouble.CalmSince(request.Process.Host)));
         if (trouble.MajoritiesSince > since && (io.IsChange || request.Image is not { } image
             || trouble.MayChange(image, io.OffsetBytes, io.LengthBytes)))
@@ -88,7 +93,7 @@ internal sealed class WaitChecker(SimWorld world, IReadOnlyList<OsdNode> osds, T
         request.Since = mayBeLost || (lacksRoom && request.WaitsWhenFull) ? world.Now : since;
         long nanos = world.Now - request.Since;
         LongestSeenNanos = long.Max(LongestSeenNanos, nanos);
-        if (nanos > LongestNanos + (request.LackedRoom ? UnmarkedNanos : 0))
+        if (nanos > LongestNanos + (request.LackedMark ? UnmarkedNanos : 0))
         {
             throw new SimFailure($"{io.Op} of {request.Process.Host.Name} at {io.OffsetBytes} has waited for "
                 + $"{nanos / Units.NanosPerMilli} ms, although all PGs have a sound majority{state()}");
