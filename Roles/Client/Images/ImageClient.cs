@@ -40,6 +40,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     private bool _isRunQueued;
     private long _openIos;
     private int _openChanges;
+    private CallbackTimer? _crowdTimer;
     private long _nextFullLineNanos;
 
     /// <summary>Makes a client with links of its own.</summary>
@@ -242,6 +243,16 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         }
         while (_router.Requests.HasFree && _stalled.TryPopFront(out ImageIo? waiting)) { ResumeStalled(waiting); }
         ResumeZeroFills();
+        WatchCrowd();
+    }
+
+    /// <summary>No event tells when other images have left the table. Waiting I/O must not depend on this image's own
+    /// requests, whose PG may stall.</summary>
+    private void WatchCrowd()
+    {
+        if (_stalled.Count + _passing.Count == 0 || !_router.Requests.IsCrowdedOut) { return; }
+        _crowdTimer ??= new CallbackTimer(_ => ServeStalled());
+        if (!_crowdTimer.IsArmed) { Reactor.Arm(_crowdTimer, Reactor.NowNanos + _options.BackOffMaxNanos); }
     }
 
     private void ResumeStalled(ImageIo io)
@@ -434,6 +445,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             {
                 progress.IsStalled = true;
                 Stall(io);
+                WatchCrowd();
                 break;
             }
             if (io.IsZeroFill) { _zeroFills++; }

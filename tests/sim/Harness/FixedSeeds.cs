@@ -108,6 +108,7 @@ internal static class FixedSeeds
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
         ["fullsnapshots"] = [103, 106], // entries of several leaders meet the last room of a follower
+        ["links"] = [19], // other images leave a crowded table while one request is stuck
         ["splits"] = [3291], // a fence ends two fills that one write waits for
         ["hardsplits"] = [779], // new peers get the grants of a slow, small OSD
     };

@@ -11,6 +11,9 @@ internal sealed class ImageRequests(RequestTable table, int most)
     /// go on.</summary>
     public bool HasFree => _taken < most && (_taken == 0 || !table.IsCrowded);
 
+    /// <summary>True if only the requests of other images keep this one from taking more.</summary>
+    public bool IsCrowdedOut => _taken < most && !HasFree;
+
     /// <summary>Number of requests that wait for room or for a Fill.</summary>
     public int Parked { get; set; }
 
