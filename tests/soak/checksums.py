@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""What the checksums of 0.4.0 cost small reads and writes. Wants an idle machine; takes about twelve minutes.
+"""What the checksums of 0.4.0 cost small reads and writes. Wants an idle core; takes about six minutes.
 
 Three clusters on memory devices take turns: one with plain CRCs, one with sums, and one of release 0.3.0. The first
 two run the same executable, out/fastblock or $FASTBLOCK_BINARY. Two clusters of one kind differ, too, so each round
-has new ones. Prints for each load the median of the rounds' ratios, and its standard error."""
+has new ones. All processes share one core and never spin, so each instruction counts, and their placement does not.
+Prints for each load the median of the rounds' ratios, and its standard error."""
 
 import argparse
 import contextlib
@@ -24,7 +25,8 @@ LOADS = [(mode, depth) for mode in ("randread", "randwrite") for depth in (1, 32
 def running(founder: str, binary: str, has_sums: bool) -> Iterator[Cluster]:
     """A cluster with a filled image. One that an older monitor has founded keeps plain CRCs."""
     with executable(founder):
-        cluster = Cluster(mons=1, osds=0, size="", memory=True, network=False, shards=1)
+        cluster = Cluster(mons=1, osds=0, size="", memory=True, network=False, shards=1,
+                          settings='[osd]\npoll = "sleep"\n')
     try:
         with executable(binary):
             cluster.stop("mon.0")
@@ -45,7 +47,8 @@ def running(founder: str, binary: str, has_sums: bool) -> Iterator[Cluster]:
 
 def iops(cluster: Cluster, mode: str, depth: int, seconds: float) -> float:
     with executable(cluster.commands["mon.0"][0]):
-        result = cluster.cli("bench", "rw", "vol/a", "--rw", mode, "--qd", str(depth), "--time", str(seconds), "--json")
+        result = cluster.cli("bench", "rw", "vol/a", "--rw", mode, "--qd", str(depth), "--time", str(seconds),
+                             "--poll", "sleep", "--json")
     return float(json.loads(result)["iops"])
 
 
@@ -57,18 +60,23 @@ def ratio(of: list[float], by: list[float]) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=45)
-    parser.add_argument("--seconds", type=float, default=0.5, help="of each run")
+    parser.add_argument("--rounds", type=int, default=21)
+    parser.add_argument("--turns", type=int, default=5, help="of each cluster and load in a round")
+    parser.add_argument("--seconds", type=float, default=0.15, help="of each run")
     options = parser.parse_args()
     script = os.path.join(servers.HERE, "..", "e2e", "guest", "released.sh")
     old = subprocess.run(["bash", script, "0.3.0"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     new = servers.BINARY
+    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     figures: dict[tuple[str, int], list[list[float]]] = {load: [[], [], []] for load in LOADS}
     for turn in range(options.rounds):
         with running(old, new, False) as plain, running(new, new, True) as sums, running(old, old, False) as release:
             for load in LOADS:
-                for which in [(turn + step) % 3 for step in range(3)]:
-                    figures[load][which].append(iops((plain, sums, release)[which], *load, options.seconds))
+                runs: list[list[float]] = [[], [], []]
+                for which in [(turn + step) % 3 for step in range(3 * options.turns)]:
+                    runs[which].append(iops((plain, sums, release)[which], *load, options.seconds))
+                for of_rounds, of_turns in zip(figures[load], runs):
+                    of_rounds.append(statistics.median(of_turns))
     print("| load, depth | IOPS with sums | by plain CRCs | by 0.3.0 |\n|---|---|---|---|")
     for (mode, depth), (of_plain, of_sums, of_release) in figures.items():
         print(f"| {mode}, {depth} | {statistics.median(of_sums):,.0f} | {ratio(of_sums, of_plain)} "
