@@ -9,6 +9,10 @@ namespace Fastblock.Roles.Osd.Space;
 /// <summary>The room of one replica's entries, from their append until they are applied or dropped.</summary>
 internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, RaftHost host)
 {
+    /// <summary>Longest refusal of an entry that comes as needed, and for how long that need then counts as proven.
+    /// </summary>
+    private const long DoubtNanos = Units.NanosPerSecond / 2, ProofNanos = 2 * Units.NanosPerSecond;
+
     private readonly EntryPromises _promises = new(objects.Budget);
 
     /// <summary>The newest entry that was accepted although there was no room for it.</summary>
@@ -16,6 +20,7 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, 
 
     /// <summary>The entry that would overbook the shard, and since when the leader has sent it as needed.</summary>
     private (ulong Index, long Nanos) _doubted;
+    private long _provenUntilNanos;
 
     /// <summary>Pages that the pending entries are promised for snapshots.</summary>
     public long PromisedPages => _promises.Pages;
@@ -121,7 +126,7 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, 
             : op.PayloadBlocks > 0 ? objects.Admit(in cost) : Errno.None;
         if (status != Errno.NoSpace) { return status; }
         space.OnWanted(in cost, purpose);
-        if (standing is EntryStanding.Spare) { _doubted = default; }
+        if (standing is EntryStanding.Spare) { (_doubted, _provenUntilNanos) = (default, 0); }
         // A follower cannot refuse the entry, which is in its leader's log. The entry that makes room again comes after
         // it, and may need this replica's acknowledgement. A shrink cannot be refused either: the map has the new size.
         bool isNeeded = (standing is EntryStanding.Needed && (space.Fits(in cost, purpose) || IsNeedProven(index)))
@@ -133,11 +138,14 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, 
     }
 
     /// <summary>A leader that has counted on a grant calls this replica spare only after it has refused. So an entry
-    /// overbooks the shard only if it still comes as needed after one election time.</summary>
+    /// overbooks the shard only if it still comes as needed a little later.</summary>
     private bool IsNeedProven(ulong index)
     {
-        if (space.FreeBytes == 0 && (objects.IsOverbooked || objects.Budget.IsThin)) { return true; }
-        if (_doubted.Index != index) { _doubted = (index, host.Reactor.NowNanos); }
-        return host.Reactor.NowNanos - _doubted.Nanos >= host.ElectionTimeoutNanos;
+        long now = host.Reactor.NowNanos;
+        if (space.IsOverbooked || now < _provenUntilNanos) { return true; }
+        if (_doubted.Index != index) { _doubted = (index, now); }
+        if (now - _doubted.Nanos < long.Min(DoubtNanos, host.ElectionTimeoutNanos)) { return false; }
+        _provenUntilNanos = now + ProofNanos;
+        return true;
     }
 }

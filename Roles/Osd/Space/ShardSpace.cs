@@ -23,6 +23,9 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     private long _heldByLog;
     private bool _hasRefused;
 
+    /// <summary>Free bytes that the file system could not hold even if no other shard took any.</summary>
+    private long _unbackedBytes;
+
     /// <summary>Free bytes that refused entries would have needed: since the last report, and since the one before.
     /// </summary>
     private long _wantedBytes, _latelyWantedBytes;
@@ -78,8 +81,9 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     public void OnMeasured(DeviceRoom room)
     {
         long holes = (objects.Blobs.FreeAus - objects.Blobs.FreedAus) * objects.Options.AuBytes;
-        long beyond = objects.Blobs.IsIncomplete ? 0 : Math.Min(holes, room.WantedBytes) - room.FreeBytes;
-        (Device, MissingBytes) = (room, Math.Max(room.MissingBytes / shards, beyond));
+        _unbackedBytes =
+            objects.Blobs.IsIncomplete ? 0 : Math.Max(0, Math.Min(holes, room.WantedBytes) - room.FreeBytes);
+        (Device, MissingBytes) = (room, Math.Max(room.MissingBytes / shards, _unbackedBytes));
     }
 
     /// <summary>Returns the bytes of the store that work of one kind must leave free.</summary>
@@ -88,7 +92,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
         RoomPurpose.Data => MissingBytes + (ReserveBytes / 4 * 3),
         RoomPurpose.CatchUp => MissingBytes + (ReserveBytes / 2),
         RoomPurpose.Relief => MissingBytes + (ReserveBytes / 4),
-        _ => MissingBytes,
+        _ => _unbackedBytes,
     };
 
     /// <summary>True if a change leaves the floor of its purpose free.</summary>
@@ -134,7 +138,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     public void OnIterationEnd()
     {
         // free space again: all entries that were taken beyond the room now have theirs
-        if (_beyondRoomBytes > 0 && objects.FreeBytes > 0) { _beyondRoomBytes = 0; }
+        if (_beyondRoomBytes > 0 && objects.FreeBytes > _unbackedBytes) { _beyondRoomBytes = 0; }
     }
 
     /// <summary>Tells a store that writes once how many pages it may lend.</summary>

@@ -20,6 +20,7 @@ public sealed class FullPoolTests
         }
         Assert.NotEqual(0, Run($"bench rw vol/rest {Fill}").Code);
         Shell.Until("a full pool", () => Run("health").Output.Contains("OSD_FULL", System.StringComparison.Ordinal));
+        Assert.Contains("full.md", Run("health").Output, System.StringComparison.Ordinal);
         Assert.NotEqual(0, Shell.Run("qemu-io", "-f", "raw", "-c", "write 100M 16M", cluster.NbdUri).Code);
         Shell.Until("the line of the front end",
             () => cluster.Logs().Contains("vol/demo: writes fail with ENOSPC", System.StringComparison.Ordinal));

@@ -163,17 +163,18 @@ public sealed class CloneRaceTests : IDisposable
     }
 
     [Fact]
-    public void A_quota_stops_a_trim_only_in_the_object_with_an_inherited_edge()
+    public void A_quota_stops_only_the_inherited_edge_of_a_trim()
     {
         (_rig.MaxRequests, _rig.FailsWhenFull) = (1, true);
         VolumePort owner = _rig.Open(_rig.Clone());
+        _rig.Change(owner, ImageOp.Write, 8, 120);
         _rig.Change(owner, ImageOp.Write, 896, 128);
         _rig.Command(new() { PoolQuota = new() { Name = owner.Volume.Pool, MaxUsedBytes = 1 } });
         _rig.World.RunFor(4 * Units.NanosPerSecond);
         Assert.Equal(Errno.NoSpace, _rig.Run(owner.Seat, () => owner.ChangeAsync(ImageOp.Discard, 1, 1023)));
         long[] sectors = _rig.Run(owner.Seat, () => owner.CheckLiveAsync(0, 1024));
         Assert.DoesNotContain(0, sectors[..8]);
-        Assert.All(sectors[128..], value => Assert.Equal(0, value));
+        Assert.All(sectors[8..], value => Assert.Equal(0, value));
     }
 
     [Fact]

@@ -5,6 +5,7 @@ using Fastblock.Net.Codec;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.Space;
+using Fastblock.Storage.Device;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
@@ -63,6 +64,21 @@ public sealed class FullShardTests
         Assert.Equal(DataStatus.NoSpace, client.Answers.Values.Last());
         Assert.True(world.Sim.Now - begun >= RoomSpell.PatienceNanos, "it is refused without a mark");
         Assert.True(world.Reports[^1].HasNoRoom);
+    }
+
+    /// <summary>The file has two shards, and its file system has room for half of this one's holes.</summary>
+    [Fact]
+    public void A_shard_counts_on_no_more_than_the_file_system_has_and_needed_entries_may_take_that()
+    {
+        using OneShard world = new(36);
+        _ = new OneClient(world);
+        OsdShard shard = world.Shard!;
+        ShardSpace space = new(shard.Objects, shard.SharedLog, shard.Kv, shards: 2, 4 * Units.MiB);
+        long holes = shard.Objects.TotalBytes;
+        space.OnMeasured(new DeviceRoom(WantedBytes: holes, FreeBytes: holes / 2, Source: 1));
+        Assert.InRange(space.FreeBytes, holes / 4, holes / 2);
+        space.OnMeasured(new DeviceRoom(WantedBytes: 3 * holes, FreeBytes: holes / 2, Source: 1));
+        Assert.Equal((0, holes / 2), (space.FreeBytes, space.FloorOf(RoomPurpose.Needed)));
     }
 
     [Fact]

@@ -88,7 +88,21 @@ internal sealed class ParentImage : TimerEntry, IRunnable
         bool isTrim = op.Op is DataOp.Discard or DataOp.WriteZeroes;
         Errno status = from > first || first == last ? await FillAsync(first, Block, isTrim) : Errno.None;
         if (status == Errno.None && isLastCut) { status = await FillAsync(last, Block, isTrim); }
-        if (op.TimesParked == wait && op.State == ObjectOpState.Parked) { op.Pg.Unpark(op, status); }
+        if (op.TimesParked != wait || op.State != ObjectOpState.Parked) { return; }
+        op.Pg.Unpark(op, status == Errno.NoSpace && isTrim && TryDropEdges(op) ? Errno.None : status);
+    }
+
+    /// <summary>Narrows a trim to its whole blocks, which may free room. Its I/O fails all the same.</summary>
+    private static bool TryDropEdges(ObjectOp op)
+    {
+        int head = (int)(Units.RoundUp(op.OffsetBytes, Units.BlockBytes) - op.OffsetBytes);
+        int whole = (op.LengthBytes - head) / Units.BlockBytes * Units.BlockBytes;
+        if (whole <= 0) { return false; }
+        op.OffsetBytes += (uint)head;
+        op.IoOffsetBytes += head;
+        op.LengthBytes = whole;
+        op.Io!.Progress.LackedRoom = true;
+        return true;
     }
 
     /// <summary>Turns the outcome of the parent's I/O into that of the clone's.</summary>
