@@ -8,6 +8,7 @@ using System.Runtime.InteropServices;
 using System.Threading;
 using System.Threading.Tasks;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Sim.Disk;
 using Fastblock.Tests.Unit.Config;
 using Fastblock.Tests.Unit.Kit;
 using Xunit.Abstractions;
@@ -28,8 +29,10 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
     /// <summary>CLOCK_THREAD_CPUTIME_ID.</summary>
     private const int ThreadClock = 3;
 
-    /// <summary>A larger process collects its garbage after each class.</summary>
-    private const long TidyBytes = 1L << 30;
+    /// <summary>Growth of the process after which it collects its garbage between two classes.</summary>
+    private const long TidyBytes = 384 << 20;
+
+    private long _tidiedBytes = TidyBytes;
 
     private enum Kind
     {
@@ -114,13 +117,15 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
 
     /// <summary>Frees what a class has left. The collector does not feel the unmanaged memory that waits for
     /// finalizers, and the C library keeps freed pages between used ones.</summary>
-    private static void FreeMemory()
+    private void FreeMemory()
     {
         TestBuffers.FreeAll();
-        if (Environment.WorkingSet < TidyBytes) { return; }
-        GC.Collect();
+        SimBlocks.Forget();
+        if (Environment.WorkingSet < Volatile.Read(ref _tidiedBytes) + TidyBytes) { return; }
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         GC.WaitForPendingFinalizers();
         _ = malloc_trim(0);
+        Volatile.Write(ref _tidiedBytes, Environment.WorkingSet);
     }
 
     /// <summary>Returns the name of what a lane takes at once: a class, or one method of the searches.</summary>

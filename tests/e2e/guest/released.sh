@@ -27,6 +27,7 @@ if [ ! -e "$cache/fastblock-$commit" ]; then
     work=$(mktemp -d) || exit 1
     trap 'rm -rf "$work"' EXIT
     git -C "$top" archive $commit | tar -x -C "$work" || exit 1
+    export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 # both only slow the compiler down
     # No server of the build may outlive it: it would keep the lock.
     dotnet publish "$work/fastblock.csproj" -c Release -o "$work/out" --nologo -v quiet --disable-build-servers \
         -p:RunAnalyzers=false -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:DebugType=none -p:DebugSymbols=false >&2 9>&- || exit 1

@@ -309,6 +309,7 @@ internal sealed class OneShard : IShardOwner, IDisposable
         var shard = new OsdShard(0, new ShardContext(seat.Reactor, seat.Transport, device), options,
             new OsdIdentity(new OsdId(0), _device, _cluster, 1),
             this, new Log("osd", _host.Clock, new TraceLog(_host, LogLines)));
+        seat.Process.Own(shard);
         PartOffset = label.Label!.PartOffset(0);
         string? wrong = await shard.StartAsync(label.Label!);
         if (wrong is not null) { throw new SimFailure(wrong); }

@@ -68,6 +68,9 @@ internal static class SimBlocks
         if (block != null) { FreeOf(block.Length).Push(new Block(block)); }
     }
 
+    /// <summary>Leaves the unused blocks of this thread to the collector.</summary>
+    public static void Forget() => _free = null;
+
     private static Stack<Block> FreeOf(int bytes) =>
         (_free ??= [new(), new(), new()])[bytes switch { StampsBytes => 0, Units.SectorBytes => 1, _ => 2 }];
 }

@@ -157,6 +157,7 @@ internal sealed class MonNode
             Settings = Settings,
         };
         Server = server;
+        seat.Process.Own(server);
         seat.Do(() => RunAsync().Start());
 
         async ReactorTask RunAsync()

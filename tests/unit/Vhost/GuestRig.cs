@@ -67,6 +67,8 @@ internal sealed unsafe class GuestRig : IDisposable
     public void Dispose()
     {
         SharedFile.Unmap(_memory, Bytes);
+        // The mappings of servers that a test has killed stay.
+        _ = Libc.fallocate(Fd, Libc.FALLOC_FL_KEEP_SIZE | Libc.FALLOC_FL_PUNCH_HOLE, 0, Bytes);
         _ = Libc.close(Fd);
     }
 }

@@ -28,6 +28,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
 
     private readonly LoggedGroup[] _groups;
     private readonly ManualClock _clock = new();
+    private readonly List<IDisposable> _ofAllRuns = [];
     private readonly BufferPool _buffers = new([(4096, 128), (64 * 1024, 128), (256 * 1024, 32)], poison: true);
     private readonly KvBatch _batch = new();
     private readonly LogEntryBuffer _entry = new();
@@ -145,6 +146,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
         _durable = end;
         Store = new ObjectStore(Reactor, shard.Layout!, Kv, OptionsFor(shard.Layout!));
         Mover = new ObjectMover(Store);
+        _ofAllRuns.AddRange([Store, Mover]);
         Assert.Equal(0, Store.Load().Damaged);
         Errno places = Run(Log.UsePlacesAsync(this));
         if (Device.IsCut) { return false; }
@@ -372,8 +374,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     {
         Log?.Abandon();
         Kv.Dispose();
-        Store?.Dispose();
-        Mover?.Dispose();
+        _ofAllRuns.ForEach(part => part.Dispose());
         _buffers.Dispose();
     }
 

@@ -348,6 +348,8 @@ internal sealed class ObjectWorld : IDisposable
         Records.Crash(Prng);
         foreach (TestRead read in _reads) { read.ReleaseBuffer(); }
         _reads.Clear();
+        Mover.Dispose();
+        Store.Dispose();
         Reactor = new Reactor(0, _clock, Prng.Fork(), new NullEventSource(), _buffers);
         Open();
     }
