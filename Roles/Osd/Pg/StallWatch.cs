@@ -32,6 +32,9 @@ internal sealed class StallWatch(PgShard shard) : TimerEntry
     private long _committedNanos;
     private long _nextLookNanos;
 
+    /// <summary>Arrival of the oldest write that has stalled since the last commit.</summary>
+    private long _stalledNanos = long.MaxValue;
+
     /// <summary>True if the log has long taken no entry, and nothing was committed since.</summary>
     private bool _isLogClosed;
 
@@ -39,7 +42,7 @@ internal sealed class StallWatch(PgShard shard) : TimerEntry
     public void OnCommitted(long waitedNanos)
     {
         _usualNanos += (Math.Min(waitedNanos, UsualMaxNanos) - _usualNanos) >> 3;
-        (_committedNanos, _isLogClosed) = (shard.Reactor.NowNanos, false);
+        (_committedNanos, _stalledNanos, _isLogClosed) = (shard.Reactor.NowNanos, long.MaxValue, false);
     }
 
     /// <summary>Called whenever a buffer or an operation is lacking. Only arms the timer, so any code may call
@@ -71,10 +74,13 @@ internal sealed class StallWatch(PgShard shard) : TimerEntry
         if (awaited is null || Sabotage.Is(SabotageKind.StalledWritesKept)) { return false; }
         if (awaited.Stage is WriteOp.OpStage.Proposed)
         {
-            return awaited.DurableNanos > 0 && awaited.DurableNanos < beforeNanos;
+            bool isStalled = awaited.DurableNanos > 0 && awaited.DurableNanos < beforeNanos;
+            if (isStalled) { _stalledNanos = Math.Min(_stalledNanos, awaited.ArrivedNanos); }
+            return isStalled;
         }
         // The entries of stalled PGs may have taken all the room that the log has for uncommitted ones.
-        _isLogClosed |= Math.Max(awaited.ArrivedNanos, _committedNanos) < beforeNanos - LogPatienceNanos;
+        long since = Math.Min(awaited.ArrivedNanos, _stalledNanos);
+        _isLogClosed |= Math.Max(since, _committedNanos) < beforeNanos - LogPatienceNanos;
         return _isLogClosed && !Sabotage.Is(SabotageKind.ClosedLogAwaited);
     }
 }

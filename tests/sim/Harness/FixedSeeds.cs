@@ -104,7 +104,8 @@ internal static class FixedSeeds
         ["keys"] = [100045], // a write is sent again while its image is being closed
         // the recovered map does not name a PG's leader (three seeds), or any of its replicas
         ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257],
-        ["stalls"] = [101004, 101091], // a shortage begins long after the stall; PGs stall in turn
+        ["stalls"] = [101004, 101091, 60], // a shortage begins long after the stall; PGs stall in turn (two seeds)
+        ["tight"] = [72], // a lost request keeps the window of sequences closed
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
         ["fullsnapshots"] = [103, 106], // entries of several leaders meet the last room of a follower
