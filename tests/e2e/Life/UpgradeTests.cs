@@ -59,6 +59,25 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         }
     }
 
+    [NeedsRelease("0.3.0", "git")]
+    public void A_monitor_that_would_drop_a_kept_osd_is_not_recovered()
+    {
+        string released = TestPackages.Released("0.3.0");
+        using VstartCluster cluster = StartRelease(released, mons: "1");
+        cluster.Kill("mon.0");
+        File.Copy($"{cluster.Root}/mon.0.img", $"{cluster.Root}/old.img");
+        cluster.Run("mon.0", [released, "mon", "--device", $"{cluster.Root}/mon.0.img"]);
+        _ = cluster.Cli("image", "create", "vol/newer", "--size", "1M", "--timeout", "120").Ok();
+        _ = cluster.Cli("bench", "rw", "vol/newer", "--fill", "--time", "0.1").Ok();
+        cluster.Kill("mon.0");
+        cluster.Run("mon.0", [released, "mon", "--device", $"{cluster.Root}/old.img"]);
+        Shell.Until("a preview", () => IsOld() && cluster.Cli("mon", "recover", "--check").Code == 0);
+        cluster.Cli("mon", "recover", "--keep-osd", "0").Refused(5, "older than 0.4.0");
+        Assert.True(IsOld());
+
+        bool IsOld() => cluster.Cli("health").Output.Contains("MON_STORE_OLD", StringComparison.Ordinal);
+    }
+
     /// <summary>Monitors of this release send settings, but refuse <c>osd.write_once</c>. So the operator cannot keep
     /// the way back open yet.</summary>
     [NeedsRelease("0.2.0", "git")]
@@ -145,12 +164,12 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         }
     }
 
-    private static VstartCluster StartRelease(string released, string size = "256M")
+    private static VstartCluster StartRelease(string released, string size = "256M", string mons = "3")
     {
         VstartCluster cluster =
             VstartCluster.Over(Path.Combine(Directory.CreateTempSubdirectory("fb").FullName, "c"), _ => []);
         CommandResult start = Shell.Run(released, "vstart", "--dir", cluster.Root, "--no-bench", "--detach",
-            "--nbd-port", "0", "--size", size, "--pgs", "4", "--mons", "3", "--timeout", "240");
+            "--nbd-port", "0", "--size", size, "--pgs", "4", "--mons", mons, "--timeout", "240");
         if (start.Code != 0) { cluster.Dispose(); }
         _ = start.Ok();
         return cluster;
