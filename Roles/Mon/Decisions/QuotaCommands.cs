@@ -26,8 +26,8 @@ internal sealed class QuotaCommands(MonFacts facts, FullPools full)
         string note = "";
         if (request.HasMaxUsedBytes)
         {
-            long most = request.MaxUsedBytes, stored = (await full.MeasureAsync(pool)).Bytes;
-            pool = pool with { MaxUsedBytes = most, IsFull = most > 0 && stored >= most };
+            long stored = (await full.MeasureAsync(pool)).Bytes;
+            pool = FullPools.Marked(pool with { MaxUsedBytes = request.MaxUsedBytes }, stored, most: stored);
             if (pool.IsFull) { note = $"it stores {SizeText.Format(stored)} already, and takes no new data"; }
         }
         MonChanges changes = new(facts.Store);

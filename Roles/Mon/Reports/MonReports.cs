@@ -103,6 +103,7 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
                 {
                     Name = pool.Name,
                     AvailableBytes = pool.AvailableBytes,
+                    MaxUsedBytes = pool.MaxUsedBytes,
                     Unreported = pool.Unreported,
                 });
             }

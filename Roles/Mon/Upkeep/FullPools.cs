@@ -15,6 +15,8 @@ namespace Fastblock.Roles.Mon.Upkeep;
 internal sealed class FullPools(MonFacts facts)
 {
     private const int NearPercent = 85;
+    private const int MarginPercent = 5;
+    private const long LeastMarginBytes = 32 * Units.MiB;
 
     /// <summary>Marks the pools that have become full, or have room again. A PG without a leader may hold any amount,
     /// so its pool stays full.</summary>
@@ -24,9 +26,21 @@ internal sealed class FullPools(MonFacts facts)
         {
             if (pool.MaxUsedBytes == 0) { continue; }
             (long stored, long most) = await MeasureAsync(pool);
-            bool isFull = stored >= pool.MaxUsedBytes || (pool.IsFull && most >= pool.MaxUsedBytes);
-            if (isFull != pool.IsFull) { changes.Put(pool with { IsFull = isFull }); }
+            PoolInfo now = Marked(pool, stored, most);
+            if ((now.IsFull, now.IsOverdrawn) != (pool.IsFull, pool.IsOverdrawn)) { changes.Put(now); }
         }
+    }
+
+    /// <summary>Returns the pool with the marks for its bytes. Trims may pass the quota by a margin. Without an end,
+    /// the masks of ever more clones would fill the OSDs of all tenants.</summary>
+    public static PoolInfo Marked(PoolInfo pool, long stored, long most)
+    {
+        long quota = pool.MaxUsedBytes, margin = Math.Max(LeastMarginBytes, quota / 100 * MarginPercent);
+        return pool with
+        {
+            IsFull = quota > 0 && (pool.IsFull ? most : stored) >= quota,
+            IsOverdrawn = quota > 0 && (pool.IsOverdrawn ? most : stored) - quota >= margin,
+        };
     }
 
     /// <summary>Describes the pools that are full or nearly so.</summary>

@@ -57,6 +57,9 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
 
         /// <summary>Such changes have waited for <see cref="RoomSpell.PatienceNanos"/>.</summary>
         WaitedLong = 64,
+
+        /// <summary>The map says that the pool has used up the margin beyond its quota.</summary>
+        Overdrawn = 128,
     }
 
     /// <summary>The wait for room or for a mark in the map, and that of overwrites for a majority with room.</summary>
@@ -75,6 +78,7 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
     {
         Need.Data when (facts & (Facts.Marked | Facts.OverQuota)) != 0 => DataStatus.NoSpace,
         Need.Data when facts.HasFlag(Facts.Full) => Lack(facts),
+        Need.Relief when facts.HasFlag(Facts.Overdrawn) => DataStatus.NoSpace,
         Need.Relief when facts.HasFlag(Facts.NoRelief) => Lack(facts),
         Need.Overwrite when facts.HasFlag(Facts.Overbooked | Facts.MajorityHasRoom) => Lack(facts & ~Facts.Marked),
         Need.Overwrite when facts.HasFlag(Facts.Overbooked) => Lack(facts),
@@ -166,6 +170,7 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
         return When(space.IsFull || voters.HasFullVoter, Facts.Full)
             | When(IsMarked(shard.Map, Group.Members), Facts.Marked)
             | When(IsOverQuota, Facts.OverQuota)
+            | When(shard.Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pool.IsOverdrawn, Facts.Overdrawn)
             | When(!space.HasRoomForRelief || !voters.TakesRelief, Facts.NoRelief)
             | When(space.IsOverbooked || voters.NeedsOverbookedVoter, Facts.Overbooked)
             | When(voters.HasMajorityWithRoom, Facts.MajorityHasRoom);
@@ -187,8 +192,7 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
         {
             return Need.Overwrite;
         }
-        // A tenant could otherwise pass its quota by trimming one sector of each inherited block.
-        return purpose is RoomPurpose.Data || (header.IsFill && IsOverQuota) ? Need.Data : Need.Relief;
+        return purpose is RoomPurpose.Data ? Need.Data : Need.Relief;
     }
 
     /// <summary>True if no block of a change is a hole. A hole may need room even inside an allocated unit, if the

@@ -75,6 +75,9 @@ internal sealed record PoolInfo
     /// <summary>True if the pool has reached <see cref="MaxUsedBytes"/>, and takes no new data.</summary>
     public bool IsFull { get; init; }
 
+    /// <summary>True if a full pool has also used up its margin for trims that take room.</summary>
+    public bool IsOverdrawn { get; init; }
+
     public long CreatedMillis { get; init; }
 
     /// <summary>Revision of the last change of this record.</summary>
@@ -113,6 +116,7 @@ internal sealed record PoolInfo
             MaxProvisionedBytes = Math.Max(0, record.MaxProvisionedBytes),
             MaxUsedBytes = Math.Max(0, record.MaxUsedBytes),
             IsFull = record.Full,
+            IsOverdrawn = record.Overdrawn,
             Deals = deals,
             CreatedMillis = record.CreatedMs,
             Changed = changed,
@@ -156,6 +160,7 @@ internal sealed record PoolInfo
         MaxProvisionedBytes = MaxProvisionedBytes,
         MaxUsedBytes = MaxUsedBytes,
         Full = IsFull,
+        Overdrawn = IsOverdrawn,
         Deals = { Deals?.Records ?? [] },
         CreatedMs = CreatedMillis,
     }.ToByteArray();

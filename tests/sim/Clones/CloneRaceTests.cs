@@ -143,8 +143,7 @@ public sealed class CloneRaceTests : IDisposable
     {
         VolumePort owner = _rig.Open(_rig.Clone());
         _rig.Change(owner, ImageOp.Write, 0, 8);
-        _rig.Command(new() { PoolQuota = new() { Name = owner.Volume.Pool, MaxUsedBytes = 1 } });
-        _rig.World.RunFor(4 * Units.NanosPerSecond);
+        _rig.Overdraw(owner.Volume.Pool);
         NetFaults faults = _rig.World.Network.Faults;
         (faults.FrameDoublePerMillion, faults.LateMaxNanos, faults.LatePerMillion) =
             (1_000_000, 30 * Units.NanosPerSecond, 0);
@@ -163,18 +162,21 @@ public sealed class CloneRaceTests : IDisposable
     }
 
     [Fact]
-    public void A_quota_stops_only_the_inherited_edge_of_a_trim()
+    public void Trims_pass_a_quota_by_a_margin_and_then_only_free_room()
     {
         (_rig.MaxRequests, _rig.FailsWhenFull) = (1, true);
         VolumePort owner = _rig.Open(_rig.Clone());
-        _rig.Change(owner, ImageOp.Write, 8, 120);
+        _rig.Change(owner, ImageOp.Write, 136, 120);
         _rig.Change(owner, ImageOp.Write, 896, 128);
         _rig.Command(new() { PoolQuota = new() { Name = owner.Volume.Pool, MaxUsedBytes = 1 } });
         _rig.World.RunFor(4 * Units.NanosPerSecond);
-        Assert.Equal(Errno.NoSpace, _rig.Run(owner.Seat, () => owner.ChangeAsync(ImageOp.Discard, 1, 1023)));
+        _rig.Change(owner, ImageOp.Discard, 1, 126);
+
+        _rig.Overdraw(owner.Volume.Pool);
+        Assert.Equal(Errno.NoSpace, _rig.Run(owner.Seat, () => owner.ChangeAsync(ImageOp.Discard, 129, 895)));
         long[] sectors = _rig.Run(owner.Seat, () => owner.CheckLiveAsync(0, 1024));
-        Assert.DoesNotContain(0, sectors[..8]);
-        Assert.All(sectors[8..], value => Assert.Equal(0, value));
+        Assert.All(sectors,
+            (value, at) => Assert.Equal(at is (>= 1 and < 127) or (>= 136 and < 256) or >= 896, value == 0));
     }
 
     [Fact]

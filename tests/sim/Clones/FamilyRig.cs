@@ -68,6 +68,23 @@ internal sealed class FamilyRig : FamilyScenario, IDisposable
 
     public void Command(ControlRequest request) => Run(Seat.Seat, () => Operator.AskAsync(request));
 
+    /// <summary>Gives a pool a quota that its data exceed by more than the margin for trims.</summary>
+    public void Overdraw(string pool)
+    {
+        const int Units64K = 520;
+        SetQuota(0);
+        VolumePort filler = Open(Make(Units64K * VolumePort.MaxSectors, pool: pool));
+        for (int i = 0; i < Units64K; i++) { Change(filler, ImageOp.Write, i * VolumePort.MaxSectors, 8); }
+        Close(filler);
+        SetQuota(1);
+
+        void SetQuota(long bytes)
+        {
+            Command(new() { PoolQuota = new() { Name = pool, MaxUsedBytes = bytes } });
+            World.RunFor(4 * Units.NanosPerSecond);
+        }
+    }
+
     /// <summary>Starts a client's machine.</summary>
     public ClientSeat NewSeat((int Bytes, int Count)[]? buffers = null) =>
         new(this, World.AddHost($"host{World.Hosts.Count}").Start(1, buffers).Seats[0], ClientOptions());
