@@ -227,7 +227,10 @@ internal sealed partial class DiskLog : IIterationHook
     public void NotifyWhenRoom(IRunnable waiter) => _roomWaiters.Add(waiter);
 
     /// <summary>True if a small entry would be accepted now.</summary>
-    public bool HasRoomForEntries => _failure is Errno.None && FreeSlots > 0 && FreeSegments > _entryReserve;
+    public bool HasRoomForEntries => _failure is Errno.None && FreeSlots > 0 && !IsAtReserve;
+
+    /// <summary>True if entries get no further segment until the cleaner has freed one.</summary>
+    public bool IsAtReserve => FreeSegments <= _entryReserve;
 
     /// <summary>True if key-value items of this many bytes would all be accepted now, without using the space that is
     /// reserved for metadata and cleaning. The items are appended as records that the log repeats

@@ -37,8 +37,11 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, 
     };
 
     /// <summary>Returns what an entry would take here.</summary>
-    public RoomCost CostOf(in PgOpHeader op)
+    public RoomCost CostOf(in PgOpHeader op) => CostOf(in op, out _);
+
+    private RoomCost CostOf(in PgOpHeader op, out int credit)
     {
+        credit = 0;
         if (op.Kind == PgOpKind.Write) { return CostOfWrite(in op, op.FirstBlock, op.Blocks); }
         (int first, int end) = (op.FirstBlock, op.FirstBlock + op.Blocks);
         RoomCost head = default, tail = default;
@@ -51,7 +54,7 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, 
             tail = CostOfWrite(in op, --end, 1);
         }
         int kept = op.Stamp == 0 || end <= first || Sabotage.Is(SabotageKind.TrimCostsNothing) ? 0
-            : objects.History.Keeper.PagesOfDiscard(new(pg, op.ObjectId), op.Stamp, first, end - first);
+            : objects.History.Keeper.PagesOfDiscard(new(pg, op.ObjectId), op.Stamp, first, end - first, out credit);
         return new RoomCost(head.Slots + tail.Slots, head.NeedsTables || tail.NeedsTables,
             head.KeptPages + tail.KeptPages + kept);
     }
@@ -60,9 +63,19 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, 
     /// <returns>None; Again = when borrowed pages are back; NoSpace.</returns>
     public Errno Reserve(ulong index, in PgOpHeader op, EntryStanding standing)
     {
-        RoomCost cost = CostOf(in op);
-        Errno status = standing is EntryStanding.Logged ? Errno.None : Admit(index, in op, in cost, standing);
+        RoomCost cost = CostOf(in op, out int credit);
+        int uncovered = op.PayloadBlocks > 0 ? _promises.UncoveredOf(op.ObjectId) : 0;
+        RoomCost whole = cost with { KeptPages = cost.KeptPages + uncovered };
+        // The entry is cheaper once the discards before it are applied.
+        if (uncovered > 0 && standing is EntryStanding.Proposed
+            && (!space.Fits(in whole, RoomPurpose.Data) || objects.Room.Admit(in whole) != Errno.None))
+        {
+            return Errno.Again;
+        }
+        Errno status = standing is EntryStanding.Logged ? Errno.None : Admit(index, in op, in whole, standing);
         if (status != Errno.None) { return status; }
+        if (uncovered > 0) { _promises.Cover(op.ObjectId); }
+        _promises.AddCredit(index, op.ObjectId, credit);
         _promises.Add(index, cost.KeptPages);
         if (op.Kind == PgOpKind.Write)
         {

@@ -47,8 +47,10 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
 
     /// <summary>Returns the pages that a discard keeps, with their tables, less those of the slots that it empties.
     /// </summary>
-    public int PagesOfDiscard(ObjectKey key, ulong stamp, int firstBlock, int blocks)
+    /// <param name="credit">Gets the pages that those slots have saved.</param>
+    public int PagesOfDiscard(ObjectKey key, ulong stamp, int firstBlock, int blocks, out int credit)
     {
+        credit = 0;
         if (!MayKeep(key, stamp, firstBlock, blocks)) { return 0; }
         (uint number, int size) = (store.Onodes.Find(key), store.Options.BlocksPerAu);
         Onode* onode = number == ChunkedSlab.None ? null : store.Onodes[number];
@@ -70,9 +72,10 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
         int endSlot = onode is null ? 0 : (firstBlock + blocks) / size;
         for (int slot = (firstBlock + size - 1) / size; slot < endSlot; slot++)
         {
-            pages -= HasData(number, slot * size, size) ? size : 0;
+            credit += HasData(number, slot * size, size) ? size : 0;
         }
-        return Math.Max(0, pages);
+        credit = Math.Min(credit, pages);
+        return pages - credit;
     }
 
     /// <summary>Makes rows for the blocks that are about to change for the first time under a stamp.</summary>

@@ -98,7 +98,8 @@ internal static class FixedSeeds
         // a follower that is not heard; a leader's entry waits behind others; a late return to the preferred leader;
         // an OSD that leads no object of the client
         ["halves"] = [10201, 10598, 20538, 20879],
-        ["full"] = [300038], // a state transfer needs pages that its own replica's entries hold
+        // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log
+        ["full"] = [300038, 165],
         ["replaced"] = [200666], // a deposed leader has added a learner
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
         ["keys"] = [100045], // a write is sent again while its image is being closed
@@ -108,7 +109,8 @@ internal static class FixedSeeds
         ["tight"] = [72], // a lost request keeps the window of sequences closed
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
-        ["fullsnapshots"] = [103, 106], // entries of several leaders meet the last room of a follower
+        // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim
+        ["fullsnapshots"] = [103, 106, 148],
         ["links"] = [19], // other images leave a crowded table while one request is stuck
         ["splits"] = [3291], // a fence ends two fills that one write waits for
         ["hardsplits"] = [779], // new peers get the grants of a slow, small OSD

@@ -30,6 +30,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
 {
     private const long AnswerNanos = 10 * Units.NanosPerSecond;
     private const long TickNanos = 100 * Units.NanosPerMilli;
+    private const long ClosedLogNanos = 2 * Units.NanosPerSecond;
 
     /// <summary>Entries kept for all state transfers of a shard may take the log's size divided by this.</summary>
     private const int PinnedParts = 4;
@@ -53,6 +54,10 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private bool _isClosed;
     private Errno _whyClosed;
     private bool _isAsking;
+
+    /// <summary>The last tick at which the log took entries.</summary>
+    private (long PinnedBytes, long Nanos) _open;
+
     private long _progressNanos;
     private ulong _index;
     private ulong _term;
@@ -431,13 +436,22 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         }
         bool waits = _isAsking || _stream.IsWaiting;
         if (waits && nowNanos - _progressNanos > AnswerNanos) { GiveUp(Errno.TimedOut); }
-        else if (_pg.Group!.PinnedBytes > PinLimit)
+        else if (_pg.Group!.PinnedBytes > PinLimit || MayHaveClosedLog(nowNanos))
         {
             Reached.Mark("osd: state transfer lets the log go");
             HasLetLogGo = true;
             GiveUp(Errno.NoSpace);
         }
         else { _shard.Reactor.Arm(_timer, nowNanos + TickNanos); }
+    }
+
+    /// <summary>True if the log has long taken no entry while this transfer keeps some. Large entries can fill a small
+    /// log below <see cref="PinLimit"/>, and all writes of the shard would wait for the follower.</summary>
+    private bool MayHaveClosedLog(long nowNanos)
+    {
+        long pinned = _pg.Group!.PinnedBytes;
+        if (pinned == 0 || pinned != _open.PinnedBytes || !_shard.SharedLog.IsAtReserve) { _open = (pinned, nowNanos); }
+        return nowNanos - _open.Nanos >= ClosedLogNanos;
     }
 
     private sealed class TickTimer(StateTransferSource source) : TimerEntry
