@@ -40,6 +40,12 @@ internal static class ServerFeatures
         {
             _ = facts.TryGetReport(osd.Id, out OsdReport? report);
             if (osd.Boots == 0 || report?.Features.HasFlag(feature) == true) { continue; }
+            // A cluster with sums admits no version without splits, so a lost OSD cannot come back with one.
+            if (osd is { Up: false, In: false } && feature is HelloFeatures.Splits
+                && facts.Map.Cluster!.Has(ClusterFlag.Sums))
+            {
+                continue;
+            }
             return Refuse($"osd.{osd.Id.Value}", mayPass: osd.Up && report is not { HasStats: true });
         }
         return null;

@@ -112,6 +112,7 @@ internal static class FixedSeeds
         // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim
         ["fullsnapshots"] = [103, 106, 148],
         ["links"] = [19], // other images leave a crowded table while one request is stuck
+        ["shards"] = [128], // the first OSD with other shards comes after one was lost
         ["splits"] = [3291], // a fence ends two fills that one write waits for
         ["hardsplits"] = [779], // new peers get the grants of a slow, small OSD
     };
