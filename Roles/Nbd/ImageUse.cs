@@ -93,7 +93,6 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     private async ReactorTask BeginWritingAsync()
     {
         long began = context.Reactor.NowNanos;
-        bool mayRetry = false;
         try
         {
             await TakeAsync(context.Deadline);
@@ -105,7 +104,6 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
             await GiveBackAsync();
             _refusal = refusal.Code is ExitCode.WrongState or ExitCode.Permission ? Errno.ReadOnly : Errno.Io;
             _stage = Stage.Refused;
-            mayRetry = _refusal == Errno.Io;
         }
         foreach (ImageIo io in _held)
         {
@@ -114,8 +112,6 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
             else { Submit(io); }
         }
         _held.Clear();
-        // The cluster has not answered. The next change asks again, with all checks.
-        if (mayRetry) { _stage = Stage.Reading; }
     }
 
     private async ReactorTask TakeAsync(long deadline)

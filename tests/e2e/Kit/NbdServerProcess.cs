@@ -46,8 +46,7 @@ internal sealed class NbdServerProcess : IDisposable
     public static NbdServerProcess StartAll(VstartCluster cluster, params string[] options)
     {
         string folder = Directory.CreateTempSubdirectory("fbn").FullName;
-        string[] timeout = Array.IndexOf(options, "--timeout") < 0 ? ["--timeout", "120"] : [];
-        return Begin([Binary.Path, "nbd", "--all", "--socket", Path.Combine(folder, "s"), .. timeout,
+        return Begin([Binary.Path, "nbd", "--all", "--socket", Path.Combine(folder, "s"), "--timeout", "120",
             "--config", Path.Combine(cluster.Root, "fastblock.toml"), .. options], folder, "");
     }
 

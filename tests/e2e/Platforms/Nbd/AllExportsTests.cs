@@ -105,19 +105,6 @@ public sealed class AllExportsTests : IDisposable
         _cluster.Cli("nbd", "--all", "--socket", PathOf("s"), "--take-over").Refused(2, "takes no --take-over");
     }
 
-    [Fact]
-    public void A_first_write_that_has_timed_out_does_not_fail_later_ones()
-    {
-        Run("image create vol/a --size 1M");
-        Serve("--timeout", "15");
-        PlainNbdClient tool = Open("vol/a")[0];
-        _cluster.Signal("mon.0", Faults.SIGSTOP);
-        try { Assert.Equal(NbdError.EIO, tool.Write(Data(1))); }
-        finally { _cluster.Signal("mon.0", Faults.SIGCONT); }
-        Shell.Until("a write to succeed", () => tool.Write(Data(2)) == NbdError.None);
-        Assert.Equal(Data(2), tool.Read(Bytes));
-    }
-
     private static byte[] Data(int seed) => ClientBench.Pattern(Bytes, seed + 1);
 
     /// <summary>A script without a pause: each step needs the one before to have let go.</summary>
