@@ -50,14 +50,15 @@ public sealed class VstartPlanTests
     {
         VstartDirectory directory = new(Directory.CreateTempSubdirectory("fb").FullName);
         VstartOptions plain = new() { Directory = directory.Root };
-        VstartOptions options = plain with { InMemory = true, SizeBytes = Units.GiB, Pgs = 128, Osds = 5, Shards = 2 };
+        const long Size = 300 * Units.MiB; // five of these fit a small machine
+        VstartOptions options = plain with { InMemory = true, SizeBytes = Size, Pgs = 128, Osds = 5, Shards = 2 };
         directory.Create();
         using FreePorts ports = new();
         _ = VstartPlan.Save(VstartPlan.Decide(options, directory, isRunning: false), 3, directory, ports);
         directory.SaveProcess("osd.0", new ProcessId(1, 1)); // killed, not stopped
         VstartSettings again = VstartPlan.Save(VstartPlan.Decide(plain, directory, isRunning: false),
             null, directory, ports);
-        Assert.Equal((5, 3, 128, 2, Units.GiB, true),
+        Assert.Equal((5, 3, 128, 2, Size, true),
             (again.Osds, again.Replicas, again.Pgs, again.Shards, again.SizeBytes, again.InMemory));
         Assert.Equal(3, again.MonAddresses.Count);
         Assert.Empty(directory.Servers());
