@@ -56,7 +56,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     private bool _isAsking;
 
     /// <summary>The last tick at which the log took entries.</summary>
-    private (long PinnedBytes, long Nanos) _open;
+    private (long Entries, long Nanos) _open;
 
     private long _progressNanos;
     private ulong _index;
@@ -449,8 +449,11 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     /// log below <see cref="PinLimit"/>, and all writes of the shard would wait for the follower.</summary>
     private bool MayHaveClosedLog(long nowNanos)
     {
-        long pinned = _pg.Group!.PinnedBytes;
-        if (pinned == 0 || pinned != _open.PinnedBytes || !_shard.SharedLog.IsAtReserve) { _open = (pinned, nowNanos); }
+        long entries = _shard.SharedLog.Statistics.Entries;
+        if (_pg.Group!.PinnedBytes == 0 || entries != _open.Entries || !_shard.SharedLog.IsAtReserve)
+        {
+            _open = (entries, nowNanos);
+        }
         return nowNanos - _open.Nanos >= ClosedLogNanos;
     }
 
