@@ -250,7 +250,8 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     /// requests, whose PG may stall.</summary>
     private void WatchCrowd()
     {
-        if (_stalled.Count + _passing.Count + _stalledZeroFills.Count == 0 || !_router.Requests.IsCrowdedOut) { return; }
+        int waiting = _stalled.Count + _passing.Count + _stalledZeroFills.Count;
+        if (waiting == 0 || !_router.Requests.IsCrowdedOut) { return; }
         _crowdTimer ??= new CallbackTimer(_ => ServeStalled());
         if (!_crowdTimer.IsArmed) { Reactor.Arm(_crowdTimer, Reactor.NowNanos + _options.BackOffMaxNanos); }
     }

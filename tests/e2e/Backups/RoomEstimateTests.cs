@@ -30,7 +30,7 @@ public sealed class RoomEstimateTests(BackupRig rig) : IClassFixture<BackupRig>
         {
             rig.Try($"fastblock {command}").Refused(5, "that needs about 8.");
         }
-        rig.Run("fastblock auth add guest --write a/clone --out guest.key");
+        rig.Run("fastblock auth add guest --manage a/clone --out guest.key");
         rig.Try("fastblock image flatten a/clone --key guest.key").Refused(5, "raise its quota");
         Assert.Equal(before, rig.Run("fastblock image ls a --all; fastblock snap ls a"));
 
