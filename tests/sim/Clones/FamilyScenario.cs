@@ -34,14 +34,8 @@ internal abstract class FamilyScenario(SimWorld world, Func<ClusterDraw, Cluster
 
     public override string Describe() => $"{base.Describe()}; {_made} volumes, {Flattened} flattened";
 
-    public override ImageClientOptions Vary(ImageClientOptions options)
-    {
-        if (World.Prng.Below(3) > 0) { return options; }
-        options = options with { MaxRequests = 1 + World.Prng.Below(3), MaxRequestsPerIo = 1 + World.Prng.Below(4) };
-        // One lost frame can block so small a table, and with it all later I/O, until its request is repeated.
-        const long Lost = 3 * Units.NanosPerSecond;
-        return Draw.LossyFrames ? options with { RequestLostNanos = Lost, RequestLostMaxNanos = Lost } : options;
-    }
+    public override ImageClientOptions Vary(ImageClientOptions options) => World.Prng.Below(3) > 0 ? options
+        : options with { MaxRequests = 1 + World.Prng.Below(3), MaxRequestsPerIo = 1 + World.Prng.Below(4) };
 
     /// <summary>Only the monitors end a writer, and the client that tells the PGs has their map.</summary>
     public override void OnStale(Volume volume, ulong generation) => Require(
