@@ -5,6 +5,9 @@ namespace Fastblock.Roles.Client.Images.Routing;
 /// <summary>One image's part of its reactor's <see cref="RequestTable"/>.</summary>
 internal sealed class ImageRequests(RequestTable table, int most)
 {
+    /// <summary>So many requests of a reactor cannot overload an OSD, even if they are repeated.</summary>
+    private const int Few = 8;
+
     private int _taken;
 
     /// <summary>True if the image may take a request. It may always have one, whose end lets its waiting I/O
@@ -13,6 +16,9 @@ internal sealed class ImageRequests(RequestTable table, int most)
 
     /// <summary>True if only the requests of other images keep this one from taking more.</summary>
     public bool IsCrowdedOut => _taken < most && !HasFree;
+
+    /// <summary>True if a few requests hold up all further I/O of the image.</summary>
+    public bool IsHeldByFew => _taken >= most && table.InUse <= Few;
 
     /// <summary>Number of requests that wait for room or for a Fill.</summary>
     public int Parked { get; set; }

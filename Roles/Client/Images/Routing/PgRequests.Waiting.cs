@@ -17,8 +17,8 @@ internal sealed partial class PgRequests
     /// <summary>Time after which the log tells of a request that no OSD takes.</summary>
     private const long LongWaitNanos = 10 * Units.NanosPerSecond;
 
-    /// <summary>Time after which a request that a whole window has overtaken is repeated.</summary>
-    private const long OvertakenNanos = 2 * Units.NanosPerSecond;
+    /// <summary>Time after which a request that holds up all others is repeated.</summary>
+    private const long BlockingNanos = 2 * Units.NanosPerSecond;
 
     private long _lostNanos;
 
@@ -33,7 +33,7 @@ internal sealed partial class PgRequests
             long quietSince = Math.Max(op.SentNanos, link.AnsweredNanos);
             bool isOver = link == _link ? quietSince + _timeoutNanos <= now : op.SentNanos + _timeoutNanos <= now;
             bool wasLost = op.SentNanos + _lostNanos <= now;
-            if (isOver || wasLost || IsOvertaken(op, now))
+            if (isOver || wasLost || (op.SentNanos + BlockingNanos <= now && IsBlocking(op)))
             {
                 if (quietSince + _timeoutNanos <= now) { link.Suspect(quietSince, now); }
                 isSilent |= isOver && link == _link;
@@ -59,10 +59,10 @@ internal sealed partial class PgRequests
         }
     }
 
-    /// <summary>True if a request keeps the window closed, although most of those behind it have ended. Load does not
-    /// explain that, and all changes of the PG wait for it.</summary>
-    private bool IsOvertaken(ObjectOp op, long now) => op.SentNanos + OvertakenNanos <= now
-        && op.Sequence == Window.LowestUnfinished && !Window.HasRoomFor(2) && _sent.Count < SequenceWindow.Size / 4;
+    /// <summary>True if a request keeps the image's table or the PG's window closed, although few others are under
+    /// way. Load does not explain that, and new I/O waits for it.</summary>
+    private bool IsBlocking(ObjectOp op) => _router.Requests.IsHeldByFew
+        || (op.Sequence == Window.LowestUnfinished && !Window.HasRoomFor(2) && _sent.Count < SequenceWindow.Size / 4);
 
     /// <summary>Logs that no OSD takes the requests. One line stands for all requests that wait by then.</summary>
     private void LogLongWait(long now)

@@ -24,8 +24,10 @@ internal sealed class RequestTable
         Grow(size);
     }
 
+    public int InUse => _requests.Count - _free.Count;
+
     /// <summary>True if only images without a request may take one.</summary>
-    public bool IsCrowded => _requests.Count - _free.Count >= _most;
+    public bool IsCrowded => InUse >= _most;
 
     public ObjectOp Take()
     {
