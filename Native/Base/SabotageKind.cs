@@ -759,4 +759,22 @@ internal enum SabotageKind
 
     /// <summary><c>mon recover</c> drops the OSDs that the restored monitors have added, and does not ask.</summary>
     AddedOsdsDropped,
+
+    /// <summary>Whoever manages some pool may change any empty subsystem.</summary>
+    SubsystemOwnerIgnored,
+
+    /// <summary>A tenant may change records of other pools.</summary>
+    TenantChangesForeign,
+
+    /// <summary>A tenant may fill a whole common table.</summary>
+    TenantPartIgnored,
+
+    /// <summary>A tenant may raise speed limits, and shorten grace times.</summary>
+    TenantLiftsLimits,
+
+    /// <summary>A tenant may use any NQN.</summary>
+    TenantNamesFree,
+
+    /// <summary>A tenant sees the other readers of a common template.</summary>
+    TenantSeesReaders,
 }

@@ -304,7 +304,13 @@ class FastblockDriver(driver.VolumeDriver):
         self.validate_connector(connector)
         nqn, image = connector["nqn"], self._image(volume)
         name = self._subsystem(nqn)
-        self._run("subsystem", "create", name, "--allow", nqn, unless={"exists"})
+        try:
+            self._run("subsystem", "create", name, "--allow", nqn, unless={"exists"})
+        except FastblockError as error:
+            if error.reason != "permission":
+                raise
+            name = f"{self._pool}.{name}"  # the new subsystems of a tenant
+            self._run("subsystem", "create", name, "--allow", nqn, unless={"exists"})
         portals = portals_of(self._list_private(name, nqn)["gateways"])
         nsid = self._run("subsystem", "add", name, image, "--shared")["nsid"]
         subsystem = self._list_private(name, nqn)["subsystems"][0]
@@ -324,7 +330,8 @@ class FastblockDriver(driver.VolumeDriver):
             # A guest that is resized on its host has two attachments there. The one that ends is still recorded.
             on_host = sum(one.get("nqn") == nqn for one in self._recorded_connectors(volume))
             if on_host <= (0 if isinstance(connector, OwnConnector) else 1):
-                self._detach(volume, self._subsystem(nqn))
+                for name in self._subsystems(nqn):
+                    self._detach(volume, name)
         elif connector not in self._recorded_connectors(volume):  # a forced detach comes without 'force'
             self.validate_connector(connector)  # the operator must not believe that a host was shut out
 
@@ -345,7 +352,7 @@ class FastblockDriver(driver.VolumeDriver):
         super()._detach_volume(context, attach_info, volume, OwnConnector(properties), *args, **kwargs)
 
     def _list_private(self, name: str, nqn: str) -> Any:
-        """Lists a subsystem that admits only this host. Keys of other pools can change one that is empty."""
+        """Lists a subsystem that admits only this host. Another key may have made it first."""
         listed = self._run("subsystem", "ls", name)
         subsystem = listed["subsystems"][0]
         if subsystem["any_host"] or subsystem["hosts"] != [nqn]:
@@ -358,7 +365,7 @@ class FastblockDriver(driver.VolumeDriver):
             return
         for subsystem in self._run("subsystem", "ls")["subsystems"]:
             has_image = any(one["image"] == image for one in subsystem["volumes"])
-            if has_image and subsystem["name"].startswith(SUBSYSTEM_PREFIX):
+            if has_image and subsystem["name"].removeprefix(f"{self._pool}.").startswith(SUBSYSTEM_PREFIX):
                 self._detach(volume, subsystem["name"])
 
     def _detach(self, volume: objects.Volume, subsystem: str) -> None:
@@ -381,6 +388,12 @@ class FastblockDriver(driver.VolumeDriver):
     def _subsystem(self, nqn: str) -> str:
         """Each pool has its own: a key changes a subsystem only if it may manage all volumes there."""
         return SUBSYSTEM_PREFIX + hashlib.sha256(f"{self._pool} {nqn}".encode()).hexdigest()[:24]
+
+    def _subsystems(self, nqn: str) -> list[str]:
+        """A pool may have become a tenant's since the attach, or have ceased to be one."""
+        name = self._subsystem(nqn)
+        listed = self._run("subsystem", "ls")["subsystems"]
+        return [name, *(one["name"] for one in listed if one["name"] == f"{self._pool}.{name}")]
 
     # ---- commands ----
 

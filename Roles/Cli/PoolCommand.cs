@@ -13,7 +13,7 @@ using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Cli;
 
-/// <summary><c>fastblock pool create|ls|set|limit|rm</c>.</summary>
+/// <summary><c>fastblock pool create|ls|set|limit|parts|rm</c>.</summary>
 internal static class PoolCommand
 {
     public static Command Create()
@@ -24,7 +24,8 @@ internal static class PoolCommand
             "fastblock pool ls").Does(parsed => ClusterSession.Run(parsed, ListAsync)));
         pool.Subcommands.Add(PoolSetCommand.Create());
         pool.Subcommands.Add(LimitCommand.OfPool());
-        pool.Subcommands.Add(CreateRemove());
+        pool.Subcommands.Add(TenantOptions.CreateParts());
+        pool.Subcommands.Add(PoolRemoveCommand.Create());
         return pool;
     }
 
@@ -74,18 +75,6 @@ internal static class PoolCommand
                 DeviceClass = ParseClass(parsed.GetValue(deviceClass)),
             };
             return ClusterSession.Run(parsed, session => CreateAsync(session, request));
-        });
-    }
-
-    private static ManualCommand CreateRemove()
-    {
-        Argument<string> name = new("POOL") { Description = "Name of the pool." };
-        ManualCommand remove = new("rm", "Remove a pool that has no images.", "fastblock pool rm scratch");
-        remove.Arguments.Add(name);
-        return remove.Does(parsed =>
-        {
-            string pool = ImageSpec.ParseName(parsed.GetRequiredValue(name), "pool");
-            return ClusterSession.Run(parsed, session => RemoveAsync(session, pool));
         });
     }
 
@@ -139,19 +128,6 @@ internal static class PoolCommand
         return ExitCode.Ok;
     }
 
-    private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, string name)
-    {
-        _ = await session.AskAsync(new ControlRequest { PoolRemove = new PoolRemoveRequest { Name = name } },
-            $"pool '{name}' was not removed");
-        CommandOutput.Print(session.Json, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("removed", name);
-            json.WriteEndObject();
-        }, output => output.WriteLine($"pool '{name}' removed"));
-        return ExitCode.Ok;
-    }
-
     private static async ReactorTask<ExitCode> ListAsync(ClusterSession session)
     {
         ClusterMap map = await session.MapAsync();
@@ -162,7 +138,7 @@ internal static class PoolCommand
     private static void WriteText(TextWriter output, ClusterMap map)
     {
         TextTable table = new("POOL", ">ID", ">REPLICAS", ">PGS", ">OBJECT SIZE", "FAILURE DOMAIN", ">IMAGES",
-            "CLASS", ">GRACE", ">MAX LOCK", ">MAX PROVISIONED", ">MAX USED", "SPLITS");
+            "CLASS", ">GRACE", ">MAX LOCK", ">MAX PROVISIONED", ">MAX USED", "SPLITS", ">TENANT");
         foreach (PoolInfo pool in map.Pools)
         {
             table.Add(pool.Name, pool.Id.Value.ToString(CultureInfo.InvariantCulture),
@@ -173,7 +149,7 @@ internal static class PoolCommand
                 PeriodText.Format(pool.MaxLockMillis), LimitText.OfQuota(pool.MaxProvisionedBytes),
                 LimitText.OfQuota(pool.MaxUsedBytes) + (pool.IsFull ? ", full" : ""),
                 pool.IsSplitting ? $"to {pool.WantedPgCount}" : !pool.HasAutoPgs ? "-"
-                    : pool.IsHeld ? "held" : "auto");
+                    : pool.IsHeld ? "held" : "auto", pool.IsTenant ? TenantPart.Format(pool.TenantPerMille) : "-");
         }
         table.WriteTo(output);
     }
@@ -200,6 +176,7 @@ internal static class PoolCommand
             json.WriteNumber("max_provisioned_bytes", pool.MaxProvisionedBytes);
             json.WriteNumber("max_used_bytes", pool.MaxUsedBytes);
             json.WriteBoolean("full", pool.IsFull);
+            json.WriteNumber("tenant_percent", pool.TenantPerMille / 10m);
             json.WriteEndObject();
         }
         json.WriteEndArray();

@@ -42,7 +42,7 @@ internal static class PoolSetCommand
         ManualCommand set = new("set", "Change a pool while it is in use. Its data move as needed.",
             "fastblock pool set vol --replicas 3 --failure-domain host", "fastblock pool set vol --class nvme --check",
             "fastblock pool set vol --grace 7d --max-lock 90d", "fastblock pool set vol --max-used 2T",
-            "fastblock pool set vol --pgs auto");
+            "fastblock pool set vol --pgs auto", "fastblock pool set vol --tenant 2% --max-used 500G");
         set.Arguments.Add(name);
         foreach (Option option in
             (Option[])[replicas, domain, deviceClass, lessSafety, pgs, force, check, grace, maxLock])
@@ -50,6 +50,8 @@ internal static class PoolSetCommand
             set.Options.Add(option);
         }
         QuotaOptions quotas = new(set);
+        Option<string?> tenant = TenantOptions.NewOption();
+        set.Options.Add(tenant);
         return set.Does(parsed =>
         {
             PoolSetRequest request = new()
@@ -70,11 +72,12 @@ internal static class PoolSetCommand
             if (PeriodText.Of(parsed, grace) is { } graceMillis) { keep.GraceMs = graceMillis; }
             if (PeriodText.Of(parsed, maxLock) is { } lockMillis) { keep.MaxLockMs = lockMillis; }
             PoolQuotaRequest? quota = quotas.Parse(parsed, request.Name);
-            if (!Moves(request) && request is { Pgs: 0, AutoPgs: false } && quota is null
+            uint? part = parsed.GetValue(tenant) is { } text ? TenantOptions.ParsePart(text) : null;
+            if (!Moves(request) && request is { Pgs: 0, AutoPgs: false } && quota is null && part is null
                 && !keep.HasGraceMs && !keep.HasMaxLockMs)
             {
                 throw new OperatorException(ExitCode.Usage, "pool set: give --replicas, --failure-domain, --class, "
-                    + "--pgs, --grace, --max-lock, --max-provisioned or --max-used");
+                    + "--pgs, --grace, --max-lock, --tenant, --max-provisioned or --max-used");
             }
             return ClusterSession.Run(parsed, async session =>
             {
@@ -85,7 +88,10 @@ internal static class PoolSetCommand
                     _ = await new SnapSession(session).AskAsync(new ControlRequest { PoolKeep = keep },
                         $"grace time and longest lock of pool '{request.Name}' were not changed");
                 }
+                // A tenant's pool has a quota at all times.
+                if (part == 0 && !request.CheckOnly) { await TenantOptions.SetAsync(session, request.Name, 0); }
                 if (quota is not null && !request.CheckOnly) { await QuotaOptions.SetAsync(session, quota); }
+                if (part > 0 && !request.CheckOnly) { await TenantOptions.SetAsync(session, request.Name, part.Value); }
                 CommandOutput.Print(session.Json, json =>
                 {
                     json.WriteStartObject();

@@ -4,7 +4,9 @@ using System.CommandLine;
 using System.Globalization;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Cli.Servers;
 using Fastblock.Roles.Cli.Snapshots;
 using Fastblock.Roles.Client.Attachments;
 using Fastblock.Roles.Client.Images.Ownership;
@@ -32,7 +34,7 @@ internal static class SubsystemCommand
     {
         ManualCommand subsystem = new("subsystem",
             "Offer images to hosts by NVMe over Fabrics, through all gateways ('fastblock nvmf').");
-        foreach (Command command in (Command[])[CreateCreate(), SubsystemListCommand.Create(), CreateRemove(),
+        foreach (Command command in (Command[])[CreateCreate(), SubsystemListCommand.Create(), CreateSet(), CreateRemove(),
             CreateAdd(), CreateTake(), CreateHosts("allow"), CreateHosts("deny"), CreateForget()])
         {
             subsystem.Subcommands.Add(command);
@@ -96,12 +98,19 @@ internal static class SubsystemCommand
         create.Arguments.Add(name);
         create.Options.Add(allow);
         create.Options.Add(serial);
+        Option<string?> pool = new("--pool")
+        {
+            Description = "The pool whose managers may change it (default: that of the key, or of its first volume).",
+            HelpName = "POOL",
+        };
+        create.Options.Add(pool);
         return create.Does(parsed =>
         {
             SubsystemCreateRequest request = new()
             {
                 Subsystem = parsed.GetRequiredValue(name),
                 Serial = parsed.GetValue(serial) ?? "",
+                Pool = parsed.GetValue(pool) is { } owner ? ImageSpec.ParseName(owner, "pool") : "",
             };
             foreach (string text in string.Join(',', parsed.GetValue(allow) ?? []).Split(',', Listed))
             {
@@ -114,6 +123,12 @@ internal static class SubsystemCommand
 
     private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, SubsystemCreateRequest request)
     {
+        if (request.Pool.Length > 0 && UnknownRequest.Is(await session.Mon.RequestAsync(
+            new ControlRequest { PoolParts = new() { Name = request.Pool } }, session.LeftNanos)))
+        {
+            throw new OperatorException(ExitCode.Permission, "the leading monitor would ignore --pool: upgrade it")
+            { Reason = ErrorCode.UpgradeNeeded };
+        }
         ControlReply reply = await session.AskAsync(new ControlRequest { SubsystemCreate = request },
             "the subsystem was not made");
         SubsystemResult made = reply.SubsystemResult;
@@ -122,6 +137,29 @@ internal static class SubsystemCommand
             request.AnyHost || request.Hosts.Count > 0 ? $"add volumes: 'fastblock subsystem add {word} POOL/IMAGE'"
             : $"no host may connect yet: 'fastblock subsystem allow {word} HOSTNQN', or 'any' instead of the NQN");
         return ExitCode.Ok;
+    }
+
+    private static ManualCommand CreateSet()
+    {
+        Argument<string> name = NameArgument();
+        Option<string> pool = new("--pool") { Description = "Its new owner.", HelpName = "POOL", Required = true };
+        return new ManualCommand("set", "Give a subsystem to a pool, with its hosts and secrets: check them first.",
+            "fastblock subsystem set db --pool vol") { name, pool }.Does(parsed =>
+        {
+            SubsystemSetRequest request = new()
+            {
+                Subsystem = parsed.GetRequiredValue(name),
+                Pool = ImageSpec.ParseName(parsed.GetRequiredValue(pool), "pool"),
+            };
+            return ClusterSession.Run(parsed, async session =>
+            {
+                ControlReply reply =
+                    await NewRequest.AskAsync(session, new() { SubsystemSet = request }, "nothing was changed");
+                PrintResult(session, reply.SubsystemResult,
+                    $"subsystem '{request.Subsystem}' belongs to pool '{request.Pool}'");
+                return ExitCode.Ok;
+            });
+        });
     }
 
     private static ManualCommand CreateRemove()
@@ -154,8 +192,8 @@ internal static class SubsystemCommand
         };
         Option<uint> nsid = new("--nsid")
         {
-            Description = "Number of the volume in the subsystem, 1 to 1024 (default: the next that no other image "
-                + "has had).",
+            Description = "Number of the volume in the subsystem, 1 to 1024 (default: its former one, or the next "
+                + "that no other image has had).",
             HelpName = "N",
         };
         Option<string?> blockSize = VolumeAddition.BlockSizeOption();

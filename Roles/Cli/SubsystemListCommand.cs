@@ -70,6 +70,7 @@ internal static class SubsystemListCommand
             output.WriteLine($"    nqn:     {subsystem.Nqn}");
             output.WriteLine($"    serial:  {subsystem.Serial}");
             output.WriteLine($"    access:  {hosts}");
+            output.WriteLine($"    pool:    {OwnerOf(map, subsystem) ?? "none"}");
             output.WriteLine();
             WriteVolumes(output, map, subsystem, view);
             output.WriteLine();
@@ -88,6 +89,9 @@ internal static class SubsystemListCommand
         }
         gateways.WriteTo(output);
     }
+
+    private static string? OwnerOf(ClusterMap map, SubsystemInfo subsystem) =>
+        map.TryGetPool(subsystem.OwnerIn(map), out PoolInfo? pool) ? pool.Name : null;
 
     /// <summary>Says how a host proves who it is.</summary>
     private static string ProofOf(SecuredHost host) => !host.HasSecret ? "TLS" : host.HasTls ? "secret, TLS" : "secret";
@@ -119,6 +123,7 @@ internal static class SubsystemListCommand
             json.WriteString("name", Nqns.Shorten(map.Cluster!.Uuid, subsystem.Nqn));
             json.WriteString("nqn", subsystem.Nqn);
             json.WriteString("serial", subsystem.Serial);
+            json.WriteString("pool", OwnerOf(map, subsystem) ?? "");
             json.WriteBoolean("any_host", subsystem.AnyHost);
             json.WriteStartArray("hosts");
             foreach (string host in subsystem.Hosts) { json.WriteStringValue(host); }

@@ -33,7 +33,7 @@ internal sealed class CommandQueue
     private readonly MonCounters _counters;
     private readonly Log _log;
     private readonly int _itemsPerStep;
-    private readonly LinkedList<PendingCommand> _queue = new();
+    private readonly FairQueue _queue = new();
     private readonly HashSet<Delegate> _queuedOnce = []; // looked up only
     private Proposal? _proposal;
     private bool _isDeciding;
@@ -53,8 +53,8 @@ internal sealed class CommandQueue
 
     public int Count => _queue.Count;
 
-    /// <summary>True if no more requests of peers may be queued.</summary>
-    public bool IsFull => _queue.Count >= MonLimits.QueuedCommands;
+    /// <summary>True if no more requests of these peers may be queued.</summary>
+    public bool IsFull(TenantPart part) => _queue.IsFull(part);
 
     /// <summary>True if the entry that was applied last has changed the store. Raft reports the commit of a proposal
     /// right after it.</summary>
@@ -63,14 +63,15 @@ internal sealed class CommandQueue
     public static ControlReply Overloaded() =>
         ControlCodec.Reply(ControlStatus.StatusAgain, "the monitor is overloaded");
 
-    public void Enqueue(PendingCommand command) => _queue.AddLast(command);
+    public void Enqueue(PendingCommand command, bool isFirst = false) =>
+        _queue.Add(command, command.Part ?? TenantPart.RestOf(_store.Map), isFirst);
 
     /// <summary>Queues work of the leader.</summary>
     /// <param name="work">Returns the changes; null = none are needed any more.</param>
-    public void Enqueue(Func<MonChanges?> work) => _queue.AddLast(new PendingCommand(async _ => work()));
+    public void Enqueue(Func<MonChanges?> work) => Enqueue(new PendingCommand(async _ => work()));
 
     /// <summary>Queues work of the leader before all commands.</summary>
-    public void EnqueueFirst(Func<MonChanges?> work) => _queue.AddFirst(new PendingCommand(async _ => work()));
+    public void EnqueueFirst(Func<MonChanges?> work) => Enqueue(new PendingCommand(async _ => work()), isFirst: true);
 
     /// <summary>Queues a job of the leader, unless the same method of the same object still waits.</summary>
     /// <returns>False if it does.</returns>
@@ -82,7 +83,7 @@ internal sealed class CommandQueue
             _ = _queuedOnce.Remove(job);
             return job();
         });
-        _ = isFirst ? _queue.AddFirst(command) : _queue.AddLast(command);
+        Enqueue(command, isFirst);
         return true;
     }
 
@@ -90,18 +91,16 @@ internal sealed class CommandQueue
     public void Pump()
     {
         if (_proposal is { IsSent: false }) { SendProposal(); }
-        while (_proposal is null && !_isDeciding && _queue.First is { } first && _leadership.IsReady)
+        while (_proposal is null && !_isDeciding && _queue.Count > 0 && _leadership.IsReady)
         {
-            _queue.RemoveFirst();
-            DecideAsync(first.Value).Start();
+            DecideAsync(_queue.Take()).Start();
         }
     }
 
     /// <summary>Empties the queue when this monitor no longer leads. The callers ask the next leader.</summary>
     public void RefuseQueued()
     {
-        foreach (PendingCommand command in _queue) { Redirect(command); }
-        _queue.Clear();
+        while (_queue.Count > 0) { Redirect(_queue.Take()); }
         _queuedOnce.Clear();
         // Raft calls OnDropped for a proposal that was sent completely. One that was not has to be refused here.
         if (_proposal is { IsSent: false } open) { OnDropped(open); }
@@ -206,7 +205,7 @@ internal sealed class CommandQueue
             return;
         }
         _counters.Conflicts++;
-        _queue.AddFirst(proposal.Command); // another change came first: decide again
+        Enqueue(proposal.Command, isFirst: true); // another change came first: decide again
     }
 
     private void OnDropped(Proposal proposal)

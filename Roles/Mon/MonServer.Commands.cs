@@ -23,7 +23,7 @@ internal sealed partial class MonServer
     /// <summary>Time limit of a command that is passed on; its sender asks again.</summary>
     private const long RelayNanos = Units.NanosPerSecond;
 
-    private int _relayed;
+    private readonly TenantSeats<long> _relayed = new(MonLimits.QueuedCommands);
 
     void IControlService.OnRequest(ControlSession session, ulong id, ControlRequest request)
     {
@@ -59,7 +59,8 @@ internal sealed partial class MonServer
         }
         if (!IsLeader)
         {
-            if (request.Relay && _relayed < MonLimits.QueuedCommands && _leadership.LeaderAddress is { } leader)
+            if (request.Relay && _leadership.LeaderAddress is { } leader
+                && _relayed.TryTake(Counters.Requests, _facts.PartOf(caller.Name)))
             {
                 request.Asker = caller.ToRecord();
                 RelayAsync(session, id, request, leader).Start();
@@ -90,7 +91,7 @@ internal sealed partial class MonServer
             OnHeartbeat(session, id, request, caller);
             return;
         }
-        if (_queue.IsFull)
+        if (_queue.IsFull(_facts.PartOf(caller.Name)))
         {
             session.Reply(id, CommandQueue.Overloaded());
             return;
@@ -134,7 +135,14 @@ internal sealed partial class MonServer
     private void Enqueue(Func<PendingCommand, ReactorTask<MonChanges?>> decide, ControlSession session, ulong id,
         ControlRequest request, Caller caller)
     {
-        _queue.Enqueue(new PendingCommand(decide) { Session = session, Id = id, Request = request, Caller = caller });
+        _queue.Enqueue(new PendingCommand(decide)
+        {
+            Session = session,
+            Id = id,
+            Request = request,
+            Caller = caller,
+            Part = _facts.PartOf(caller.Name),
+        });
         _queue.Pump();
     }
 
@@ -190,9 +198,9 @@ internal sealed partial class MonServer
     {
         Reached.Mark("mon: command passed on to the leader");
         request.Relay = false;
-        _relayed++;
+        long seat = Counters.Requests;
         ControlReply reply = await _dialer.AskMonAsync(leader, request, _reactor.NowNanos + RelayNanos);
-        _relayed--;
+        _relayed.Free(seat);
         // a reply without a revision comes from no monitor
         if (session.IsUp) { session.Reply(id, reply.Revision > 0 ? reply : _leadership.Redirect()); }
     }

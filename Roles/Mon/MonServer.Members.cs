@@ -144,7 +144,7 @@ internal sealed partial class MonServer
         {
             Offer(_roster.Revision, MonList.Moved(_roster.Mons, id, address));
         }
-        if (!IsLeader || _queue.IsFull) { return; }
+        if (!IsLeader || _queue.IsFull(TenantPart.RestOf(_store.Map))) { return; }
         _moves[id] = (address, _reactor.NowNanos);
         _queue.Enqueue(() => MonList.Move(_store, id, WishOf));
 

@@ -67,6 +67,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     private readonly CallbackTimer _ticker;
     private readonly CallbackTimer _tickTimer;
     private readonly List<ControlSession> _sessions = [];
+    private readonly TenantSeats<ControlSession> _clients = new(MonLimits.Watchers);
     private MonIdentity _identity = new();
     private Guid _cluster;
     private Guid _instance;
@@ -396,13 +397,15 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         {
             return _host?.OnPeerConnection(connection);
         }
+        ControlSession session = new(this, connection);
         // OSDs and monitors are few, and must not be kept out by clients.
-        if (_sessions.Count >= (peer.Role is PeerRole.Client ? MonLimits.Watchers : 2 * MonLimits.Watchers))
+        if (_sessions.Count >= 2 * MonLimits.Watchers
+            || (peer.Role is PeerRole.Client && !_clients.TryTake(session, _facts.PartOf(peer.Identity?.Name ?? ""))))
         {
-            _log.Warn($"a client was turned away: this monitor has {_sessions.Count} connections");
+            _log.Warn($"a client was turned away: this monitor has {_sessions.Count} connections, and none left for "
+                + (peer.Identity?.Name ?? "it"));
             return null;
         }
-        ControlSession session = new(this, connection);
         _sessions.Add(session);
         return session;
     }
@@ -421,6 +424,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             _facts.Servers.ForgetClient(peer.Instance, _commands.NameOf(Caller.Of(in peer, named: null)));
         }
         _ = _sessions.Remove(session);
+        _clients.Free(session);
     }
 
     private NetAddress? AddressOf(NodeId mon) => _roster.Find(mon.Value)?.Address;

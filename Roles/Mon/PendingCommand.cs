@@ -4,6 +4,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon;
 
@@ -19,6 +20,9 @@ internal sealed class PendingCommand(Func<PendingCommand, ReactorTask<MonChanges
 
     /// <summary>The peer that asks; null for the leader's own work.</summary>
     public Caller? Caller { get; init; }
+
+    /// <summary>The part of the queue in which it waits; null = the rest.</summary>
+    public TenantPart? Part { get; init; }
 
     /// <summary>The answer, once it has been decided. It stays null if the decision answers later itself.</summary>
     public ControlReply? Reply { get; set; }

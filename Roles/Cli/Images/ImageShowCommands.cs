@@ -196,7 +196,7 @@ internal static class ImageShowCommands
         {
             output.WriteLine($"    encrypted:   yes; 'fastblock image key ls {pool.Name}/{image.Name}' lists its keys");
         }
-        if (image.Limits.Over(pool.Limits).HasRates)
+        if (image.Limits.In(pool).HasRates)
         {
             output.WriteLine($"    limited:     yes; 'fastblock image limit {pool.Name}/{image.Name}' shows how");
         }

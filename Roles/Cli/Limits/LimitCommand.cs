@@ -69,7 +69,7 @@ internal static class LimitCommand
                 $"there is no {subject}{session.Mon.Unseen($"--read {name}")}")
             { Reason = session.Mon.CodeOfMissing(request.Pool) };
         }
-        IoLimits own = image?.Limits ?? IoLimits.None, all = own.Over(pool.Limits);
+        IoLimits own = image?.Limits ?? IoLimits.None, all = own.In(pool);
         CommandOutput.Print(session.Json, json => WriteJson(json, name, all, own),
             output => WriteText(output, subject, all, own));
         return ExitCode.Ok;
@@ -86,7 +86,7 @@ internal static class LimitCommand
         foreach (LimitRecord one in all.Records)
         {
             table.Add(LimitText.NameOf(one.Kind), LimitText.Format(one.Kind, one.Value),
-                own[one.Kind] is null ? "pool" : "image");
+                own[one.Kind] != one.Value ? "pool" : "image");
         }
         table.WriteTo(output);
     }
@@ -103,7 +103,7 @@ internal static class LimitCommand
         json.WriteStartArray("from_pool");
         foreach (LimitRecord one in all.Records)
         {
-            if (own[one.Kind] is null) { json.WriteStringValue(FieldOf(one.Kind)); }
+            if (own[one.Kind] != one.Value) { json.WriteStringValue(FieldOf(one.Kind)); }
         }
         json.WriteEndArray();
         json.WriteEndObject();

@@ -259,7 +259,9 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
             if (!record.Grants.Contains(grant)) { record.Grants.Add(grant); }
             if (record.Grants.Count > ClusterLimits.MaxGrants) { return TooManyRights(); }
         }
-        return null;
+        return ClientInfo.TryRead(record.ToByteArray(), Map.Epoch, out ClientInfo key)
+            && TenantPart.OfKey(Map, key) is { IsTenant: true } part
+            ? TenantCommands.WhyTooWide(Map, key, part.Pool) : null;
     }
 
     private static MonVerdict TooManyRights() =>

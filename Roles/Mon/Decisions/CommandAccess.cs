@@ -16,6 +16,7 @@ namespace Fastblock.Roles.Mon.Decisions;
 internal sealed class CommandAccess(MonFacts facts)
 {
     private readonly CommandTargets _targets = new(facts);
+    private readonly TenantRules _tenants = new(facts);
 
     private ClusterMap Map => facts.Map;
 
@@ -74,9 +75,20 @@ internal sealed class CommandAccess(MonFacts facts)
                 : Refuse(ControlStatus.StatusPermission, $"{client.Name} is a token: it serves 'fastblock join' alone");
         }
         if (HostAccess.Allows(Map, request, client)) { return null; }
-        // A weight takes from the images of all pools.
-        CommandRight right = request.ImageLimit?.Set.Any(one => one.Kind is LimitKind.Weight) is true
-            ? CommandRight.Admin
+        if (_tenants.WhyNotName(request, client) is { } foreign) { return foreign; }
+        return WhyNotRight(request, client) ?? _tenants.WhyNot(request, client);
+    }
+
+    /// <summary>A weight takes from the images of all pools.</summary>
+    private bool ChangesWeight(LimitRequest? request, ClientInfo client) => request is not null
+        && (request.Set.Any(one => one.Kind is LimitKind.Weight)
+            || (request.Unset.Contains(LimitKind.Weight)
+                && Map.TryGetImage(request.Pool, request.Image, out ImageInfo? it)
+                && it.Limits[LimitKind.Weight] is not null && client.Allows(AuthLevel.Read, it.Pool, it.Id)));
+
+    private MonVerdict? WhyNotRight(ControlRequest request, ClientInfo client)
+    {
+        CommandRight right = ChangesWeight(request.ImageLimit, client) ? CommandRight.Admin
             : AttachmentCommands.RightFor(Map, request) ?? RequestRules.Of(request.CommandCase).Right;
         return right switch
         {
@@ -138,9 +150,10 @@ internal sealed class CommandAccess(MonFacts facts)
         {
             if (IsAllowed(client, level, target)) { continue; }
             // A subsystem that the client may not see is answered like one that does not exist.
-            if (level is AuthLevel.Manage && target.Subsystem is { } subsystem
+            if (target.Subsystem is { } subsystem
                 && !targets.Exists(one => one.Subsystem is not null && IsAllowed(client, AuthLevel.Read, one)))
             {
+                if (request.HostSecrets is not null) { return Refusal(client, "serve *", "--write '*'"); }
                 CommandTarget none = CommandTargets.NoVolumes;
                 return IsAllowed(client, level, none) ? SubsystemCommands.NoSuchSubsystem(subsystem)
                     : Refusal(client, none.Doing, GrantNames.OptionFor(level, none.Name, ""));
@@ -152,7 +165,7 @@ internal sealed class CommandAccess(MonFacts facts)
             string[] parts = known.Split('/');
             string doing = target.Pool is null ? target.Doing : $"{target.Doing} {name}";
             return Refusal(client, doing, isSecret ? GrantNames.OptionFor(level, "POOL", "IMAGE")
-                : GrantNames.OptionFor(level, parts[0], parts.Length > 1 && target.Image is not null ? parts[1] : ""));
+                : GrantNames.OptionFor(level, parts[0], parts.Length > 1 ? parts[1] : ""));
         }
         return null;
     }

@@ -65,7 +65,9 @@ internal sealed class CommandTargets(MonFacts facts)
                     .. FormerMembers(plan.Group)],
         CommandOneofCase.GatewayAnnounce => [new CommandTarget("be a gateway", null, null, "POOL")],
         CommandOneofCase.Turn => [new CommandTarget("restart hosts without managing", NoPool, null, "*")],
-        CommandOneofCase.SubsystemCreate => [new CommandTarget("make subsystems", null, null, "POOL")],
+        CommandOneofCase.SubsystemCreate => request.SubsystemCreate.Pool is { Length: > 0 } owner
+            ? [Pool("make subsystems in", owner)] : [new CommandTarget("make subsystems", null, null, "POOL")],
+        CommandOneofCase.PoolParts => [Pool("see all of", request.PoolParts.Name)],
         CommandOneofCase.SubsystemRemove => Volumes("remove a subsystem with", request.SubsystemRemove.Subsystem),
         CommandOneofCase.SubsystemHost => Volumes("let hosts use", request.SubsystemHost.Subsystem),
         CommandOneofCase.HostSecret => Volumes("change the hosts of", request.HostSecret.Subsystem),
@@ -117,7 +119,7 @@ internal sealed class CommandTargets(MonFacts facts)
         return [new CommandTarget(doing, image.Pool, image.Id, $"{pool}/{image.Name}") { IsById = true }];
     }
 
-    /// <summary>Finds the volumes of a subsystem. One without volumes needs a right to some whole pool.</summary>
+    /// <summary>Finds the volumes of a subsystem. One without volumes counts as its whole pool.</summary>
     public List<CommandTarget> Volumes(string doing, string name)
     {
         List<CommandTarget> volumes = [];
@@ -127,9 +129,13 @@ internal sealed class CommandTargets(MonFacts facts)
         {
             volumes.AddRange(Image(doing, volume.Image.Value));
         }
+        if (volumes.Count == 0 && isKnown && !subsystem!.IsFreeIn(Map))
+        {
+            volumes.Add(Pool(doing, subsystem.Pool.Value));
+        }
         return volumes.Count > 0 ? volumes.ConvertAll(one => one with { Subsystem = name }) : [NoVolumes];
     }
 
-    /// <summary>The target of a subsystem that is empty, or does not exist.</summary>
+    /// <summary>The target of a subsystem that is free to take, or does not exist.</summary>
     public static CommandTarget NoVolumes { get; } = new("change subsystems", null, null, "POOL");
 }

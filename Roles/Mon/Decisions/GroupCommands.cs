@@ -62,6 +62,13 @@ internal sealed class GroupCommands(MonFacts facts)
             : Answer(new ControlReply { GroupListResult = page });
     }
 
+    /// <returns>Null unless a group ties this pool to another; then the remedy.</returns>
+    public static string? FindMixed(ClusterMap map, PoolInfo pool) => map.Snapshots.Groups.Values
+        .Where(group => group.Images.Any(id => map.TryGetImage(new ImageId(id), out ImageInfo? image)
+            && (image.Pool == pool.Id) != (group.Pool == pool.Id.Value)))
+        .Select(group => $"group {map.FullName(group)} ties pool {pool.Name} to another: first take images out with "
+            + "'fastblock group remove'").FirstOrDefault();
+
     private bool IsSeen(ImageGroupRecord group, MapView view) => view.SeesWhole(new PoolId(group.Pool))
         || (group.Images.Count > 0 && group.Images.All(id =>
             Map.TryGetImage(new ImageId(id), out ImageInfo? image) && view.Sees(image.Pool, image.Id)));
@@ -75,6 +82,10 @@ internal sealed class GroupCommands(MonFacts facts)
         foreach (ulong id in images)
         {
             if (!Map.TryGetImage(new ImageId(id), out ImageInfo? image) || !image.IsNamed) { return NoSuchImage(id); }
+            if (TenantPart.OfPool(Map, image.Pool) != TenantPart.OfPool(Map, new PoolId(group.Pool)))
+            {
+                return WrongState($"{Map.FullName(image.Id)} is of another pool, and a tenant shares no group");
+            }
         }
         if (Groups.FirstOrDefault(one => images.Overlaps(one.Images)) is { } other)
         {

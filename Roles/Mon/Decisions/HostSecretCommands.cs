@@ -14,13 +14,13 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// leave the monitors only as an answer to a gateway.</summary>
 internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsystems)
 {
-    private const string Secrets = "secret/nvme/";
+    public const string Secrets = "secret/nvme/";
 
     /// <summary>Returns the key of a subsystem's secrets in the store, outside the part that can be watched.</summary>
     public static string KeyOf(string subsystem) => Secrets + subsystem;
 
     /// <summary>Lets a host connect that proves who it is, or changes its secrets.</summary>
-    public MonVerdict Set(HostSecretRequest request)
+    public MonVerdict Set(HostSecretRequest request, ClientInfo? key)
     {
         if (!subsystems.TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal))
         {
@@ -39,6 +39,7 @@ internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsy
             return Invalid("a secret of the host is needed: the subsystem's own is of no use without it");
         }
         SortedSet<string> hosts = new(subsystem.Hosts, StringComparer.Ordinal) { given.Host };
+        subsystem = subsystems.Owners.ChangedBy(subsystem, key, letsIn: true);
         return subsystems.Put(subsystem with { Hosts = [.. hosts] }, secrets);
     }
 

@@ -1,6 +1,8 @@
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
@@ -92,7 +94,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
                 .With(ErrorCode.WouldShrink);
         }
         if (AttachmentRules.WhyNotChange(Map, image) is { } attached) { return attached; }
-        if (image.MayHaveData && !image.IsShrinking && TooManyFreeing() is { } tooMany) { return tooMany; }
+        if (image.MayHaveData && !image.IsShrinking && TooManyFreeing(image.Pool) is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
         changes.Put(image.CutTo(request.SizeBytes) with { IsShrinking = image.MayHaveData });
         return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
@@ -137,9 +139,14 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     }
 
     /// <summary>Returns null if one more image may be removed or cut.</summary>
-    public MonVerdict? TooManyFreeing() => toFree.TryAdd() ? null : Refuse(ControlStatus.StatusAgain,
-        $"{toFree.Count} images that were removed or cut are not freed yet; 'fastblock status' shows the PGs "
-            + $"that they wait for");
+    public MonVerdict? TooManyFreeing(PoolId pool)
+    {
+        TenantPart part = TenantPart.OfPool(Map, pool);
+        int own = Map.HasTenants ? Map.Freeing.Count(one => TenantPart.OfPool(Map, one.Pool) == part) : toFree.Count;
+        return own < part.Of(MonLimits.ImagesFreeing) && toFree.TryAdd() ? null : Refuse(ControlStatus.StatusAgain,
+            $"{own} images that were removed or cut are not freed yet; 'fastblock status' shows the PGs "
+                + "that they wait for");
+    }
 
     /// <param name="id">The id that the image must have; 0 = any.</param>
     public bool TryFindImage(string poolName, string name, out ImageInfo? image, out MonVerdict refusal, ulong id = 0)

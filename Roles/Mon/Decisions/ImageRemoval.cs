@@ -99,7 +99,11 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             ulong[] hidden = image!.Snapshots.Hidden;
             if (facts.Steps.IsDue(1 + (hidden.Length / 16))) { await facts.Steps.RestAsync(); }
             if (hidden.Length > 0 && hidden.All(one => Map.Clones.CountChildren(image.Id, one) > 0)) { continue; }
-            if (image.IsRetired) { return Free(image, now).Changes; }
+            if (image.IsRetired)
+            {
+                if (Free(image, now).Changes is { } freed) { return freed; }
+                continue;
+            }
             MonChanges changes = new(facts.Store);
             changes.PutWithout(image, []);
             return changes;
@@ -154,11 +158,11 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
     /// <summary>Removes an image for good. The name is free immediately. The PGs delete the objects, and the record is
     /// deleted when all have reported. The owner generation is raised, so that no write of a forgotten owner arrives
     /// after the purge. An image with clones is only retired until the last of them has gone.</summary>
-    private MonVerdict Free(ImageInfo image, LeaderTime now)
+    public MonVerdict Free(ImageInfo image, LeaderTime now)
     {
         if (facts.Locks.FindLock(image.Id, now) is { } locked) { return WrongState(locked); }
         int clones = image.Snapshots.Live.Sum(id => Map.Clones.CountChildren(image.Id, id));
-        if (clones == 0 && images.TooManyFreeing() is { } tooMany) { return tooMany; }
+        if (clones == 0 && images.TooManyFreeing(image.Pool) is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
         if (facts.Store.TryGet(MapKeys.Reservation(image.Id), out _))
         {
@@ -166,7 +170,8 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         }
         if (image.Encryption is not null) { changes.Delete(MapKeys.ImageKey(image.Id)); }
         changes.PutLabels(image.Id.Value, snapshot: 0, []);
-        AuthCommands.Forget(facts, changes, image.Pool, image.Id);
+        // A tenant's key keeps the void right. Without any right there, it would leave the tenant and its bounds.
+        if (!TenantPart.OfPool(Map, image.Pool).IsTenant) { AuthCommands.Forget(facts, changes, image.Pool, image.Id); }
         changes.DeleteSchedules(schedule => schedule.Image == image.Id.Value);
         changes.PutWithout(image.EndWriters() with
         {

@@ -1,3 +1,4 @@
+using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
@@ -20,6 +21,11 @@ internal sealed class LimitCommands(MonFacts facts, ImageCommands images)
         image = image! with { Limits = image.Limits.With(request.Set, request.Unset) };
         IoLimits inForce = IoLimits.Of(facts.Map, image);
         if (WhyNot(request, inForce) is { } why) { return Invalid(why); }
+        if (request.Set.Any(one => inForce[one.Kind] != image.Limits[one.Kind]))
+        {
+            return WrongState($"the limits of pool {request.Pool} are the most that an image of this tenant gets: "
+                + $"an administrator changes them with 'fastblock pool limit {request.Pool}'");
+        }
         MonChanges changes = new(facts.Store);
         changes.Put(image);
         bool isIgnored = inForce.HasRates && image.Owned && !image.OwnerFeatures.HasFlag(HelloFeatures.Snapshots);

@@ -232,6 +232,12 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             return Invalid(
                 $"a reader needs a uuid and a description of at most {ClusterLimits.MaxTextChars} characters");
         }
+        // A common gateway reads whatever a tenant tells it to.
+        TenantPart part = facts.PartOf(keyName);
+        if (!part.IsTenant && Map.Fabrics.TryGetGatewayOf(instance, out _))
+        {
+            part = TenantPart.OfPool(Map, image.Pool);
+        }
         if (request.Closed) { facts.ImageUsers.ForgetReader(image.Id, instance, request.Snapshot); }
         else if (request.Snapshot == 0 && image.Unfinished is not null && image.OwnerInstance != instance)
         {
@@ -242,15 +248,17 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             return Refuse(ControlStatus.StatusNotFound, $"that snapshot of {Map.FullName(image.Id)} was removed");
         }
         else if (!facts.ImageUsers.TryNoteReader(new ImageReader(image.Id, instance, request.Description, nowNanos,
-            request.Snapshot, ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Splits))))
+            request.Snapshot, ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Splits)), part))
         {
-            return Refuse(ControlStatus.StatusFailed, $"the monitors remember at most {MonLimits.Readers} readers");
+            return Refuse(ControlStatus.StatusFailed,
+                $"the monitors remember at most {part.Of(MonLimits.Readers)} readers"
+                    + (part.IsTenant ? " of this tenant" : ""));
         }
         if (!request.Closed)
         {
             facts.Servers.Saw(instance, keyName, "client", request.Description, request.Version, nowNanos);
         }
-        facts.ImageLoads.Note(request, nowNanos);
+        facts.ImageLoads.Note(request, nowNanos, part: part);
         return Answer(new ControlReply
         {
             ImageAcquireResult = new ImageAcquireResult

@@ -6,6 +6,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -77,7 +78,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         });
     }
 
-    public MonVerdict Remove(PoolRemoveRequest request)
+    public async ReactorTask<MonVerdict> RemoveAsync(PoolRemoveRequest request)
     {
         if (!Map.TryGetPool(request.Name, out PoolInfo? pool)) { return NoSuchPool(request.Name); }
         int ready = 0, trashed = 0, retired = 0;
@@ -93,7 +94,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         }
         if (ready > 0)
         {
-            return Refuse(ControlStatus.StatusWrongState, $"pool {pool.Name} has {ready} images: remove them first");
+            return WrongState($"pool {pool.Name} has {ready} images: remove them first, or give --all");
         }
         if (trashed > 0)
         {
@@ -114,12 +115,26 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         }
         changes.DeleteSchedules(schedule => schedule.Pool == pool.Id.Value);
         changes.Delete(MapKeys.Pool(pool.Id));
+        await DeleteRingsAsync(changes, pool.Id);
         AuthCommands.Forget(facts, changes, pool.Id, image: null);
         foreach (PgInfo? pg in Map.PgsOf(pool.Id))
         {
             if (pg is not null) { changes.Delete(MapKeys.Pg(pg.Id)); }
         }
         return Do(changes);
+    }
+
+    /// <summary>Deletes the outcomes, events and numbers of volumes that a pool has kept as a tenant's.</summary>
+    private async ReactorTask DeleteRingsAsync(MonChanges changes, PoolId pool)
+    {
+        if (!facts.Store.TryGet(StoreKeys.TenantMark(pool), out _)) { return; }
+        string[] rings = [StoreKeys.Counters, StoreKeys.Requests, StoreKeys.NsidHistory, EventStore.Prefix];
+        rings = Array.ConvertAll(rings, ring => StoreKeys.OfTenant(ring, pool));
+        foreach ((string key, _) in facts.Store.Values)
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (Array.Exists(rings, ring => key.StartsWith(ring, StringComparison.Ordinal))) { changes.Delete(key); }
+        }
     }
 
     /// <returns>Null if the cluster has places for the replicas of such a pool, otherwise the refusal.</returns>

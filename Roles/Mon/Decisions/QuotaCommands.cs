@@ -21,6 +21,10 @@ internal sealed class QuotaCommands(MonFacts facts, FullPools full)
         {
             return MonVerdict.Invalid("a quota must not be negative");
         }
+        if (pool.IsTenant && request is { HasMaxUsedBytes: true, MaxUsedBytes: 0 })
+        {
+            return MonVerdict.WrongState($"pool {pool.Name} is a tenant's, and needs this quota: give --tenant 0, too");
+        }
         if (WhyIgnored(request) is { } refusal) { return refusal; }
         if (request.HasMaxProvisionedBytes) { pool = pool with { MaxProvisionedBytes = request.MaxProvisionedBytes }; }
         string note = "";

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -43,6 +44,8 @@ internal sealed class RequestDispatcher
     private readonly CloneCommands _clones;
     private readonly LimitCommands _limits;
     private readonly QuotaCommands _quotas;
+    private readonly TenantCommands _tenants;
+    private readonly TenantGuard _guard;
     private readonly SnapshotCommands _snapshots;
     private readonly LabelCommands _labels;
     private readonly GroupCommands _groups;
@@ -80,6 +83,8 @@ internal sealed class RequestDispatcher
         _clones = new CloneCommands(facts, _images, _imageKeys);
         _limits = new LimitCommands(facts, _images);
         _quotas = new QuotaCommands(facts, upkeep.FullPools);
+        _tenants = new TenantCommands(facts);
+        _guard = new TenantGuard(facts);
         Removal = new ImageRemoval(facts, _images);
         _snapshots = new SnapshotCommands(facts, upkeep.Rounds);
         _labels = new LabelCommands(facts);
@@ -127,6 +132,7 @@ internal sealed class RequestDispatcher
             return old;
         }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
+        if (_guard.WhyNot(verdict.Changes, rights) is { } beyond) { return beyond; }
         if (verdict.Changes is { IsEmpty: false } && client != Guid.Empty)
         {
             verdict.Changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,
@@ -157,6 +163,11 @@ internal sealed class RequestDispatcher
 
     private static MapView View(ClientInfo? rights) => rights is null ? MapView.All : MapView.Of(rights);
 
+    /// <summary>A tenant does not see who else uses a common template.</summary>
+    private MapView ViewOfUsers(ClientInfo? rights) =>
+        TenantPart.OfKey(_facts.Map, rights) is { IsTenant: true } own && !Sabotage.Is(SabotageKind.TenantSeesReaders)
+            ? View(rights! with { Grants = [.. rights.Grants.Where(grant => grant.Pool == own.Pool)] }) : View(rights);
+
     /// <summary>Returns the name to keep in records; none while the cluster uses no keys.</summary>
     public string NameOf(Caller caller) => _facts.Map.Cluster!.Auth is AuthMode.AuthOff ? "" : caller.Name;
 
@@ -180,12 +191,12 @@ internal sealed class RequestDispatcher
                     PgStatsResult = await _reports.PgStatsAsync(request.PgStats, View(rights), nowNanos),
                 }),
             ControlRequest.CommandOneofCase.SessionList => Answer(
-                new ControlReply { SessionListResult = await _reports.SessionsAsync(View(rights), nowNanos) }),
+                new ControlReply { SessionListResult = await _reports.SessionsAsync(ViewOfUsers(rights), nowNanos) }),
             ControlRequest.CommandOneofCase.Events => Answer(
                 new ControlReply { EventsResult = await EventStore.ListAsync(_facts, request.Events, View(rights)) }),
             ControlRequest.CommandOneofCase.TopImages => Answer(new ControlReply
             {
-                TopResult = await _reports.Load.ImagesAsync(request.TopImages, View(rights), nowNanos),
+                TopResult = await _reports.Load.ImagesAsync(request.TopImages, ViewOfUsers(rights), nowNanos),
             }),
             ControlRequest.CommandOneofCase.TopOsds => Answer(
                 new ControlReply { TopResult = await _reports.Load.OsdsAsync(request.TopOsds) }),
@@ -224,7 +235,11 @@ internal sealed class RequestDispatcher
                 await _pools.CreateAsync(request.PoolCreateOfClass, wallMillis),
             ControlRequest.CommandOneofCase.PoolSet =>
                 await _poolChange.SetAsync(request.PoolSet, new(nowNanos, wallMillis)),
-            ControlRequest.CommandOneofCase.PoolRemove => _pools.Remove(request.PoolRemove),
+            ControlRequest.CommandOneofCase.PoolRemove => await _pools.RemoveAsync(request.PoolRemove),
+            ControlRequest.CommandOneofCase.PoolEmpty => await new PoolEmptying(_facts, _pools, _subsystems, Removal)
+                .StepAsync(request.PoolEmpty, new(nowNanos, wallMillis)),
+            ControlRequest.CommandOneofCase.PoolTenant => _tenants.Set(request.PoolTenant),
+            ControlRequest.CommandOneofCase.PoolParts => _tenants.List(request.PoolParts, rights),
             ControlRequest.CommandOneofCase.PoolQuota => await _quotas.SetAsync(request.PoolQuota),
             ControlRequest.CommandOneofCase.PgRecover =>
                 await _lostMajority.RecoverAsync(request.PgRecover, nowNanos, wallMillis),
@@ -242,14 +257,16 @@ internal sealed class RequestDispatcher
                 _owners.Acquire(request.ImageAcquire, NameOf(caller), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ImageRelease => _owners.Release(request.ImageRelease),
             ControlRequest.CommandOneofCase.ImageRenew => _owners.Renew(request.ImageRenew, NameOf(caller), nowNanos),
-            ControlRequest.CommandOneofCase.SubsystemCreate => _subsystems.Create(request.SubsystemCreate, wallMillis),
+            ControlRequest.CommandOneofCase.SubsystemCreate =>
+                _subsystems.Create(request.SubsystemCreate, rights, wallMillis),
+            ControlRequest.CommandOneofCase.SubsystemSet => _subsystems.Set(request.SubsystemSet),
             ControlRequest.CommandOneofCase.SubsystemRemove => _subsystems.Remove(request.SubsystemRemove),
             ControlRequest.CommandOneofCase.NamespaceAdd => _subsystems.Add(request.NamespaceAdd),
             ControlRequest.CommandOneofCase.NamespaceRemove => _subsystems.Remove(request.NamespaceRemove),
             ControlRequest.CommandOneofCase.ImageOffer => _subsystems.Offer(request.ImageOffer),
             ControlRequest.CommandOneofCase.HostView => _subsystems.View(request.HostView, NameOf(caller)),
-            ControlRequest.CommandOneofCase.SubsystemHost => _subsystems.ChangeHost(request.SubsystemHost),
-            ControlRequest.CommandOneofCase.HostSecret => _hostSecrets.Set(request.HostSecret),
+            ControlRequest.CommandOneofCase.SubsystemHost => _subsystems.ChangeHost(request.SubsystemHost, rights),
+            ControlRequest.CommandOneofCase.HostSecret => _hostSecrets.Set(request.HostSecret, rights),
             ControlRequest.CommandOneofCase.HostSecrets => _hostSecrets.List(request.HostSecrets),
             ControlRequest.CommandOneofCase.GatewayForget => _gateways.Forget(request.GatewayForget, nowNanos),
             ControlRequest.CommandOneofCase.GatewayAnnounce =>
@@ -282,7 +299,8 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.Gates => _snapshots.NoteGates(request.Gates, caller, rights),
             ControlRequest.CommandOneofCase.SnapshotList => _snapshots.List(request.SnapshotList, View(rights), now),
             ControlRequest.CommandOneofCase.SnapshotRemove => _snapshots.Remove(request.SnapshotRemove, rights, now),
-            ControlRequest.CommandOneofCase.SnapshotRename => _snapshots.Rename(request.SnapshotRename, now),
+            ControlRequest.CommandOneofCase.SnapshotRename =>
+                _snapshots.Rename(request.SnapshotRename, NameOf(caller), now),
             ControlRequest.CommandOneofCase.SnapshotLock => _snapshots.Lock(request.SnapshotLock, rights, now),
             ControlRequest.CommandOneofCase.LabelChange => _labels.Change(request.LabelChange),
             ControlRequest.CommandOneofCase.LabelGet => _labels.Get(request.LabelGet, View(rights)),

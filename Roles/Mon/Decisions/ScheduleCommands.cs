@@ -42,6 +42,13 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
             return Refuse(ControlStatus.StatusFailed,
                 $"the cluster has {ClusterLimits.MaxSchedules} schedules, which is the limit: schedule whole pools");
         }
+        ScheduleRecord target = new(asked) { EveryMs = 0 };
+        if (old is null
+            && Map.Snapshots.Schedules.Values.Count(one => Means(target, one)) >= ClusterLimits.MaxSchedulesOfTarget)
+        {
+            return Refuse(ControlStatus.StatusFailed,
+                $"an image, a group or a pool has at most {ClusterLimits.MaxSchedulesOfTarget} schedules: remove one");
+        }
         if (SnapshotSwitch.WhyNotOsds(facts, now.Nanos) is { } refusal) { return Answer(refusal); }
         SnapshotSwitch.TurnOn(Map.Cluster!, changes);
         ScheduleRecord schedule = ScheduleRecord.Parser.WithDiscardUnknownFields(true).ParseFrom(asked.ToByteArray());

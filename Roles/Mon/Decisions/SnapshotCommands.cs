@@ -44,7 +44,8 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             if (IfMissing.OfSnapshots(facts, request, parts) is { } existing) { return existing; }
             if (LabelCommands.WhyNotStore(facts, request.Labels) is { } unfit) { return unfit; }
             job = new SnapshotJob(parts) { Group = group, Asker = asker, Labels = request.Labels };
-            if ((await job.WhyNotAsync(facts) ?? SnapshotSwitch.WhyNotOsds(facts, nowNanos)) is { } refusal)
+            if ((await job.WhyNotAsync(facts) ?? rounds.WhyOverPart(job) ?? SnapshotSwitch.WhyNotOsds(facts, nowNanos))
+                is { } refusal)
             {
                 return Answer(refusal);
             }
@@ -129,8 +130,9 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         return Do(changes, reply);
     }
 
-    /// <summary>Renames a snapshot. One of a schedule becomes the operator's: retention no longer removes it.</summary>
-    public MonVerdict Rename(SnapshotRenameRequest request, LeaderTime now)
+    /// <summary>Renames a snapshot, which thereby becomes the caller's. Neither its schedule nor the key for backups
+    /// that took it removes it any more.</summary>
+    public MonVerdict Rename(SnapshotRenameRequest request, string keyName, LeaderTime now)
     {
         if (Map.Snapshots.Find(new ImageId(request.Image), request.Id)?.Name == request.NewName)
         {
@@ -151,7 +153,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         {
             return Answer(SnapshotJob.Exists($"{Map.FullName(id)}@{request.NewName}"));
         }
-        (snapshot.Name, snapshot.Schedule) = (request.NewName, 0);
+        (snapshot.Name, snapshot.Schedule, snapshot.Creator) = (request.NewName, 0, keyName);
         MonChanges changes = new(facts.Store);
         changes.Put(snapshot);
         return Do(changes);

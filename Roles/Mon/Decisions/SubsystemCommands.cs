@@ -18,14 +18,12 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
 {
     private const int MaxPathChars = 1024;
 
-    // A key that only reads can add offers and views without end, so each kind has its own table.
-    private NsidHistory Retired => new(facts.Store, StoreKeys.NsidHistory);
-    private NsidHistory Offers => new(facts.Store, StoreKeys.NsidOffers);
-    private NsidHistory Views => new(facts.Store, StoreKeys.NsidViews);
+    public SubsystemOwners Owners { get; } = new(facts);
+
     private ClusterMap Map => facts.Map;
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
-    public MonVerdict Create(SubsystemCreateRequest request, long wallMillis)
+    public MonVerdict Create(SubsystemCreateRequest request, ClientInfo? key, long wallMillis)
     {
         if (Nqns.Resolve(Map.Cluster!.Uuid, request.Subsystem) is not { } nqn) { return NoName(request.Subsystem); }
         if (nqn == Nqns.Discovery) { return Invalid($"{nqn} is the subsystem by which hosts find the others"); }
@@ -48,7 +46,9 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             if (other.Serial == serial)
             {
-                return Refuse(ControlStatus.StatusExists, $"subsystem {NameOf(other.Nqn)} has serial number {serial}");
+                string which = key?.Allows(AuthLevel.Read, other.OwnerIn(Map)) is false ? "another subsystem"
+                    : $"subsystem {NameOf(other.Nqn)}";
+                return Refuse(ControlStatus.StatusExists, $"{which} has serial number {serial}");
             }
         }
         SortedSet<string> hosts = new(request.Hosts, StringComparer.Ordinal);
@@ -56,14 +56,27 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             if (!Nqns.IsValid(host)) { return NoHost(host); }
         }
-        return Put(new SubsystemInfo
+        PoolInfo? pool = null;
+        if (request.Pool.Length > 0 && !Map.TryGetPool(request.Pool, out pool)) { return NoSuchPool(request.Pool); }
+        SubsystemInfo made = new()
         {
+            Pool = pool?.Id ?? Owners.HomeOf(nqn),
             Nqn = nqn,
             Serial = serial,
             Hosts = [.. hosts],
             AnyHost = request.AnyHost,
             CreatedMillis = wallMillis,
-        });
+        };
+        return Put(Owners.ChangedBy(made, key, letsIn: made.AnyHost || hosts.Count > 0));
+    }
+
+    public MonVerdict Set(SubsystemSetRequest request)
+    {
+        if (!TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal)) { return refusal; }
+        if (!Map.TryGetPool(request.Pool, out PoolInfo? pool)) { return NoSuchPool(request.Pool); }
+        subsystem = subsystem with { Pool = pool.Id, AllowedBy = "" };
+        return subsystem.OwnerIn(Map) == pool.Id ? Put(subsystem)
+            : WrongState($"subsystem {NameOf(subsystem.Nqn)} belongs to the pool of its volumes: take them out first");
     }
 
     public MonVerdict Remove(SubsystemRemoveRequest request)
@@ -97,8 +110,9 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         NamespaceInfo added = new(request.Nsid & ~NamespaceInfo.LargeBlocksAsked, image, snapshot,
             HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked);
         if (JudgeOffered(request, subsystem, added) is { } known) { return known; }
-        if (snapshot == 0 && facts.Map.TryGetImage(image, out ImageInfo? info)
-            && AttachmentRules.WhyNotChange(facts.Map, info, info.Attachments.Writing) is { } attached)
+        _ = Map.TryGetImage(image, out ImageInfo? info);
+        if (Owners.WhyNotAdd(subsystem, info!) is { } foreign) { return foreign; }
+        if (snapshot == 0 && AttachmentRules.WhyNotChange(Map, info!, info!.Attachments.Writing) is { } attached)
         {
             return attached;
         }
@@ -121,7 +135,10 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         int at = volumes.FindIndex(volume => volume.Nsid > nsid);
         bool isReused = HadOther(subsystem.Nqn, added with { Nsid = nsid });
         volumes.Insert(at < 0 ? volumes.Count : at, added with { Nsid = nsid, IsReused = isReused });
-        MonVerdict verdict = Put(subsystem with { Namespaces = volumes, LastNsid = nsid }, nsid);
+        bool isFormer = nsid < subsystem.LastNsid
+            && Retired(subsystem.Nqn).IsLast(subsystem.Nqn, added with { Nsid = nsid });
+        MonVerdict verdict =
+            Put(subsystem with { Namespaces = volumes, LastNsid = isFormer ? subsystem.LastNsid : nsid }, nsid);
         verdict.Reply.SubsystemResult?.Reused = isReused;
         return verdict;
     }
@@ -146,7 +163,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             volumes[0] = other with { IsReused = true };
             if (!other.IsReused) { changes.Put(recorded with { Namespaces = volumes }); }
         }
-        Offers.Note(changes, request.Nqn, offered with { IsReused = isReused });
+        Offers(request.Nqn).Note(changes, request.Nqn, offered with { IsReused = isReused });
         ControlReply reply = new() { SubsystemResult = new() { Nqn = request.Nqn, Nsid = 1, Reused = isReused } };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
@@ -163,8 +180,9 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         NamespaceInfo volume =
             new(request.Nsid, new ImageId(request.Image), request.Snapshot, HasLargeBlocks: request.LargeBlocks);
         MonChanges changes = new(facts.Store);
-        if (request.Identified) { Views.Set(changes, name, volume); }
-        bool isKnown = request.Identified || Views.IsLast(name, volume);
+        NsidHistory views = NsidHistory.Of(facts.Store, StoreKeys.NsidViews, Owners.HomeOf(request.Nqn));
+        if (request.Identified) { views.Set(changes, name, volume); }
+        bool isKnown = request.Identified || views.IsLast(name, volume);
         ControlReply reply = new() { SubsystemResult = new() { Nsid = request.Nsid, Reused = !isKnown } };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
@@ -193,10 +211,10 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     }
 
     /// <summary>Lets a host connect, or no longer.</summary>
-    public MonVerdict ChangeHost(SubsystemHostRequest request)
+    public MonVerdict ChangeHost(SubsystemHostRequest request, ClientInfo? key)
     {
         if (!TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal)) { return refusal; }
-        MonVerdict verdict = ChangeHost(subsystem, request);
+        MonVerdict verdict = ChangeHost(Owners.ChangedBy(subsystem, key, letsIn: !request.Deny), request);
         if (request.Deny && verdict.Changes is { } changes)
         {
             new Withdrawals(facts).Note(changes, subsystem.Nqn, subsystem.Namespaces);
@@ -292,7 +310,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
                 $"subsystem {NameOf(subsystem.Nqn)} names too many hosts: allow any, or make another subsystem");
         }
         MonChanges changes = new(facts.Store);
-        changes.Put(subsystem);
+        changes.Put(subsystem with { Pool = subsystem.OwnerIn(Map) });
         return Do(changes, ResultOf(subsystem, nsid));
     }
 
@@ -301,29 +319,38 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         SubsystemResult = new SubsystemResult { Nqn = subsystem.Nqn, Serial = subsystem.Serial, Nsid = nsid },
     };
 
-    /// <summary>Returns the next free number after the last one. Hosts that still know a removed volume would take
+    /// <summary>Returns the volume's former number: while a dead path keeps its old disk, Linux refuses its UUID under
+    /// any other. Otherwise the next free number after the last one. Hosts that still know a removed volume would take
     /// another one with its number for the same, so such a number is the last choice.</summary>
     private uint NextNsid(SubsystemInfo subsystem, NamespaceInfo volume)
     {
-        uint nsid = subsystem.LastNsid, reused = 0;
+        NsidHistory retired = Retired(subsystem.Nqn);
+        uint nsid = subsystem.LastNsid, former = 0, fresh = 0, reused = 0;
         for (int i = 0; i < ClusterLimits.MaxNamespaces; i++)
         {
             nsid = nsid >= ClusterLimits.MaxNamespaces ? 1 : nsid + 1;
             if (subsystem.TryGetNamespace(nsid, out _)) { continue; }
-            if (!HadOther(subsystem.Nqn, volume with { Nsid = nsid })) { return nsid; }
+            NamespaceInfo there = volume with { Nsid = nsid };
+            if (retired.IsLast(subsystem.Nqn, there) && !HadOther(subsystem.Nqn, there)) { former = nsid; }
+            if (fresh == 0 && !HadOther(subsystem.Nqn, there)) { fresh = nsid; }
             if (reused == 0) { reused = nsid; }
         }
-        return reused;
+        return former != 0 ? former : fresh != 0 ? fresh : reused;
     }
 
     private bool HadOther(string nqn, NamespaceInfo volume) =>
-        Retired.HadOther(nqn, volume) || Offers.HadOther(nqn, volume);
+        Retired(nqn).HadOther(nqn, volume) || Offers(nqn).HadOther(nqn, volume);
+
+    // A key that only reads can add offers and views without end, so each kind has its own table.
+    private NsidHistory Retired(string nqn) => NsidHistory.Of(facts.Store, StoreKeys.NsidHistory, Owners.HomeOf(nqn));
+
+    private NsidHistory Offers(string nqn) => NsidHistory.Of(facts.Store, StoreKeys.NsidOffers, Owners.HomeOf(nqn));
 
     /// <summary>Remembers the number of a volume that is removed. Its reservation ends with its last
     /// subsystem.</summary>
     private void Retire(MonChanges changes, SubsystemInfo subsystem, NamespaceInfo volume)
     {
-        Retired.Note(changes, subsystem.Nqn, volume);
+        Retired(subsystem.Nqn).Note(changes, subsystem.Nqn, volume);
         string reservation = MapKeys.Reservation(volume.Image);
         if (volume.Snapshot == 0 && facts.Store.TryGet(reservation, out _) && !Fabrics.Subsystems.Any(
             other => other.Nqn != subsystem.Nqn && other.Namespaces.Any(one => one.IsSameAs(volume))))
@@ -351,7 +378,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         }
         if (Fabrics.TryGetSubsystem(nqn, out SubsystemInfo? found))
         {
-            subsystem = found;
+            subsystem = found with { Pool = found.OwnerIn(Map) };
             return true;
         }
         refusal = NoSuchSubsystem(name);

@@ -107,7 +107,8 @@ internal sealed class Withdrawals(MonFacts facts)
     private WithdrawalsRecord Read() => facts.Store.TryGet(StoreKeys.Withdrawals, out StoreValue value)
         && ProtoReader.TryParse(WithdrawalsRecord.Parser, value.Bytes, out WithdrawalsRecord record) ? record : new();
 
-    /// <summary>Stores the withdrawals that are still open. The oldest go if they do not fit.</summary>
+    /// <summary>Stores the withdrawals that are still open. If they do not fit, the tenant with the most loses
+    /// its oldest.</summary>
     private void Write(MonChanges changes, WithdrawalsRecord record)
     {
         WithdrawalsRecord kept = new();
@@ -121,7 +122,11 @@ internal sealed class Withdrawals(MonFacts facts)
                 Images = { open.Select(image => image.Id.Value) },
             });
         }
-        while (kept.CalculateSize() > ClusterLimits.MaxSubsystemBytes) { kept.All.RemoveAt(0); }
+        while (kept.CalculateSize() > ClusterLimits.MaxSubsystemBytes)
+        {
+            _ = kept.All.Remove(kept.All.GroupBy(one => TenantPart.OfImage(Map, one.Images[0]).Pool)
+                .MaxBy(all => all.Sum(one => one.CalculateSize()))!.First());
+        }
         byte[] bytes = kept.ToByteArray();
         bool isStored = facts.Store.TryGet(StoreKeys.Withdrawals, out StoreValue before);
         if (bytes.AsSpan().SequenceEqual(isStored ? before.Bytes : [])) { return; }

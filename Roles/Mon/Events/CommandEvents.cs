@@ -59,6 +59,8 @@ internal static class CommandEvents
             HealthLevel.HealthWarn),
         CommandOneofCase.SubsystemCreate => OfSubsystem(request.SubsystemCreate.Subsystem, "was made"),
         CommandOneofCase.SubsystemRemove => OfSubsystem(request.SubsystemRemove.Subsystem, "was removed"),
+        CommandOneofCase.SubsystemSet =>
+            OfSubsystem(request.SubsystemSet.Subsystem, $"belongs to pool {request.SubsystemSet.Pool}"),
         CommandOneofCase.NamespaceAdd => OfSubsystem(request.NamespaceAdd.Subsystem,
             $"serves {request.NamespaceAdd.Pool}/{request.NamespaceAdd.Image}"),
         CommandOneofCase.NamespaceRemove when request.NamespaceRemove is var gone => OfSubsystem(gone.Subsystem,

@@ -7,6 +7,7 @@ using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 
 namespace Fastblock.Roles.Mon.Events;
@@ -78,12 +79,22 @@ internal sealed class EventLog(MonStore store)
             }
         }
         string by = caller is { Role: PeerRole.Client } ? caller.Name : "";
+        _ = store.Map.Clients.TryGet(by, out ClientInfo? key);
+        TenantPart asker = TenantPart.OfKey(store.Map, key);
         foreach (NewEvent one in events)
         {
             EventRecord record = RecordOf(one, one.By ?? by, wallMillis);
             if (one.Ring is EventRing.Administrators)
             {
                 EventStore.Append(changes, one.Ring, record);
+                continue;
+            }
+            // An administrator's deeds stay where no tenant can displace them.
+            TenantPart part = one.Image is { } image && key is not { IsAdmin: true }
+                ? TenantPart.OfPool(store.Map, image.Pool) : asker;
+            if (part.IsTenant && !changes.Deletes(MapKeys.Pool(part.Pool)))
+            {
+                EventStore.Append(changes, part.Pool, record);
                 continue;
             }
             SubjectState? subject = SubjectOf(one.Subject);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -26,12 +27,24 @@ internal static class EventStore
     /// <summary>Key of the <see cref="RaisedCodesRecord"/>.</summary>
     public const string RaisedCodes = "event/health";
 
+    /// <summary>Events that the ring of a tenant keeps. Part of the format, too.</summary>
+    public const int TenantSlots = 256;
+
+    public const string Prefix = "event/";
+
     private const string NextNumber = "seq/event";
 
-    public static void Append(MonChanges changes, EventRing ring, EventRecord record)
+    public static void Append(MonChanges changes, EventRing ring, EventRecord record) =>
+        Append(changes, Ring.Common((int)ring), record);
+
+    /// <summary>Adds an event to the ring of a tenant, where it displaces no event of others.</summary>
+    public static void Append(MonChanges changes, PoolId tenant, EventRecord record) =>
+        Append(changes, Ring.Of(tenant), record);
+
+    private static void Append(MonChanges changes, Ring ring, EventRecord record)
     {
         record.Number = changes.Take(NextNumber, first: 1);
-        changes.Put(KeyOf((int)ring, changes.Take(CounterOf((int)ring), first: 0)), record.ToByteArray());
+        changes.Put(ring.KeyOf(changes.Take(ring.Counter, first: 0)), record.ToByteArray());
     }
 
     /// <summary>Merges the rings from their newest events backwards. A reader that is up to date costs one look at
@@ -43,8 +56,11 @@ internal static class EventStore
         List<Cursor> cursors = [];
         for (int ring = 0; ring < Rings; ring++)
         {
-            if (view.SeesAll || ring < (int)EventRing.Admin) { cursors.Add(new Cursor(facts.Store, ring)); }
+            if (view.SeesAll || ring < (int)EventRing.Admin) { cursors.Add(new Cursor(facts.Store, Ring.Common(ring))); }
         }
+        int common = cursors.Count;
+        cursors.AddRange(facts.Map.Pools.Select(pool => new Cursor(facts.Store, Ring.Of(pool.Id)))
+            .Where(cursor => cursor.Event.Number > 0));
         uint count = request.Count is > 0 and < PageEvents ? request.Count : PageEvents;
         while (true)
         {
@@ -57,6 +73,7 @@ internal static class EventStore
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if ((request.Before > 0 && record.Number >= request.Before) || record.AtMs < request.SinceMs
                 || (!view.SeesAll && IsSettingOfImage(record))
+                || (!view.SeesAll && record.Image == 0 && cursors.IndexOf(newest) >= common)
                 || (record.Image > 0 && !view.Sees(new PoolId(record.Pool), new ImageId(record.Image))))
             {
                 continue;
@@ -66,10 +83,15 @@ internal static class EventStore
         }
     }
 
-    private static string CounterOf(int ring) => $"{NextNumber}/{ring}";
+    private readonly record struct Ring(string Counter, string Keys, ulong Size)
+    {
+        public static Ring Common(int number) => new($"{NextNumber}/{number}", $"{Prefix}{number}/", Slots);
 
-    private static string KeyOf(int ring, ulong position) =>
-        $"event/{ring}/{(position % Slots).ToString("x4", CultureInfo.InvariantCulture)}";
+        public static Ring Of(PoolId tenant) => new(StoreKeys.OfTenant(StoreKeys.Counters, tenant) + "event",
+            StoreKeys.OfTenant(Prefix, tenant), TenantSlots);
+
+        public string KeyOf(ulong position) => Keys + (position % Size).ToString("x4", CultureInfo.InvariantCulture);
+    }
 
     /// <summary>True for a setting of an NBD server, whose name has that of its image.</summary>
     private static bool IsSettingOfImage(EventRecord record) =>
@@ -79,14 +101,14 @@ internal static class EventStore
     private sealed class Cursor
     {
         private readonly MonStore _store;
-        private readonly int _ring;
+        private readonly Ring _ring;
         private readonly ulong _oldest;
         private ulong _position;
 
-        public Cursor(MonStore store, int ring)
+        public Cursor(MonStore store, Ring ring)
         {
-            (_store, _ring, _position) = (store, ring, store.Counter(CounterOf(ring)));
-            _oldest = _position > Slots ? _position - Slots : 0;
+            (_store, _ring, _position) = (store, ring, store.Counter(ring.Counter));
+            _oldest = _position > ring.Size ? _position - ring.Size : 0;
             Back();
         }
 
@@ -97,7 +119,7 @@ internal static class EventStore
         {
             while (_position > _oldest)
             {
-                if (_store.TryGet(KeyOf(_ring, --_position), out StoreValue value)
+                if (_store.TryGet(_ring.KeyOf(--_position), out StoreValue value)
                     && ProtoReader.TryParse(EventRecord.Parser, value.Bytes, out EventRecord record))
                 {
                     Event = record;

@@ -208,6 +208,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             Add("POOL_CHANGED",
                 $"{name} has the quotas max-provisioned {LimitText.OfQuota(now.MaxProvisionedBytes)}, max-used {used}");
         }
+        if (old.TenantPerMille != now.TenantPerMille)
+        {
+            Add("POOL_CHANGED", $"{name} has a tenant's part of {TenantPart.Format(now.TenantPerMille)}");
+        }
         if (old.IsFull == now.IsFull) { return; }
         if (now.IsFull) { AddOfServer(name, "POOL_FULL", $"{name} has reached its quota of {used}", HealthWarn); }
         else { AddOfServer(name, "POOL_NOT_FULL", $"{name} has room again"); }

@@ -263,6 +263,10 @@ internal sealed class HealthCode
         "start it ('fastblock join' on its host), or look into its log; hosts go on at the others, if any are left; "
             + "one that does not come back is forgotten by 'fastblock subsystem forget NAME'");
 
+    public static readonly HealthCode SubsystemUnowned = new("SUBSYSTEM_UNOWNED", HealthLevel.HealthOk,
+        "{0} subsystems belong to no pool, and the manager of any pool can take them",
+        "check their hosts in 'fastblock subsystem ls'; then add a volume, or run 'fastblock subsystem set'");
+
     public static readonly HealthCode ImageContested = new("IMAGE_CONTESTED", HealthLevel.HealthWarn,
         "{0} volumes move to and fro between gateways",
         "hosts that share the volume reach different gateways: connect every host to all gateways "

@@ -58,6 +58,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         AddItem(result, HealthCode.OsdUneven, upkeep.AutoPgs.Uneven);
         AddItem(result, HealthCode.SplitWaits, upkeep.Splitter.ListWaiting(nowNanos));
         AddItem(result, HealthCode.MonCouldBeSafer, SafetyNotes.OfMonitors(Map));
+        AddItem(result, HealthCode.SubsystemUnowned, SafetyNotes.OfSubsystems(Map, view));
         CheckKeys(result);
         CheckMetrics(result);
         CheckRdma(result);

@@ -1,6 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Planner;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Reports;
@@ -44,6 +47,15 @@ internal static class SafetyNotes
             counted.TryGetValue((pool.DeviceClass, domain), out int count) ? count
             : counted[(pool.DeviceClass, domain)] =
                 PlannerInput.CountDomains(PlannerInput.PlaceableOsds(map, pool with { FailureDomain = domain }));
+    }
+
+    /// <summary>Returns the details of <see cref="HealthCode.SubsystemUnowned"/>, if a key could take them.</summary>
+    public static List<string> OfSubsystems(ClusterMap map, MapView view)
+    {
+        List<string> free = [.. map.Fabrics.Subsystems.Where(one => one.IsFreeIn(map))
+            .Select(one => view.SeesAll ? Nqns.Shorten(map.Cluster!.Uuid, one.Nqn) : "a subsystem")];
+        return free.Count > 0 && map.Clients.All.Any(key =>
+            key.Grants.Any(grant => grant is { Level: AuthLevel.Manage, Pool: not null, Image: null })) ? free : [];
     }
 
     /// <summary>Returns the details of <see cref="HealthCode.MonCouldBeSafer"/>. Two monitors have a code of their

@@ -9,6 +9,9 @@ internal static class MonLimits
     /// within their time-outs.</summary>
     public const int RememberedRequests = 4096;
 
+    /// <summary>Outcomes that even the smallest tenant keeps.</summary>
+    public const int LeastTenantOutcomes = 128;
+
     /// <summary>Revisions whose changed keys are kept for watchers that lag; one that lags further gets the whole
     /// map.</summary>
     public const int HistoryRevisions = 1024;

@@ -22,6 +22,9 @@ internal sealed class SnapshotJob(IReadOnlyList<SnapshotName> parts)
     /// <summary>Labels of each snapshot.</summary>
     public MapField<string, string> Labels { get; init; } = [];
 
+    /// <summary>The tenant in whose part of the jobs it waits; 0 = none.</summary>
+    public PoolId Tenant { get; set; }
+
     /// <summary>Null for a command.</summary>
     public ScheduleRecord? Schedule { get; init; }
 

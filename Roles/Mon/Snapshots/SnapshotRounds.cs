@@ -24,7 +24,11 @@ internal sealed class SnapshotRounds(MonFacts facts)
     /// <summary>Time between two looks at a job that waits for a PG or for a cut.</summary>
     private const long LookNanos = 100 * Units.NanosPerMilli;
 
+    /// <summary>About the most that the record of a snapshot takes, with its key.</summary>
+    private const int SnapshotBytes = 256;
+
     private readonly List<SnapshotJob> _jobs = [];
+    private readonly SortedDictionary<uint, int> _images = []; // by tenant
     private readonly Dictionary<ulong, (SnapshotRound Round, ImageGates Gates)> _running = []; // looked up only
 
     /// <summary>Images that an older job waits for, so that single snapshots cannot starve a group.</summary>
@@ -41,7 +45,7 @@ internal sealed class SnapshotRounds(MonFacts facts)
     public long DueNanos { get; private set; } = long.MaxValue;
 
     /// <summary>Number of images in all jobs.</summary>
-    public int Images { get; private set; }
+    public int Images => _images.Values.Sum();
 
     /// <summary>True if clients wait for the next step.</summary>
     public bool IsUrgent => _jobs.Exists(job => job.Round is { IsHolding: true });
@@ -60,7 +64,8 @@ internal sealed class SnapshotRounds(MonFacts facts)
             if (_leadership == facts.Began) { return _jobs; }
             _jobs.Clear();
             _running.Clear();
-            (_leadership, _hasOrphans, Images) = (facts.Began, true, 0);
+            _images.Clear();
+            (_leadership, _hasOrphans) = (facts.Began, true);
             return _jobs;
         }
     }
@@ -71,11 +76,31 @@ internal sealed class SnapshotRounds(MonFacts facts)
     public bool TryAdd(SnapshotJob job)
     {
         List<SnapshotJob> jobs = Jobs;
-        if (Images + job.Parts.Count > MonLimits.ImagesInRounds) { return false; }
+        TenantPart part = TenantPart.OfImage(Map, job.Parts[0].Image);
+        // A group that is larger than the part runs alone.
+        if (ImagesOf(part) is > 0 and int images && images + job.Parts.Count > part.Of(MonLimits.ImagesInRounds))
+        {
+            return false;
+        }
+        job.Tenant = part.Pool;
         jobs.Add(job);
-        Images += job.Parts.Count;
+        _images[job.Tenant.Value] = ImagesOf(part) + job.Parts.Count;
         OnNews?.Invoke();
         return true;
+    }
+
+    /// <summary>Returns the number of images in the jobs of a tenant, or of the rest.</summary>
+    public int ImagesOf(TenantPart part) => Jobs.Count == 0 ? 0 : _images.GetValueOrDefault(part.Pool.Value);
+
+    /// <summary>Judges a new job by the parts of tenants, as if the waiting ones were done.</summary>
+    /// <returns>Null, or the refusal.</returns>
+    public ControlReply? WhyOverPart(SnapshotJob job)
+    {
+        long bytes = SnapshotBytes + new LabelRecord { Labels = { job.Labels } }.CalculateSize();
+        return job.Parts.CountBy(one => TenantPart.OfImage(Map, one.Image))
+            .Select(of => new TenantTables(facts, of.Key)
+                .WhyNotAdd(new PoolUse { Snapshots = ImagesOf(of.Key) + of.Value, Bytes = of.Value * bytes }))
+            .FirstOrDefault(refusal => refusal is not null);
     }
 
     /// <summary>Takes the answers of gates. Only the owner, or an OSD of the PG, speaks for a gate.</summary>
@@ -257,8 +282,8 @@ internal sealed class SnapshotRounds(MonFacts facts)
 
     private void End(SnapshotJob job)
     {
-        _ = _jobs.Remove(job);
-        Images -= job.Parts.Count;
+        uint tenant = job.Tenant.Value;
+        if (_jobs.Remove(job) && (_images[tenant] -= job.Parts.Count) == 0) { _ = _images.Remove(tenant); }
         job.OnEnded?.Invoke();
     }
 }

@@ -51,11 +51,24 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
         ? view.SeesWhole(new PoolId(schedule.Pool)) : view.Sees(new PoolId(schedule.Pool), new ImageId(schedule.Image));
 
     /// <returns>The reason why a schedule has missed two periods; null if it has not.</returns>
-    public string? WhyLate(ScheduleRecord schedule) => _passes.GetValueOrDefault(schedule.Id)?.Late;
+    public string? WhyLate(ScheduleRecord schedule) =>
+        (schedule.Paused ? null : WhyLeftBehind(schedule)) ?? _passes.GetValueOrDefault(schedule.Id)?.Late;
 
     /// <returns>The reason why a schedule is late, or its last run was refused; null if neither holds.</returns>
     public string? TroubleOf(ScheduleRecord schedule) =>
-        WhyLate(schedule) ?? _passes.GetValueOrDefault(schedule.Id)?.Refusal;
+        WhyLate(schedule) ?? (TrashedOf(schedule) is null ? _passes.GetValueOrDefault(schedule.Id)?.Refusal
+            : "its image is in the trash");
+
+    private ImageInfo? TrashedOf(ScheduleRecord schedule) =>
+        Map.TryGetImage(new ImageId(schedule.Image), out ImageInfo? image) && image.Trash is not null ? image : null;
+
+    /// <summary>A schedule follows its image into the trash. People may believe that it covers the name.</summary>
+    private string? WhyLeftBehind(ScheduleRecord schedule) =>
+        TrashedOf(schedule) is { } old && Map.TryGetImage(old.Pool, old.Name, out ImageInfo? heir)
+        && !Map.Snapshots.Schedules.Values.Any(one => one.Image == heir.Id.Value
+            || (one is { Image: 0, Group: 0 } && one.Pool == schedule.Pool)
+            || Map.Snapshots.Groups.GetValueOrDefault(one.Group)?.Images.Contains(heir.Id.Value) is true)
+            ? "its image is in the trash, and the new image of that name has no schedule: add one" : null;
 
     /// <summary>Looks at the schedules that have work. Called about once a second.</summary>
     public async ReactorTask RunAsync(LeaderTime now)
@@ -106,8 +119,10 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
                 pass.NextNanos = Math.Min(pass.NextNanos, now.Nanos + RetryNanos);
                 continue;
             }
+            TenantPart part = TenantPart.OfPool(Map, image.Pool);
+            bool isCrowded = rounds.ImagesOf(part) >= part.Of(MonLimits.ImagesScheduled);
             string? why = jobs[group is null ? image.Id.Value : 0].FirstOrDefault()?.Trouble
-                ?? (rounds.Images >= MonLimits.ImagesScheduled ? "too many snapshots are due at once" : null);
+                ?? (isCrowded ? "too many snapshots are due at once" : null);
             string? refusal = why is null ? await StartAsync(schedule, group, image, now) : null;
             pass.Refusal ??= refusal;
             pass.NextNanos = Math.Min(pass.NextNanos, now.Nanos + (refusal is null ? 0 : RetryNanos));
@@ -155,7 +170,7 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
             Schedule = schedule,
             WantedUntilNanos = now.Nanos + RetryNanos,
         };
-        if (await job.WhyNotAsync(facts) is { } refusal) { return refusal.Text; }
+        if ((await job.WhyNotAsync(facts) ?? rounds.WhyOverPart(job)) is { } refusal) { return refusal.Text; }
         _ = rounds.TryAdd(job);
         return null;
     }

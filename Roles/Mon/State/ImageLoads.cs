@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Mon.State;
@@ -17,7 +18,7 @@ internal sealed class ImageLoads(long ttlNanos)
 
     /// <summary>Writers that share an image are told apart by their generations; all others have 0 there.</summary>
     private readonly SortedDictionary<(ulong Image, ulong Source, ulong Writer), Entry> _entries = [];
-    private int _readers;
+    private readonly TenantSeats<(ulong, ulong)> _readers = new(MonLimits.Readers);
     private long _nextSweepNanos;
 
     /// <summary>All entries by image, the owner's first. Some may be too old: see <see cref="IsFresh"/>.</summary>
@@ -29,18 +30,18 @@ internal sealed class ImageLoads(long ttlNanos)
     public void Reset()
     {
         _entries.Clear();
-        _readers = 0;
+        _readers.Clear();
     }
 
     /// <summary>Takes the figures of a renewal that was granted. Older clients send none.</summary>
-    public void Note(ImageRenewRequest renewal, long nowNanos, bool isShared = false)
+    /// <param name="part">For a reader: its part of the entries.</param>
+    public void Note(ImageRenewRequest renewal, long nowNanos, bool isShared = false, TenantPart part = default)
     {
         if (renewal.Load is not { Source: not Owner } load) { return; }
         if (nowNanos >= _nextSweepNanos) { Sweep(nowNanos); }
         Remove((renewal.Image, load.Source, 0)); // also when a reader has become the owner
         bool isReader = renewal.Generation == 0;
-        if (isReader && (renewal.Closed || _readers >= MonLimits.Readers)) { return; }
-        _readers += isReader ? 1 : 0;
+        if (isReader && (renewal.Closed || !_readers.TryTake((renewal.Image, load.Source), part))) { return; }
         _entries[(renewal.Image, isReader ? load.Source : Owner, isShared ? renewal.Generation : 0)] = new Entry(
             new ImageId(renewal.Image), renewal.Generation, isReader ? renewal.Description : "",
             Loads.Checked(load), nowNanos);
@@ -51,7 +52,7 @@ internal sealed class ImageLoads(long ttlNanos)
 
     private void Remove((ulong Image, ulong Source, ulong Writer) key)
     {
-        if (_entries.Remove(key) && key.Source != Owner) { _readers--; }
+        if (_entries.Remove(key) && key.Source != Owner) { _readers.Free((key.Image, key.Source)); }
     }
 
     private void Sweep(long nowNanos)

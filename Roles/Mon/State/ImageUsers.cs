@@ -17,6 +17,7 @@ internal sealed class ImageUsers(long ttlNanos)
     private readonly SortedDictionary<ulong, List<Heard>> _renewed = [];
 
     private readonly SortedDictionary<(ulong Image, Guid Instance, ulong Snapshot), ImageReader> _readers = [];
+    private readonly TenantSeats<(ulong, Guid, ulong)> _seats = new(MonLimits.Readers);
     private long _sinceNanos;
 
     /// <inheritdoc cref="MonFacts.Reset"/>
@@ -24,6 +25,7 @@ internal sealed class ImageUsers(long ttlNanos)
     {
         _renewed.Clear();
         _readers.Clear();
+        _seats.Clear();
         _sinceNanos = nowNanos;
     }
 
@@ -106,18 +108,20 @@ internal sealed class ImageUsers(long ttlNanos)
 
     /// <summary>Notes a client that has the image open for reading.</summary>
     /// <returns>False if there are too many readers.</returns>
-    public bool TryNoteReader(ImageReader reader)
+    public bool TryNoteReader(ImageReader reader, TenantPart part)
     {
         (ImageId image, Guid instance, _, long nowNanos, ulong snapshot, _) = reader;
-        bool isKnown = _readers.ContainsKey((image.Value, instance, snapshot));
-        if (!isKnown && _readers.Count >= MonLimits.Readers) { ForgetReaders(nowNanos); }
-        if (!isKnown && _readers.Count >= MonLimits.Readers) { return false; }
-        _readers[(image.Value, instance, snapshot)] = reader;
+        (ulong, Guid, ulong) key = (image.Value, instance, snapshot);
+        if (!_seats.TryTake(key, part))
+        {
+            ForgetReaders(nowNanos);
+            if (!_seats.TryTake(key, part)) { return false; }
+        }
+        _readers[key] = reader;
         return true;
     }
 
-    public void ForgetReader(ImageId image, Guid instance, ulong snapshot) =>
-        _ = _readers.Remove((image.Value, instance, snapshot));
+    public void ForgetReader(ImageId image, Guid instance, ulong snapshot) => Remove((image.Value, instance, snapshot));
 
     /// <summary>Returns the readers that were heard within their time to live, by image.</summary>
     public IReadOnlyCollection<ImageReader> Readers(long nowNanos)
@@ -133,6 +137,11 @@ internal sealed class ImageUsers(long ttlNanos)
         {
             if (nowNanos - Math.Max(reader.HeardNanos, _sinceNanos) >= ttlNanos) { (gone ??= []).Add(key); }
         }
-        foreach ((ulong, Guid, ulong) key in gone ?? []) { _ = _readers.Remove(key); }
+        foreach ((ulong, Guid, ulong) key in gone ?? []) { Remove(key); }
+    }
+
+    private void Remove((ulong, Guid, ulong) key)
+    {
+        if (_readers.Remove(key)) { _seats.Free(key); }
     }
 }

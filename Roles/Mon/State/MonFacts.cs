@@ -69,7 +69,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public (ulong Revision, long Nanos) Began { get; private set; }
 
     public PeersSeen PeersSeen { get; } = new();
-    public ServersSeen Servers { get; } = new();
+    public ServersSeen Servers => field ??= new ServersSeen(PartOf);
 
     /// <summary>Place of this monitor's metrics, set by the server; null = it serves none.</summary>
     public MetricsTarget? OwnMetrics { get; set; }
@@ -79,6 +79,10 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
 
     /// <inheritdoc cref="OsdReports.SinceNanos"/>
     public long SinceNanos => OsdReports.SinceNanos;
+
+    /// <summary>Returns the part of the common tables against which a key counts.</summary>
+    public TenantPart PartOf(string keyName) =>
+        TenantPart.OfKey(Map, Map.HasTenants && Map.Clients.TryGet(keyName, out ClientInfo? key) ? key : null);
 
     /// <summary>Marks <see cref="Mons"/> as out of date.</summary>
     public void ForgetMons() => _mons = null;

@@ -3,13 +3,15 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Mon.State;
 
 /// <summary>The reports of servers about their versions and settings. Only the leading monitor keeps them: a new
 /// leader hears them again.</summary>
-internal sealed class ServersSeen
+/// <param name="partOf">Returns the part of the table for the name of a key.</param>
+internal sealed class ServersSeen(Func<string, TenantPart> partOf)
 {
     /// <summary>Reports per second that the leader asks of all servers together.</summary>
     private const int ReportsPerSecond = 1000;
@@ -19,6 +21,7 @@ internal sealed class ServersSeen
 
     private readonly Dictionary<string, Entry> _nodes = []; // looked up only
     private readonly SortedDictionary<string, Entry> _clients = new(StringComparer.Ordinal);
+    private readonly TenantSeats<string> _seats = new(MonLimits.ClientsListed);
     private long _sweptNanos;
 
     /// <summary>Time between two reports of a server.</summary>
@@ -29,6 +32,7 @@ internal sealed class ServersSeen
     {
         _nodes.Clear();
         _clients.Clear();
+        _seats.Clear();
     }
 
     /// <summary>Returns the report of a monitor or an OSD, as "osd.3"; null = there is none.</summary>
@@ -36,7 +40,7 @@ internal sealed class ServersSeen
 
     public void ForgetNode(string name) => _ = _nodes.Remove(name);
 
-    public void ForgetClient(Guid instance, string keyName) => _ = _clients.Remove(KeyOf(instance, keyName));
+    public void ForgetClient(Guid instance, string keyName) => Remove(KeyOf(instance, keyName));
 
     /// <summary>Returns the front ends and other clients that were heard lately.</summary>
     public List<ServerReport> Clients(long nowNanos)
@@ -64,7 +68,7 @@ internal sealed class ServersSeen
         }
         Entry heard = new(report) { HeardNanos = nowNanos };
         if (client is null) { _nodes[key] = heard; }
-        else if (entry is not null || HasRoom(nowNanos)) { _clients[key] = heard; }
+        else if (entry is not null || TrySeat(key, report.KeyName, nowNanos)) { _clients[key] = heard; }
         return true;
     }
 
@@ -75,7 +79,7 @@ internal sealed class ServersSeen
         string key = KeyOf(client, keyName);
         if (!_clients.TryGetValue(key, out Entry? entry))
         {
-            if (!HasRoom(nowNanos)) { return; }
+            if (!TrySeat(key, keyName, nowNanos)) { return; }
             _clients[key] = entry =
                 new Entry(new ServerReport { Name = name, Host = host, Version = Clean(version), KeyName = keyName });
         }
@@ -100,10 +104,15 @@ internal sealed class ServersSeen
     /// <summary>A client chooses its own uuid. With the name of its key it reaches no entry of another key.</summary>
     private static string KeyOf(Guid instance, string keyName) => $"{instance} {keyName}";
 
-    private bool HasRoom(long nowNanos)
+    private void Remove(string key)
+    {
+        if (_clients.Remove(key)) { _seats.Free(key); }
+    }
+
+    private bool TrySeat(string key, string keyName, long nowNanos)
     {
         if (nowNanos - _sweptNanos >= PatienceNanos) { Sweep(nowNanos); }
-        return _clients.Count < MonLimits.ClientsListed;
+        return _seats.TryTake(key, partOf(keyName));
     }
 
     private void Sweep(long nowNanos)
@@ -115,7 +124,7 @@ internal sealed class ServersSeen
         {
             if (entry.HeardNanos < oldest) { gone.Add(key); }
         }
-        foreach (string key in gone) { _ = _clients.Remove(key); }
+        foreach (string key in gone) { Remove(key); }
     }
 
     private sealed class Entry(ServerReport report)

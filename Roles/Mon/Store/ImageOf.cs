@@ -7,7 +7,7 @@ namespace Fastblock.Roles.Mon.Store;
 /// <summary>An image that a record is about. Its pool counts for who may see the record.</summary>
 internal readonly record struct ImageOf(PoolId Pool, ImageId Image)
 {
-    /// <summary>Stands for the images of a subsystem that has none yet.</summary>
+    /// <summary>Stands for the images of an empty subsystem that the manager of any pool may take over.</summary>
     public static readonly ImageOf None;
 
     /// <summary>Returns the images that the record of a key is about at present.</summary>
@@ -27,6 +27,8 @@ internal readonly record struct ImageOf(PoolId Pool, ImageId Image)
         {
             if (map.TryGetImage(volume.Image, out ImageInfo? image)) { images.Add(new ImageOf(image.Pool, image.Id)); }
         }
-        return images.Count > 0 ? [.. images] : [None];
+        // No image has this id: only a right to the whole pool covers it, or without a pool one to all pools.
+        return images.Count > 0 ? [.. images]
+            : [subsystem.IsFreeIn(map) ? None : new ImageOf(subsystem.Pool, new ImageId(ulong.MaxValue))];
     }
 }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
@@ -25,11 +26,19 @@ internal sealed class MonChanges(MonStore store)
 
     public bool Has(string key) => _changes.ContainsKey(key);
 
+    public bool Deletes(string key) => _changes.TryGetValue(key, out byte[]? value) && value is null;
+
     /// <summary>Puts a record. Fields of the old one that only a newer version knows stay in it.</summary>
     public void Put(string key, byte[] value) =>
         _changes[key] = store.TryGet(key, out StoreValue before) ? RecordFields.Keep(key, before.Bytes, value) : value;
 
     public void Delete(string key) => _changes[key] = null;
+
+    /// <summary>Adds the changes of another decision, which concern other records.</summary>
+    public void Add(MonChanges other)
+    {
+        foreach ((string key, byte[]? value) in other._changes) { _changes[key] = value; }
+    }
 
     public void Put(OsdInfo osd) => Put(MapKeys.Osd(osd.Id), osd.ToBytes());
 
@@ -119,12 +128,11 @@ internal sealed class MonChanges(MonStore store)
         return next;
     }
 
-    /// <summary>Keeps the outcome of a command, and deletes the oldest kept one.</summary>
+    /// <summary>Keeps the outcome of a command, and deletes the oldest kept one. A tenant has its own.</summary>
     /// <param name="caller">Name of the key that asked; empty = none.</param>
     /// <param name="kept">Number of outcomes that are kept.</param>
     public void RememberOutcome(Guid instance, ulong sequence, string caller, ControlReply reply, ulong kept)
     {
-        ulong number = Take(StoreKeys.NextRequest, first: 1);
         RequestOutcome outcome = new()
         {
             ClientInstance = UuidBytes.ToBytes(instance),
@@ -132,6 +140,15 @@ internal sealed class MonChanges(MonStore store)
             Asker = caller,
             Reply = reply.ToByteString(),
         };
+        _ = store.Map.Clients.TryGet(caller, out ClientInfo? key);
+        if (TenantPart.OfKey(store.Map, key) is { IsTenant: true } part)
+        {
+            ulong slots = (ulong)Math.Max(part.Of((long)kept), MonLimits.LeastTenantOutcomes);
+            ulong slot = Take(StoreKeys.OfTenant(StoreKeys.Counters, part.Pool) + "request", first: 0) % slots;
+            Put($"{StoreKeys.OfTenant(StoreKeys.Requests, part.Pool)}{slot:x4}", outcome.ToByteArray());
+            return;
+        }
+        ulong number = Take(StoreKeys.NextRequest, first: 1);
         Put(StoreKeys.Request(number), outcome.ToByteArray());
         if (number > kept && !Sabotage.Is(SabotageKind.OutcomesKept)) { Delete(StoreKeys.Request(number - kept)); }
     }

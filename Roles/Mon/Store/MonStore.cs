@@ -38,6 +38,8 @@ internal sealed class MonStore
 
     public ClusterMap Map { get; private set; } = new();
 
+    public PoolLedger Ledger { get; private set; } = new();
+
     /// <summary>All keys and their values, in order of the keys.</summary>
     public IEnumerable<KeyValuePair<string, StoreValue>> Values => _values;
 
@@ -107,11 +109,10 @@ internal sealed class MonStore
     /// <returns>False if this version cannot read the record; nothing was changed.</returns>
     public bool TryLoad(string key, StoreValue value)
     {
-        if (IsOfMap(key))
-        {
-            if (!Map.TryPut(key, value.Bytes, new Epoch(value.Revision))) { return false; }
-        }
-        else if (key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal)
+        if (IsOfMap(key) && !Map.TryPut(key, value.Bytes, new Epoch(value.Revision))) { return false; }
+        if (_values.TryGetValue(key, out StoreValue old)) { Forget(key, old); }
+        Ledger.Count(key, value.Bytes, 1);
+        if (key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal)
             && TryReadOutcome(value.Bytes, out (Guid, ulong, string) identity, out byte[] outcome))
         {
             _outcomes[identity] = outcome;
@@ -151,7 +152,7 @@ internal sealed class MonStore
         _outcomes.Clear();
         _history.Clear();
         _historyKeys = 0;
-        Map = new ClusterMap();
+        (Map, Ledger) = (new ClusterMap(), new PoolLedger());
         Revision = 0;
     }
 
@@ -190,7 +191,13 @@ internal sealed class MonStore
     {
         if (!_values.Remove(key, out StoreValue old)) { return; }
         if (IsOfMap(key)) { Map.Remove(key, new Epoch(Revision)); }
-        else if (key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal)
+        Forget(key, old);
+    }
+
+    private void Forget(string key, StoreValue old)
+    {
+        Ledger.Count(key, old.Bytes, -1);
+        if (key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal)
             && TryReadOutcome(old.Bytes, out (Guid, ulong, string) identity, out _))
         {
             _outcomes.Remove(identity);

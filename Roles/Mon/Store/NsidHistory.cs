@@ -12,19 +12,39 @@ namespace Fastblock.Roles.Mon.Store;
 /// each of 16 bytes: the hash and the image, little-endian. So the history is bounded without upkeep. With large
 /// blocks an image counts as another one: its id has bit 63 set. A snapshot has a hash of both ids.</para></summary>
 /// <param name="table">Begins the keys. The entries of one table displace none of another.</param>
-internal sealed class NsidHistory(MonStore store, string table)
+internal sealed class NsidHistory(MonStore store, string table, int lists = NsidHistory.Lists,
+    int entries = NsidHistory.EntriesOfList)
 {
     public const int Lists = 4096;
     public const int EntriesOfList = 16;
+
+    /// <summary>Lists of a tenant. Its part decides only their length, so a new part moves no entry.</summary>
+    private const int ListsOfTenant = 64;
 
     private const int EntryBytes = 16;
 
     /// <summary>Stands in the place of the image if there were several.</summary>
     private const ulong Several = 0;
 
+    /// <summary>The other table in which the pool may have entries, from before it became or ceased to be a
+    /// tenant's.</summary>
+    private NsidHistory? Earlier { get; init; }
+
+    /// <summary>Returns the table for the subsystems of a pool. A tenant has its own.</summary>
+    public static NsidHistory Of(MonStore store, string table, PoolId pool)
+    {
+        string own = StoreKeys.OfTenant(StoreKeys.NsidHistory, pool) + table[StoreKeys.NsidHistory.Length..];
+        return TenantPart.OfPool(store.Map, pool) is { IsTenant: true } part
+            ? new(store, own, ListsOfTenant, (int)part.Of(Lists * EntriesOfList / ListsOfTenant))
+            {
+                Earlier = new(store, table),
+            }
+            : new(store, table) { Earlier = new(store, own, ListsOfTenant) };
+    }
+
     /// <summary>True if a host may know another image under this number.</summary>
     public bool HadOther(string name, NamespaceInfo volume) =>
-        ImageOf(name, volume.Nsid) is { } had && had != IdOf(volume);
+        (ImageOf(name, volume.Nsid) is { } had && had != IdOf(volume)) || Earlier?.HadOther(name, volume) is true;
 
     /// <summary>True if the number stands for this image, and no other.</summary>
     public bool IsLast(string name, NamespaceInfo volume) => ImageOf(name, volume.Nsid) == IdOf(volume);
@@ -45,7 +65,7 @@ internal sealed class NsidHistory(MonStore store, string table)
             : [.. new byte[EntryBytes], .. list.AsSpan(0, at), .. list.AsSpan(at + EntryBytes)];
         BinaryPrimitives.WriteUInt64LittleEndian(now, hash);
         BinaryPrimitives.WriteUInt64LittleEndian(now.AsSpan(sizeof(ulong)), image);
-        changes.Put(key, now[..Math.Min(now.Length, EntriesOfList * EntryBytes)]);
+        changes.Put(key, now[..Math.Min(now.Length, entries * EntryBytes)]);
     }
 
     private ulong? ImageOf(string name, uint nsid)
@@ -61,7 +81,8 @@ internal sealed class NsidHistory(MonStore store, string table)
 
     private byte[] Stored(string key) => store.TryGet(key, out StoreValue value) ? value.Bytes : [];
 
-    private string KeyOf(ulong hash) => table + ((hash >> 32) % Lists).ToString("x3", CultureInfo.InvariantCulture);
+    private string KeyOf(ulong hash) =>
+        table + ((hash >> 32) % (ulong)lists).ToString("x3", CultureInfo.InvariantCulture);
 
     private static int Find(byte[] list, ulong hash)
     {

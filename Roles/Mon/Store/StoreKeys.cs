@@ -1,4 +1,5 @@
 using System.Globalization;
+using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Mon.Store;
 
@@ -6,6 +7,7 @@ namespace Fastblock.Roles.Mon.Store;
 internal static class StoreKeys
 {
     /// <summary>Counters of ids, 8 bytes little-endian: the next one to give out.</summary>
+    public const string Counters = "seq/";
     public const string NextMon = "seq/mon";
     public const string NextOsd = "seq/osd";
     public const string NextPool = "seq/pool";
@@ -61,9 +63,18 @@ internal static class StoreKeys
     /// <summary>Mark of a store that has had labels, so all its monitors have known them.</summary>
     public const string HadLabels = "user/labelled";
 
+    public const string LabelPrefix = "user/labels/";
+
+    /// <summary>Returns the beginning of the keys that a tenant has to itself in a ring, such as "req/".</summary>
+    public static string OfTenant(string ring, PoolId pool) =>
+        string.Create(CultureInfo.InvariantCulture, $"{ring}pool/{pool.Value:x8}/");
+
+    /// <summary>Returns the key of the mark that a pool is or was a tenant's, and may have such keys.</summary>
+    public static string TenantMark(PoolId pool) => OfTenant(Counters, pool) + "tenant";
+
     /// <summary>Returns the key of a LabelRecord; snapshot 0 = the image. It sorts after all watched keys.</summary>
     public static string Labels(ulong image, ulong snapshot) =>
-        string.Create(CultureInfo.InvariantCulture, $"user/labels/{image:x16}/{snapshot:x16}");
+        string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{image:x16}/{snapshot:x16}");
 
     public static string Request(ulong number) => Requests + number.ToString("x16", CultureInfo.InvariantCulture);
 }

@@ -45,6 +45,8 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
 
     public bool HasOtherGateway => FollowsRecords && mon.Map.Fabrics.HasGatewayBeside(instance);
 
+    public TenantPart? PartOf(PoolId pool) => FollowsRecords ? TenantPart.OfPool(mon.Map, pool) : null;
+
     public async ReactorTask<bool?> HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path, bool isIdentified)
     {
         ControlReply reply = await mon.RequestAsync(new ControlRequest

@@ -42,7 +42,8 @@ internal sealed partial class AdminCommands
                 else
                 {
                     uint most = Math.Min(value & 0xFFFF, value >> 16);
-                    Controller.QueuesGranted = gateway.QueuesFor((int)most + 1, Controller.IsRdma);
+                    Controller.QueuesGranted = int.Min(gateway.QueuesFor((int)most + 1, Controller.IsRdma),
+                        gateway.MostQueuesOf(Controller.Subsystem));
                     most = (uint)Controller.QueuesGranted - 1;
                     queue.Complete(request, NvmeStatus.Success, most << 16 | most);
                 }

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Wire;
@@ -118,6 +119,20 @@ internal sealed partial class Gateway
         return Math.Clamp(Math.Min(wanted, free / HostsToCome), 1, NvmfLimits.Queues);
     }
 
+    /// <summary>Bounds the I/O queues of a host further, in a gateway for all hosts. Linux asks for one on each of its
+    /// processors, but gains little from more than one for each core here.</summary>
+    public int MostQueuesOf(SubsystemInfo subsystem)
+    {
+        if (_backend.PartOf(subsystem.Pool) is not { } part) { return NvmfLimits.Queues; }
+        int eighths = First.QueueCount * 8 / NvmfLimits.Connections;
+        int ofCore = part.IsTenant || eighths > 1 ? 1 : eighths == 1 ? 2 : NvmfLimits.Queues;
+        return Math.Min(ofCore * _cores.Count, NvmfLimits.Queues);
+    }
+
+    /// <summary>True if a tenant has all its controllers. Each takes two connections of the first core.</summary>
+    private bool IsOverPart(SubsystemInfo subsystem) => _backend.PartOf(subsystem.Pool) is { IsTenant: true } part
+        && _controllers.Values.Count(one => one.Subsystem.Pool == part.Pool) >= part.Of(NvmfLimits.Connections / 2);
+
     /// <summary>Called when a host has sent an admin command: it is there.</summary>
     public void Touch(NvmfController controller)
     {
@@ -222,6 +237,11 @@ internal sealed partial class Gateway
             return NvmeStatus.ConnectParameters;
         }
         if (_controllers.Count == NvmfLimits.Controllers) { return NvmeStatus.ConnectBusy; }
+        if (IsOverPart(subsystem))
+        {
+            SayRefused(queue.Peer, data, $"the tenant of {subsystem.Nqn} has used up its part of the connections");
+            return NvmeStatus.ConnectBusy;
+        }
         ushort status = FindSecrets(queue, subsystem, data, out secrets);
         if (status != NvmeStatus.Success) { return status; }
         do { _lastController = (ushort)(_lastController % (ControllersOfGateway - 1) + 1); }
@@ -231,6 +251,7 @@ internal sealed partial class Gateway
         {
             Subsystem = subsystem,
             Port = queue.Port,
+            QueuesGranted = MostQueuesOf(subsystem),
         };
         _controllers.Add(id, controller);
         if (!isDiscovery && secrets?.Host is null) { Enter(controller); }

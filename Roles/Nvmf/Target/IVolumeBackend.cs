@@ -22,6 +22,10 @@ internal interface IVolumeBackend
     /// restarting.</summary>
     bool HasOtherGateway => false;
 
+    /// <summary>Returns the part of the gateway's connections for the subsystems of a pool; null if the gateway serves
+    /// one image or one host.</summary>
+    TenantPart? PartOf(PoolId pool) => null;
+
     /// <summary>Asks whether a host has identified the volume that has a reused number now.</summary>
     /// <param name="path">Names the host and its way to this gateway.</param>
     /// <param name="isIdentified">True to tell that it just has.</param>

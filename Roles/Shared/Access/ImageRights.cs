@@ -40,8 +40,12 @@ internal sealed class ImageRights(NodeKeys? keys, PeerIdentity? peer)
     public bool AllowInherited(in DataRequest request, ClusterMap map)
     {
         if (keys is null) { return true; }
-        if ((request.Flags & DataFlags.WithoutMonitors) == 0 && map.TryGetImage(request.Heir, out ImageInfo? heir)
-            && Allow(AuthLevel.Read, heir.Pool, heir.Id))
+        // The read counts against the clone's share of the OSD, so it must be the client's own.
+        if (map.TryGetImage(request.Heir, out ImageInfo? heir) && !Allow(AuthLevel.Read, heir.Pool, heir.Id))
+        {
+            return false;
+        }
+        if ((request.Flags & DataFlags.WithoutMonitors) == 0 && heir is not null)
         {
             foreach (AncestorRecord one in heir.Ancestors)
             {

@@ -100,6 +100,9 @@ internal static class RequestRules
         Case.ImageLimit => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolLimit => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.PoolQuota => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolTenant => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolParts => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.PoolEmpty => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
         // The decision asks for Snapshots itself, before the first label of a cluster.
         Case.LabelChange => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
@@ -111,6 +114,7 @@ internal static class RequestRules
 
         Case.SubsystemCreate => new(Right.Manage, By.Leader, Needs.FabricsRecords, TakesId: false, ListsPeers: false),
         Case.SubsystemRemove => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
+        Case.SubsystemSet => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SubsystemHost => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.HostSecret => new(Right.Manage, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         // HostSecrets needs the right to all volumes of the subsystem.

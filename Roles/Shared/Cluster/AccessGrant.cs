@@ -15,4 +15,7 @@ internal readonly record struct AccessGrant(AuthLevel Level, PoolId? Pool, Image
 
     /// <summary>True if this covers every image of a pool.</summary>
     public bool Covers(PoolId pool) => (Pool is null || Pool == pool) && Image is null;
+
+    /// <summary>True if it allows more than reading.</summary>
+    public bool Changes => Level > AuthLevel.Read || Backup;
 }

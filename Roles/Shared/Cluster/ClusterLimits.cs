@@ -59,6 +59,9 @@ internal static class ClusterLimits
 
     public const int MaxSchedules = 1024;
 
+    /// <summary>Maximum schedules of one image, group or pool.</summary>
+    public const int MaxSchedulesOfTarget = 32;
+
     /// <summary>Images in one question for their room, and in an OSD's list of its largest ones.</summary>
     public const int MaxImagesAsked = 1024, MaxLargestImages = 32;
 

@@ -50,6 +50,11 @@ internal sealed class ClusterMap
     /// however many images exist.</summary>
     public SortedDictionary<ulong, ImageInfo>.ValueCollection Freeing => _freeing.Values;
 
+    /// <summary>The sum of the parts of all tenants.</summary>
+    public int TenantsPerMille { get; private set; }
+
+    public bool HasTenants => TenantsPerMille > 0;
+
     public int OsdCount => _osds.Count;
     public int PoolCount => _pools.Count;
     public int ImageCount => _images.Count;
@@ -298,6 +303,7 @@ internal sealed class ClusterMap
         Cluster = other.Cluster;
         Snapshots = other.Snapshots;
         Clones = other.Clones;
+        TenantsPerMille = other.TenantsPerMille;
         Era = other.Era;
         Epoch = other.Epoch;
     }
@@ -312,6 +318,7 @@ internal sealed class ClusterMap
     private void Set(PoolId id, PoolInfo? pool)
     {
         PoolPgs entry = PoolOf(id);
+        TenantsPerMille += (pool?.TenantPerMille ?? 0) - (entry.Info?.TenantPerMille ?? 0);
         entry.Set(pool);
         if (entry.IsEmpty) { _pools.Remove(id.Value); }
     }

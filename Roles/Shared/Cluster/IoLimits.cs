@@ -46,7 +46,27 @@ internal sealed class IoLimits
 
     /// <summary>Returns the limits of an image, completed by the defaults of its pool.</summary>
     public static IoLimits Of(ClusterMap map, ImageInfo image) =>
-        map.TryGetPool(image.Pool, out PoolInfo? pool) ? image.Limits.Over(pool.Limits) : image.Limits;
+        map.TryGetPool(image.Pool, out PoolInfo? pool) ? image.Limits.In(pool) : image.Limits;
+
+    /// <summary>Returns these limits of an image as they hold in a pool. Those of a tenant's pool are a ceiling, too:
+    /// a value that the tenant has set earlier must not outlast a lower one of the pool.</summary>
+    public IoLimits In(PoolInfo pool) => pool.IsTenant ? Over(pool.Limits).Under(pool.Limits) : Over(pool.Limits);
+
+    /// <summary>Lowers each rate and burst that allows more than <paramref name="ceiling"/>.</summary>
+    public IoLimits Under(IoLimits ceiling)
+    {
+        if (!ceiling.HasRates) { return this; }
+        long?[] values = [.. _values];
+        for (int rate = 1; rate <= Rates; rate++)
+        {
+            if (ceiling._values[rate] is not (> 0 and long most)) { continue; }
+            long peak = Math.Max(most, ceiling._values[rate + Rates] ?? 0);
+            if (!(values[rate] > 0 && values[rate] <= most)) { values[rate] = most; }
+            if (values[rate + Rates] > peak) { values[rate + Rates] = peak; }
+        }
+        if (BurstSeconds > ceiling.BurstSeconds) { values[(int)LimitKind.BurstSeconds] = ceiling.BurstSeconds; }
+        return new IoLimits(values);
+    }
 
     public static LimitKind BurstOf(LimitKind rate) => rate + Rates;
 

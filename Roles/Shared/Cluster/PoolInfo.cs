@@ -78,6 +78,11 @@ internal sealed record PoolInfo
     /// <summary>True if a full pool has also used up its margin for trims that take room.</summary>
     public bool IsOverdrawn { get; init; }
 
+    /// <summary>The pool's part of each common table; 0 = it is no tenant's.</summary>
+    public int TenantPerMille { get; init; }
+
+    public bool IsTenant => TenantPerMille > 0;
+
     public long CreatedMillis { get; init; }
 
     /// <summary>Revision of the last change of this record.</summary>
@@ -117,6 +122,7 @@ internal sealed record PoolInfo
             MaxUsedBytes = Math.Max(0, record.MaxUsedBytes),
             IsFull = record.Full,
             IsOverdrawn = record.Overdrawn,
+            TenantPerMille = (int)Math.Min(record.TenantPerMille, TenantPart.MostPerMille),
             Deals = deals,
             CreatedMillis = record.CreatedMs,
             Changed = changed,
@@ -161,6 +167,7 @@ internal sealed record PoolInfo
         MaxUsedBytes = MaxUsedBytes,
         Full = IsFull,
         Overdrawn = IsOverdrawn,
+        TenantPerMille = (uint)TenantPerMille,
         Deals = { Deals?.Records ?? [] },
         CreatedMs = CreatedMillis,
     }.ToByteArray();

@@ -33,6 +33,12 @@ internal sealed record SubsystemInfo
     /// <summary>True if every host may connect.</summary>
     public bool AnyHost { get; init; }
 
+    /// <summary>The owner as it is recorded; 0 = none. Older versions record none: see <see cref="OwnerIn"/>.</summary>
+    public PoolId Pool { get; init; }
+
+    /// <summary>The key for single pools or images that has let hosts in; * = several; empty = none.</summary>
+    public string AllowedBy { get; init; } = "";
+
     public long CreatedMillis { get; init; }
 
     /// <summary>Number of the volume that was added last.</summary>
@@ -40,6 +46,14 @@ internal sealed record SubsystemInfo
 
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
+
+    /// <summary>Returns the pool of the first volume, or else the recorded one; 0 = none.</summary>
+    public PoolId OwnerIn(ClusterMap map) =>
+        Namespaces is [var first, ..] && map.TryGetImage(first.Image, out ImageInfo? image) ? image.Pool : Pool;
+
+    /// <summary>True if the manager of any pool may take it over. Secrets go to no one by chance.</summary>
+    public bool IsFreeIn(ClusterMap map) => (OwnerIn(map) == default && Secured.Count == 0 && !map.HasTenants)
+        || Sabotage.Is(SabotageKind.SubsystemOwnerIgnored);
 
     public bool Admits(string hostNqn)
     {
@@ -115,6 +129,8 @@ internal sealed record SubsystemInfo
             AnyHost = record.AnyHost,
             CreatedMillis = record.CreatedMs,
             LastNsid = record.LastNsid,
+            Pool = new PoolId(record.Pool),
+            AllowedBy = record.AllowedBy,
             Changed = changed,
         };
         return true;
@@ -129,6 +145,8 @@ internal sealed record SubsystemInfo
             AnyHost = AnyHost,
             CreatedMs = CreatedMillis,
             LastNsid = LastNsid,
+            Pool = Pool.Value,
+            AllowedBy = AllowedBy,
             SecretsVersion = SecretsVersion,
         };
         foreach (string host in Hosts)

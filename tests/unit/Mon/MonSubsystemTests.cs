@@ -64,6 +64,15 @@ public sealed class MonSubsystemTests
     }
 
     [Fact]
+    public void An_image_that_returns_gets_its_former_number()
+    {
+        (_, _, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), _mon.CreateImage("z"), Create());
+        (_, _, _, _) = (Add("x"), Add("y"), Take("x"), Take("y"));
+        Assert.Equal([1u, 3u, 2u], Array.ConvertAll(["x", "z", "y"], image => Add(image).SubsystemResult.Nsid));
+        Assert.DoesNotContain(Db.Namespaces, volume => volume.IsReused);
+    }
+
+    [Fact]
     public void A_number_that_is_asked_for_again_is_given_and_marked()
     {
         (_, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), Create());

@@ -102,6 +102,34 @@ public sealed class HostLifeTests
     }
 
     [Fact]
+    public void One_core_takes_over_200_hosts_that_ask_for_a_queue_on_each_processor()
+    {
+        TargetBench bench = new() { PerMille = 1000 };
+        List<int> granted = [];
+        while (bench.Core.QueueCount < NvmfLimits.Connections - 1)
+        {
+            HostController host = HostController.Connect(bench.Connect, HostName.Number(granted.Count + 1),
+                TargetBench.Nqn, queues: 0, keepAliveMillis: 0);
+            granted.Add((int)(host.Admin.Run(NvmeCommand.SetFeature(7, 63 * 0x10001)).Ok().Result & 0xFFFF) + 1);
+            for (int i = 0; i < granted[^1]; i++) { _ = bench.Connect(); }
+        }
+        Assert.Equal((31, 215), (granted[0], granted.Count));
+    }
+
+    [Fact]
+    public void A_tenant_gets_only_its_part_of_the_controllers()
+    {
+        TargetBench bench = new() { PerMille = 20 };
+        const string Other = TargetBench.Nqn + "2";
+        bench.Gateway.Serve([TargetBench.Subsystem with { Pool = new(1) },
+            TargetBench.Subsystem with { Pool = new(2), Nqn = Other }], []);
+        int Connect(string nqn) => HostQueue.Over(bench.Connect(), 0).Connect(HostName.Number(1), nqn).Status;
+        for (int i = 0; i < 5; i++) { Assert.Equal(0, Connect(TargetBench.Nqn)); }
+        Assert.Equal((0x181, 0), (Connect(TargetBench.Nqn), Connect(Other)));
+        Assert.All(bench.Gateway.Controllers, one => Assert.Equal(1, one.QueuesGranted));
+    }
+
+    [Fact]
     public void Hosts_get_fewer_queues_when_connections_are_scarce()
     {
         TargetBench bench = new();

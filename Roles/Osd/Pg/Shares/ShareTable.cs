@@ -6,16 +6,21 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Osd.Pg.Shares;
 
-/// <summary>The accounts of a shard's active images, at most one for each image of the map.</summary>
+/// <summary>The accounts of a shard's active images, at most one for each image of the map. The images of a
+/// tenant have one together, with their pool's weight.</summary>
 internal sealed class ShareTable(ClusterMap map)
 {
     /// <summary>Time for which an image counts as active after a request.</summary>
     public const long ActiveNanos = Units.NanosPerSecond;
 
+    /// <summary>With the id of a pool, names the account of a tenant. No image has such an id.</summary>
+    private const ulong TenantBit = 1UL << 63;
+
+    private readonly Dictionary<ulong, ImageId> _accounts = []; // by image, for one epoch; never iterated
     private readonly List<ImageShare> _all = [];
     private readonly Dictionary<ulong, ImageShare> _index = []; // looked up, never iterated
     private readonly Stack<ImageShare> _free = new();
-    private Epoch _weighedAt;
+    private Epoch _weighedAt, _accountsAt;
     private int _lightest = 1; // the lowest weight of a busy image
     private ImageShare? _neediest; // of the busy images with a higher weight, the one with the lowest use
 
@@ -28,10 +33,11 @@ internal sealed class ShareTable(ClusterMap map)
     /// <returns>Null if the map lacks the image.</returns>
     public ImageShare? Find(ImageId image)
     {
+        if (map.HasTenants) { image = AccountOf(image); }
         if (_index.TryGetValue(image.Value, out ImageShare? share)) { return share; }
-        if (!map.TryGetImage(image, out ImageInfo? info)) { return null; }
+        if (WeightOf(image) is not { } weight) { return null; }
         if (!_free.TryPop(out share)) { share = new ImageShare(); }
-        share.Open(image, WeightOf(info));
+        share.Open(image, weight);
         _index.Add(image.Value, share);
         _all.Add(share);
         return share;
@@ -51,10 +57,7 @@ internal sealed class ShareTable(ClusterMap map)
                 Forget(i);
                 continue;
             }
-            if (_weighedAt != map.Epoch && map.TryGetImage(share.Image, out ImageInfo? info))
-            {
-                share.Weight = WeightOf(info);
-            }
+            if (_weighedAt != map.Epoch && WeightOf(share.Image) is { } weight) { share.Weight = weight; }
             share.EndPeriod();
             (sum, squares) = (sum + share.Use, squares + (share.Use * share.Use));
             if (Busiest is null || share.Use > Busiest.Use) { Busiest = share; }
@@ -90,6 +93,23 @@ internal sealed class ShareTable(ClusterMap map)
     public double PartOf(ImageShare share) =>
         _neediest is { } other && other.Weight > share.Weight && other.Use < share.Use
             ? (double)share.Weight / (share.Weight + other.Weight) : 1;
+
+    /// <returns>0 if the map lacks the image.</returns>
+    private ImageId AccountOf(ImageId image)
+    {
+        if (_accountsAt != map.Epoch) { _accounts.Clear(); }
+        _accountsAt = map.Epoch;
+        if (_accounts.TryGetValue(image.Value, out ImageId account) || !map.TryGetImage(image, out ImageInfo? info))
+        {
+            return account;
+        }
+        return _accounts[image.Value] =
+            TenantPart.OfPool(map, info.Pool).IsTenant ? new ImageId(TenantBit | info.Pool.Value) : image;
+    }
+
+    private int? WeightOf(ImageId account) => map.TryGetImage(account, out ImageInfo? image) ? WeightOf(image)
+        : (account.Value ^ TenantBit) is < ClusterLimits.IdsEnd and ulong id
+            && map.TryGetPool(new PoolId((uint)id), out PoolInfo? pool) && pool.IsTenant ? pool.Limits.Weight : null;
 
     /// <summary>Same as the weight of <see cref="IoLimits.Of"/>, which may allocate.</summary>
     private int WeightOf(ImageInfo image) =>

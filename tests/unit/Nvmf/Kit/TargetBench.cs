@@ -60,6 +60,11 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     /// <summary>Why <see cref="Other"/> does not open; null = it does.</summary>
     public ImageOpenResult? OtherFailure { get; set; }
 
+    /// <summary>The part of every pool, in a gateway for all hosts; null = it is a gateway of one image.</summary>
+    public int? PerMille { get; set; }
+
+    public TenantPart? PartOf(PoolId pool) => PerMille is { } part ? new TenantPart(pool, part) : null;
+
     public bool HasOtherGateway { get; set; }
     public bool GrantsReservations { get; set; }
 

@@ -1,0 +1,120 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides the steps of <c>pool rm --all</c>. Each follows from the store alone, so the command may be
+/// repeated. Keys and schedules go first: nothing is added then, and no lock renewed. No data goes while some of it
+/// must stay.</summary>
+internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, SubsystemCommands subsystems,
+    ImageRemoval removal)
+{
+    /// <summary>Images of one step, and the records after which it takes no further one.</summary>
+    private const int ImagesOfStep = 16, RecordsOfStep = 1024;
+
+    private ClusterMap Map => facts.Map;
+
+    public async ReactorTask<MonVerdict> StepAsync(PoolEmptyRequest request, LeaderTime now)
+    {
+        if (!Map.TryGetPool(new PoolId(request.Pool), out PoolInfo? pool)) { return Answer(Result(isGone: true)); }
+        MonChanges changes = new(facts.Store);
+        if (!request.CheckOnly)
+        {
+            EndKeys(changes, pool);
+            changes.DeleteSchedules(schedule => schedule.Pool == request.Pool);
+            if (!changes.IsEmpty) { return Do(changes, Result()); }
+        }
+        List<ImageInfo> images = [];
+        string? obstacle = subsystems.Owners.FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool);
+        foreach (ImageInfo image in Map.Images)
+        {
+            bool isOwn = image.Pool == pool.Id && image.State is ImageState.Ready;
+            if (facts.Steps.IsDue(1 + (isOwn ? image.Snapshots.Count / 16 : 0))) { await facts.Steps.RestAsync(); }
+            if (isOwn) { images.Add(image); }
+            obstacle ??= isOwn ? facts.Locks.FindLock(image.Id, now) : WhyNeededBy(image, pool);
+        }
+        SubsystemInfo[] own = [.. Map.Fabrics.Subsystems.Where(one => one.OwnerIn(Map) == pool.Id)];
+        if (request.CheckOnly) { return Count(pool, images, own.Length, obstacle); }
+        if (obstacle is not null) { return WrongState(obstacle); }
+        if (own is [{ } subsystem, ..])
+        {
+            return Step(subsystems.Remove(new SubsystemRemoveRequest { Subsystem = subsystem.Nqn, Force = true }));
+        }
+        foreach (ImageGroupRecord group in Map.Snapshots.Groups.Values.Where(one => one.Pool == request.Pool))
+        {
+            changes.Delete(MapKeys.Group(group.Id));
+        }
+        if (!changes.IsEmpty) { return Do(changes, Result()); }
+        return images.Count > 0 ? Free(changes, images, now)
+            : Step(await pools.RemoveAsync(new PoolRemoveRequest { Name = pool.Name }), isGone: true);
+    }
+
+    private string? WhyNeededBy(ImageInfo image, PoolInfo pool) =>
+        image.Pool != pool.Id && Array.Exists(image.Ancestors, one => one.Pool == pool.Id.Value)
+            ? $"the clone {Map.FullName(image.Id)} inherits from pool {pool.Name}: remove it, or flatten it and remove "
+                + "its older snapshots" : null;
+
+    private IEnumerable<ClientInfo> KeysOf(PoolInfo pool) =>
+        Map.Clients.All.Where(key => key.Grants.Any(grant => grant.Pool == pool.Id));
+
+    /// <summary>Removes the keys that exist for this pool. Others lose their rights to it, such as one that
+    /// reads the pools of several tenants.</summary>
+    private void EndKeys(MonChanges changes, PoolInfo pool)
+    {
+        AuthCommands.Forget(facts, changes, pool.Id, image: null);
+        foreach (ClientInfo key in KeysOf(pool).Where(key => changes.Has(MapKeys.Client(key.Name))))
+        {
+            bool isOwn = key.Grants.All(grant => grant.Pool == pool.Id)
+                || (TenantPart.OfKey(Map, key).Pool == pool.Id && (key.Grants.Any(grant => grant.Changes)
+                    || !key.Grants.Any(grant => grant.Pool is not { } id
+                        || (id != pool.Id && TenantPart.OfPool(Map, id).IsTenant))));
+            if (isOwn && !TenantPart.ServesAll(key)) { changes.Delete(MapKeys.Client(key.Name)); }
+        }
+    }
+
+    /// <summary>Frees the newest images, so that clones go before their parents.</summary>
+    private MonVerdict Free(MonChanges changes, List<ImageInfo> images, LeaderTime now)
+    {
+        foreach (ImageInfo image in Enumerable.Reverse(images).Take(ImagesOfStep))
+        {
+            MonVerdict freed = removal.Free(image with { Attachments = image.Attachments.Without(_ => true) }, now);
+            if (freed.Changes is null) { return changes.IsEmpty ? freed : Do(changes, Result()); }
+            changes.Add(freed.Changes);
+            if (changes.Entries.Count >= RecordsOfStep) { break; }
+        }
+        return Do(changes, Result());
+    }
+
+    private MonVerdict Count(PoolInfo pool, List<ImageInfo> images, int ownSubsystems, string? obstacle)
+    {
+        PoolUse use = facts.Store.Ledger.Of(pool.Id);
+        return Answer(new ControlReply
+        {
+            PoolEmptyResult = new PoolEmptyResult
+            {
+                Keys = { KeysOf(pool).Take(MonLimits.ItemsListed).Select(key => key.Name) },
+                Images = (uint)images.Count(image => !image.IsRetired),
+                ImagesInUse = (uint)images.Count(image => image.HasWriters || image.Attachments.All.Length > 0),
+                Snapshots = (uint)use.Snapshots,
+                Groups = (uint)use.Groups,
+                Schedules = (uint)use.Schedules,
+                Subsystems = (uint)ownSubsystems,
+                Obstacle = obstacle ?? "",
+            },
+        });
+    }
+
+    private static MonVerdict Step(MonVerdict verdict, bool isGone = false) =>
+        verdict.Changes is { } changes ? Do(changes, Result(isGone)) : verdict;
+
+    private static ControlReply Result(bool isGone = false) => new() { PoolEmptyResult = new() { Gone = isGone } };
+}

@@ -1,0 +1,100 @@
+using System;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
+using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+
+namespace Fastblock.Roles.Mon.Decisions;
+
+/// <summary>Decides which pools belong to tenants, and shows what they use of their parts.</summary>
+internal sealed class TenantCommands(MonFacts facts)
+{
+    /// <summary>Leaves room for the NAME of a subsystem POOL.NAME.</summary>
+    private const int MaxNameChars = ClusterLimits.MaxNameChars / 2;
+
+    private ClusterMap Map => facts.Map;
+
+    public MonVerdict Set(PoolTenantRequest request)
+    {
+        if (!Map.TryGetPool(request.Name, out PoolInfo? pool)) { return NoSuchPool(request.Name); }
+        if (request.PerMille is not (0 or (>= TenantPart.LeastPerMille and <= TenantPart.MostPerMille)))
+        {
+            return Invalid("a tenant's part is 0.5% to 90%");
+        }
+        int left = TenantPart.MostPerMille - Map.TenantsPerMille + pool.TenantPerMille;
+        if (request.PerMille > left)
+        {
+            return WrongState($"the tenants' parts add up to at most 90%, which leaves {TenantPart.Format(left)}");
+        }
+        MonChanges changes = new(facts.Store);
+        changes.Put(pool with { TenantPerMille = (int)request.PerMille });
+        if (request.PerMille == 0 || pool.IsTenant) { return Do(changes); }
+        if (WhyNotTenant(pool) is { } refusal) { return refusal; }
+        changes.Put(StoreKeys.TenantMark(pool.Id), [1]);
+        foreach (SubsystemInfo subsystem in Map.Fabrics.Subsystems)
+        {
+            PoolId owner = subsystem.OwnerIn(Map);
+            if ((owner == pool.Id) != (subsystem.Pool == pool.Id)) { changes.Put(subsystem with { Pool = owner }); }
+        }
+        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, Map.Cluster!.Auth is AuthMode.AuthRequired ? ""
+            : "clients without a key may still do everything: 'fastblock auth require' ends that"));
+    }
+
+    public MonVerdict List(PoolPartsRequest request, ClientInfo? key)
+    {
+        if (!Map.TryGetPool(request.Name, out PoolInfo? pool)) { return NoSuchPool(request.Name); }
+        if (!pool.IsTenant && key?.Has(AuthRight.SeeStatus) is false)
+        {
+            return WrongState($"pool {pool.Name} is no tenant's, and has no part of its own");
+        }
+        TenantTables tables = new(facts, TenantPart.OfPool(Map, pool.Id));
+        return Answer(new ControlReply { PoolPartsResult = new() { Tables = { tables.List() } } });
+    }
+
+    /// <returns>Null unless a key may change both a tenant's pool and another; then the refusal.</returns>
+    public static MonVerdict? WhyTooWide(ClusterMap map, ClientInfo key, PoolId tenant) =>
+        !TenantPart.ServesAll(key) && key.Grants.Any(one => one.Changes && one.Pool == tenant)
+        && key.Grants.Any(one => one.Changes && one.Pool != tenant && map.TryGetPool(one.Pool!.Value, out _))
+            ? WrongState($"{key.Name} could change a tenant's pool and another one: outside its own pool, a tenant's "
+                + "key may only have --read") : null;
+
+    private MonVerdict? WhyNotTenant(PoolInfo pool)
+    {
+        if (!Map.Cluster!.Has(ClusterFlag.Sums))
+        {
+            return WrongState("servers before 0.4.0 would ignore a tenant's bounds, and the cluster still admits them: "
+                + "first 'fastblock upgrade checksums'").With(ErrorCode.UpgradeNeeded);
+        }
+        if (pool.Name.Contains('.', StringComparison.Ordinal) || pool.Name.Length > MaxNameChars
+            || pool.Name.Equals("nqn", StringComparison.OrdinalIgnoreCase))
+        {
+            return Invalid("the name of a tenant's pool begins those of its subsystems: it has no dot, at most "
+                + $"{MaxNameChars} characters, and is not 'nqn'");
+        }
+        if (pool.MaxUsedBytes == 0) { return WrongState("a tenant could fill the cluster: give --max-used, too"); }
+        foreach (ClientInfo key in Map.Clients.All)
+        {
+            if (WhyTooWide(Map, key, pool.Id) is { } wide) { return wide; }
+        }
+        foreach (GatewayInfo gateway in Map.Fabrics.Gateways)
+        {
+            if (Map.Clients.TryGet(gateway.Client, out ClientInfo? key) && !TenantPart.ServesAll(key)
+                && key.Allows(AuthLevel.Write, pool.Id))
+            {
+                return WrongState($"gateway {gateway.Name} has the key {key.Name}, and a tenant runs no gateway for "
+                    + $"all hosts: stop it, and run 'fastblock subsystem forget {gateway.Name}'");
+            }
+        }
+        if (Map.Fabrics.Subsystems.FirstOrDefault(one => one.IsFreeIn(Map)) is { } free)
+        {
+            return WrongState($"subsystem {Nqns.Shorten(Map.Cluster.Uuid, free.Nqn)} belongs to no pool, and would "
+                + "be left to administrators: first give it one with 'fastblock subsystem set', or remove it");
+        }
+        return (new SubsystemOwners(facts).FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool)) is { } mixed
+            ? WrongState(mixed) : null;
+    }
+}
