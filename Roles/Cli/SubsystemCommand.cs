@@ -34,8 +34,8 @@ internal static class SubsystemCommand
     {
         ManualCommand subsystem = new("subsystem",
             "Offer images to hosts by NVMe over Fabrics, through all gateways ('fastblock nvmf').");
-        foreach (Command command in (Command[])[CreateCreate(), SubsystemListCommand.Create(), CreateSet(), CreateRemove(),
-            CreateAdd(), CreateTake(), CreateHosts("allow"), CreateHosts("deny"), CreateForget()])
+        foreach (Command command in (Command[])[CreateCreate(), SubsystemListCommand.Create(), CreateSet(),
+            CreateRemove(), CreateAdd(), CreateTake(), CreateHosts("allow"), CreateHosts("deny"), CreateForget()])
         {
             subsystem.Subcommands.Add(command);
         }

@@ -39,7 +39,9 @@ internal static class LabelPeek
     /// <summary>Finds the data of another program on a device with a label. Such a program overwrites only some
     /// copies of the label.</summary>
     /// <returns>Null if there is none, or the device cannot be read.</returns>
-    public static ForeignData? OtherUseOf(string path)
+    /// <param name="ownBytes">Size of the device by its label. Room that was added beyond it has the remains of its
+    /// earlier user, which say nothing about this device.</param>
+    public static ForeignData? OtherUseOf(string path, long? ownBytes = null)
     {
         int fd = Open(path);
         if (fd < 0) { return null; }
@@ -48,6 +50,7 @@ internal static class LabelPeek
         Span<byte> head = memory.Span(0, OtherUse.HeadBytes), tail = memory.Span(head.Length, head.Length);
         if (Libc.fstat(fd, out FileStatus status) != 0 || Read(file, head, 0) is not Errno.None) { return null; }
         long bytes = UringFile.SizeOf(fd, status.IsBlockDevice), from = OtherUse.TailOffset(bytes);
+        if (from >= ownBytes) { return OtherUse.Find(head, [], bytes); }
         bool hasTail = from >= head.Length && ReadSome(file, tail, from) == bytes - from;
         return OtherUse.Find(head, hasTail ? tail[..(int)(bytes - from)] : [], bytes);
     }

@@ -29,7 +29,7 @@ internal static class UdevProperties
         }
         return $"FASTBLOCK_KIND={(label.Kind is NodeKind.Mon ? "mon" : "osd")}\nFASTBLOCK_ID={label.NodeId}\n"
             + $"FASTBLOCK_CLUSTER={label.Cluster}\nFASTBLOCK_OWN_CLUSTER={(IsOwn(label, hostKey) ? 1 : 0)}\n"
-            + (LabelPeek.OtherUseOf(path) is { } other ? $"FASTBLOCK_OTHER_USE={other.What}\n" : "");
+            + (LabelPeek.OtherUseOf(path, label.DeviceBytes) is { } other ? $"FASTBLOCK_OTHER_USE={other.What}\n" : "");
     }
 
     private static bool IsOwn(DeviceLabel label, string hostKey)

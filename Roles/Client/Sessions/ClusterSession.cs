@@ -110,6 +110,10 @@ internal sealed class ClusterSession
         KeyPlaces places = config.Cluster.KeyPlaces
             ?? new KeyPlaces { Named = config.Cluster.Key is { Length: > 0 } named ? named : KeyPlaces.None };
         using ClientKeys keys = new(places);
+        if (places.IsOfOtherCluster)
+        {
+            config = config with { Cluster = config.Cluster with { Mons = places.EffectiveMons, MonsFile = "" } };
+        }
         if (places.Mons is null && config.Cluster.KeyPlaces is not null)
         {
             config = config with { Cluster = config.Cluster with { Mons = places.EffectiveMons } };

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
@@ -16,6 +17,9 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// again. The name belongs to the key that the gateway came with.</summary>
 internal sealed class GatewayCommands(MonFacts facts)
 {
+    /// <summary>Numbers that a key for single pools may take.</summary>
+    private const int MostOfKey = ClusterLimits.MaxGateways / 2;
+
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
     /// <summary>Registers a gateway, renews it, or notes its end.</summary>
@@ -42,7 +46,8 @@ internal sealed class GatewayCommands(MonFacts facts)
         GatewayInfo? before = isKnown ? known : FindNumber(client);
         if (before is null)
         {
-            return Refuse(ControlStatus.StatusFailed, $"there are {ClusterLimits.MaxGateways} gateways, which is the "
+            return Refuse(ControlStatus.StatusFailed, (Fabrics.Gateways.Count < ClusterLimits.MaxGateways
+                ? $"this key has {MostOfKey}" : $"there are {ClusterLimits.MaxGateways}") + " gateways, which is the "
                 + "limit; 'fastblock subsystem forget NAME' forgets one that is gone for good");
         }
         GatewayInfo now = before with
@@ -170,12 +175,14 @@ internal sealed class GatewayCommands(MonFacts facts)
     private GatewayInfo? FindNumber(ClientInfo? client)
     {
         GatewayInfo? oldest = null;
+        bool hasEnough = client is not null && !TenantPart.ServesAll(client)
+            && Fabrics.Gateways.Count(one => one.Client == client.Name) >= MostOfKey;
         for (uint number = 1; number <= ClusterLimits.MaxGateways; number++)
         {
             bool isTaken = Fabrics.TryGetGateway(number, out GatewayInfo? gateway);
-            if (!isTaken) { return new GatewayInfo { Number = number }; }
-            bool isFree = gateway!.IsStopped && MayUse(client, gateway);
-            if (isFree && (oldest is null || gateway.Changed < oldest.Changed)) { oldest = gateway; }
+            if (!isTaken && !hasEnough) { return new GatewayInfo { Number = number }; }
+            bool isFree = isTaken && gateway!.IsStopped && MayUse(client, gateway);
+            if (isFree && (oldest is null || gateway!.Changed < oldest.Changed)) { oldest = gateway; }
         }
         return oldest is null ? null : new GatewayInfo { Number = oldest.Number };
     }

@@ -7,6 +7,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Google.Protobuf;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
@@ -296,11 +297,17 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
                 + $"{NameOf(other.Nqn)}: give the same size").With(ErrorCode.Differs);
         }
         uint nsid = subsystem.Namespaces.FirstOrDefault(volume => volume.IsSameAs(added)).Nsid;
-        if (nsid == 0) { return null; }
+        if (nsid == 0) { return WhyNotShared(); }
         return added.Nsid == 0 || added.Nsid == nsid ? Answer(ResultOf(subsystem, nsid))
             : Refuse(ControlStatus.StatusExists, $"{name} has number {nsid} in subsystem {NameOf(subsystem.Nqn)}")
                 .With(ErrorCode.Differs);
     }
+
+    /// <summary>A gateway before 0.3.0 takes an image for the volume of one subsystem.</summary>
+    private MonVerdict? WhyNotShared() => Fabrics.Gateways.FirstOrDefault(one => one.IsAlive
+        && facts.Servers.VersionOf(one.Instance, one.Client) is { } version && ProductVersion.IsOlder(version, "0.3.0"))
+        is not { } old ? null : WrongState($"gateway {old.Name} is too old for an image in several subsystems: "
+            + "upgrade it first").With(ErrorCode.UpgradeNeeded);
 
     private MonVerdict Put(SubsystemInfo subsystem, uint nsid = 0)
     {

@@ -56,7 +56,7 @@ internal static class EventStore
         List<Cursor> cursors = [];
         for (int ring = 0; ring < Rings; ring++)
         {
-            if (view.SeesAll || ring < (int)EventRing.Admin) { cursors.Add(new Cursor(facts.Store, Ring.Common(ring))); }
+            if (view.SeesAll || ring < (int)EventRing.Admin) { cursors.Add(new(facts.Store, Ring.Common(ring))); }
         }
         int common = cursors.Count;
         cursors.AddRange(facts.Map.Pools.Select(pool => new Cursor(facts.Store, Ring.Of(pool.Id)))

@@ -92,13 +92,9 @@ internal static class StatusPage
         string more = items.Count > 1 ? $", and {items.Count - 1} more below" : "";
         string images = stalled == 1 ? "1 image"
             : $"{stalled}{(stalled == MonLimits.ImagesWatched ? " or more" : "")} images";
-        return (items.Count == 0 ? "" : $"<b>{Title(items[0])}</b>{more}<br>")
+        return (items.Count == 0 ? "" : $"<b>{Html.Of(items[0].Summary)}</b>{more}<br>")
             + (stalled == 0 ? "" : $"<b>The I/O of {images} is stalled</b><br>");
     }
-
-    /// <summary>Returns the summary of a problem. The most common headline gets its singular.</summary>
-    private static string Title(HealthItem item) =>
-        item.Summary == "1 OSDs are down" ? "1 OSD is down" : Html.Of(item.Summary);
 
     private static string WhyNot(ClusterSight sight) => sight.Gap switch
     {
@@ -147,7 +143,7 @@ internal static class StatusPage
                 HealthLevel.HealthWarn => ("warn", "Warning"),
                 _ => ("err", "Error"),
             };
-            _ = html.Append(CultureInfo.InvariantCulture, $"<div class=\"item {style}\"><h3>{Title(item)} "
+            _ = html.Append(CultureInfo.InvariantCulture, $"<div class=\"item {style}\"><h3>{Html.Of(item.Summary)} "
                 + $"<small>{word} {Html.Of(item.Code)}</small></h3><ul>");
             int shown = 0;
             for (; shown < Math.Min(item.Details.Count, DetailsShown) && html.Length < DetailBytesMax; shown++)

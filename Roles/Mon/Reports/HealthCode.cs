@@ -1,4 +1,6 @@
 using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
 using Fastblock.Net.Proto;
 
 namespace Fastblock.Roles.Mon.Reports;
@@ -16,7 +18,7 @@ internal sealed class HealthCode
     private static readonly List<HealthCode> Known = [];
 
     public static readonly HealthCode MonDown = new("MON_DOWN", HealthLevel.HealthWarn,
-        "{0} of {1} monitors do not take part",
+        "{0} of {1} monitors [does|do] not take part",
         "start it ('fastblock join' on its host), or look into its log; without a majority commands stop, running "
         + "clients go on; one that is lost for good is removed ('fastblock mon rm', or 'fastblock host rm'), and a "
         + "host that joins with a new token gets the next");
@@ -36,199 +38,204 @@ internal sealed class HealthCode
         + "'fastblock mon backup'");
 
     public static readonly HealthCode PoolCouldBeSafer = new("POOL_COULD_BE_SAFER", HealthLevel.HealthOk,
-        "{0} pools could be safer with the hosts that the cluster has now",
+        "{0} pool[|s] could be safer with the hosts that the cluster has now",
         "each line has its command; with --check it shows how much would be copied");
 
     public static readonly HealthCode PoolFewPgs = new("POOL_FEW_PGS", HealthLevel.HealthOk,
-        "{0} pools have too few PGs for their OSDs or their data", "each line says why the pool gets no more");
+        "{0} pool[|s] [has|have] too few PGs for [its|their] OSDs or [its|their] data",
+        "each line says why the pool gets no more");
 
     public static readonly HealthCode OsdUneven = new("OSD_UNEVEN", HealthLevel.HealthOk,
-        "{0} OSDs fill their shards unevenly, and will be full early",
+        "{0} OSD[|s] fill[s|] [its|their] shards unevenly, and will be full early",
         "a pool had too few PGs when it came to them: run 'fastblock osd remake' for one after the other");
 
     // For information: a half-split pool is as safe as any other.
     public static readonly HealthCode SplitWaits = new("SPLIT_WAITS", HealthLevel.HealthOk,
-        "the splits of {0} pools wait",
+        "the splits of {0} pool[|s] wait",
         "they go on when the PG is clean; a log gets room if you add OSDs or remove images");
 
     public static readonly HealthCode MonChanging = new("MON_CHANGING", HealthLevel.HealthWarn,
-        "{0} monitors are joining or leaving",
+        "{0} monitor[|s] [is|are] joining or leaving",
         "takes seconds; if it stays: start the one that joins, or bring a majority of the others back");
 
-    public static readonly HealthCode OsdDown = new("OSD_DOWN", HealthLevel.HealthWarn, "{0} OSDs are down",
+    public static readonly HealthCode OsdDown = new("OSD_DOWN", HealthLevel.HealthWarn, "{0} OSD[|s] [is|are] down",
         "look into their logs ('journalctl -u fastblock-osd@N'), and start them: 'fastblock join' on their host does "
         + "that; 'fastblock osd ls' shows their disks");
 
     public static readonly HealthCode OsdOut = new("OSD_OUT", HealthLevel.HealthWarn,
-        "{0} OSDs were silent for long and have been put out",
+        "{0} OSD[|s] [was|were] silent for long and [has|have] been put out",
         "their data are made again on the others; started again they come back in, or remove them with 'fastblock "
             + "osd rm', and a lost host with 'fastblock host rm'");
 
     public static readonly HealthCode OsdUnreachable = new("OSD_UNREACHABLE", HealthLevel.HealthWarn,
-        "{0} OSDs are up and are not reached by others that share PGs with them",
+        "{0} OSD[|s] [is|are] up and [is|are] not reached by others that share PGs with [it|them]",
         "look into the network between them, and whether each OSD is started with a --cluster-address that the "
             + "others reach");
 
     public static readonly HealthCode OsdHung = new("OSD_HUNG", HealthLevel.HealthWarn,
-        "{0} OSDs are down because their device has not answered for 20 s",
+        "{0} OSD[|s] [is|are] down because [its|their] device has not answered for 20 s",
         "look into the device and its path (dmesg, smartctl); the OSD comes back by itself when the device answers, "
             + "and is put out like a dead one otherwise");
 
     public static readonly HealthCode OsdSlow = new("OSD_SLOW", HealthLevel.HealthWarn,
-        "{0} OSDs have a device that was much slower than those of their peers within the last minute",
+        "{0} OSD[|s] [has|have] a device that was much slower than those of [its|their] peers within the last minute",
         "other OSDs lead their PGs; check the device (dmesg, smartctl) and replace it, beginning with 'fastblock osd "
             + "out'; for a device that is slow by design, raise osd.outlier_ms");
 
     public static readonly HealthCode OsdLagging = new("OSD_LAGGING", HealthLevel.HealthWarn,
-        "{0} OSDs answered other OSDs much later than their peers within the last minute",
+        "{0} OSD[|s] answered other OSDs much later than [its|their] peers within the last minute",
         "other OSDs lead their PGs; see whether the OSD gets its cores ('fastblock doctor', limits of its cgroup, "
             + "swapping), and whether the network of its host loses packets");
 
     public static readonly HealthCode OsdFlapping = new("OSD_FLAPPING", HealthLevel.HealthWarn,
-        "{0} OSDs keep going away and coming back",
+        "{0} OSD[|s] keep[s|] going away and coming back",
         "other OSDs lead their PGs; look into their logs for crashes, and into their host for pauses; this "
             + "ends a minute after the last outage");
 
     // For information: the cause is over, and this may last for an hour.
     public static readonly HealthCode OsdShunned = new("OSD_SHUNNED", HealthLevel.HealthOk,
-        "{0} OSDs are well again, and get no leadership yet",
+        "{0} OSD[|s] [is|are] well again, and get[s|] no leadership yet",
         "nothing to do: the wait doubles with each relapse, up to an hour");
 
     public static readonly HealthCode LargePacketsLost = new("LARGE_PACKETS_LOST", HealthLevel.HealthWarn,
-        "{0} links between OSDs carry small packets, but no large ones",
+        "{0} link[|s] between OSDs [carries|carry] small packets, but no large ones",
         "give the interfaces of these hosts and the switches between them the same MTU; 'fastblock doctor' tries it");
 
     public static readonly HealthCode ClientCutOff = new("CLIENT_CUT_OFF", HealthLevel.HealthWarn,
-        "{0} clients do not reach all OSDs",
+        "{0} client[|s] [does|do] not reach all OSDs",
         "other replicas pass their requests on, which is slower; look into firewall, routes and MTU between the client "
             + "and these OSDs: run 'fastblock doctor' on the client's host");
 
     public static readonly HealthCode OwnerCutOff = new("OWNER_CUT_OFF", HealthLevel.HealthWarn,
-        "{0} images have an owner that reaches OSDs, but no monitor",
+        "{0} image[|s] [has|have] an owner that reaches OSDs, but no monitor",
         "it keeps its image, but learns of no change in the cluster: look into the network between it and the "
             + "monitors");
 
     public static readonly HealthCode HostInTwoRacks = new("HOST_IN_TWO_RACKS", HealthLevel.HealthWarn,
-        "{0} hosts have OSDs in different racks",
+        "{0} host[|s] [has|have] OSDs in different racks",
         "a machine stands in one rack: 'fastblock osd move ID... --rack NAME'");
 
     public static readonly HealthCode OsdOnOtherHost = new("OSD_ON_OTHER_HOST", HealthLevel.HealthWarn,
-        "{0} OSDs run on another machine than the one that they count for",
+        "{0} OSD[|s] run[s|] on another machine than the one that [it|they] count[s|] for",
         "two replicas may be on one machine: 'fastblock osd move ID --host NAME', with --rack if the machine stands "
             + "in another one");
 
     public static readonly HealthCode ClusterFlags = new("CLUSTER_FLAGS", HealthLevel.HealthWarn,
-        "{0} switches are set that keep the cluster from healing itself",
+        "{0} switch[|es] [is|are] set that keep[s|] the cluster from healing itself",
         "when the work is done: 'fastblock cluster unset noout' and 'fastblock cluster unset norebalance'");
 
     public static readonly HealthCode OsdDeviceReplaced = new("OSD_DEVICE_REPLACED", HealthLevel.HealthErr,
-        "{0} OSDs came with a device that is not theirs",
+        "{0} OSD[|s] came with a device that is not [its own|theirs]",
         "an emptied device does not become an old OSD again: make it a new one with 'fastblock join --disks PATH' "
             + "or 'fastblock osd mkfs'");
 
     public static readonly HealthCode OsdRestored = new("OSD_RESTORED", HealthLevel.HealthWarn,
-        "{0} OSDs were started on an old copy of their device",
+        "{0} OSD[|s] [was|were] started on an old copy of [its|their] device",
         "their replicas are made again from the others; a PG without a majority of others waits for 'fastblock pg "
             + "recover'; then 'fastblock osd clear-mark ID'");
 
     public static readonly HealthCode OsdCouldGrow = new("OSD_COULD_GROW", HealthLevel.HealthOk,
-        "{0} OSDs do not use all of their enlarged device",
+        "{0} OSD[|s] [does|do] not use all of [its|their] enlarged device",
         "'fastblock osd grow ID' takes the room, or says what prevents that");
 
     public static readonly HealthCode OsdCorruption = new("OSD_CORRUPTION", HealthLevel.HealthWarn,
-        "{0} OSDs found damaged data on their devices since they were started",
+        "{0} OSD[|s] found damaged data on [its device|their devices] since [it|they] [was|were] started",
         "it is repaired by itself if another replica has it; check the device (dmesg, smartctl) and replace "
             + "it if there is more; this ends when the OSD is restarted");
 
     public static readonly HealthCode PgDamaged = new("PG_DAMAGED", HealthLevel.HealthWarn,
-        "{0} PGs have damaged blocks that are not repaired yet",
+        "{0} PG[|s] [has|have] damaged blocks that are not repaired yet",
         "usually over in a moment; if it stays, bring back the OSD with a good copy, or replace a device that "
             + "keeps failing: the OSDs' logs tell");
 
     public static readonly HealthCode ObjectUnrepairable = new("OBJECT_UNREPAIRABLE", HealthLevel.HealthErr,
-        "{0} PGs have blocks without a good copy, or objects whose replicas differ",
+        "{0} PG[|s] [has|have] blocks without a good copy, or objects whose replicas differ",
         "the OSDs' logs name them; blocks without a good copy cannot be read until they are written again: restore "
         + "that part of the image from a backup; those of snapshots cannot be written: remove each snapshot whose "
         + "export fails; replicas that differ are brought in line by 'fastblock pg scrub', unless no majority has "
         + "the same");
 
     public static readonly HealthCode OsdLostData = new("OSD_LOST_DATA", HealthLevel.HealthErr,
-        "{0} OSDs have lost replicas that they should hold",
+        "{0} OSD[|s] [has|have] lost replicas that [it|they] should hold",
         "the device was emptied or damaged; the replicas are made again from the others, as long as those have a "
             + "majority; otherwise keep the OSD, and see what is left with 'fastblock pg recover --all'");
 
     public static readonly HealthCode PgNoQuorum = new("PG_NO_QUORUM", HealthLevel.HealthErr,
-        "{0} PGs have no majority: no I/O to them",
+        "{0} PG[|s] [has|have] no majority: no I/O to [it|them]",
         "bring their OSDs back; 'fastblock pg map' shows which; if they are lost for good or have old copies, "
             + "see 'fastblock pg recover --help'");
 
     public static readonly HealthCode PgCannotWrite = new("PG_CANNOT_WRITE", HealthLevel.HealthErr,
-        "{0} PGs take no writes, although most of their OSDs are up",
+        "{0} PG[|s] take[s|] no writes, although most of [its|their] OSDs are up",
         "two of their replicas have a fault at once: see the other codes, and 'fastblock pg map' for their OSDs; "
             + "mending one of them is enough");
 
     public static readonly HealthCode PgDiverged = new("PG_DIVERGED", HealthLevel.HealthErr,
-        "{0} PGs went on without writes that one of their replicas has",
+        "{0} PG[|s] went on without writes that one of [its|their] replicas has",
         "that replica is kept and takes no part: 'fastblock pg recover PG' shows both sides; continue from it with "
             + "--from, or give it up with --discard");
 
     public static readonly HealthCode PgDataLossAccepted = new("PG_DATA_LOSS_ACCEPTED", HealthLevel.HealthWarn,
-        "{0} PGs were recovered with accepted data loss",
+        "{0} PG[|s] [was|were] recovered with accepted data loss",
         "check the file systems and restore what is missing; then 'fastblock pg recover PG --clear-mark'");
 
     public static readonly HealthCode PgInactive = new("PG_INACTIVE", HealthLevel.HealthWarn,
-        "{0} PGs have no leader at present",
+        "{0} PG[|s] [has|have] no leader at present",
         "usually an election that is over in a second; if it stays, look into the logs of their OSDs, and see "
             + "'fastblock pg recover --help'");
 
     // A warning: a script that restarts one server after the other must not mistake this state for healthy.
     public static readonly HealthCode PgUnknown = new("PG_UNKNOWN", HealthLevel.HealthWarn,
-        "{0} PGs: not known yet how they are",
+        "{0} PG[|s]: not known yet how [it|they] [is|are]",
         "over in a second: the leading monitor is new, and not all OSDs have reported to it yet");
 
-    public static readonly HealthCode PgDegraded = new("PG_DEGRADED", HealthLevel.HealthWarn, "{0} PGs miss a replica",
+    public static readonly HealthCode PgDegraded = new("PG_DEGRADED", HealthLevel.HealthWarn,
+        "{0} PG[|s] [misses|miss] a replica",
         "bring the missing OSDs back, and wait while one that came back is supplied; data is safe as long as a "
             + "majority stays");
 
-    public static readonly HealthCode PgCreating = new("PG_CREATING", HealthLevel.HealthWarn, "{0} PGs are being made",
+    public static readonly HealthCode PgCreating = new("PG_CREATING", HealthLevel.HealthWarn,
+        "{0} PG[|s] [is|are] being made",
         "takes a moment; if it stays, not enough of their OSDs are up");
 
     public static readonly HealthCode PgRecovering = new("PG_RECOVERING", HealthLevel.HealthOk,
-        "{0} PGs are being copied to other OSDs", "nothing to do: 'fastblock status' shows how much is left");
+        "{0} PG[|s] [is|are] being copied to other OSDs", "nothing to do: 'fastblock status' shows how much is left");
 
     public static readonly HealthCode RecoveryStalled = new("RECOVERY_STALLED", HealthLevel.HealthWarn,
-        "{0} replicas that are being filled have not come further for 10 minutes",
+        "{0} replica[|s] that [is|are] being filled [has|have] not come further for 10 minutes",
         "see whether their OSDs and the leaders of the PGs reach each other on the cluster network; 'fastblock osd "
             + "out' gives those moves up");
 
     public static readonly HealthCode RecoveryNoRoom = new("RECOVERY_NO_ROOM", HealthLevel.HealthWarn,
-        "{0} PGs are not copied, since the OSDs that should hold them lack the room",
+        "{0} PG[|s] [is|are] not copied, since the OSDs that should hold [it|them] lack the room",
         "add OSDs, bring lost ones back, lower the weight of the OSD, or " + MakeRoom);
 
     public static readonly HealthCode PgMisplaced = new("PG_MISPLACED", HealthLevel.HealthOk,
-        "{0} PGs wait to be moved to where they should be",
+        "{0} PG[|s] wait[s|] to be moved to where [it|they] should be",
         "nothing to do, a few move at a time; if none do, look for RECOVERY_NO_ROOM, or for norebalance");
 
     public static readonly HealthCode PoolTooFewDomains = new("POOL_TOO_FEW_DOMAINS", HealthLevel.HealthWarn,
-        "{0} pools have fewer failure domains with OSDs that are in than replicas",
+        "{0} pool[|s] [has|have] fewer failure domains with OSDs that are in than replicas",
         "add OSDs of the pool's class on other hosts (or racks), or bring those back that are out: what has no other "
             + "place stays where it is");
 
     public static readonly HealthCode OsdFull = new("OSD_FULL", HealthLevel.HealthErr,
-        "{0} OSDs are full: writes of new blocks to their PGs fail; reads go on, and so do overwrites and trims of "
+        "{0} OSD[|s] [is|are] full: writes of new blocks to [its|their] PGs fail; reads go on, and so do "
+            + "overwrites and trims of "
             + "blocks that no snapshot needs",
         "add OSDs, give a sparse file room on its file system, or " + MakeRoom);
 
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
-        "{0} OSDs are nearly full", "add OSDs, or " + MakeRoom);
+        "{0} OSD[|s] [is|are] nearly full", "add OSDs, or " + MakeRoom);
 
     public static readonly HealthCode OsdRecords = new("OSD_RECORDS", HealthLevel.HealthWarn,
-        "{0} OSDs are short of room for the records of images and objects",
+        "{0} OSD[|s] [is|are] short of room for the records of images and objects",
         "remove images and empty the trash, add OSDs, or replace these with larger ones; every image costs each PG "
             + "of its pool a session, so put further images into a pool with fewer PGs");
 
     public static readonly HealthCode OsdMemory = new("OSD_MEMORY", HealthLevel.HealthWarn,
-        "{0} hosts or OSDs need over half of their memory for the records of images and objects",
+        "{0} [host or OSD|hosts or OSDs] need[s|] over half of [its|their] memory for the records of images and "
+            + "objects",
         "give them more memory, add OSDs on other hosts, or remove images and empty the trash; an OSD that runs out "
             + "of memory ends");
 
@@ -238,50 +245,54 @@ internal sealed class HealthCode
             + "larger --size, up to 4G, then 'fastblock mon rm'");
 
     public static readonly HealthCode PoolQuota = new("POOL_QUOTA", HealthLevel.HealthWarn,
-        "{0} pools have used 85 % of their quota or more; a full one takes no new data",
+        "{0} pool[|s] [has|have] used 85 % of [its|their] quota or more; a full one takes no new data",
         "raise it with 'fastblock pool set POOL --max-used SIZE', or " + MakeRoom);
 
     public static readonly HealthCode NoRoomForLoss = new("NO_ROOM_FOR_LOSS", HealthLevel.HealthWarn,
-        "{0} hosts hold data that would not fit on the others",
+        "{0} host[|s] hold[s|] data that would not fit on the others",
         "after the loss of such a host some PGs would stay degraded: add OSDs, or " + MakeRoom);
 
     public static readonly HealthCode OwnerSilent = new("OWNER_SILENT", HealthLevel.HealthOk,
-        "{0} images have an owner that was not heard lately",
+        "{0} image[|s] [has|have] an owner that was not heard lately",
         "nothing to do: the next one that opens the image takes it over");
 
     public static readonly HealthCode ImageUnfinished = new("IMAGE_UNFINISHED", HealthLevel.HealthWarn,
-        "{0} images were left unfinished by an import, a copy or a rollback",
+        "{0} image[|s] [was|were] left unfinished by an import, a copy or a rollback",
         "no client can open them: repeat the command, which goes on where it ended; or remove a new image, and roll "
             + "another one back to a snapshot");
 
     public static readonly HealthCode SnapshotLate = new("SNAPSHOT_LATE", HealthLevel.HealthWarn,
-        "{0} schedules have missed two snapshots or more, or take none in a full pool",
+        "{0} schedule[|s] [has|have] missed two snapshots or more, or take[s|] none in a full pool",
         "remove the cause that is named; the schedule then catches up with one snapshot");
 
     public static readonly HealthCode GatewayDown = new("GATEWAY_DOWN", HealthLevel.HealthWarn,
-        "{0} of {1} NVMe gateways are gone",
+        "{0} of {1} NVMe gateways [is|are] gone",
         "start it ('fastblock join' on its host), or look into its log; hosts go on at the others, if any are left; "
             + "one that does not come back is forgotten by 'fastblock subsystem forget NAME'");
 
     public static readonly HealthCode SubsystemUnowned = new("SUBSYSTEM_UNOWNED", HealthLevel.HealthOk,
-        "{0} subsystems belong to no pool, and the manager of any pool can take them",
+        "{0} subsystem[|s] belong[s|] to no pool, and the manager of any pool can take [it|them]",
         "check their hosts in 'fastblock subsystem ls'; then add a volume, or run 'fastblock subsystem set'");
 
     public static readonly HealthCode ImageContested = new("IMAGE_CONTESTED", HealthLevel.HealthWarn,
-        "{0} volumes move to and fro between gateways",
+        "{0} volume[|s] move[s|] to and fro between gateways",
         "hosts that share the volume reach different gateways: connect every host to all gateways "
             + "('nvme connect-all'), and look into the network between them");
 
     public static readonly HealthCode VolumeInUse = new("VOLUME_IN_USE", HealthLevel.HealthWarn,
-        "{0} volumes of NVMe hosts are open elsewhere",
+        "{0} volume[|s] of NVMe hosts [is|are] open elsewhere",
         "hosts can only read them until the client named here is stopped");
 
+    public static readonly HealthCode VolumeUnserved = new("VOLUME_UNSERVED", HealthLevel.HealthWarn,
+        "{0} volume[|s] [has|have] no running gateway whose key may serve [it|them]",
+        "start a gateway with such a key, or give one --write to the pool with 'fastblock auth rights'");
+
     public static readonly HealthCode VolumeUnavailable = new("VOLUME_UNAVAILABLE", HealthLevel.HealthErr,
-        "{0} volumes cannot be opened by a gateway that should serve them",
+        "{0} volume[|s] cannot be opened by a gateway that should serve [it|them]",
         "each line names the cause; most often the gateway lacks the key of an encrypted image");
 
     public static readonly HealthCode KeyProgramHung = new("KEY_PROGRAM_HUNG", HealthLevel.HealthWarn,
-        "{0} images do not open, since their key program gives no answer",
+        "{0} image[|s] [does|do] not open, since [its|their] key program gives no answer",
         "run the program by hand on the host named here, and look into the key server that it asks; or mend the "
             + "mount of the keys, if a line names that");
 
@@ -292,26 +303,34 @@ internal sealed class HealthCode
             + "'fastblock auth status' lists them");
 
     public static readonly HealthCode NodeWithoutKey = new("NODE_WITHOUT_KEY", HealthLevel.HealthOk,
-        "{0} monitors and OSDs have no key yet",
+        "{0} [monitor or OSD|monitors and OSDs] [has|have] no key yet",
         "they get one by themselves, seconds after their start: upgrade and start them, and install OpenSSL 3 there");
 
     public static readonly HealthCode MetricsOpen = new("METRICS_OPEN", HealthLevel.HealthOk,
-        "{0} monitors and OSDs show their metrics to everybody, or to nobody if keys are required",
+        "{0} [monitor or OSD|monitors and OSDs] show[s|] [its|their] metrics to everybody, or to nobody if keys "
+            + "are required",
         "set metrics_token_file in their configuration and start them again, or use a loopback address");
 
     public static readonly HealthCode RdmaMissing = new("RDMA_MISSING", HealthLevel.HealthWarn,
-        "{0} connections carry no I/O, since RDMA is required and does not work",
+        "{0} connection[|s] [carries|carry] no I/O, since RDMA is required and does not work",
         "remove the cause that each line names, or set net.rdma = \"auto\" on both sides and start them again");
 
     // For information: scripts wait for HEALTH_OK between the steps of an upgrade, however long ago it began.
     public static readonly HealthCode VersionOld = new("VERSION_OLD", HealthLevel.HealthOk,
-        "{0} servers and clients run an old version",
+        "{0} [server or client|servers and clients] run[s|] an old version",
         "install the new version on their hosts, then run 'fastblock restart' there; 'fastblock versions' lists all");
 
+    private readonly string _singular;
+
+    /// <param name="summary">Has both forms of a word in brackets: [is|are].</param>
     private HealthCode(string name, HealthLevel level, string summary, string advice)
     {
-        (Name, Level, Summary, Advice) = (name, level, summary, advice);
+        (Name, Level, Summary, Advice) = (name, level, Form(1), advice);
+        _singular = Form(0);
         Known.Add(this);
+
+        string Form(int which) =>
+            string.Concat(summary.Split('[', ']').Select((part, i) => i % 2 == 0 ? part : part.Split('|')[which]));
     }
 
     public static IReadOnlyList<HealthCode> All => Known;
@@ -323,4 +342,7 @@ internal sealed class HealthCode
     public string Summary { get; }
 
     public string Advice { get; }
+
+    public string SummaryOf(int count, int of = 0) =>
+        string.Format(CultureInfo.InvariantCulture, count == 1 ? _singular : Summary, count, of);
 }

@@ -31,6 +31,11 @@ internal sealed partial class HealthReport
         {
             string text =
                 $"osd.{osd.Id.Value} on {osd.Host}{(!osd.Up && osd.DownReason.Length > 0 ? $": {osd.DownReason}" : "")}";
+            if (!osd.Up && SuccessorOf(osd) is { } heir)
+            {
+                text += $": osd.{heir.Id.Value} has its disk now, so do not start it; "
+                    + $"'fastblock osd rm {osd.Id.Value}' removes it";
+            }
             if (osd.AutoOut) { putOut.Add(text); }
             else if (!osd.Up && (osd.In || holding.Contains(osd.Id.Value))) { down.Add(text); }
             if (!facts.TryGetReport(osd.Id, out OsdReport? report)) { continue; }
@@ -49,6 +54,12 @@ internal sealed partial class HealthReport
         AddItem(result, HealthCode.OsdDeviceReplaced, impostors);
         AddItem(result, HealthCode.OsdCorruption, corrupt);
     }
+
+    /// <summary>Finds a newer OSD on the same disk. Names such as /dev/sdb change, so its serial number counts,
+    /// too.</summary>
+    private OsdInfo? SuccessorOf(OsdInfo osd) => Map.Osds.Find(other => other.Predecessor == osd.Id
+        || (other.Id.Value > osd.Id.Value && other.RunsOn == osd.RunsOn && osd.Disk is { Serial.Length: > 0 }
+            && osd.Disk.Equals(other.Disk)));
 
     private async ReactorTask CheckSpaceAsync(HealthResult result, long nowNanos)
     {
@@ -106,6 +117,7 @@ internal sealed partial class HealthReport
             }
         }
         List<string> texts = [];
+        SortedSet<uint> named = [.. blocked.Keys];
         while (missing.Count > 0)
         {
             if (Steps.IsDue(1 + (missing.Count / PeerVotes.OpinionsPerItem))) { await Steps.RestAsync(); }
@@ -115,6 +127,7 @@ internal sealed partial class HealthReport
                 if (by.Count > others.Count) { (worst, others) = (id, by); }
             }
             Invariant.Require(Map.TryGetOsd(new OsdId(worst), out OsdInfo? osd));
+            _ = named.Add(worst);
             texts.Add(others.Count == 1 ? $"osd.{worst} and osd.{others.Min} do not reach each other"
                 : $"osd.{worst} on {osd.Host} at {osd.ClusterAddress}: {PeerVotes.ListOf(others)} do not reach it");
             foreach (uint other in others)
@@ -130,7 +143,7 @@ internal sealed partial class HealthReport
             texts.Add($"osd.{id} on {osd.Host} at {osd.ClusterAddress}: new connections from {PeerVotes.ListOf(by)} "
                 + "fail; check its firewall, and its log for refused keys");
         }
-        AddItem(result, HealthCode.OsdUnreachable, texts);
+        AddItem(result, HealthCode.OsdUnreachable, texts, count: named.Count);
 
         static void Note(SortedDictionary<uint, SortedSet<uint>> pairs, uint from, uint to)
         {

@@ -89,7 +89,8 @@ internal sealed partial class HealthReport
         List<string> missing = [];
         foreach (PgMember voter in pg.Voters)
         {
-            string why = !facts.IsUp(voter) ? "is down"
+            string why = !Map.TryGetOsd(voter.Osd, out _) ? "was removed"
+                : !facts.IsUp(voter) ? "is down"
                 : facts.StatOf(pg, voter) is { Aside: PgAside.Restored } ? "has an old copy"
                 : facts.StatOf(pg, voter) is { Aside: PgAside.Diverged } ? "has diverged"
                 : facts.StatOf(pg, voter) is { Role: PgRole.Lost } ? "has lost its replica"
@@ -97,6 +98,10 @@ internal sealed partial class HealthReport
                 : upkeep.Votes.IsMissedBy(voter.Osd, leaderId) ? $"is not reached by osd.{leaderId.Value}"
                 : "lacks the newest data";
             if (why.Length > 0) { missing.Add($"osd.{voter.Osd.Value} {why}"); }
+        }
+        if (Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pg.Voters.Count < pool.Replicas && missing.Count == 0)
+        {
+            missing.Add($"only {pg.Voters.Count} of its {pool.Replicas} replicas have an OSD yet");
         }
         return missing.Count > 0 ? $": {string.Join(", ", missing)}" : "";
     }

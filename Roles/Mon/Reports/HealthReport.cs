@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -33,11 +32,12 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         HealthResult result = new();
         CheckMons(result);
         CheckOsds(result);
-        foreach ((HealthCode code, List<string> details) in
-            await new OutlierHealth(facts, upkeep, _conditions).FindAsync(view, nowNanos))
+        OutlierHealth outliers = new(facts, upkeep, _conditions);
+        foreach ((HealthCode code, List<string> details) in await outliers.FindAsync(view, nowNanos))
         {
             AddItem(result, code, details);
         }
+        AddItem(result, HealthCode.ClientCutOff, await outliers.CutOffClientsAsync(view, nowNanos));
         await CheckUnreachedAsync(result, nowNanos);
         CheckPlaces(result);
         await CheckPgsAsync(result, nowNanos);
@@ -52,6 +52,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         await CheckImagesAsync(result, view, nowNanos);
         await CheckGatewaysAsync(result, view, nowNanos);
         AddItem(result, HealthCode.VolumeUnavailable, await _unopened.ListAsync(view, nowNanos, of => of.Unavailable));
+        AddItem(result, HealthCode.VolumeUnserved, await _unopened.ListUnservedAsync(view));
         AddItem(result, HealthCode.KeyProgramHung, await _unopened.ListAsync(view, nowNanos, of => of.HungPrograms));
         AddItem(result, HealthCode.PoolCouldBeSafer, SafetyNotes.OfPools(Map));
         AddItem(result, HealthCode.PoolFewPgs, upkeep.AutoPgs.Notes);
@@ -234,7 +235,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         {
             Level = code.Level,
             Code = code.Name,
-            Summary = string.Format(CultureInfo.InvariantCulture, code.Summary, count ?? details.Count, of),
+            Summary = code.SummaryOf(count ?? details.Count, of),
             Advice = code.Advice,
         };
         const int Most = MonLimits.DetailsListed;

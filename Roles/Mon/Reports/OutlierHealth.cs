@@ -31,7 +31,6 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
         (HealthCode.OsdFlapping, OsdsWith(OsdTrouble.Flapping, nowNanos)),
         (HealthCode.OsdShunned, OsdsWith(OsdTrouble.Probation, nowNanos)),
         (HealthCode.LargePacketsLost, LinksLosingLargePackets()),
-        (HealthCode.ClientCutOff, await CutOffClientsAsync(view, nowNanos)),
         (HealthCode.OwnerCutOff, CutOffOwners(view, nowNanos)),
     ];
 
@@ -107,8 +106,10 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
         return found;
     }
 
-    private async ReactorTask<List<string>> CutOffClientsAsync(MapView view, long nowNanos)
+    /// <returns>A line for each image, and the number of processes that have them open.</returns>
+    public async ReactorTask<(List<string> Lines, int Clients)> CutOffClientsAsync(MapView view, long nowNanos)
     {
+        HashSet<string> clients = []; // counted only
         List<string> found = [];
         foreach (ImageLoads.Entry client in new List<ImageLoads.Entry>(facts.ImageLoads.All))
         {
@@ -123,9 +124,11 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
             _ = osds.RemoveWhere(id => !Map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.Up
                 || WaitsForDevice(osd));
             string who = image.FindWriter(client.Generation) is { } one ? ImageUsers.NameOf(one) : client.Description;
-            if (osds.Count > 0) { found.Add($"{Describe(view, image, who)} does not reach {PeerVotes.ListOf(osds)}"); }
+            if (osds.Count == 0) { continue; }
+            found.Add($"{Describe(view, image, who)} does not reach {PeerVotes.ListOf(osds)}");
+            _ = clients.Add(image.FindWriter(client.Generation)?.Instance.ToBase64() ?? who);
         }
-        return found;
+        return (found, clients.Count);
     }
 
     private List<string> CutOffOwners(MapView view, long nowNanos)

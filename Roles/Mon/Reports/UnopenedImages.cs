@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -34,6 +35,35 @@ internal sealed class UnopenedImages(MonFacts facts)
         }
         lines.Sort(StringComparer.Ordinal);
         return (lines, images.Count);
+    }
+
+    /// <summary>Names the volumes to which no running gateway has the right. A gateway does not see these, and so
+    /// reports nothing.</summary>
+    public async ReactorTask<List<string>> ListUnservedAsync(MapView view)
+    {
+        ClusterMap map = facts.Map;
+        List<ClientInfo> keys = [];
+        foreach (GatewayInfo gateway in map.Fabrics.Gateways.Where(one => one.IsAlive))
+        {
+            if (!map.Clients.TryGet(gateway.Client, out ClientInfo? key) || key.Allows(AuthLevel.Write, default))
+            {
+                return [];
+            }
+            keys.Add(key);
+        }
+        if (keys.Count == 0) { return []; }
+        SortedSet<string> names = new(StringComparer.Ordinal);
+        foreach (NamespaceInfo volume in map.Fabrics.Subsystems.SelectMany(one => one.Namespaces))
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            AuthLevel level = volume.Snapshot == 0 ? AuthLevel.Write : AuthLevel.Read;
+            if (map.TryGetImage(volume.Image, out ImageInfo? it)
+                && !keys.Exists(key => key.Allows(level, it.Pool, it.Id)))
+            {
+                _ = names.Add(view.Sees(it.Pool, it.Id) ? map.FullName(it.Id) : $"image {it.Id.Value}");
+            }
+        }
+        return [.. names];
     }
 
     private string? LineOf(MapView view, ServerReport report, ImageTrouble trouble)

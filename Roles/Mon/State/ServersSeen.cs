@@ -38,6 +38,10 @@ internal sealed class ServersSeen(Func<string, TenantPart> partOf)
     /// <summary>Returns the report of a monitor or an OSD, as "osd.3"; null = there is none.</summary>
     public ServerReport? OfNode(string name) => _nodes.GetValueOrDefault(name)?.Report;
 
+    /// <returns>Null if the client has not been heard.</returns>
+    public string? VersionOf(Guid instance, string keyName) =>
+        _clients.GetValueOrDefault(KeyOf(instance, keyName))?.Report.Version;
+
     public void ForgetNode(string name) => _ = _nodes.Remove(name);
 
     public void ForgetClient(Guid instance, string keyName) => Remove(KeyOf(instance, keyName));

@@ -69,7 +69,7 @@ internal sealed class MapView
         if (client.IsAdmin) { return All; }
         bool isHost = client.Has(AuthRight.Host) && HostClients.HostOf(client.Name) is not null;
         bool seesStatus = isHost || client.Has(AuthRight.SeeStatus);
-        MapView view = new("") { _allPools = seesStatus, SeesStatus = seesStatus, SeesGateways = isHost };
+        MapView view = new("") { _allPools = seesStatus, SeesStatus = seesStatus, SeesGateways = seesStatus };
         foreach (AccessGrant grant in client.Grants)
         {
             if (grant.Level < AuthLevel.Read) { continue; }

@@ -110,6 +110,11 @@ internal static class CommonOptions
             if (imageKey.Length == 0) { throw new OperatorException(ExitCode.Usage, "--image-key is empty"); }
             config = config with { Client = config.Client with { ImageKeys = imageKey, IsImageKeyGiven = true } };
         }
+        // A script's unset variable must not fall back on the administrator's key.
+        if (parsed.GetValue(Key)?.Trim() is "")
+        {
+            throw new OperatorException(ExitCode.Usage, "--key is empty: name a file, or give --key none");
+        }
         string? key = parsed.GetValue(Key) ?? Environment.GetEnvironmentVariable(KeyPlaces.Variable);
         if (string.IsNullOrWhiteSpace(key)) { key = config.Cluster.Key; }
         return config with
@@ -124,6 +129,7 @@ internal static class CommonOptions
                     WasConfigFound = path == FileHere && NamedFile(parsed) is null,
                     Mons = hasMons || areGiven ? config.Cluster.Mons : null,
                     AreMonsOfConfig = hasMons && !areGiven,
+                    MayLeaveConfig = parsed.GetValue(Key) is not null && parsed.GetValue(Config) is null,
                     UsualMons = ClusterConfig.UsualMons,
                 },
             },

@@ -29,13 +29,16 @@ internal sealed class ManualHelp : SynchronousCommandLineAction
     }
 
     /// <summary>Returns the width of the pages for a file descriptor.</summary>
-    public static int WidthOf(int fd) => Terminal.TryGetSize(fd, out _, out int columns)
-        ? Math.Clamp(columns, ColumnsMin, ColumnsMax) : FixedColumns;
+    /// <param name="wanted">The value of $COLUMNS.</param>
+    public static int WidthOf(int fd, string? wanted = null) =>
+        (int.TryParse(wanted, out int columns) && columns > 0) || Terminal.TryGetSize(fd, out _, out columns)
+            ? Math.Clamp(columns, ColumnsMin, ColumnsMax) : FixedColumns;
 
     public override int Invoke(ParseResult parseResult)
     {
         parseResult.InvocationConfiguration.Output.Write(
-            HelpPage.Of(parseResult.CommandResult.Command, WidthOf(StandardOutput)));
+            HelpPage.Of(parseResult.CommandResult.Command,
+                WidthOf(StandardOutput, Environment.GetEnvironmentVariable("COLUMNS"))));
         return 0;
     }
 }

@@ -15,6 +15,7 @@ internal sealed class RpcClient : IDisposable
 
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly string _peer;
+    private readonly int _timeoutMillis;
     private int _id;
 
     /// <param name="server">The command that listens, for messages.</param>
@@ -22,7 +23,7 @@ internal sealed class RpcClient : IDisposable
     public RpcClient(string path, TimeSpan timeout, string server = "vhost", string option = "--socket-dir")
     {
         _peer = $"'fastblock {server}' at {path}";
-        _socket.ReceiveTimeout = (int)Math.Clamp(timeout.TotalMilliseconds, 1, int.MaxValue);
+        _socket.ReceiveTimeout = _timeoutMillis = (int)Math.Clamp(timeout.TotalMilliseconds, 1, int.MaxValue);
         try
         {
             _socket.Connect(new UnixDomainSocketEndPoint(path));
@@ -52,6 +53,7 @@ internal sealed class RpcClient : IDisposable
             json.WriteString("jsonrpc", "2.0");
             json.WriteNumber("id", ++_id);
             json.WriteString("method", method);
+            json.WriteNumber(RpcParameters.TimeoutMember, _timeoutMillis);
             json.WriteStartObject("params");
             parameters(json);
             json.WriteEndObject();

@@ -10,6 +10,9 @@ namespace Fastblock.Roles.Shared.Management;
 /// "readonly" would get a writable disk.</summary>
 internal sealed class RpcParameters
 {
+    /// <summary>Stands beside "params", where older servers do not look.</summary>
+    public const string TimeoutMember = "timeout_ms";
+
     private readonly Dictionary<string, JsonElement> _given = new(StringComparer.Ordinal);
     private readonly TcpStream _caller;
 
@@ -25,6 +28,10 @@ internal sealed class RpcParameters
             if (property.Value.ValueKind != JsonValueKind.Null) { _given[property.Name] = property.Value; }
         }
     }
+
+    /// <summary>Time for the call: most of what its caller waits, so that a refusal still reaches it. Null = the caller
+    /// has not told.</summary>
+    public long? TimeoutNanos { get; init; }
 
     /// <summary>True if the caller is still connected.</summary>
     public bool IsAwaited => _caller.IsOpen;

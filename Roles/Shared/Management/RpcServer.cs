@@ -172,7 +172,10 @@ internal sealed class RpcServer(TcpStreams streams, IRpcMethods methods) : IStre
             }
             string method = name.GetString()!;
             JsonElement? parameters = call.TryGetProperty("params", out JsonElement given) ? given : null;
-            if (await methods.CallAsync(method, new RpcParameters(parameters, stream)) is not { } result)
+            long? nanos = call.TryGetProperty(RpcParameters.TimeoutMember, out JsonElement limit)
+                && limit.ValueKind is JsonValueKind.Number && limit.TryGetInt32(out int millis) && millis > 0
+                ? millis * Units.NanosPerMilli / 10 * 9 : null;
+            if (await methods.CallAsync(method, new(parameters, stream) { TimeoutNanos = nanos }) is not { } result)
             {
                 return RpcAnswer.Refuse(id, MethodNotFound,
                     $"there is no method '{method}': rpc_get_methods lists them");

@@ -23,7 +23,7 @@ internal sealed class VhostRpc : IRpcMethods
     /// <summary>Longest wait: one day.</summary>
     private const long MaxWaitMillis = 86_400_000;
 
-    /// <summary>Longest wait for the monitors. The command's own deadline is long over.</summary>
+    /// <summary>Longest wait for the monitors, unless the caller tells its own.</summary>
     private const long MonitorNanos = 10 * Units.NanosPerSecond;
 
     private readonly VhostServer _server;
@@ -78,12 +78,13 @@ internal sealed class VhostRpc : IRpcMethods
                 $"this process talks to the monitors {string.Join(", ", _server.Session.Config.Cluster.Mons)}, not "
                     + $"to {monitor}");
         }
-        await RequireImageAsync(spec, poolId, size, objectBytes);
+        long? deadline = _server.Session.Reactor.NowNanos + given.TimeoutNanos;
+        await RequireImageAsync(spec, poolId, size, objectBytes, given.TimeoutNanos);
         await _server.CreateVolumeAsync(new VolumeSpec(name, spec, isReadOnly)
         {
             BlockBytes = (int)(block ?? Units.SectorBytes),
             IsIncoming = isIncoming,
-        });
+        }, deadline - _server.Session.Reactor.NowNanos);
         return json => json.WriteStringValue(name);
     }
 
@@ -129,7 +130,7 @@ internal sealed class VhostRpc : IRpcMethods
                 Name = volume.Spec.Image.Image,
                 SizeBytes = mib * MibBytes,
             },
-        }, $"image '{volume.Spec.Image}' was not resized");
+        }, $"image '{volume.Spec.Image}' was not resized", given.TimeoutNanos);
         return True;
     }
 
@@ -270,9 +271,10 @@ internal sealed class VhostRpc : IRpcMethods
     }
 
     /// <summary>Creates the image if it does not exist and a size was given.</summary>
-    private async ReactorTask RequireImageAsync(ImageSpec spec, long? poolId, long? size, long? objectBytes)
+    private async ReactorTask RequireImageAsync(ImageSpec spec, long? poolId, long? size, long? objectBytes,
+        long? timeoutNanos)
     {
-        ClusterMap map = await _server.Session.MapAsync(MonitorNanos);
+        ClusterMap map = await _server.Session.MapAsync(timeoutNanos ?? MonitorNanos);
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool))
         {
             throw new OperatorException(ExitCode.NotFound,
@@ -297,12 +299,12 @@ internal sealed class VhostRpc : IRpcMethods
         await AskAsync(new ControlRequest
         {
             ImageCreate = new ImageCreateRequest { Pool = spec.Pool, Name = spec.Image, SizeBytes = size.Value },
-        }, $"image '{spec}' was not made");
+        }, $"image '{spec}' was not made", timeoutNanos);
     }
 
-    private async ReactorTask AskAsync(ControlRequest request, string doing)
+    private async ReactorTask AskAsync(ControlRequest request, string doing, long? timeoutNanos)
     {
-        ControlReply reply = await _server.Session.Mon.RequestAsync(request, MonitorNanos);
+        ControlReply reply = await _server.Session.Mon.RequestAsync(request, timeoutNanos ?? MonitorNanos);
         ClusterSession.Require(reply, doing);
     }
 

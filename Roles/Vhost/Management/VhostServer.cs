@@ -92,7 +92,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         _controllers.TryGetValue(name, out VhostController? controller) ? controller
         : throw new OperatorException(ExitCode.NotFound, $"there is no disk '{name}'");
 
-    public async ReactorTask CreateVolumeAsync(VolumeSpec spec)
+    public async ReactorTask CreateVolumeAsync(VolumeSpec spec, long? timeoutNanos)
     {
         _ = ImageSpec.ParseName(spec.Name, "volume");
         if (_volumes.ContainsKey(spec.Name))
@@ -113,7 +113,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         }
         using Change name = Begin(spec.Name), image = Begin(spec.Image.ToString());
         VhostVolume volume = new(cores, NextCore(spec.CoreMask), log, spec, OnChangedAsync);
-        if (await OnCoreAsync(volume.Core, () => volume.OpenAsync(OpenNanos)) is string wrong)
+        if (await OnCoreAsync(volume.Core, () => volume.OpenAsync(timeoutNanos ?? OpenNanos)) is string wrong)
         {
             throw new OperatorException(OperatorException.CodeOf(volume.Status),
                 $"image '{spec.Image}' cannot be opened: {wrong}")

@@ -1,7 +1,9 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using Fastblock.Roles.Shared.Access.KeyFiles;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Xunit;
 
@@ -52,6 +54,31 @@ public sealed class KeyPlacesTests : IDisposable
         };
         Assert.Equal("beside,of-home", Found(places));
     }
+
+    [Fact]
+    public void The_named_key_of_a_second_cluster_brings_its_monitors()
+    {
+        _ = Write(KeyPlaces.HostFileName, "host", "10.0.0.1:7300");
+        string second = Path.Combine(_folder.FullName, "second.key");
+        KeyReader.Write(second,
+            KeyText.ToPem(KeyTextTests.KeyOf("b", ["10.2.0.1:7300"]) with { Cluster = Guid.NewGuid() }));
+        Assert.Equal(["10.2.0.1:7300"], MonsOf(second, hasMonOption: false));
+        Assert.Equal(["10.0.0.1:7300"], MonsOf(second, hasMonOption: true));
+        Assert.Equal(["10.0.0.1:7300"], MonsOf(Write("stale.key", "a", "10.0.0.7:7300"), hasMonOption: false));
+
+        IReadOnlyList<string> MonsOf(string key, bool hasMonOption) => new KeyPlaces
+        {
+            Named = key,
+            ConfigFile = Path.Combine(_folder.FullName, "fastblock.toml"),
+            Mons = ["10.0.0.1:7300"],
+            AreMonsOfConfig = !hasMonOption,
+            MayLeaveConfig = true,
+        }.EffectiveMons;
+    }
+
+    [Fact]
+    public void An_empty_name_is_not_the_usual_key() => Assert.Equal(ExitCode.Usage, Assert.Throws<OperatorException>(
+        () => CommonOptions.ConfigOf(Fastblock.Program.CreateRoot().Parse(["df", "--key", ""]), path: null)).Code);
 
     [Fact]
     public void A_named_key_is_the_only_one_and_must_be_there()

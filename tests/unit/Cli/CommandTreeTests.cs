@@ -125,7 +125,7 @@ public sealed class CommandTreeTests
     [InlineData("mon mkfs --device x --id 99999999999",
         "--id '99999999999': must be a whole number that is not too large")]
     [InlineData("osd reweight 3 0.5", "WEIGHT '0.5': must be a whole number that is not too large")]
-    [InlineData("pool", "'fastblock pool' needs a command: create, ls, set, limit, rm")]
+    [InlineData("pool", "'fastblock pool' needs a command: create, ls, set, limit, parts, rm")]
     [InlineData("image create vol/x", "'fastblock image create' needs --size SIZE")]
     [InlineData("image create", "'fastblock image create' needs POOL/IMAGE and --size SIZE")]
     [InlineData("inspect", "'fastblock inspect' needs PATH")]

@@ -110,6 +110,7 @@ public sealed class HelpTests
     {
         using SafeFileHandle file = File.OpenHandle("/dev/null");
         Assert.Equal(80, ManualHelp.WidthOf((int)file.DangerousGetHandle()));
+        Assert.Equal((60, 80), (ManualHelp.WidthOf(-1, wanted: "60"), ManualHelp.WidthOf(-1, wanted: "wide")));
     }
 
     private static string Help(string line)

@@ -217,6 +217,6 @@ public sealed class MonMemberTests
         Assert.True(_mon.HasHealth("MON_EVEN"));
         Assert.False(_mon.HasHealth("MON_CHANGING"));
         AllAlive(except: 0);
-        Assert.Equal("1 of 4 monitors do not take part", _mon.Health().Items[0].Summary);
+        Assert.Equal("1 of 4 monitors does not take part", _mon.Health().Items[0].Summary);
     }
 }

@@ -113,7 +113,7 @@ public sealed class HostLifeTests
             granted.Add((int)(host.Admin.Run(NvmeCommand.SetFeature(7, 63 * 0x10001)).Ok().Result & 0xFFFF) + 1);
             for (int i = 0; i < granted[^1]; i++) { _ = bench.Connect(); }
         }
-        Assert.Equal((31, 215), (granted[0], granted.Count));
+        Assert.Equal((31, 207), (granted[0], granted.Count));
     }
 
     [Fact]

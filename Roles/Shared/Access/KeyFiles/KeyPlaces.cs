@@ -28,6 +28,7 @@ internal sealed class KeyPlaces
     private const ushort MonPort = 7300;
     private const int MaxHomeFiles = 64;
 
+    private bool? _isOfOther;
     private FoundKey? _given;
     private IReadOnlyList<FoundKey>? _first;
 
@@ -45,6 +46,9 @@ internal sealed class KeyPlaces
 
     /// <summary>True if <see cref="Mons"/> are those of the configuration file.</summary>
     public bool AreMonsOfConfig { get; init; }
+
+    /// <summary>True if the command line names the key, but not the configuration.</summary>
+    public bool MayLeaveConfig { get; init; }
 
     /// <summary>Monitors without any configuration.</summary>
     public IReadOnlyList<string> UsualMons { get; init; } = [];
@@ -64,8 +68,15 @@ internal sealed class KeyPlaces
     public IReadOnlyList<FoundKey> Keys => _first ??= Find();
 
     /// <summary>Monitors of the command.</summary>
-    public IReadOnlyList<string> EffectiveMons =>
-        Mons ?? (Keys.Count > 0 && Keys[0].File.Mons.Count > 0 ? Keys[0].File.Mons : UsualMons);
+    public IReadOnlyList<string> EffectiveMons => IsOfOtherCluster ? Keys[0].File.Mons
+        : Mons ?? (Keys.Count > 0 && Keys[0].File.Mons.Count > 0 ? Keys[0].File.Mons : UsualMons);
+
+    /// <summary>True if the named key is of another cluster than the keys beside the configuration, whose monitors
+    /// would refuse it. Other addresses alone show nothing: those of a key may be out of date.</summary>
+    public bool IsOfOtherCluster => _isOfOther ??= MayLeaveConfig && AreMonsOfConfig && ConfigFile is not null
+        && Keys is [{ IsNamed: true, File: { Mons.Count: > 0 } key }]
+        && (ClusterOf(Beside(ConfigFile, HostFileName)) ?? ClusterOf(Beside(ConfigFile, FileName))) is { } own
+        && own != key.Cluster;
 
     /// <summary>True if the user's monitors all run on this machine.</summary>
     public bool AreMonsLocal => AreLocal(EffectiveMons);
@@ -100,6 +111,13 @@ internal sealed class KeyPlaces
 
     private static string Beside(string file, string name) =>
         Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, name);
+
+    /// <returns>Null if the file is missing, or not for this user.</returns>
+    private static Guid? ClusterOf(string path)
+    {
+        try { return File.Exists(path) ? KeyReader.Read(path, out _).Cluster : null; }
+        catch (OperatorException) { return null; }
+    }
 
     private FoundKey ReadNamed(string named)
     {

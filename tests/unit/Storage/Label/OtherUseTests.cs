@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Storage.Label;
 using Xunit;
@@ -44,6 +45,15 @@ public sealed class OtherUseTests
     [InlineData(510, "55AA4546492050415254", "GPT")]
     public void A_program_that_leaves_the_first_label_is_known_by_its_signature(int at, string hex, string what) =>
         Assert.Contains(what, UseOf(Bytes, (at, Convert.FromHexString(hex))), StringComparison.Ordinal);
+
+    [Fact]
+    public void An_old_signature_in_added_room_does_not_count()
+    {
+        const int Size = 40 << 20;
+        (long, byte[]) atEnd = ((2 * Size) - 8192, Convert.FromHexString(Md));
+        Assert.Null(UseOf(Size, atEnd));
+        Assert.NotNull(UseOf(Size, atEnd, (4096, Convert.FromHexString(Md))));
+    }
 
     [Fact]
     public void An_unknown_program_counts_but_not_a_lost_label_or_what_a_forced_mkfs_has_left()
@@ -107,13 +117,14 @@ public sealed class OtherUseTests
     };
 
     /// <summary>Formats a file without margins, changes it, and returns its other use.</summary>
+    /// <param name="changes">One beyond the end enlarges the file to twice its size.</param>
     private static string? UseOf(int bytes, params (long At, byte[] Data)[] changes)
     {
         using FormatBench bench = new(bytes);
         Assert.Equal(LabelStatus.Ok, bench.Run(
             LabelledDevice.FormatAsync(bench.Reactor, bench.Device, Options() with { HasMargins = false })).Status);
         Span<byte> device = Contents(bench);
-        foreach ((long at, byte[] data) in changes) { data.CopyTo(device[(int)at..]); }
+        foreach ((long at, byte[] data) in changes.Where(one => one.At < bytes)) { data.CopyTo(device[(int)at..]); }
         string path = Path.GetTempFileName();
         try
         {
@@ -123,8 +134,14 @@ public sealed class OtherUseTests
                 file.Write(device[..End]);
                 file.Position = bytes - End;
                 file.Write(device[^End..]);
+                foreach ((long at, byte[] data) in changes.Where(one => one.At >= bytes))
+                {
+                    file.SetLength(2L * bytes);
+                    file.Position = at;
+                    file.Write(data);
+                }
             }
-            return LabelPeek.OtherUseOf(path)?.What;
+            return LabelPeek.OtherUseOf(path, bytes)?.What;
         }
         finally
         {
