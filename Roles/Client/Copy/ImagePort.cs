@@ -67,8 +67,32 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
             if (comparison is null) { io.CopyTo(data); }
             else if (!HasRead(io, data)) { failure = comparison.Differs; }
         }
+        bool isDamaged = io is { Op: ImageOp.Read, Status: Errno.Io };
+        (long start, long end) = (io.OffsetBytes, io.OffsetBytes + io.LengthBytes);
         io.Reset();
         _free.Push(io);
+        if (isDamaged) { FindDamageAsync(batch, start, end, failure).Start(); }
+        else { batch.OnIoEnded(failure); }
+    }
+
+    /// <summary>Ends a failed read with the offset of its first bad block, by reading one block at a time.</summary>
+    /// <param name="failure">Stands if every block can be read by now.</param>
+    private async ReactorTask FindDamageAsync(CopyBatch batch, long at, long end, OperatorException? failure)
+    {
+        ImageIo io = new(this);
+        try
+        {
+            while (at < end)
+            {
+                long next = Math.Min(end, Units.RoundUp(at + 1, Units.BlockBytes));
+                io.Prepare(ImageOp.Read, at, next - at);
+                await DoAsync(io);
+                io.Reset();
+                at = next;
+            }
+        }
+        catch (OperatorException error) { failure = error; }
+        io.Reset();
         batch.OnIoEnded(failure);
     }
 

@@ -62,6 +62,14 @@ public sealed class ImageCopierTests : IDisposable
     }
 
     [Fact]
+    public void A_failed_read_names_the_bad_block_and_not_the_start_of_its_request()
+    {
+        (_from.Failure, _from.BadByte) = (Errno.Io, (7 * 4096) + 100);
+        FormatBench.Refused($"at byte {7 * 4096}: the stored data is damaged", () => Finish(Start()));
+        Assert.Equal(0, _pool.Outstanding);
+    }
+
+    [Fact]
     public void Data_that_was_not_read_is_never_written()
     {
         ReactorTask copy = Start();

@@ -22,6 +22,9 @@ internal sealed class MemoryImage(Reactor reactor, long sizeBytes, bool readOnly
     /// <summary>What every I/O ends with, if set.</summary>
     public Errno Failure { get; set; }
 
+    /// <summary>Limits <see cref="Failure"/> to reads that have this byte, if set.</summary>
+    public long? BadByte { get; set; }
+
     /// <summary>Nothing completes while set.</summary>
     public bool IsStuck { get; set; }
 
@@ -75,7 +78,8 @@ internal sealed class MemoryImage(Reactor reactor, long sizeBytes, bool readOnly
 
     private void Execute(ImageIo io)
     {
-        if (Failure != Errno.None)
+        if (Failure != Errno.None && (BadByte is not { } bad
+            || (io.Op == ImageOp.Read && bad >= io.OffsetBytes && bad < io.OffsetBytes + io.LengthBytes)))
         {
             io.Fail(Failure);
             return;
