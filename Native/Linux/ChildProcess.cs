@@ -71,6 +71,27 @@ internal static unsafe class ChildProcess
         }
     }
 
+    /// <summary>Starts a program within this session, with an empty environment. The caller waits for it.</summary>
+    /// <param name="command">The program's path and its arguments.</param>
+    /// <param name="streams">Descriptors that become its stdin, stdout and stderr.</param>
+    public static Errno TryStartFilter(string[] command, ReadOnlySpan<int> streams, out int pid)
+    {
+        pid = 0;
+        byte* actions = stackalloc byte[Libc.PosixSpawnOpaqueBytes];
+        int error = Libc.posix_spawn_file_actions_init(actions);
+        if (error != 0) { return (Errno)error; }
+        for (int i = 0; i < streams.Length && error == 0; i++)
+        {
+            error = Libc.posix_spawn_file_actions_adddup2(actions, streams[i], i);
+        }
+        byte** argv = ToNative([.. command]);
+        byte* none = null;
+        if (error == 0) { error = Libc.posix_spawn(out pid, command[0], actions, null, argv, &none); }
+        Free(argv);
+        _ = Libc.posix_spawn_file_actions_destroy(actions);
+        return (Errno)error;
+    }
+
     /// <summary>True if exactly that process runs; false for a zombie.</summary>
     public static bool IsAlive(ProcessId id) =>
         id.Pid > 0 && StartTimeOf(id.Pid) == id.StartTicks && id.StartTicks != 0;

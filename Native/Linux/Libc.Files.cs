@@ -13,6 +13,7 @@ internal static unsafe partial class Libc
     public const int O_DIRECT_ARM64 = 0x10000;
     public const int O_CLOEXEC = 0x80000;
     public const int O_PATH = 0x200000;
+    public const int F_OFD_GETLK = 36;
     public const int F_OFD_SETLK = 37;
     public const int F_SETPIPE_SZ = 1031;
     public const int SEEK_SET = 0;
@@ -23,6 +24,7 @@ internal static unsafe partial class Libc
     public const uint SYNC_FILE_RANGE_WRITE = 2;
     public const short F_RDLCK = 0;
     public const short F_WRLCK = 1;
+    public const short F_UNLCK = 2;
     public const int FALLOC_FL_KEEP_SIZE = 1;
     public const int FALLOC_FL_PUNCH_HOLE = 2;
     public const int RWF_DSYNC = 2;
@@ -53,6 +55,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int dup3(int fd, int newFd, int flags);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial int pipe2(int* fds, int flags);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fstat(int fd, out FileStatus status);
