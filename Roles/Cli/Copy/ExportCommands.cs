@@ -39,7 +39,7 @@ internal static class ExportCommands
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             string path = parsed.GetRequiredValue(file);
             string format = isDiff ? Diff
-                : parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfName(path) ?? DiskFormats.Raw;
+                : parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfExport(path);
             CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, Ciphertext);
             CopyResult.RequirePrintable(parsed, path);
             using OutputFile output = OutputFile.Open(path, parsed.GetValue(CopyOptions.Force));

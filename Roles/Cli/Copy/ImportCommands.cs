@@ -1,5 +1,6 @@
 using System;
 using System.CommandLine;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Files;
@@ -16,6 +17,13 @@ namespace Fastblock.Roles.Cli.Copy;
 /// <summary><c>fastblock image import</c> and <c>image cp</c>: the commands that fill a new image.</summary>
 internal static class ImportCommands
 {
+    private static readonly Option<string?> Format = new Option<string?>("--format")
+    {
+        Description = "raw, qcow2, vmdk, ova, vhd, vhdx or vdi; for a packed raw disk raw.gz, raw.xz, raw.zst or "
+            + "raw.bz2. Without it: by the end of the name, else raw.",
+        HelpName = "FORMAT",
+    }.AcceptOnlyFromAmong(DiskKind.Choices);
+
     public static Command CreateImport()
     {
         Argument<string> file = CopyOptions.Named("FILE", "A file, a block device, or - for stdin."), image = Target();
@@ -24,14 +32,17 @@ internal static class ImportCommands
             Description = "Size that the disk must have. Only this shows that a raw stream was cut off.",
             HelpName = "SIZE",
         };
-        ManualCommand import = new("import", "Make an image from a raw or qcow2 disk.",
-            "fastblock image import debian.qcow2 vol/vm1", "fastblock image import /dev/vg0/vm2 vol/vm2 --format raw");
-        return import.With([file, image], CopyOptions.Format, size, CopyOptions.Encrypt, CommonOptions.ImageKey,
+        ManualCommand import = new("import", "Make an image from a disk: raw, qcow2, VMDK, OVA, VHD, VHDX or VDI.",
+            "fastblock image import debian.qcow2 vol/vm1", "fastblock image import /dev/vg0/vm2 vol/vm2 --format raw",
+            "fastblock image import fedora.raw.xz vol/vm3");
+        return import.With([file, image], Format, size, CopyOptions.Encrypt, CommonOptions.ImageKey,
             CopyOptions.DataKeyFile, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
             long sizeBytes = parsed.GetValue(size) is { } text ? ImageCommand.ParseImageSize(text) : 0;
             using InputFile input = SourceFile.Open(parsed, parsed.GetRequiredValue(file));
+            QemuLocks.KeepWritersOut(input);
+            if (CommonOptions.TimeoutOf(parsed) > input.Patience) { input.Patience = CommonOptions.TimeoutOf(parsed); }
             return CopyRun.Run(parsed, run => ImportAsync(run, input, spec, sizeBytes));
         });
     }
@@ -57,9 +68,14 @@ internal static class ImportCommands
     private static async ReactorTask<ExitCode> ImportAsync(CopyRun run, InputFile file, ImageSpec spec, long sizeBytes)
     {
         _ = await NewImage.FindUnfinishedAsync(run, spec, UnfinishedKind.Import); // before a pipe is used up
-        string? format = run.Parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfName(file.Name);
-        using SourceFile source =
-            await run.BlockAsync(() => new SourceFile(run, file, DiskFormats.Open(file, format, sizeBytes)));
+        string? format = run.Parsed.GetValue(Format);
+        if (format == DiskFormats.Raw && DiskKind.OfName(file.Name).IsPacked)
+        {
+            Console.Error.WriteLine($"fastblock: --format raw takes the bytes of {file.Name} as they are: without it, "
+                + "the file is unpacked");
+        }
+        using SourceFile source = await run.BlockAsync(() => new SourceFile(run, file,
+            DiskFormats.Open(file, format, sizeBytes), DiskKind.Of(file.Name, format).Format ?? DiskFormats.Raw));
         TargetImage target = await NewImage.MakeOrResumeAsync(run, spec, source.SizeBytes,
             TargetImage.MarkOf(UnfinishedKind.Import, source.Version), run.Keys);
         long from = target.Mark!.DoneBytes;
@@ -67,15 +83,27 @@ internal static class ImportCommands
         await WarnOfRoomAsync(run, source, spec);
         long bytes = await run.CopyAsync(source, async batch =>
         {
-            if (file.IsPipe && source.SizeBytes > target.Image.SizeBytes) // a stream tells its size only at its end
-            {
-                await target.ResizeAsync(Math.Min(2 * source.SizeBytes, ClusterLimits.MaxImageBytes));
-            }
+            if (source.SizeBytes > target.Image.SizeBytes) { await GrowAsync(target, source.SizeBytes); }
             await target.Image.Port.WriteAsync(batch, isEmpty: true);
         }, target.SaveAsync);
         await target.ResizeAsync(source.SizeBytes);
         await target.MarkAsync(null);
         return new CopyResult(file.Name, $"{spec}", source.SizeBytes, bytes, from).Print(run.Json, "imported as");
+    }
+
+    /// <summary>A stream tells its size only at its end. Its image grows ahead, as far as a quota allows.</summary>
+    private static async ReactorTask GrowAsync(TargetImage target, long neededBytes)
+    {
+        long spareMib = Math.Min(neededBytes, Units.GiB) / Units.MiB;
+        while (target.Image.SizeBytes < neededBytes)
+        {
+            long bytes = Math.Min(neededBytes + (spareMib * Units.MiB), ClusterLimits.MaxImageBytes);
+            try { await target.ResizeAsync(bytes); }
+            catch (OperatorException error) when (error.Reason == ErrorCode.QuotaExceeded && spareMib > 0)
+            {
+                spareMib /= 2;
+            }
+        }
     }
 
     private static async ReactorTask<ExitCode> CopyAsync(CopyRun run, ImageSpec from, ImageSpec to)

@@ -33,6 +33,54 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Same("vol/zeros", "q.raw");
     }
 
+    [Needs("qemu-img", "qemu-nbd", "zstd", "sfdisk", "mke2fs")]
+    public void Foreign_files_of_a_partitioned_disk_come_in_after_a_kill_or_a_cut()
+    {
+        Directory.CreateDirectory(rig.PathOf("tree"));
+        rig.MakeDisk("tree/data", 32 * Mib, (0, 32 * Mib));
+        rig.Run("""
+            truncate -s 64M f.raw; echo 2048,60M | sfdisk -q -X gpt f.raw
+            mke2fs -qF -t ext4 -E offset=1048576 -d tree f.raw 60M
+            qemu-img convert -f raw -O vmdk f.raw f.vmdk; tar cf f.ova f.vmdk
+            zstd -q1 f.raw; head -c -1 f.raw.zst > cut.raw.zst
+            """);
+        rig.Kill("image import f.ova vol/f1", "vol/f1");
+        Assert.NotEqual(0, rig.Repeat("image import f.ova vol/f1"));
+        rig.Same("vol/f1", "f.raw");
+
+        rig.Try("fastblock image import cut.raw.zst vol/f2").Refused(1, "cut off");
+        rig.Try("fastblock image export vol/f2 f.out").Refused(5, "unfinished");
+        rig.Kill("image import f.raw.zst vol/f3", "vol/f3");
+        Assert.Equal(0, rig.Repeat("image import f.raw.zst vol/f3"));
+        rig.Same("vol/f3", "f.raw");
+        rig.Try("fastblock image export vol/f3 out.vmdk").Refused(2, "what its name says");
+    }
+
+    [Needs("qemu-img", "qemu-nbd", "qemu-io")]
+    public void A_file_is_not_shared_with_a_QEMU_that_writes()
+    {
+        const string Hold = "trap 'kill $(cat $$.pid)' EXIT; qemu-nbd --fork --pid-file $PWD/$$.pid -f raw -k $PWD/$$";
+        rig.MakeDisk("l1", 32 * Mib, (0, 32 * Mib));
+        rig.Run("truncate -s 1M l2 l3");
+        rig.Try($"{Hold} l2; fastblock image import l2 vol/l").Refused(5, "locked by QEMU");
+        rig.Run($"{Hold} -r l3; fastblock image import l3 vol/l");
+        rig.Try($"{Hold} -r l3; fastblock image export vol/l l3 --force").Refused(5, "locked by QEMU");
+        rig.During("image import l1 vol/l1", "vol/l1", process =>
+        {
+            Assert.Contains("lock", rig.Try("qemu-io -f raw -c quit l1").Error, StringComparison.Ordinal);
+            process.Kill();
+        });
+    }
+
+    [Fact]
+    public void A_pipe_needs_no_more_quota_than_its_size()
+    {
+        rig.MakeDisk("p.raw", 9 * Mib, (8 * Mib, Mib));
+        rig.Run("fastblock pool create tight --replicas 1 --pgs 2; fastblock pool set tight --max-provisioned 9M");
+        rig.Try("head -c 10M /dev/zero | fastblock image import - tight/p").Refused(5, "quota");
+        rig.Run("cat p.raw | fastblock image import - tight/p; fastblock image export tight/p - | cmp - p.raw");
+    }
+
     [Needs("qemu-img")]
     public void Our_files_are_sound_and_sparse_for_qemu()
     {

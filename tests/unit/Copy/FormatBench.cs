@@ -82,9 +82,14 @@ internal sealed class FormatBench : IDisposable
     /// <summary>Reads a file over a disk, which gets the file's size, up to 16 MiB.</summary>
     public byte[] Read(string? format, byte[] bytes, byte[] disk, bool asPipe = false, long from = 0)
     {
-        const int Largest = 16 << 20;
         using InputFile file = Input(bytes, asPipe);
         IDiskReader reader = format is null or "raw" or "qcow2" ? DiskFormats.Open(file, format) : new DiffReader(file);
+        return Read(reader, disk, from);
+    }
+
+    public byte[] Read(IDiskReader reader, byte[] disk, long from)
+    {
+        const int Largest = 16 << 20;
         reader.Begin(from);
         disk = [.. disk];
         long end = 0;

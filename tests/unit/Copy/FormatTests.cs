@@ -124,8 +124,7 @@ public sealed class FormatTests : IDisposable
     [InlineData(47, 8, "L1 table has the offset")]
     [InlineData(79, 2, "marked as corrupt")]
     [InlineData(79, 4, "an external data file")]
-    [InlineData(79, 8, "zstd")]
-    [InlineData(79, 16, "extended L2")]
+    [InlineData(79, 8, "an unknown compression")]
     [InlineData(72, 1, "unknown features")]
     [InlineData(2 << 16, 0x40, "does not unpack")]
     public void A_qcow2_file_is_refused_with_its_reason(int at, byte value, string text)

@@ -1,21 +1,29 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy.Files;
 
-/// <summary>A file, a block device or a pipe to read from, with a buffer for small reads. Blocks.</summary>
+/// <summary>A file, a block device or a pipe to read from, with a buffer for small reads. It may also be a part of
+/// another file, or its unpacked contents. Blocks.</summary>
 internal sealed class InputFile : IDisposable
 {
-    private const int BufferBytes = (int)(64 * Units.KiB);
+    private const int BufferBytes = (int)(64 * Units.KiB), MaxQuotedChars = 1000;
 
     /// <summary>ENXIO: the answer of SEEK_DATA if only a hole follows.</summary>
     private const Errno NoMoreData = (Errno)6;
 
     private readonly byte[] _buffer = new byte[BufferBytes];
+    private readonly Stack<IDisposable> _kept = new();
+    private readonly InputFile? _outer;
+    private readonly bool _isPart;
     private OpenFile _file;
+    private FileFilter? _filter;
+    private byte[]? _head;
     private long _bufferStart;
     private int _buffered;
 
@@ -29,8 +37,27 @@ internal sealed class InputFile : IDisposable
         Version = IsPipe || IsDevice ? null : VersionOf(status);
     }
 
+    private InputFile(InputFile outer, FileFilter filter) : this(filter.Output) =>
+        (_outer, _filter, Patience, IsUnpacked) = (outer, filter, outer.Patience, true);
+
+    private InputFile(InputFile outer, string name, long start, long length)
+    {
+        (_outer, _file, _isPart, Patience, IsDevice) = (outer, outer._file, true, outer.Patience, outer.IsDevice);
+        (Name, Start, Length, IsUnpacked) = (name, outer.Start + start, length, true);
+    }
+
     public string Name { get; }
-    public bool IsDevice { get; }
+    public bool IsDevice { get; private set; }
+    public int Fd => _file.Fd;
+
+    /// <summary>Offset of the first byte in the file of <see cref="Fd"/>.</summary>
+    public long Start { get; }
+
+    /// <summary>True if the bytes come out of another file, whose format shows whether they are complete.</summary>
+    public bool IsUnpacked { get; }
+
+    /// <summary>Time for which a program that reads the file may make no progress.</summary>
+    public TimeSpan Patience { get; set; } = TimeSpan.FromMinutes(2);
 
     /// <summary>True if the bytes can be read only once, and in order.</summary>
     public bool IsPipe { get; private set; }
@@ -54,22 +81,54 @@ internal sealed class InputFile : IDisposable
 
     public OperatorException CutOff(string within) => Refusal($"is cut off or damaged: it ends before {within}");
 
-    /// <summary>Returns the first sector, or as much as there is. Must come before all reads.</summary>
+    /// <summary>Makes text from a file fit for a message.</summary>
+    public static string Printable(string text) =>
+        string.Concat(text.Take(MaxQuotedChars).Select(letter => char.IsControl(letter) ? '?' : letter));
+
+    /// <summary>Disposes of something together with this file.</summary>
+    public T Keep<T>(T other) where T : IDisposable
+    {
+        _kept.Push(other);
+        return other;
+    }
+
+    /// <summary>Returns a range as a file of its own. Not for pipes.</summary>
+    public InputFile Part(string name, long start, long length) => Keep(new InputFile(this, name, start, length));
+
+    /// <summary>Returns the output of a program that gets this file, as a pipe.</summary>
+    public InputFile Through(string[] command) => Keep(new InputFile(this, new FileFilter(this, command)));
+
+    /// <summary>Returns the first sector, or as much as there is. A pipe needs this before all reads.</summary>
     public ReadOnlySpan<byte> Peek()
     {
-        if (!IsPipe) { _file.Seek(_buffered); }
-        while (_buffered < Units.SectorBytes && _file.ReadSome(_buffer.AsSpan(_buffered)) is > 0 and int count)
+        if (_head is not null) { return _head; }
+        if (!IsPipe) { (_bufferStart, _buffered) = (Seek(0), 0); }
+        while (_buffered < Units.SectorBytes && Fetch(_buffer.AsSpan(_buffered)) is > 0 and int count)
         {
             _buffered += count;
         }
-        return _buffer.AsSpan(0, Math.Min(_buffered, Units.SectorBytes));
+        return _head = _buffer[..(int)Math.Min(Length, Math.Min(_buffered, Units.SectorBytes))];
+    }
+
+    /// <summary>Returns the last 512 bytes; nothing for a shorter file. Not for pipes.</summary>
+    public byte[] LastSector() =>
+        Length < Units.SectorBytes ? [] : ReadAt(Length - Units.SectorBytes, Units.SectorBytes, "its former end");
+
+    /// <param name="what">Names the bytes in the error.</param>
+    public byte[] ReadAt(long offset, int length, string what)
+    {
+        byte[] bytes = new byte[length];
+        Position = offset;
+        ReadAll(bytes, what);
+        return bytes;
     }
 
     /// <returns>Bytes read; fewer than asked for only at the end.</returns>
     public int Read(Span<byte> into)
     {
         int done = 0;
-        while (done < into.Length && Position < Length && ReadSome(into[done..]) is > 0 and int count)
+        into = into[..(int)Math.Clamp(Length - Position, 0, into.Length)];
+        while (done < into.Length && ReadSome(into[done..]) is > 0 and int count)
         {
             done += count;
             Position += count;
@@ -87,55 +146,79 @@ internal sealed class InputFile : IDisposable
     /// end.</summary>
     public (long Start, long End) FindData(long from)
     {
-        if (Version is null) { return (from, Length); }
-        long start = Libc.lseek(_file.Fd, from, Libc.SEEK_DATA);
-        if (start < 0) { return (Libc.LastErrno == NoMoreData ? Length : from, Length); }
-        long end = Units.RoundUp(_file.Seek(start, Libc.SEEK_HOLE), Units.BlockBytes);
+        if (IsPipe || IsDevice) { return (from, Length); }
+        long found = Libc.lseek(_file.Fd, Start + from, Libc.SEEK_DATA), start = found - Start;
+        if (found < 0) { return (Libc.LastErrno == NoMoreData ? Length : from, Length); }
+        long end = Units.RoundUp(_file.Seek(found, Libc.SEEK_HOLE) - Start, Units.BlockBytes);
         return (Math.Min(Length, Math.Max(from, start - (start % Units.BlockBytes))), Math.Min(Length, end));
     }
 
-    /// <summary>Reads all of a pipe into a temporary file without a name, and goes on with that file.</summary>
+    /// <summary>Reads all of a pipe into a sparse temporary file without a name, and goes on with that file.</summary>
     public void Spool()
     {
+        if (!IsPipe) { return; }
         string folder = Environment.GetEnvironmentVariable("TMPDIR") is { Length: > 0 } named ? named : "/var/tmp";
         string path = Path.Combine(folder, $"fastblock-{Guid.NewGuid():N}");
-        using OpenFile pipe = _file;
+        byte[] chunk = new byte[BufferBytes];
+        bool isReading = false;
         try
         {
-            _file = OpenFile.At(path, Libc.O_RDWR | Libc.O_CREAT | Libc.O_EXCL);
-            _file.Require(Libc.unlink(path));
-            for (; _buffered > 0; _buffered = pipe.ReadSome(_buffer)) { _file.Write(_buffer.AsSpan(0, _buffered)); }
+            OpenFile copy = Keep(OpenFile.At(path, Libc.O_RDWR | Libc.O_CREAT | Libc.O_EXCL));
+            copy.Require(Libc.unlink(path));
+            Position = 0;
+            for (int count = chunk.Length; count == chunk.Length;)
+            {
+                isReading = true;
+                count = Read(chunk);
+                isReading = false;
+                if (chunk.AsSpan(0, count).ContainsAnyExcept((byte)0)) { copy.Write(chunk.AsSpan(0, count)); }
+                else { copy.Seek(Position); }
+            }
+            copy.Require(Libc.ftruncate(copy.Fd, Position));
+            _filter?.Dispose();
+            _file.Dispose();
+            (_file, _filter) = (copy, null);
         }
-        catch (OperatorException error)
+        catch (OperatorException error) when (!isReading)
         {
             throw Refusal($"needs a temporary copy, whose folder TMPDIR can name: {error.Message}");
         }
-        (IsPipe, Length) = (false, _file.Seek(0, Libc.SEEK_END));
+        (IsPipe, IsDevice, Length, Position, _buffered) = (false, false, Position, 0, 0);
     }
 
     /// <summary>Throws if the file has changed since it was opened.</summary>
     public void RequireUnchanged()
     {
+        _outer?.RequireUnchanged();
         if (Version is not null && Version != VersionOf(_file.Status)) { throw Refusal("changed while it was read"); }
     }
 
-    public void Dispose() => _file.Dispose();
+    public void Dispose()
+    {
+        while (_kept.TryPop(out IDisposable? other)) { other.Dispose(); }
+        _filter?.Dispose();
+        if (!_isPart) { _file.Dispose(); }
+    }
 
     private static string VersionOf(FileStatus status) =>
         $"{status.Inode} {status.SizeBytes} {status.ChangedSeconds} {status.ChangedNanos}";
+
+    private long Seek(long offset) => _file.Seek(Start + offset) - Start;
+
+    private int Fetch(Span<byte> into) => _filter is null ? _file.ReadSome(into) : _filter.ReadSome(into);
 
     private int ReadSome(Span<byte> into)
     {
         while (Position < _bufferStart || Position >= _bufferStart + _buffered)
         {
-            (_bufferStart, _buffered) = (IsPipe ? _bufferStart + _buffered : _file.Seek(Position), 0);
+            (_bufferStart, _buffered) = (IsPipe ? _bufferStart + _buffered : Seek(Position), 0);
             if (_bufferStart == Position && into.Length >= BufferBytes)
             {
-                int direct = _file.ReadSome(into);
+                int direct = Fetch(into);
                 _bufferStart += direct;
                 return direct;
             }
-            _buffered = _file.ReadSome(_buffer);
+            _buffered = Fetch(_buffer);
             if (_buffered == 0) { return 0; }
         }
         int from = (int)(Position - _bufferStart), count = Math.Min(into.Length, _buffered - from);

@@ -33,6 +33,23 @@ internal sealed unsafe class OpenFile : IDisposable
     /// <summary>Opens a path. Only its owner may read a new file.</summary>
     public static OpenFile At(string path, int flags) => new(Libc.open(path, flags | Libc.O_CLOEXEC, OwnerOnly), path);
 
+    public static (OpenFile Reader, OpenFile Writer) Pipe(string name)
+    {
+        int* ends = stackalloc int[2];
+        return Libc.pipe2(ends, Libc.O_CLOEXEC) == 0 ? (new OpenFile(ends[0], name), new OpenFile(ends[1], name))
+            : throw OperatorException.FromErrno(Libc.LastErrno, name);
+    }
+
+    /// <returns>False if neither bytes nor the end have come in that time.</returns>
+    public bool WaitForInput(TimeSpan limit)
+    {
+        PollRequest request = new() { Fd = Fd, Events = CanRead };
+        int ready;
+        do { ready = Libc.poll(&request, 1, (int)limit.TotalMilliseconds); }
+        while (ready < 0 && Libc.LastErrno == Errno.Interrupted);
+        return Require(ready) > 0;
+    }
+
     /// <summary>Throws if the result of a system call is an error.</summary>
     public long Require(long result)
     {

@@ -52,6 +52,7 @@ internal sealed class OutputFile : IDisposable
         if (Libc.stat(path, out FileStatus status) != 0) { return OpenDraft(path); }
         if (!status.IsRegularFile && !status.IsBlockDevice) { return new OutputFile(OpenFile.At(path, Libc.O_WRONLY)); }
         if (!replaces) { throw new OperatorException(ExitCode.Exists, $"{path} exists: --force overwrites it"); }
+        QemuLocks.RequireUnused(path);
         return status.IsBlockDevice ? new OutputFile(OpenFile.At(path, Libc.O_WRONLY | Libc.O_EXCL), finalPath: null)
             : OpenDraft(File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)?.FullName ?? path);
     }

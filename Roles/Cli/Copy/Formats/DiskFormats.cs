@@ -1,53 +1,87 @@
 using System;
-using System.Text;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
 /// <summary>Chooses the format of a file. Its contents never choose: a guest can make its raw disk look like any
-/// format. They only lead to a refusal.</summary>
+/// format. They only lead to a refusal, or name the unpacker of a file that is stated not to be raw.</summary>
 internal static class DiskFormats
 {
-    public const string Raw = "raw", Qcow2 = "qcow2";
+    public const string Raw = "raw", Qcow2 = "qcow2", Vmdk = "vmdk", Ova = "ova", Vhd = "vhd", Vhdx = "vhdx",
+        Vdi = "vdi";
 
-    private const string Convert = "convert it with 'qemu-img convert -O qcow2'", Unpack = "unpack it into a pipe";
+    private static readonly string[] OtherEndings =
+        ["zip", "7z", "rar", "lz4", "lzo", "lz", "lzma", "tar", "tgz", "txz", "ovf", "qed", "hds", "dmg", "vma"];
 
-    private static readonly (int At, string Magic, string Name, string Advice)[] Known =
-    [
-        (0, "QFI\u00fb", Qcow2, "give --format qcow2"),
-        (0, "rbd diff v", "a diff", "use 'image import-diff'"),
-        (0, "rbd image v2", "export format 2 of rbd", "export it with --export-format 1"),
-        (0, "KDMV", "VMDK", Convert),
-        (0, "# Disk DescriptorFile", "VMDK", Convert),
-        (0, "vhdxfile", "VHDX", Convert),
-        (0, "conectix", "VHD", Convert),
-        (64, "\u007f\u0010\u00da\u00be", "VDI", Convert),
-        (0, "\u001f\u008b\u0008", "gzip", Unpack),
-        (0, "\u00fd7zXZ", "xz", Unpack),
-        (0, "(\u00b5/\u00fd", "zstd", Unpack),
-        (4, "1AY&SY", "bzip2", Unpack),
-        (257, "ustar", "tar", Unpack),
-    ];
+    /// <summary>Returns the format that an export's name gives. Refuses a name that promises another one.</summary>
+    public static string OfExport(string path)
+    {
+        DiskKind kind = DiskKind.OfName(path);
+        if (kind is { IsPacked: false, Format: null or Raw or Qcow2 }
+            && Array.IndexOf(OtherEndings, DiskKind.EndingOf(path)) < 0)
+        {
+            return kind.Format ?? Raw;
+        }
+        throw new OperatorException(ExitCode.Usage, $"{path} would not be what its name says, since an export is raw "
+            + "or qcow2: export to - and pack that, or convert the file with 'qemu-img convert'; --format raw or "
+            + "--format qcow2 writes under this name all the same");
+    }
 
-    /// <summary>Returns the format that the end of a file's name gives, or null.</summary>
-    public static string? OfName(string path) =>
-        Array.Find([Raw, Qcow2], format => path.EndsWith("." + format, StringComparison.OrdinalIgnoreCase));
-
-    /// <param name="format">Null = raw, unless the file looks like something else.</param>
+    /// <summary>Returns the reader of a file. Its programs and temporary files end with that file.</summary>
+    /// <param name="format">Null = by the name; else raw, unless the file looks like something else.</param>
     /// <param name="sizeBytes">Size that the disk must have; 0 = any.</param>
     public static IDiskReader Open(InputFile file, string? format, long sizeBytes = 0)
     {
-        string head = Encoding.Latin1.GetString(file.Peek());
-        if (head.Length == 0) { throw file.Refusal("is empty"); }
-        foreach ((int at, string magic, string name, string advice) in format is null ? Known : [])
-        {
-            if (head.Length < at || !head.AsSpan(at).StartsWith(magic, StringComparison.Ordinal)) { continue; }
-            throw new OperatorException(ExitCode.Usage,
-                $"{file.Name} looks like {name}: {advice}; if it is a guest's raw disk, give --format raw");
-        }
-        IDiskReader reader = format == Qcow2 ? new Qcow2Reader(file) : new RawReader(file, sizeBytes);
+        IDiskReader reader = OpenAs(file, DiskKind.Of(file.Name, format), sizeBytes);
         return sizeBytes == 0 || sizeBytes == reader.SizeBytes ? reader
             : throw file.Refusal($"holds a disk of {reader.SizeBytes} bytes, and --size says {sizeBytes}");
     }
+
+    private static IDiskReader OpenAs(InputFile file, DiskKind kind, long sizeBytes)
+    {
+        bool isRaw = kind.Format is null or Raw;
+        FileSignature? found = SignatureOf(file);
+
+        // A fixed VHD begins with the bytes of its guest.
+        bool mayBePacked = kind.IsPacked || !(isRaw || (kind.Format == Vhd && VhdFile.HasFooter(file)));
+        if (mayBePacked && found?.Unpacker is { } unpacker)
+        {
+            file = file.Through(unpacker);
+            found = SignatureOf(file);
+            if (found?.Unpacker is not null) { found = found with { Advice = "it is packed twice, so unpack it" }; }
+        }
+        else if (kind.IsPacked && isRaw)
+        {
+            throw found?.Refusal(file) ?? file.Refusal("is not packed by gzip, xz, zstd or bzip2: if it is a raw "
+                + "disk, give --format raw");
+        }
+        if (isRaw)
+        {
+            return kind.Insists || found is null ? new RawReader(file, sizeBytes, checksTail: !kind.Insists)
+                : throw found.Refusal(file);
+        }
+        if (kind.Format == Vhd) { return VhdFile.Open(file) ?? throw Mismatch(file, Vhd, found); }
+        if (found?.Format != kind.Format) { throw Mismatch(file, kind.Format!, found); }
+        if (kind.Format == Ova)
+        {
+            (InputFile disk, DiskKind inner) = OvaFile.FindDisk(file);
+            return OpenAs(disk, inner, sizeBytes);
+        }
+        return kind.Format switch
+        {
+            Qcow2 => new Qcow2Reader(file),
+            Vmdk => VmdkFile.Open(file),
+            Vhdx => new QemuReader(new QemuDisk(file, Vhdx), VhdxBlocks.Map),
+            _ => new QemuReader(new QemuDisk(file, Vdi)),
+        };
+    }
+
+    private static FileSignature? SignatureOf(InputFile file) =>
+        file.Peek().IsEmpty ? throw file.Refusal("is empty") : FileSignature.OfHead(file);
+
+    private static OperatorException Mismatch(InputFile file, string format, FileSignature? found) =>
+        file.Refusal(found is null
+            ? $"is no {format} file, or is cut off or damaged: if it is a raw disk, give --format raw"
+            : $"is no {format} file, but looks like {found.Name}: {found.Advice}");
 }

@@ -10,13 +10,13 @@ namespace Fastblock.Roles.Cli.Copy.Formats;
 internal readonly record struct Qcow2Header(int ClusterBits, long SizeBytes, ulong L1Offset, ulong RefcountOffset,
     uint RefcountClusters)
 {
-    public const int MaxClusterBits = 21;
+    public const int MaxClusterBits = 21, SubclustersPerCluster = 32;
 
     /// <summary>Bit of a table's entry: the cluster has exactly one reference.</summary>
     public const ulong Copied = 1UL << 63;
 
     private const uint Magic = 0x514649FB;
-    private const int MinClusterBits = 9, Bytes = 104, RefcountOrder = 4;
+    private const int MinClusterBits = 9, MinDividedBits = 14, Bytes = 104, RefcountOrder = 4, Zstd = 1;
 
     /// <summary>QEMU's own limit.</summary>
     private const long MaxL1Entries = 32 * Units.MiB / sizeof(ulong);
@@ -27,10 +27,16 @@ internal readonly record struct Qcow2Header(int ClusterBits, long SizeBytes, ulo
     /// <summary>Incompatible features. Dirty concerns only the counts of references, which no reader needs.</summary>
     private const ulong Dirty = 1, Corrupt = 2, ExternalData = 4, OtherCompression = 8, Subclusters = 16;
 
+    public bool UsesZstd { get; init; }
+
+    /// <summary>True for extended L2 entries: a second word has two bits for each subcluster.</summary>
+    public bool HasSubclusters { get; init; }
+
+    public int EntryWords => HasSubclusters ? 2 : 1;
     public int ClusterBytes => 1 << ClusterBits;
 
     /// <summary>Bytes of the disk that one L2 table maps.</summary>
-    public long TableSpan => (long)ClusterBytes * (ClusterBytes / sizeof(ulong));
+    public long TableSpan => (long)ClusterBytes * (ClusterBytes / sizeof(ulong) / EntryWords);
 
     public long L1Entries => Units.RoundUp(SizeBytes, TableSpan) / TableSpan;
 
@@ -39,15 +45,17 @@ internal readonly record struct Qcow2Header(int ClusterBits, long SizeBytes, ulo
     {
         byte[] head = file.Peek().ToArray();
         if (head.Length < sizeof(uint) || Get32(0) != Magic) { throw file.Refusal("is no qcow2 file"); }
-        if (head.Length < Bytes) { throw file.CutOff("the end of its header"); }
+        if (head.Length <= Bytes) { throw file.CutOff("the end of its header"); }
         uint version = Get32(VersionAt), bits = Get32(ClusterBitsAt);
         ulong features = version == 3 ? Get64(FeaturesAt) & ~Dirty : 0;
+        bool usesZstd = (features & OtherCompression) != 0, hasSubclusters = (features & Subclusters) != 0;
+        int compression = version == 3 && Get32(LengthAt) > Bytes ? head[Bytes] : 0;
+        features &= ~(OtherCompression | Subclusters);
         string? unsupported = version is not (2 or 3) ? $"version {version} of the format"
             : Get64(BackingAt) != 0 ? "a backing file"
             : (features & ExternalData) != 0 ? "an external data file"
             : Get32(CipherAt) != 0 ? "encryption"
-            : (features & OtherCompression) != 0 ? "zstd compression"
-            : (features & Subclusters) != 0 ? "extended L2 entries"
+            : compression != (usesZstd ? Zstd : 0) ? "an unknown compression"
             : (features & ~Corrupt) != 0 ? $"unknown features (0x{features:x})" : null;
         if (unsupported is not null)
         {
@@ -55,9 +63,13 @@ internal readonly record struct Qcow2Header(int ClusterBits, long SizeBytes, ulo
                 + "one with 'qemu-img convert -O qcow2'");
         }
         if (features != 0) { throw file.Refusal("is marked as corrupt: see 'qemu-img check'"); }
-        if (bits is < MinClusterBits or > MaxClusterBits) { throw Damage(file, $"its clusters have 2^{bits} bytes"); }
+        if (bits < (hasSubclusters ? MinDividedBits : MinClusterBits) || bits > MaxClusterBits)
+        {
+            throw Damage(file, $"its clusters have 2^{bits} bytes");
+        }
         Qcow2Header header = new((int)bits, DiskSize.Require(file, Get64(SizeAt)), Get64(L1At), Get64(RefcountsAt),
-            Get32(RefcountClustersAt));
+            Get32(RefcountClustersAt))
+        { UsesZstd = usesZstd, HasSubclusters = hasSubclusters };
         return header.L1Entries <= Math.Min(Get32(L1EntriesAt), MaxL1Entries) ? header
             : throw Damage(file, "its L1 table does not fit its size");
 

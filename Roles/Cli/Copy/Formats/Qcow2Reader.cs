@@ -2,14 +2,15 @@ using System;
 using System.Buffers.Binary;
 using System.IO;
 using System.IO.Compression;
+using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Client.Copy;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
-/// <summary>Reads the present state of a qcow2 file, of version 2 or 3. Its memory is the same for every file. Tables
-/// may lie behind their data, so a pipe goes through a temporary file.</summary>
+/// <summary>Reads the present state of a qcow2 file, of version 2 or 3. Its memory is limited. Tables may lie behind
+/// their data, so a pipe goes through a temporary file.</summary>
 internal sealed class Qcow2Reader : IDiskReader
 {
     private const ulong Compressed = 1UL << 62, ReadsAsZeros = 1;
@@ -21,12 +22,20 @@ internal sealed class Qcow2Reader : IDiskReader
     /// <summary>An entry can give compressed data the length of two clusters.</summary>
     private readonly byte[] _packed = GC.AllocateUninitializedArray<byte>(2 << Qcow2Header.MaxClusterBits);
 
+    private readonly DataRanges _stored;
+    private readonly ZstdLibrary? _zstd;
+    private byte[]? _cluster;
     private long _at, _tables;
+
+    /// <summary>A bit for each subcluster of the present cluster that has data.</summary>
+    private uint _allocated;
 
     public Qcow2Reader(InputFile file)
     {
         (_file, _header) = (file, Qcow2Header.Read(file));
-        if (file.IsPipe) { file.Spool(); }
+        _zstd = _header.UsesZstd ? new ZstdLibrary(file) : null;
+        file.Spool();
+        _stored = DataRanges.Of(file);
         _ = Locate(_header.L1Offset, _header.L1Entries * sizeof(ulong), "its L1 table");
         _ = Locate(_header.RefcountOffset, sizeof(ulong), "its table of references");
     }
@@ -35,6 +44,11 @@ internal sealed class Qcow2Reader : IDiskReader
 
     /// <summary>Bytes of the disk in the present cluster.</summary>
     private int Length => (int)Math.Min(_header.ClusterBytes, _header.SizeBytes - _at);
+
+    private int SubclusterBytes => _header.ClusterBytes / Qcow2Header.SubclustersPerCluster;
+
+    /// <summary>Bytes of the present cluster up to the end of its last subcluster with data.</summary>
+    private int StoredLength => Math.Min(Length, (BitOperations.Log2(_allocated) + 1) * SubclusterBytes);
 
     public long Begin(long from)
     {
@@ -51,8 +65,11 @@ internal sealed class Qcow2Reader : IDiskReader
         {
             Span<byte> data = DiskSize.AddPadded(batch, _at, Length);
             _file.Position = place;
-            if (packedBytes > 0) { Inflate(packedBytes, data); }
-            else { _file.ReadAll(data, "a cluster of data"); }
+            if (packedBytes == 0) { ReadCluster(data); }
+            else if (!TryUnpack(_file.Read(_packed.AsSpan(0, packedBytes)), data))
+            {
+                throw _file.Refusal($"is cut off or damaged: the cluster at byte {_at} of the disk does not unpack");
+            }
         }
         batch.Reached = Math.Min(_at, _header.SizeBytes);
         return _at < _header.SizeBytes;
@@ -66,7 +83,7 @@ internal sealed class Qcow2Reader : IDiskReader
         while (_at < _header.SizeBytes)
         {
             (long index, long within) = Math.DivRem(_at, _header.TableSpan);
-            ulong table = _l1.Entry(_file, (long)_header.L1Offset, index);
+            ulong table = _l1.Entry(_file, (long)_header.L1Offset, index) & ~Qcow2Header.Copied;
             if (table == 0)
             {
                 _at += _header.TableSpan - within;
@@ -78,25 +95,37 @@ internal sealed class Qcow2Reader : IDiskReader
             {
                 throw Qcow2Header.Damage(_file, "it names more tables than it can hold");
             }
-            ulong entry = _l2.Entry(_file, start, within >> _header.ClusterBits);
+            long word = (within >> _header.ClusterBits) * _header.EntryWords;
+            ulong entry = _l2.Entry(_file, start, word) & ~Qcow2Header.Copied;
             if ((entry & Compressed) != 0)
             {
                 (place, packedBytes) = LocatePacked(entry & ~Compressed);
                 return true;
             }
-            if ((entry & ~ReadsAsZeros) != 0)
+            _allocated = _header.HasSubclusters ? AllocatedOf(_l2.Entry(_file, start, word + 1))
+                : entry != 0 && (entry & ReadsAsZeros) == 0 ? uint.MaxValue : 0;
+            if (_allocated != 0)
             {
-                bool hasData = (entry & ReadsAsZeros) == 0;
-                if (!hasData) { RequireAligned(entry & ~ReadsAsZeros, "a cluster of zeros"); }
-                else
-                {
-                    place = Locate(entry, Length, "a cluster of data");
-                    return true;
-                }
+                place = Locate(entry, StoredLength, "a cluster of data");
+                if (_stored.HasData(place, StoredLength)) { return true; } // else it is only preallocated
             }
+            else if ((entry & ~ReadsAsZeros) != 0) { RequireAligned(entry & ~ReadsAsZeros, "a cluster of zeros"); }
             _at += _header.ClusterBytes;
         }
         return false;
+    }
+
+    /// <param name="bitmap">The lower half marks subclusters with data, the upper half those with zeros.</param>
+    private uint AllocatedOf(ulong bitmap) => (bitmap & (bitmap >> Qcow2Header.SubclustersPerCluster)) == 0
+        ? (uint)(bitmap & uint.MaxValue) : throw Qcow2Header.Damage(_file, "a subcluster has both data and zeros");
+
+    private void ReadCluster(Span<byte> data)
+    {
+        _file.ReadAll(data[..StoredLength], "a cluster of data");
+        for (int at = 0, bit = 0; at < data.Length; at += SubclusterBytes, bit++)
+        {
+            if ((_allocated & (1U << bit)) == 0) { data[at..Math.Min(data.Length, at + SubclusterBytes)].Clear(); }
+        }
     }
 
     /// <summary>Checks an offset from the file. Reserved bits make it unaligned, or too large.</summary>
@@ -124,15 +153,18 @@ internal sealed class Qcow2Reader : IDiskReader
             : throw _file.CutOff("a compressed cluster");
     }
 
-    private void Inflate(int packedBytes, Span<byte> data)
+    private bool TryUnpack(int packedBytes, Span<byte> data)
     {
-        MemoryStream packed = new(_packed, 0, _file.Read(_packed.AsSpan(0, packedBytes)));
-        using DeflateStream stream = new(packed, CompressionMode.Decompress);
-        try { stream.ReadExactly(data); }
-        catch (Exception error) when (error is InvalidDataException or IOException)
+        if (_zstd is not null)
         {
-            throw _file.Refusal($"is cut off or damaged: the cluster at byte {_at} of the disk does not unpack");
+            _cluster ??= new byte[_header.ClusterBytes]; // the last one is packed whole, too
+            return _zstd.TryUnpack(_packed.AsSpan(0, packedBytes), _cluster)
+                && _cluster.AsSpan(0, data.Length).TryCopyTo(data);
         }
+        using DeflateStream stream = new(new MemoryStream(_packed, 0, packedBytes), CompressionMode.Decompress);
+        try { stream.ReadExactly(data); }
+        catch (Exception error) when (error is InvalidDataException or IOException) { return false; }
+        return true;
     }
 
     /// <summary>The part of a table that was read last.</summary>
@@ -141,7 +173,6 @@ internal sealed class Qcow2Reader : IDiskReader
         private readonly byte[] _bytes = new byte[Units.BlockBytes];
         private long _start, _end;
 
-        /// <summary>Returns an entry without its bit <see cref="Qcow2Header.Copied"/>.</summary>
         public ulong Entry(InputFile file, long table, long index)
         {
             long at = table + (index * sizeof(ulong));
@@ -151,7 +182,7 @@ internal sealed class Qcow2Reader : IDiskReader
                 _end = at + file.Read(_bytes);
                 if (at + sizeof(ulong) > _end) { throw file.CutOff("the end of a table"); }
             }
-            return BinaryPrimitives.ReadUInt64BigEndian(_bytes.AsSpan((int)(at - _start))) & ~Qcow2Header.Copied;
+            return BinaryPrimitives.ReadUInt64BigEndian(_bytes.AsSpan((int)(at - _start)));
         }
     }
 }

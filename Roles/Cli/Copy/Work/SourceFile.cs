@@ -23,13 +23,15 @@ internal sealed class SourceFile : ICopySource, IDisposable
     private long _dataBytes;
 
     /// <summary>Checks the whole structure of the file, unless it is a pipe. Blocks.</summary>
-    public SourceFile(CopyRun run, InputFile file, IDiskReader reader)
+    /// <param name="format">Tells apart the ways in which one file can be read.</param>
+    public SourceFile(CopyRun run, InputFile file, IDiskReader reader, string format = "")
     {
         (_run, _file, _reader) = (run, file, reader);
         DataKey? key = run.Parsed.GetValue(CopyOptions.DataKeyFile) is { } path ? ReadDataKey(path) : null;
         _dataBytes = reader.Begin(0);
         _cipher = key is null ? null : new ImageCipher(key);
-        Version = file.Version is null ? null : $"{file.Version} {reader is RawReader} {key?.Check:x}";
+        Version = file.Version is null || reader is RawReader { IsStream: true } ? null
+            : $"{file.Version} {reader is RawReader}{format} {key?.Check:x}";
     }
 
     public string Name => _file.Name;
