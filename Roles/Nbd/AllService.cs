@@ -24,7 +24,7 @@ internal static class AllService
     private const uint OwnerOnly = 0b001_111_111;
 
     public static async ReactorTask<ExitCode> RunAsync(FrontEndProcess process, FrontEndOptions options,
-        StreamAddress[] sockets, bool readOnly)
+        StreamAddress[] sockets, bool readOnly, bool isProxied)
     {
         ClusterSession session = process.Session;
         (session.ImageKeys.ServesManyImages, session.ImageKeys.PatienceNanos) = (true, session.TimeoutNanos);
@@ -47,7 +47,7 @@ internal static class AllService
         OperatorException? failure = await process.WaitForClusterAsync() ? await ReachAsync(process) : null;
         if (failure is null && !process.IsEnding)
         {
-            server.Open(fd => new ExportFinder(context, images, LocalPeer.PidOf(fd)));
+            server.Open(fd => new ExportFinder(context, images, NbdPeer.Of(fd, isProxied)));
             foreach (StreamAddress socket in sockets)
             {
                 process.Log.Info($"export of all images and snapshots{(readOnly ? ", read-only," : "")} at {socket}");

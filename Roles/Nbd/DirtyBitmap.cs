@@ -21,6 +21,9 @@ internal sealed record DirtyBitmap(string Name, ulong Snapshot, long SizeBytes)
 
     public string Context => Prefix + Name;
 
+    public OperatorException Replaced() =>
+        new(ExitCode.WrongState, $"snapshot '{Name}' was replaced while it was being opened");
+
     /// <summary>Finds the snapshot, and throws unless a backup can rely on the changes since.</summary>
     public static async ReactorTask<DirtyBitmap> FindAsync(ClusterSession session, ImageSpec export, string name)
     {

@@ -10,10 +10,10 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Nbd;
 
 /// <summary>Answers the questions of one connection from the cluster as it is now. No name is cached.</summary>
-/// <param name="pid">The client's process; 0 = unknown.</param>
-internal sealed class ExportFinder(ExportContext context, ImageTable images, int pid) : IExportFinder
+internal sealed class ExportFinder(ExportContext context, ImageTable images, NbdPeer peer) : IExportFinder
 {
     private ImageUse? _use;
+    private ImageUse? _since; // the snapshot of the bitmap, which is not removed while it is open
 
     public async ReactorTask<ExportAnswer> AskAsync(ExportQuestion question)
     {
@@ -27,32 +27,42 @@ internal sealed class ExportFinder(ExportContext context, ImageTable images, int
                 return new ExportAnswer { Text = "the name of an export is POOL/IMAGE or POOL/IMAGE@SNAP" };
             }
             subject = spec.ToString();
-            ImageUse use = await images.JoinAsync(spec, pid, deadline);
-            await LeaveAsync(); // only now: most often it is the same image
+            ImageUse use = await images.JoinAsync(spec, peer, deadline);
+            await LeaveAsync(saidGoodbye: false); // only now: most often it is the same image
             _use = use;
+            NbdExport export = new(subject, use, use.IsReadOnly)
+            {
+                Id = (use.Image.Id, use.Image.Snapshot),
+                Orphans = use.Orphans,
+                AllowsSeveral = peer.IsOneTool || use.IsReadOnly,
+            };
+            if (question.Chosen is { } bitmap && question.ChosenFor?.Id == export.Id)
+            {
+                _since = await images.JoinAsync(spec with { Snapshot = bitmap.Name }, peer, deadline);
+                if (_since.Image.Snapshot != bitmap.Snapshot) { throw bitmap.Replaced(); }
+            }
             return new ExportAnswer
             {
-                Export = new NbdExport(subject, use, use.IsReadOnly)
-                {
-                    Orphans = use.Orphans,
-                    AllowsSeveral = pid != 0 || use.IsReadOnly,
-                },
+                Export = export,
                 Bitmaps = question.WithBitmaps ? await BitmapsAsync(use.Image, deadline) : [],
             };
         }
         catch (OperatorException refusal)
         {
-            context.Log.Warn($"process {pid} does not get {subject}: {refusal.Message}");
+            context.Log.Warn($"process {peer.Pid} does not get {subject}: {refusal.Message}");
             bool isPolicy = refusal.Code is ExitCode.Permission || question.Name is null;
             uint error = isPolicy ? NbdWire.REP_ERR_POLICY : NbdWire.REP_ERR_UNKNOWN;
             return new ExportAnswer { Error = error, Text = refusal.Message };
         }
     }
 
-    public async ReactorTask LeaveAsync()
+    public async ReactorTask LeaveAsync(bool saidGoodbye)
     {
-        if (_use is { } use) { await images.LeaveAsync(use); }
-        _use = null;
+        // Both begin to close at once, so that the next tool finds either one closing, and waits for it.
+        ReactorTask since = _since is null ? ReactorTask.Completed : images.LeaveAsync(_since);
+        if (_use is { } use) { await images.LeaveAsync(use, saidGoodbye); }
+        await since;
+        (_use, _since) = (null, null);
     }
 
     /// <summary>Returns null for a wrong name. Its bytes reach neither the log nor the monitors.</summary>

@@ -12,11 +12,12 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Nbd;
 
 /// <summary>The open images and snapshots, by their ids. Each is open from its first connection to its last
-/// (docs/decisions/nbd-for-tools.md). A connection holds one, opens one more at a time, and ends only after that. So
-/// <see cref="NbdLimits.MaxConnections"/> limits both.</summary>
+/// (docs/decisions/nbd-for-tools.md). A connection holds its export and the snapshot of its bitmap, opens one more at a
+/// time, and ends only after that. So <see cref="NbdLimits.MaxConnections"/> limits both.</summary>
 internal sealed class ImageTable(ExportContext context)
 {
     private readonly List<ImageUse> _uses = [];
+    private readonly List<(NbdPeer Peer, ImageId Image, SeenImage Seen)> _brokenOff = []; // the oldest first
     private volatile ServedImage[] _images = []; // replaced, never changed: the thread of the metrics reads it
 
     public int Count => _images.Length;
@@ -28,8 +29,7 @@ internal sealed class ImageTable(ExportContext context)
         _images.SelectMany(image => new[] { image.Reader, image.Writer }).OfType<ImageClient>();
 
     /// <summary>Adds a connection to the image that has this name now, or throws.</summary>
-    /// <param name="pid">The client's process; 0 = unknown, and unlike every other.</param>
-    public async ReactorTask<ImageUse> JoinAsync(ImageSpec spec, int pid, long deadline)
+    public async ReactorTask<ImageUse> JoinAsync(ImageSpec spec, NbdPeer peer, long deadline)
     {
         (ImageId id, ulong snapshot) = await ResolveAsync(spec, deadline);
         ServedImage? image;
@@ -44,20 +44,26 @@ internal sealed class ImageTable(ExportContext context)
             await OpenAsync(image, spec, deadline);
             image.Changes--;
         }
-        ImageUse? use = pid == 0 ? null : _uses.Find(one => one.Image == image && one.Pid == pid);
-        if (use is null) { _uses.Add(use = new ImageUse(context, image, spec.ToString(), pid)); }
+        ImageUse? use = peer.IsOneTool ? _uses.Find(one => one.Image == image && one.Peer == peer) : null;
+        if (use is null)
+        {
+            _uses.Add(use = new ImageUse(context, image, spec.ToString(), peer));
+            Recall(use);
+        }
         use.Connections++;
         return use;
     }
 
     /// <summary>Takes away a connection that has no I/O in flight, and closes the clients that only it used.</summary>
-    public async ReactorTask LeaveAsync(ImageUse use)
+    /// <param name="saidGoodbye">False if the client may connect again by itself, with all that it has read.</param>
+    public async ReactorTask LeaveAsync(ImageUse use, bool saidGoodbye = false)
     {
         if (--use.Connections > 0) { return; }
         ServedImage image = use.Image;
         image.Changes++;
         await context.Reactor.Delay(1); // the call may come from within a client that hands back its last I/O
         await use.GiveBackAsync();
+        if (!saidGoodbye) { Remember(use); }
         _ = _uses.Remove(use);
         if (!_uses.Exists(one => one.Image == image)) { await CloseAsync(image); }
         image.Changes--;
@@ -81,6 +87,21 @@ internal sealed class ImageTable(ExportContext context)
             if (client.Outstanding > 0) { client.FailAll(Errno.ShutDown); } else { client.CancelOpen(); }
         }
         return ios;
+    }
+
+    private void Remember(ImageUse use)
+    {
+        if (use is not { IsReadOnly: false, Peer.IsOneTool: true, Seen: { } seen }) { return; }
+        if (_brokenOff.Count == NbdLimits.MaxBrokenOff) { _brokenOff.RemoveAt(0); }
+        _brokenOff.Add((use.Peer, use.Image.Id, seen));
+    }
+
+    private void Recall(ImageUse use)
+    {
+        int index = _brokenOff.FindIndex(one => one.Peer == use.Peer && one.Image == use.Image.Id);
+        if (index < 0 || use.IsReadOnly) { return; }
+        use.Seen = _brokenOff[index].Seen;
+        _brokenOff.RemoveAt(index);
     }
 
     private async ReactorTask<(ImageId Id, ulong Snapshot)> ResolveAsync(ImageSpec spec, long deadline)

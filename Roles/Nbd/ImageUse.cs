@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Nbd;
 /// Reading --first change--> Taking --the image is free, and as the process has read it--> Writing
 ///                              +-----otherwise--> Refused: reads go on, and every change fails
 /// </code></summary>
-internal sealed class ImageUse(ExportContext context, ServedImage image, string name, int pid)
+internal sealed class ImageUse(ExportContext context, ServedImage image, string name, NbdPeer peer)
     : IImage, IImageFaultListener
 {
     private const long CatchUpNanos = Units.NanosPerSecond;
@@ -22,18 +22,20 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     private readonly List<ImageIo> _held = []; // while Taking; each connection limits its own
     private Stage _stage;
     private ImageClient? _writer;
-    private ImageInfo? _atFirstRead;
     private Errno _refusal;
 
     private enum Stage : byte { Reading, Taking, Writing, Refused }
 
     public ServedImage Image => image;
-    public int Pid => pid;
+    public NbdPeer Peer => peer;
     public int Connections { get; set; }
     public NbdOrphans Orphans { get; } = new();
     public string Name => name;
     public long SizeBytes => image.Reader.SizeBytes;
     public bool IsReadOnly => context.IsReadOnly || image.Snapshot != 0;
+
+    /// <summary>Null as long as the process knows nothing of the contents.</summary>
+    public SeenImage? Seen { get; set; }
 
     public void Submit(ImageIo io)
     {
@@ -41,7 +43,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         else if (_stage == Stage.Taking) { _held.Add(io); }
         else if (!io.IsChange)
         {
-            if (io.Op != ImageOp.Flush) { _atFirstRead ??= image.Reader.Info; }
+            if (io.Op != ImageOp.Flush) { Seen ??= SeenImage.Of(image.Reader.Info); }
             image.Reader.Submit(io);
         }
         else if (_stage == Stage.Refused) { Fail(io, _refusal); }
@@ -63,10 +65,15 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     public async ReactorTask GiveBackAsync()
     {
         if (_writer is null) { return; }
+        ulong generation = _writer.Generation;
         await _writer.CloseAsync();
         // The next process must not find this owner in the map: after a read it could not write.
         long deadline = context.Reactor.NowNanos + CatchUpNanos;
         if (!context.IsStopping) { _ = await context.Authority.WaitForMapAsync(deadline); }
+        if (_stage == Stage.Writing)
+        {
+            Seen = SeenImage.Of(image.Reader.Info) with { HasWriters = false, OwnerGeneration = generation };
+        }
         if (image.Writer == _writer) { image.Writer = null; }
         _writer = null;
     }
@@ -74,7 +81,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     /// <summary>The process keeps its failed client, and so never takes the image back.</summary>
     void IImageFaultListener.OnImageFault(Errno status, string text)
     {
-        context.Log.Warn($"process {pid} has lost the image {name}: {text}");
+        context.Log.Warn($"process {peer.Pid} has lost the image {name}: {text}");
         image.Writer = null;
     }
 
@@ -100,9 +107,10 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         }
         catch (OperatorException refusal)
         {
-            context.Log.Warn($"process {pid} cannot write to the image {name}: {refusal.Message}");
+            context.Log.Warn($"process {peer.Pid} cannot write to the image {name}: {refusal.Message}");
             await GiveBackAsync();
-            _refusal = refusal.Code is ExitCode.WrongState or ExitCode.Permission ? Errno.ReadOnly : Errno.Io;
+            _refusal = context.IsStopping ? Errno.ShutDown
+                : refusal.Code is ExitCode.WrongState or ExitCode.Permission ? Errno.ReadOnly : Errno.Io;
             _stage = Stage.Refused;
         }
         foreach (ImageIo io in _held)
@@ -125,19 +133,19 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         }
         if (image.Writer is not null) { throw NotFree("another process writes to it through this server"); }
         RequireNoHost(before);
-        if (_atFirstRead is { HasWriters: true })
+        if (Seen is { HasWriters: true })
         {
             throw NotFree("it had a writer when this process read it: stop that one, or end a dead one with "
                 + $"'fastblock image fence {spec}'");
         }
-        if (_atFirstRead is not null && _atFirstRead.OwnerGeneration != before.OwnerGeneration) { throw Outdated(); }
+        if (Seen is not null && Seen.OwnerGeneration != before.OwnerGeneration) { throw Outdated(); }
         image.Writer = _writer = context.NewClient();
         await context.OpenAsync(_writer, spec, ImageOpenMode.Write, deadline);
         // Commands may have come between the checks and the grant.
         ImageInfo after = _writer.Info;
         if (after.Id != image.Id) { throw NotFree("it was replaced while it was being taken"); }
         RequireNoHost(after);
-        if (_atFirstRead is { } read
+        if (Seen is { } read
             && (read.ClosedGeneration != after.ClosedGeneration || read.SizeGeneration != after.SizeGeneration))
         {
             throw Outdated();

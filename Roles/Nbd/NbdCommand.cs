@@ -29,6 +29,11 @@ internal static class NbdCommand
                 + "name. For tools such as qemu-img and nbdcopy. Needs --socket.",
             Arity = ArgumentArity.Zero,
         };
+        Option<bool> proxied = new("--proxied")
+        {
+            Description = "With --all: tools connect through a proxy. Only one connection writes to an image.",
+            Arity = ArgumentArity.Zero,
+        };
         Option<string[]> listen = new("--listen")
         {
             Description = "TCP address, or path of a unix socket (anything with a slash); may be given several times. "
@@ -86,7 +91,7 @@ internal static class NbdCommand
             "fastblock nbd vol/demo@tuesday --changed-since monday", "fastblock nbd --all --socket all.sock");
         nbd.Arguments.Add(image);
         foreach (Option option in (Option[])[listen, socket, readOnly, takeOver, export, cores, metrics, tls, tlsDir,
-            since, all, CommonOptions.ImageKey])
+            since, all, proxied, CommonOptions.ImageKey])
         {
             nbd.Options.Add(option);
         }
@@ -96,6 +101,7 @@ internal static class NbdCommand
             if (result.GetResult(all) is not { Implicit: false })
             {
                 if (!hasImage) { result.AddError("'fastblock nbd' needs POOL/IMAGE"); }
+                if (result.GetResult(proxied) is { Implicit: false }) { result.AddError("--proxied needs --all"); }
                 return;
             }
             if (hasImage) { result.AddError("--all takes no POOL/IMAGE: each client names its own"); }
@@ -117,8 +123,8 @@ internal static class NbdCommand
             {
                 StreamAddress[] sockets = Array.ConvertAll(parsed.GetRequiredValue(socket), SocketOf);
                 FrontEndOptions common = new("nbd") { Reload = reload, MetricsAddress = metricsAddress };
-                return FrontEndProcess.Run(parsed, common,
-                    process => AllService.RunAsync(process, common, sockets, parsed.GetValue(readOnly)));
+                return FrontEndProcess.Run(parsed, common, process => AllService.RunAsync(process, common, sockets,
+                    parsed.GetValue(readOnly), parsed.GetValue(proxied)));
             }
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             NbdServeOptions options = new()

@@ -17,6 +17,8 @@ internal sealed partial class NbdConnection
     void IImageIoListener.OnCompleted(ImageIo io)
     {
         NbdRequest request = (NbdRequest)io.Owner!;
+        if (io.Status == Errno.ShutDown && !_isStopping) { Stop(); } // the image's waits end before this core is told
+        _hasLostImage |= io.Status is Errno.Stale or Errno.NotFound;
         request.IosInFlight--;
         if (io.Status != Errno.None && request.Error == NbdError.None)
         {
@@ -50,8 +52,11 @@ internal sealed partial class NbdConnection
     {
         if (request.Error != NbdError.None)
         {
-            _server.Stats.Errors++;
-            if (request.IsHeadSent) { _stream.Abort(); } else { SendError(request); }
+            // A client repeats an unanswered command at the next server. An error would reach its guest.
+            bool isCutOff = _isStopping && request.Error == NbdError.ESHUTDOWN && !_hasLostImage;
+            if (!isCutOff) { _server.Stats.Errors++; }
+            if (request.IsHeadSent) { _stream.Abort(); }
+            else if (!isCutOff) { SendError(request); }
         }
         else if (request.Type is not (NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS))
         {

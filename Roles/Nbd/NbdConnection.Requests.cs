@@ -40,8 +40,8 @@ internal sealed partial class NbdConnection
         ulong offset = BinaryPrimitives.ReadUInt64BigEndian(header[16..]);
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[24..]);
         bool isWrite = type is NbdWire.CMD_WRITE or NbdWire.CMD_TRIM or NbdWire.CMD_WRITE_ZEROES;
-        if (isWrite && _line is not null
-            && _orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), _server.Reactor.NowNanos))
+        if ((isWrite || type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS) && _line is not null
+            && _orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), _server.Reactor.NowNanos, isWrite))
         {
             _waitsForOrphans = true;
             Block();
@@ -58,6 +58,7 @@ internal sealed partial class NbdConnection
         consumed += NbdWire.RequestBytes;
         if (type == NbdWire.CMD_DISC)
         {
+            _saidGoodbye = true;
             Drain();
             return false;
         }
@@ -306,9 +307,9 @@ internal sealed partial class NbdConnection
             Block();
             return false;
         }
-        if (_finder is not null && _piecesInFlight > 0 && _dataBuffer.IsScarce)
+        if (_piecesInFlight > 0 && _dataBuffer.IsScarce)
         {
-            // The budget counts bytes. Small writes that wait for one pool could take the buffers of all other exports.
+            // The budget counts bytes. Small writes that wait could take the buffers of all other connections.
             _dataBuffer.Release();
             _dataBuffer = null;
             Block(); // until one of the pieces has ended

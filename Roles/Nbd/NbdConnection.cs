@@ -37,7 +37,10 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private bool _isClosing;
     private bool _isStreamClosed;
     private bool _hasEnded;
-    private bool _hasHungUp; // true if the client has gone without NBD_CMD_DISC
+    private bool _hasHungUp; // true if the client has gone, and its waiting I/O is dropped
+    private bool _saidGoodbye; // true after NBD_CMD_DISC
+    private bool _hasLostImage;
+    private long _graceEnds; // time at which a client that has left after its goodbye counts as hung up; 0 = none
     private bool _waitsForOrphans;
     private NbdLine? _line;     // state of this connection for the other cores
     private NbdOrphans? _orphans;
@@ -92,9 +95,9 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     /// <see cref="Stop"/> none starts.</summary>
     public bool IsQuiet => _requestsInFlight == 0 && !_waitsForFinder;
 
-    /// <summary>Ends the connection because the server stops. Commands in flight are still answered. Reads that wait
-    /// for the client to take the beginning of their answer are not: that could take forever. Nor does the server wait
-    /// for a client that does not leave.</summary>
+    /// <summary>Ends the connection because the server stops. Commands in flight are still answered. Those that
+    /// wait for room or for the client are not: that could take forever. Nor does the server wait for a client that
+    /// does not leave.</summary>
     public void Stop()
     {
         _isStopping = true;
@@ -142,6 +145,11 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             long give = _unsentBytes - Math.Min(_unsentBytes, _isStreamClosed ? 0 : _stream.QueuedBytes);
             _unsentBytes -= give;
             GiveBudget(give);
+        }
+        if (_graceEnds != 0 && !_hasHungUp && _server.Reactor.NowNanos >= _graceEnds)
+        {
+            _hasHungUp = true;
+            OnClientLeft();
         }
         if (_isStreamClosed) { return; }
         ResumeReads();
@@ -210,7 +218,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     {
         _hasHungUp |= _phase != NbdPhase.Ending;
         Drain();
-        WithdrawIfHungUp();
+        OnClientLeft();
     }
 
     void IByteStreamHandler.OnClosed()
@@ -222,16 +230,25 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         DropPartialWrite();
         FailPausedReads();
         EndIfIdle();
-        WithdrawIfHungUp();
+        OnClientLeft();
     }
 
     /// <summary>A blocked connection reads nothing, and so hears of no end.</summary>
     bool IImageIoListener.IsAbandoned(ImageIo io) =>
         _hasHungUp || (_isBlocked && _phase != NbdPhase.Ending && _stream.IsPeerGone);
 
-    private void WithdrawIfHungUp()
+    /// <summary>The protocol wants the commands before a goodbye done. So they may still wait for some time, and the
+    /// client's successor waits behind them. A successor at another server of a shared image would not.</summary>
+    private void OnClientLeft()
     {
-        if (_hasHungUp && _requestsInFlight > 0) { _export.Image.Withdraw(); }
+        if (_requestsInFlight == 0) { return; }
+        if (_saidGoodbye && _graceEnds == 0)
+        {
+            _graceEnds = _server.Reactor.NowNanos + NbdLimits.FarewellNanos;
+            _hasHungUp |= _export.Image.Info is { Writers.Most: > 1 };
+            _line?.HoldReadsUntil(_graceEnds);
+        }
+        if (_hasHungUp) { _export.Image.Withdraw(); }
     }
 
     /// <summary>Ends the connection without answers: the client broke the protocol.</summary>
@@ -392,7 +409,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private async ReactorTask LeaveAsync(IExportFinder finder)
     {
         (_finder, _waitsForFinder) = (null, true);
-        await finder.LeaveAsync();
+        await finder.LeaveAsync(_saidGoodbye);
         _waitsForFinder = false;
         EndIfIdle();
     }

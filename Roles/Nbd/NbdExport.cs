@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Client.Images;
 
 namespace Fastblock.Roles.Nbd;
@@ -10,6 +11,9 @@ internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyB
     public string Name { get; } = name;
     public IImage Image { get; } = image;
     public bool IsReadOnly { get; } = readOnly || image.IsReadOnly;
+
+    /// <summary>Tells the exports of a server apart, whatever their names. A server with one needs none.</summary>
+    public (ImageId Image, ulong Snapshot) Id { get; init; }
 
     /// <summary>Null = the export offers none.</summary>
     public DirtyBitmap? Bitmap { get; } = bitmap;

@@ -5,7 +5,6 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Fastblock.Native.Base;
-using Fastblock.Roles.Client.Images;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -30,7 +29,10 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
     private int _options;
     private int _maxOptions = NbdLimits.MaxOptions;
     private int _skipBytes;
-    private IImage? _contextsOf;
+    private NbdExport? _contextsOf;
+
+    /// <summary>The answer to an INFO that was the last option. A GO for that name gets the same.</summary>
+    private (string Name, NbdExport Export, long SizeBytes)? _told;
 
     /// <summary>Valid after <see cref="HandshakeStep.Ask"/>.</summary>
     public ExportQuestion Question { get; private set; }
@@ -106,6 +108,7 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
         }
         uint option = BinaryPrimitives.ReadUInt32BigEndian(input[8..]);
         uint length = BinaryPrimitives.ReadUInt32BigEndian(input[12..]);
+        if (option != NbdWire.OPT_GO) { _told = null; }
         if (length > NbdLimits.MaxOptionBytes)
         {
             if (length > NbdLimits.MaxSkippedOptionBytes || option == NbdWire.OPT_EXPORT_NAME)
@@ -196,17 +199,19 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
         return answer;
     }
 
+    private ExportAnswer? FindToServe(string name) => Find(new(name, Chosen: Bitmap, ChosenFor: _contextsOf));
+
     private HandshakeStep Choose(NbdExport export)
     {
         // Contexts hold only for the image for which they were set. Its name may have gone to another one since.
-        if (export.Image != _contextsOf) { (HasAllocation, Bitmap) = (false, null); }
+        if (export.Id != _contextsOf?.Id) { (HasAllocation, Bitmap) = (false, null); }
         Export = export;
         return HandshakeStep.Transmission;
     }
 
     private HandshakeStep OnExportName(ReadOnlySpan<byte> data)
     {
-        if (Find(new ExportQuestion(Utf8.GetString(data))) is not { } answer) { return HandshakeStep.Ask; }
+        if (FindToServe(Utf8.GetString(data)) is not { } answer) { return HandshakeStep.Ask; }
         if (answer.Export is not { } export) { return HandshakeStep.Refuse; }
         U64((ulong)export.Image.SizeBytes);
         U16(export.TransmissionFlags(IsStructured));
@@ -247,8 +252,14 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
             Reply(option, NbdWire.REP_ERR_INVALID);
             return HandshakeStep.More;
         }
-        if (Find(new ExportQuestion(name)) is not { } answer) { return HandshakeStep.Ask; }
-        if (answer.Export is not { } export) { return Refuse(option, answer); }
+        if (_told?.Name != name)
+        {
+            _told = null; // the finder gives that export back
+            if (FindToServe(name) is not { } answer) { return HandshakeStep.Ask; }
+            if (answer.Export is not { } found) { return Refuse(option, answer); }
+            _told = (name, found, found.Image.SizeBytes);
+        }
+        (_, NbdExport export, long sizeBytes) = _told!.Value;
         for (data = data[sizeof(ushort)..]; !data.IsEmpty; data = data[sizeof(ushort)..])
         {
             ushort wanted = BinaryPrimitives.ReadUInt16BigEndian(data);
@@ -266,7 +277,7 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
         U32(NbdLimits.MaxRequestBytes);
         Reply(option, NbdWire.REP_INFO, 12);
         U16(NbdWire.INFO_EXPORT);
-        U64((ulong)export.Image.SizeBytes);
+        U64((ulong)sizeBytes);
         U16(export.TransmissionFlags(IsStructured));
         Reply(option, NbdWire.REP_ACK);
         return option == NbdWire.OPT_GO ? Choose(export) : HandshakeStep.More;
@@ -308,7 +319,7 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
         }
         if (answer.Export is not { } export) { return Refuse(option, answer); }
         if (allocation) { NameContext(option, isSet ? AllocationId : 0, BaseAllocation); }
-        if (isSet) { (HasAllocation, _contextsOf) = (allocation, export.Image); }
+        if (isSet) { (HasAllocation, _contextsOf) = (allocation, export); }
         foreach (DirtyBitmap one in answer.Bitmaps.Where(one => allBitmaps || bitmaps.Contains(one.Context)))
         {
             NameContext(option, isSet ? BitmapId : 0, one.Context);

@@ -41,6 +41,9 @@ internal static class NbdLimits
     /// <summary>Maximum number of connections of one server; further ones are closed at once.</summary>
     public const int MaxConnections = 256;
 
+    /// <summary>Maximum number of processes whose knowledge of an image is kept after their connection broke.</summary>
+    public const int MaxBrokenOff = 4096;
+
     /// <summary>Silence after which the kernel checks whether a client still exists.</summary>
     public const int KeepAliveSeconds = 60;
 

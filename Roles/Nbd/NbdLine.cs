@@ -14,6 +14,7 @@ internal sealed class NbdLine(IByteStream stream)
     private readonly LinkedList<NbdRequest> _writes = new(); // in flight, in order of arrival
     private long _oldestNanos; // 0 = none is in flight
     private ulong _places;     // set once the client has gone
+    private long _holdsReadsUntil;
     private bool _isGone;
 
     /// <summary>Returns the places of a range: a bit for each place, by its number modulo 64. The range
@@ -34,6 +35,13 @@ internal sealed class NbdLine(IByteStream stream)
         FindPlaces();
         Volatile.Write(ref _isGone, true);
     }
+
+    /// <summary>Own core: called when the client has left writes behind that may still be done until that
+    /// time.</summary>
+    public void HoldReadsUntil(long nanos) => Volatile.Write(ref _holdsReadsUntil, nanos);
+
+    /// <summary>Any thread: true if reads must wait for the orphans of this connection, as writes do.</summary>
+    public bool HoldsReads(long nowNanos) => nowNanos < Volatile.Read(ref _holdsReadsUntil);
 
     /// <summary>Own core: called when a write, trim or write of zeros starts.</summary>
     public void OnBegun(NbdRequest request)

@@ -23,12 +23,15 @@ internal sealed class NbdOrphans
 
     /// <summary>True if the client of another connection than <paramref name="own"/> has gone, and left a write behind
     /// that may overlap this one.</summary>
-    /// <param name="places">Places of the new write, from <see cref="NbdLine.PlacesOf"/>.</param>
-    public bool AreThere(NbdLine own, ulong places, long nowNanos)
+    /// <param name="places">Places of the new command, from <see cref="NbdLine.PlacesOf"/>.</param>
+    public bool AreThere(NbdLine own, ulong places, long nowNanos, bool isWrite = true)
     {
         foreach (NbdLine line in Volatile.Read(ref _lines))
         {
-            if (line != own && line.IsOrphan(places, nowNanos)) { return true; }
+            if (line != own && (isWrite || line.HoldsReads(nowNanos)) && line.IsOrphan(places, nowNanos))
+            {
+                return true;
+            }
         }
         return false;
     }

@@ -131,7 +131,11 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
 
     public void OnIterationEnd()
     {
-        for (int i = _connections.Count - 1; i >= 0; i--) { _connections[i].OnIterationEnd(); }
+        // A call may end several connections.
+        for (int i = _connections.Count - 1; i >= 0; i = Math.Min(i, _connections.Count) - 1)
+        {
+            _connections[i].OnIterationEnd();
+        }
         if (_isStopping && !_quiet.IsSet && IsQuiet) { _quiet.Set(true); }
     }
 

@@ -28,6 +28,7 @@ internal sealed class NbdService : IImageFaultListener
     private readonly NbdServeOptions _options;
     private readonly ReactorSignal<ImageOpenResult> _opened = new();
     private NbdTls? _tls;
+    private MultiCoreImage? _since; // the snapshot of the bitmap, which is not removed while it is open
     private string _why = "";
 
     private NbdService(FrontEndProcess process, NbdServeOptions options) =>
@@ -73,7 +74,8 @@ internal sealed class NbdService : IImageFaultListener
             return ExitCode.Ok;
         }
         DirtyBitmap? bitmap = await FindBitmapAsync(server);
-        OpenAsync(image).Start();
+        if (bitmap is not null) { _since = new MultiCoreImage(cores.First.Images, isShared: false); }
+        OpenAsync(image, bitmap).Start();
         ImageOpenResult opened = await _opened;
         if (_process.IsEnding)
         {
@@ -83,7 +85,7 @@ internal sealed class NbdService : IImageFaultListener
         }
         if (!opened.IsOk)
         {
-            await server.QuiesceAsync();
+            await StopAsync(server, others, image: null);
             await server.EndAsync();
             string option = opened.Status == Errno.Busy && Mode == ImageOpenMode.Shared
                 && image.First.Info.Writers.Open.Length == 0 ? "; --take-over fences it off and continues" : "";
@@ -142,22 +144,36 @@ internal sealed class NbdService : IImageFaultListener
         }
     }
 
-    private async ReactorTask OpenAsync(MultiCoreImage image)
+    private async ReactorTask OpenAsync(MultiCoreImage image, DirtyBitmap? bitmap)
     {
-        ImageOpenResult result = await image.OpenAsync(_options.Image.Pool, _options.Image.NameInPool, Mode,
-            ClientDescription.Of("nbd"), _session.LeftNanos);
+        ImageOpenResult result = new(Errno.None, "");
+        if (bitmap is not null)
+        {
+            result = await OpenAsync(_since!, _options.Image with { Snapshot = bitmap.Name }, ImageOpenMode.ReadOnly);
+            if (result.IsOk && _since!.First.Snapshot != bitmap.Snapshot)
+            {
+                result = new ImageOpenResult(Errno.Stale, bitmap.Replaced().Message);
+            }
+            _session.RenewTimeout(); // a slow key must not use up the time for the image
+        }
+        if (_process.IsEnding) { result = new ImageOpenResult(Errno.Canceled, "stopped"); }
+        if (result.IsOk) { result = await OpenAsync(image, _options.Image, Mode); }
         if (!_opened.IsSet) { _opened.Set(result); }
     }
+
+    private ReactorTask<ImageOpenResult> OpenAsync(MultiCoreImage image, ImageSpec spec, ImageOpenMode mode) =>
+        image.OpenAsync(spec.Pool, spec.NameInPool, mode, ClientDescription.Of("nbd"), _session.LeftNanos);
 
     private ReactorTask<bool> StopInTimeAsync(NbdServer server, NbdCores others, MultiCoreImage? image) =>
         _process.StopInTimeAsync(StopAsync(server, others, image), StopNanos);
 
-    private static async ReactorTask StopAsync(NbdServer server, NbdCores others, MultiCoreImage? image)
+    private async ReactorTask StopAsync(NbdServer server, NbdCores others, MultiCoreImage? image)
     {
         image?.First.EndWaits();
         await server.QuiesceAsync();
         await others.QuiesceAsync();
         if (image is not null) { await image.CloseAsync(); }
+        if (_since is not null) { await _since.CloseAsync(); }
     }
 
     private ImageOpenMode Mode => _options.ReadOnly ? ImageOpenMode.ReadOnly

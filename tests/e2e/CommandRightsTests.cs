@@ -112,6 +112,7 @@ public sealed class CommandRightsTests
         ("?snap rollback vol/read@s", "manage admin"),
         ("?group snap rollback vol/g@g", "manage admin"),
         ("image merge-diff", Offline),
+        ("image check-diff", Offline),
         ("?snap rm vol/read@g", "manage admin"),
         ("?snap purge vol/write", "manage admin"),
         ("group rm vol/g", "manage admin"),

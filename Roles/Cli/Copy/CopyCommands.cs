@@ -9,7 +9,8 @@ internal static class CopyCommands
     [
         FlattenCommand.Create(),
         ImportCommands.CreateImport(), ExportCommands.CreateExport(), ImportCommands.CreateCopy(),
-        DiffCommand.Create(), ExportCommands.CreateExportDiff(), ImportDiffCommand.Create(), MergeDiffCommand.Create(),
+        DiffCommand.Create(), ExportDiffCommand.Create(), ImportDiffCommand.Create(), MergeDiffCommand.Create(),
+        CheckDiffCommand.Create(),
     ];
 
     public static Command[] OfSnap() => [RollbackCommands.CreateForImage()];

@@ -10,36 +10,27 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy;
 
-/// <summary><c>fastblock image export</c> and <c>image export-diff</c>.</summary>
+/// <summary><c>fastblock image export</c>, and the steps that <c>image export-diff</c> shares.</summary>
 internal static class ExportCommands
 {
-    private const string Diff = "diff";
-
-    private static readonly Option<bool> Ciphertext = new("--ciphertext")
+    public static readonly Option<bool> Ciphertext = new("--ciphertext")
     {
         Description = "For an encrypted image: the file is its ciphertext. No key is needed until the import.",
     };
 
-    public static Command CreateExport() => Create(new ManualCommand("export",
-        "Write a snapshot or an image as a raw or qcow2 disk.", "fastblock image export vol/vm1@monday vm1.qcow2",
-        "fastblock image export vol/vm1@monday vm1.raw --rate 200M"), isDiff: false);
-
-    public static Command CreateExportDiff() => Create(new ManualCommand("export-diff",
-        "Write the changes between two snapshots, in the format of 'rbd export-diff'.",
-        "fastblock image export-diff vol/vm1@monday full.diff",
-        "fastblock image export-diff --from-snap monday vol/vm1@tuesday tuesday.diff"), isDiff: true);
-
-    private static ManualCommand Create(ManualCommand command, bool isDiff)
+    public static Command CreateExport()
     {
+        ManualCommand command = new("export", "Write a snapshot or an image as a raw or qcow2 disk.",
+            "fastblock image export vol/vm1@monday vm1.qcow2",
+            "fastblock image export vol/vm1@monday vm1.raw --rate 200M");
         Argument<string> image = CopyOptions.Source(), file = CopyOptions.Named("FILE", "A file, or - for stdout.");
-        return command.With([image, file], isDiff ? CopyOptions.FromSnap : CopyOptions.Format, CopyOptions.Force,
+        return command.With([image, file], CopyOptions.Format, CopyOptions.Force,
             CopyOptions.Plain, Ciphertext, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress)
             .Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             string path = parsed.GetRequiredValue(file);
-            string format = isDiff ? Diff
-                : parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfExport(path);
+            string format = parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfExport(path);
             CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, Ciphertext);
             CopyResult.RequirePrintable(parsed, path);
             using OutputFile output = OutputFile.Open(path, parsed.GetValue(CopyOptions.Force));
@@ -50,19 +41,24 @@ internal static class ExportCommands
     private static async ReactorTask<ExitCode> ExportAsync(CopyRun run, ImageSpec spec, OutputFile file, string path,
         string format)
     {
-        string? fromSnap = CopyOptions.FromSnapOf(run.Parsed);
         ImageInfo info = await run.FindAsync(spec);
         IImageKeys? keys = KeysFor(run, spec, info);
-        SourceImage source = await SourceImage.OpenAsync(run, spec, info, keys, fromSnap);
+        SourceImage source = await SourceImage.OpenAsync(run, spec, info, keys);
         await source.RequireStillAsync();
         DiskWriter writer = format switch
         {
-            Diff => new DiffWriter(file, new DiffHeader(fromSnap ?? "", spec.Snapshot ?? "", source.SizeBytes)),
             DiskFormats.Qcow2 => new Qcow2Writer(file, source.SizeBytes),
             _ => new RawWriter(file, source.SizeBytes),
         };
         if (writer is Qcow2Writer stream && !file.IsDraft) { await source.Extents(0).WalkAsync(stream.Reserve); }
-        string version = $"{format} {fromSnap} {spec} {(keys is null ? "ciphertext" : "plain")} {source.Version}";
+        string version = $"{format}  {spec} {(keys is null ? "ciphertext" : "plain")} {source.Version}";
+        return await WriteAsync(run, spec, source, writer, file, path, version);
+    }
+
+    /// <param name="version">Names the contents and their format, so that only the same export uses the draft.</param>
+    public static async ReactorTask<ExitCode> WriteAsync(CopyRun run, ImageSpec spec, SourceImage source,
+        DiskWriter writer, OutputFile file, string path, string version)
+    {
         long from = await run.BlockAsync(() => file.Resume(version, writer.State));
         if (from == 0) { await run.BlockAsync(writer.Begin); }
         long bytes = await run.CopyAsync(source.Extents(from), batch => run.BlockAsync(() => writer.Write(batch)),
@@ -81,7 +77,7 @@ internal static class ExportCommands
 
     /// <summary>Lets plain text leave an encrypted image only if the command line says so.</summary>
     /// <returns>Null for ciphertext.</returns>
-    private static IImageKeys? KeysFor(CopyRun run, ImageSpec spec, ImageInfo info)
+    public static IImageKeys? KeysFor(CopyRun run, ImageSpec spec, ImageInfo info)
     {
         if (run.Parsed.GetValue(Ciphertext))
         {

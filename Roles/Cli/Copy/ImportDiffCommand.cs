@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using System.IO;
 using System.Linq;
 using System.Text;
 using Fastblock.Native.Base;
@@ -17,40 +18,61 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Cli.Copy;
 
 /// <summary><c>fastblock image import-diff</c>. The source in its mark begins with the id of the base snapshot, so that
-/// an unfinished image takes only diffs from that base.</summary>
-internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, DiffReader diff, ImageSpec spec, string? from,
-    string? to)
+/// an unfinished image takes only diffs from that base. The chain in a folder counts as one diff of a whole
+/// disk.</summary>
+/// <param name="name">Names the file or the folder.</param>
+internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffReader diff, string name, ImageSpec spec,
+    string? from, string? to)
 {
     /// <summary>Number of records that the estimate of the room reads at a time.</summary>
     private const int RecordsAtOnce = 4096;
 
+    public static readonly Option<string?> To = new("--to")
+    {
+        Description = "For a folder: the snapshot at which the chain ends. Without it: the last one that is there.",
+        HelpName = "SNAP",
+    };
+
     private SnapshotStatus? _base;
 
+    private DiffChain? Chain => diff as DiffChain;
     private string Prefix => $"{_base?.Record.Id ?? 0} ";
     private string Rollback => $"'fastblock snap rollback {spec}@{from}'";
 
     public static Command Create()
     {
-        Argument<string> file = CopyOptions.Named("FILE", "The diff, or - for stdin."), image = CopyOptions.Named(
+        Argument<string> file = FileOrFolder(), image = CopyOptions.Named(
             "POOL/IMAGE", "The image. A diff that begins at no snapshot makes it, unless it exists without data.");
         ManualCommand import = new("import-diff",
-            "Apply a diff of fastblock or rbd to an image, and take the snapshot at which the diff ends.",
+            "Apply a diff of fastblock or rbd, or restore and verify a folder of them. Take the snapshot at the end.",
             "fastblock image import-diff full.diff vol/restored",
-            "fastblock image import-diff tuesday.diff vol/restored");
-        return import.With([file, image], CopyOptions.Encrypt, CopyOptions.Plain, CopyOptions.DataKeyFile,
+            "fastblock image import-diff tuesday.diff vol/restored",
+            "fastblock image import-diff /backup/vm1 vol/restored --to tuesday");
+        return import.With([file, image], To, CopyOptions.Encrypt, CopyOptions.Plain, CopyOptions.DataKeyFile,
             CopyOptions.WithoutRoom, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
             CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, CopyOptions.DataKeyFile);
-            using InputFile input = SourceFile.Open(parsed, parsed.GetRequiredValue(file));
-            DiffReader diff = new(input);
-            string? from = LocalName(diff.Header.From), to = LocalName(diff.Header.To);
-            return CopyRun.Run(parsed, async run =>
+            string path = parsed.GetRequiredValue(file);
+            if (IsFolder(parsed, path))
             {
-                using SourceFile source = await run.BlockAsync(() => new SourceFile(run, input, diff));
-                return await new ImportDiffCommand(run, source, diff, spec, from, to).RunAsync();
-            });
+                using DiffFolder folder = new(path);
+                DiffChain chain = folder.FindChain(parsed.GetValue(To));
+                return Run(parsed, chain.Newest, chain, path, spec);
+            }
+            using InputFile input = SourceFile.Open(parsed, path);
+            return Run(parsed, input, new DiffReader(input), input.Name, spec);
         });
+    }
+
+    public static Argument<string> FileOrFolder() =>
+        CopyOptions.Named("FILE", "A diff, - for stdin, or a folder whose files *.diff are a chain.");
+
+    public static bool IsFolder(ParseResult parsed, string path)
+    {
+        bool isFolder = path != "-" && Directory.Exists(path);
+        return isFolder || parsed.GetValue(To) is null ? isFolder
+            : throw new OperatorException(ExitCode.Usage, $"--to needs a folder of diffs, and '{path}' is none");
     }
 
     /// <summary>Returns the name that a diff's snapshot has here, or null. Ceph allows more characters.</summary>
@@ -64,8 +86,17 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, DiffRead
         return (readable + sum).TrimStart('-');
     }
 
+    private static ExitCode Run(ParseResult parsed, InputFile input, IDiffReader diff, string name, ImageSpec spec) =>
+        CopyRun.Run(parsed, async run =>
+    {
+        string? from = LocalName(diff.Header.From), to = LocalName(diff.Header.To);
+        using SourceFile source = await run.BlockAsync(() => new SourceFile(run, input, diff));
+        return await new ImportDiffCommand(run, source, diff, name, spec, from, to).RunAsync();
+    });
+
     private async ReactorTask<ExitCode> RunAsync()
     {
+        RequireKey();
         (TargetImage target, UnfinishedRecord mark, bool isNew) = await OpenAsync();
         if (target.Mark is { } left
             && (left.Kind != UnfinishedKind.Diff || !left.Source.StartsWith(Prefix, StringComparison.Ordinal)))
@@ -77,16 +108,72 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, DiffRead
         if (!await HasEndAsync(target))
         {
             if (to is not null) { await target.TakeSnapshotAsync(to, checkOnly: true); }
+            bool isJudged = diff.Seal is not null;
             await BeginAsync(target, mark, isNew);
             done = target.Mark!.DoneBytes;
             await source.ResumeAsync(done);
             bytes = await run.CopyAsync(source, batch => target.Image.Port.WriteAsync(batch, isEmpty: false),
                 target.SaveAsync);
-            if (to is not null) { await target.TakeSnapshotAsync(to); }
+            if (!isJudged) { await JudgeLateAsync(target); }
+            if (Chain is not null) { await VerifyWrittenAsync(target); }
+            if (to is not null) { await new DiffOrigins(run).TakeAsync(target, to, diff.Seal?.To ?? default); }
         }
+        if (target.Mark is not null) { await target.MarkAsync(null); }
+        else { done = 0; } // only verified
+        if (Chain is { Unsealed: > 0 })
+        {
+            Console.Error.WriteLine($"fastblock: diffs without a checksum in {name}: {Chain.Unsealed} of "
+                + $"{Chain.Count}; damage to their data would pass unnoticed");
+        }
+        return new CopyResult(name, $"{spec with { Snapshot = to }}", source.SizeBytes, bytes, done)
+            .Print(run.Json, Chain is null ? "imported as" : "restored and verified as");
+    }
+
+    private void RequireKey()
+    {
+        if (diff.Seal is not { } seal || seal.KeyCheck == source.KeyCheck) { return; }
+        throw new OperatorException(ExitCode.Usage, seal.KeyCheck == 0 ? $"{name} is plain text: leave --data-key out"
+            : $"{name} is ciphertext{(source.KeyCheck == 0 ? "" : " of another key")}: give --data-key with the file "
+                + "that 'fastblock image key export' wrote for its image");
+    }
+
+    private async ReactorTask<OperatorException?> JudgeBaseAsync(TargetImage target) =>
+        _base is null || diff.Seal is null ? null
+            : await new DiffOrigins(run).JudgeAsync(target, _base, name, diff.Seal.From);
+
+    /// <summary>A pipe shows its seal after its data. A diff for another base is undone then.</summary>
+    private async ReactorTask JudgeLateAsync(TargetImage target)
+    {
+        RequireKey();
+        if (await JudgeBaseAsync(target) is not { } wrong) { return; }
+        await ForgetProgressAsync(target);
+        _ = await target.RestoreAsync(_base!);
         await target.MarkAsync(null);
-        return new CopyResult(source.Name, $"{spec with { Snapshot = to }}", source.SizeBytes, bytes, done)
-            .Print(run.Json, "imported as");
+        run.Aftermath = "";
+        throw wrong;
+    }
+
+    private ReactorTask ForgetProgressAsync(TargetImage target) =>
+        target.MarkAsync(TargetImage.MarkOf(UnfinishedKind.Diff, version: null, Prefix));
+
+    private async ReactorTask VerifyWrittenAsync(TargetImage target)
+    {
+        OperatorException differs = new(ExitCode.Failed,
+            $"the data that was read back differs from {name}: check the disk of that folder, and 'fastblock health'");
+        await target.SaveAsync(source.SizeBytes);
+        try { await VerifyAsync(target, differs); }
+        catch (OperatorException error) when (error == differs)
+        {
+            await ForgetProgressAsync(target);
+            throw;
+        }
+    }
+
+    private async ReactorTask VerifyAsync(TargetImage target, OperatorException differs)
+    {
+        if (target.Image.SizeBytes != source.SizeBytes) { throw differs; }
+        await run.BlockAsync(() => Chain!.Rewind(0));
+        await new ReadBack(target.Image, differs).RequireAsync(run, source);
     }
 
     private async ReactorTask<(TargetImage Target, UnfinishedRecord Mark, bool IsNew)> OpenAsync()
@@ -94,7 +181,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, DiffRead
         bool makes = !(await run.Step().MapAsync()).TryGetImage(spec.Pool, spec.Image, out _);
         if (makes && from is not null) // no similar name is offered: the diff might fit that image, and ruin it
         {
-            throw new OperatorException(ExitCode.NotFound, $"there is no image '{spec}', and {source.Name} begins at "
+            throw new OperatorException(ExitCode.NotFound, $"there is no image '{spec}', and {name} begins at "
                 + $"snapshot '{from}': import the earlier diffs first{run.Step().Mon.Unseen($"--manage {spec}")}")
             { Reason = run.Step().Mon.CodeOfMissing(spec.Pool) };
         }
@@ -113,10 +200,11 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, DiffRead
         if (from is not null)
         {
             _base = await run.TryFindAsync(info!.Id, from) ?? throw new OperatorException(ExitCode.WrongState,
-                $"{source.Name} begins at snapshot '{from}', which image '{spec}' does not have: import the earlier "
+                $"{name} begins at snapshot '{from}', which image '{spec}' does not have: import the earlier "
                     + "diffs first");
         }
-        UnfinishedRecord mark = TargetImage.MarkOf(UnfinishedKind.Diff, source.Version, Prefix);
+        UnfinishedRecord mark = TargetImage.MarkOf(UnfinishedKind.Diff,
+            Chain is null ? source.Version : $"{source.Version} {Chain.Version}", Prefix);
         if (info is not null) { return (await TargetImage.OwnAsync(run, spec, info.Id, run.Keys), mark, false); }
         if (run.CountsRoom) { await RequireRoomAsync(run.EstimateNew(spec.Pool), 0, source.SizeBytes); }
         return (await NewImage.MakeAsync(run, spec, source.SizeBytes, mark, run.Keys), mark, true);
@@ -133,12 +221,24 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, DiffRead
         await run.RoomOf(spec.Pool, $"nothing was imported into '{spec}'").RequireAsync(estimate.Bytes, growthBytes);
     }
 
-    /// <summary>Refuses a diff whose last snapshot exists, unless a run was killed right after taking it.</summary>
+    /// <summary>Refuses a diff whose last snapshot exists, unless a run was killed right after taking it. A chain
+    /// is verified instead.</summary>
     private async ReactorTask<bool> HasEndAsync(TargetImage target)
     {
         if (to is null || await run.TryFindAsync(target.Id, to) is not { } end) { return false; }
+        if (DiffOrigins.ImportedAs(end).Contradicts(diff.Seal?.To ?? default))
+        {
+            throw new OperatorException(ExitCode.WrongState, $"{name} ends at snapshot '{to}', and image '{spec}' has "
+                + "another snapshot of that name: rename or remove that one, or name a new image");
+        }
+        if (Chain is not null)
+        {
+            await VerifyAsync(target, new OperatorException(ExitCode.WrongState, $"image '{spec}' differs from "
+                + $"snapshot '{to}' in {name}: name a new image, or run 'fastblock snap rollback {spec}@{to}'"));
+            return true;
+        }
         OperatorException exists = new(ExitCode.Exists,
-            $"{source.Name} ends at snapshot '{to}', which image '{spec}' has already");
+            $"{name} ends at snapshot '{to}', which image '{spec}' has already");
         if (target.Mark is null || end.UnsafeBase) { throw exists; }
         await target.RequireSameAsync(end, exists);
         return true;
@@ -153,14 +253,15 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, DiffRead
         }
         if (target.Image.Client.Info.AncestorsOf(0) is [{ } parent, ..] && source.SizeBytes < parent.SizeBytes)
         {
-            throw new OperatorException(ExitCode.WrongState, $"{source.Name} would make the clone '{spec}' smaller "
+            throw new OperatorException(ExitCode.WrongState, $"{name} would make the clone '{spec}' smaller "
                 + $"than its parent: first 'fastblock image flatten {spec}'");
         }
+        if (await JudgeBaseAsync(target) is { } wrong) { throw wrong; }
         if (target.Mark is null)
         {
             await target.RequireSameAsync(_base, new OperatorException(ExitCode.WrongState, _base is null
-                ? $"{source.Name} holds a whole disk, and image '{spec}' has data: name a new image"
-                : $"image '{spec}' has changed since snapshot '{from}', at which {source.Name} begins: {Rollback} "
+                ? $"{name} holds a whole disk, and image '{spec}' has data: name a new image"
+                : $"image '{spec}' has changed since snapshot '{from}', at which {name} begins: {Rollback} "
                     + "gives the changes up"));
         }
         if (run.CountsRoom && !isNew)

@@ -55,6 +55,7 @@ internal static class MergeDiffCommand
         }
         first.RequireUnchanged();
         second.RequireUnchanged();
+        writer.Seal = merger.JoinSeals();
         writer.End();
         file.Complete();
         return new CopyResult(first.Name, "", merger.Header.SizeBytes, merger.DataBytes, from);

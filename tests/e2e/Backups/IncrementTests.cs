@@ -149,7 +149,7 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         {
             rig.Change("vol/vm1", "vm1.raw", $"write -P {night} {night}M 2M");
             rig.Run("while test -e backup/vm1/*$(date -u +%H%M%S).diff; do sleep 0.1; done");
-            if (night == 2) { rig.Run("mv backup/vm1/*.diff backup/vm1/next"); } // as after a crash
+            if (night == 2) { rig.Run("rm backup/vm1/latest"); } // as after a crash
             rig.Run("sh nightly vol/vm1 backup/vm1");
         }
         string restore = $"export FASTBLOCK_CONFIG=$PWD/fastblock.toml\n{scripts[2]}";
@@ -158,12 +158,13 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         Assert.Equal(1, rig.Try("flock backup/vm1 sh nightly vol/vm1 backup/vm1").Code);
         rig.Run(scripts[1]);
         rig.Run("set -- backup/vm1/*.diff; cp $2 good; printf x | dd of=$2 bs=1 seek=9999 conv=notrunc");
-        Assert.All([scripts[1], restore], script => Assert.Equal(1, rig.Try(script).Code));
+        Assert.All([scripts[1], restore, "fastblock image check-diff backup/vm1"],
+            script => rig.Try(script).Refused(1, "checksum is wrong"));
         rig.Run("set -- backup/vm1/*.diff; rm $2; mkdir future; touch future/backup-9.diff");
-        Assert.Equal(1, rig.Try(restore).Code);
+        rig.Try(restore).Refused(3, "no diff in");
         Assert.Contains("is missing", rig.Try("sh nightly vol/vm1 backup/vm1").Error, StringComparison.Ordinal);
         Assert.Contains("the clock", rig.Try("sh nightly vol/vm1 future").Error, StringComparison.Ordinal);
-        rig.Run($"set -- backup/vm1/*.sum; mv good ${{2%.sum}}\n{restore}"); // goes on after the first diff
+        rig.Run($"fastblock image check-diff good; mv good backup/vm1/$(cat backup/vm1/latest).diff\n{restore}");
         Assert.Equal(2, Directory.GetFiles(rig.PathOf("backup/vm1"), "*.diff").Length);
         rig.Same("vol/vm1-restored", "vm1.raw");
     }

@@ -33,7 +33,9 @@ internal sealed class AllBench : INbdServer
     }
 
     public FakeCluster Cluster => _client.Cluster;
-    public ImageTable Images { get; }
+    public long StartTicks { get; set; }
+    public bool IsProxied { get; set; }
+    public ImageTable Images { get; private set; }
     public Reactor Reactor => _client.Reactor;
     public NbdExport? Export => null;
     public ByteBudget Budget { get; } = new(12 << 20, NbdLimits.GuaranteedBytes);
@@ -57,7 +59,8 @@ internal sealed class AllBench : INbdServer
     /// <summary>Connects, and agrees on structured replies.</summary>
     public FakeStream Connect(int pid = 1)
     {
-        NbdConnection connection = new(this, new ExportFinder(_context, Images, pid));
+        NbdPeer peer = new(pid, StartTicks, IsProxied);
+        NbdConnection connection = new(this, new ExportFinder(_context, Images, peer));
         FakeStream stream = new(connection);
         _open.Add((connection, stream));
         connection.Start(stream);
@@ -132,6 +135,12 @@ internal sealed class AllBench : INbdServer
         for (int i = 0; i < 100 && _open.Count > 0; i++) { Pump(); }
         Pump();
         Assert.Equal((0, 0, 0L, 1), (_open.Count, Images.Count, Budget.UnderWayBytes, Reactor.Buffers.Outstanding));
+    }
+
+    public void Restart()
+    {
+        Stop();
+        (_context.IsStopping, Images) = (false, new ImageTable(_context));
     }
 
     private async ReactorTask<ControlReply> ListAsync(ImageId image, long timeoutNanos)

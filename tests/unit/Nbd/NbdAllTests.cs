@@ -77,6 +77,88 @@ public sealed class NbdAllTests
         _bench.Stop();
     }
 
+    /// <summary>A proxy that the server does not know lets both write: a known limit.</summary>
+    [Theory]
+    [InlineData(true, EPERM)]
+    [InlineData(false, None)]
+    public void Each_connection_of_a_known_proxy_is_a_tool_of_its_own(bool isKnown, uint error)
+    {
+        _bench.IsProxied = isKnown;
+        FakeStream one = _bench.Open(), other = _bench.Open();
+        Assert.Equal(isKnown, (one.Sent[^22] & (FLAG_CAN_MULTI_CONN >> 8)) == 0);
+        Assert.Equal((None, error), (_bench.Run(one, CMD_WRITE), _bench.Run(other, CMD_WRITE)));
+        _bench.Stop();
+    }
+
+    /// <summary>The last two cases show a known limit.</summary>
+    [Theory]
+    [InlineData(CMD_READ, "a writer", EPERM)]
+    [InlineData(CMD_WRITE, "a writer", EPERM)]
+    [InlineData(CMD_READ, "no writer", None)]
+    [InlineData(CMD_WRITE, "no writer", None)]
+    [InlineData(CMD_READ, "a goodbye", None)]
+    [InlineData(CMD_READ, "a new process", None)]
+    [InlineData(CMD_READ, "a restart", None)]
+    [InlineData(CMD_READ, "a proxy", None)]
+    public void A_process_whose_connection_broke_writes_over_no_unseen_change(ushort first, string between, uint error)
+    {
+        _bench.IsProxied = between == "a proxy";
+        FakeStream broken = _bench.Open();
+        Assert.Equal(None, _bench.Run(broken, first));
+        if (between == "a goodbye") { AllBench.Begin(broken, CMD_DISC); } else { broken.HangUp(); }
+        _bench.Pump();
+        if (between == "a restart") { _bench.Restart(); }
+        if (between == "a new process") { _bench.StartTicks++; }
+        if (between != "no writer") { Cluster.LastGeneration++; }
+        _bench.Change(image => image with { OwnerGeneration = Cluster.LastGeneration });
+        _bench.Open().HangUp(); // an attempt that breaks off, too
+        _bench.Pump();
+        FakeStream again = _bench.Open();
+        Assert.Equal((None, error), (_bench.Run(again, CMD_READ), _bench.Run(again, CMD_WRITE)));
+        _bench.Stop();
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Contexts_hold_for_an_unseen_process_and_after_a_look_at_another_export(int pid)
+    {
+        AddSnapshots("a");
+        FakeStream stream = _bench.Connect(pid);
+        _bench.Ask(stream, OPT_SET_META_CONTEXT, NbdBench.Context("vol/demo", "base:allocation"));
+        if (pid != 0) { _bench.Ask(stream, OPT_INFO, NbdBench.GoData("vol/demo@a")); }
+        _bench.Ask(stream, OPT_GO, NbdBench.GoData("vol/demo"));
+        Assert.Equal(None, _bench.Run(stream, CMD_BLOCK_STATUS));
+        _bench.Stop();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_GO_gets_the_answer_of_the_INFO_right_before_it(bool isNext)
+    {
+        FakeStream stream = _bench.Connect();
+        _bench.Ask(stream, OPT_INFO, NbdBench.GoData("vol/demo"));
+        byte[] sizeAndFlags = [.. stream.Sent[^30..^20]];
+        _bench.Change(image => image with { Name = "renamed", SizeBytes = 2 * image.SizeBytes });
+        if (!isNext) { _bench.Ask(stream, OPT_GO, NbdBench.GoData("vol/none")); }
+        Assert.Equal(isNext ? REP_ACK : REP_ERR_UNKNOWN, _bench.Ask(stream, OPT_GO, NbdBench.GoData("vol/demo")).Last);
+        Assert.Equal(isNext, sizeAndFlags.SequenceEqual(stream.Sent[^30..^20]));
+        _bench.Stop();
+    }
+
+    [Fact]
+    public void The_snapshot_of_a_bitmap_is_open_as_long_as_its_connection()
+    {
+        AddSnapshots("a", "b");
+        FakeStream stream = _bench.Connect();
+        _bench.Ask(stream, OPT_SET_META_CONTEXT, NbdBench.Context("vol/demo@b", "qemu:dirty-bitmap:a"));
+        _bench.Ask(stream, OPT_GO, NbdBench.GoData("vol/demo@b"));
+        Assert.Equal(2, Cluster.Readers);
+        _bench.Stop();
+        Assert.Equal(0, Cluster.Readers);
+    }
+
     [Fact]
     public void An_attachment_that_comes_while_the_image_is_taken_wins()
     {

@@ -452,7 +452,7 @@ public sealed class NbdTransmissionTests
         bench.Image.Kick();
         bench.Pump(20);
         Assert.Equal(4, bench.Image.Submitted);
-        Assert.Equal(NbdError.ESHUTDOWN, new NbdReplies().Parse(stream.Sent).Errors[3]);
+        Assert.False(new NbdReplies().Parse(stream.Sent).Errors.ContainsKey(3));
         bench.AssertAtRest();
     }
 
@@ -467,7 +467,7 @@ public sealed class NbdTransmissionTests
         bench.Pump(200);
         bench.StopAll();
         bench.Pump(20);
-        Assert.Equal(NbdError.ESHUTDOWN, new NbdReplies().Parse(stream.Sent).Errors[1]);
+        Assert.Empty(stream.Sent);
         Assert.True(stream.IsClosed);
         bench.AssertAtRest();
     }

@@ -14,7 +14,8 @@ internal sealed class DiffMerger
 
     public DiffMerger(InputFile first, InputFile second)
     {
-        (_firstFile, _secondFile, _first, _second) = (first, second, new DiffRecords(first), new DiffRecords(second));
+        (_firstFile, _secondFile) = (first, second);
+        (_first, _second) = (new DiffRecords(first, readsAll: true), new DiffRecords(second, readsAll: true));
         if (_first.Header.To.Length == 0 || _first.Header.To != _second.Header.From)
         {
             throw new OperatorException(ExitCode.WrongState, $"the diffs do not follow each other: {first.Name} ends "
@@ -54,6 +55,12 @@ internal sealed class DiffMerger
         }
         return true;
     }
+
+    /// <summary>Returns the seal of the result, after the last step. Throws if the two seals do not fit.</summary>
+    public DiffSeal? JoinSeals() => DiffSeal.WhyApart(_first.Seal, _second.Seal) is not { } why
+        ? DiffSeal.Join(_first.Seal, _second.Seal)
+        : throw new OperatorException(ExitCode.WrongState,
+            $"the diffs {_firstFile.Name} and {_secondFile.Name} do not follow each other: {why}");
 
     private static void SkipTo(DiffRecords records, InputFile file, long offset)
     {

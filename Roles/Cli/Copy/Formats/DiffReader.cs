@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Client.Copy;
 
@@ -8,32 +7,50 @@ namespace Fastblock.Roles.Cli.Copy.Formats;
 
 /// <summary>Reads a diff for an image. Its records may come in any order; of two that overlap, the later one
 /// counts.</summary>
-internal sealed class DiffReader(InputFile file) : IDiskReader
+internal sealed class DiffReader(InputFile file) : IDiffReader
 {
     private DiffRecords _records = new(file);
-    private bool _isInOrder = true;
+    private DiffSeal? _seal;
+    private bool _isSound;
     private long _end;
 
+    public InputFile File => file;
+    public bool IsInOrder { get; private set; } = true;
+    public DiffSeal? Seal => _seal ?? _records.Seal;
     public DiffHeader Header => _records.Header;
     public long SizeBytes => DiskSize.InSectors(Header.SizeBytes);
 
     public long Begin(long from)
     {
         if (file.IsPipe) { return 0; }
-        long bytes = 0;
-        for (_records = new DiffRecords(file); !_records.IsOver; _records.Skip(_records.End - _records.Offset))
-        {
-            RequireSectors();
-            bytes += _records.IsZero ? 0 : Math.Max(0, _records.End - Math.Max(from, _records.Offset));
-        }
-        _isInOrder = _records.IsInOrder;
+        long bytes = Scan(from);
+        RequireSum();
         _records = new DiffRecords(file);
         _records.SkipTo(from);
         return bytes;
     }
 
-    /// <summary>Lists the records from an offset on, without their data; none for a pipe. At the end of the list, the
-    /// reader is at the beginning of the diff.</summary>
+    /// <summary>Checks the records and finds the seal, without reading data. Not for a pipe.</summary>
+    /// <returns>Bytes of data from that offset on.</returns>
+    public long Scan(long from = 0)
+    {
+        long bytes = 0;
+        for (_records = new DiffRecords(file); !_records.IsOver; _records.Skip(_records.End - _records.Offset))
+        {
+            _records.RequireSectors();
+            bytes += _records.IsZero ? 0 : Math.Max(0, _records.End - Math.Max(from, _records.Offset));
+        }
+        (IsInOrder, _seal) = (_records.IsInOrder, _records.Seal);
+        return bytes;
+    }
+
+    /// <summary>Reads the whole file if <see cref="Scan"/> has found a checksum; once.</summary>
+    public void RequireSum()
+    {
+        if (_seal is not null && !_isSound) { new DiffRecords(file, readsAll: true).SkipTo(long.MaxValue); }
+        _isSound = true;
+    }
+
     public IEnumerable<CopyExtent> ListExtents(long from)
     {
         if (file.IsPipe) { yield break; }
@@ -50,7 +67,7 @@ internal sealed class DiffReader(InputFile file) : IDiskReader
         batch.MayOverlap = _records.Offset < _end;
         for (_end = 0; batch.Room > 0 && !_records.IsOver && _records.Offset >= _end;)
         {
-            RequireSectors();
+            _records.RequireSectors();
             long offset = _records.Offset, length = _records.End - offset;
             if (_records.IsZero)
             {
@@ -64,15 +81,7 @@ internal sealed class DiffReader(InputFile file) : IDiskReader
             }
             _end = offset + length;
         }
-        batch.Reached = _isInOrder ? _end : 0;
+        batch.Reached = IsInOrder ? _end : 0;
         return !_records.IsOver;
-    }
-
-    private void RequireSectors()
-    {
-        long end = _records.End == Header.SizeBytes ? 0 : _records.End;
-        if ((_records.Offset | end) % Units.SectorBytes == 0) { return; }
-        throw file.Refusal($"changes a part of a sector near byte {_records.Offset} of the disk: it is damaged, or "
-            + "must be made again with 'rbd export-diff --whole-object'");
     }
 }

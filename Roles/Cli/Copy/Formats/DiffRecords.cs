@@ -2,23 +2,29 @@ using System;
 using System.Buffers.Binary;
 using System.Linq;
 using System.Text;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
-/// <summary>Walks through the records of a diff. Blocks.</summary>
+/// <summary>Walks through the records of a diff. A walk that has read every byte ends with a test of the checksum.
+/// Blocks.</summary>
 internal sealed class DiffRecords
 {
     private const int MaxNameBytes = 1024;
     private const string LastRecord = "its last record";
 
     private readonly InputFile _file;
+    private readonly byte[]? _skipped;
+    private uint _sum = Crc32C.Compute(DiffHeader.Banner);
+    private bool _hasGaps;
 
     /// <summary>Reads the header, and the head of the first record.</summary>
-    public DiffRecords(InputFile file)
+    /// <param name="readsAll">True to read skipped data, too.</param>
+    public DiffRecords(InputFile file, bool readsAll = false)
     {
-        _file = file;
+        (_file, _skipped) = (file, readsAll ? new byte[256 * Units.KiB] : null);
         Span<byte> banner = stackalloc byte[DiffHeader.Banner.Length];
         file.Position = 0;
         int count = file.Read(banner);
@@ -44,6 +50,9 @@ internal sealed class DiffRecords
 
     public DiffHeader Header { get; }
 
+    /// <summary>Null before the end of the diff, and if it has none.</summary>
+    public DiffSeal? Seal { get; private set; }
+
     /// <summary>Start of the rest of the present record; the largest number at the end of the diff.</summary>
     public long Offset { get; private set; }
 
@@ -57,14 +66,14 @@ internal sealed class DiffRecords
     /// <summary>Reads data of the present record. After its last byte, the next record is the present one.</summary>
     public void Read(Span<byte> into)
     {
-        _file.ReadAll(into, LastRecord);
+        Take(into);
         Advance(into.Length);
     }
 
     /// <summary>Passes over bytes of the present record, like <see cref="Read"/>.</summary>
     public void Skip(long bytes)
     {
-        if (!IsZero) { _file.Position += bytes; }
+        if (!IsZero) { SkipData(bytes); }
         Advance(bytes);
     }
 
@@ -72,6 +81,30 @@ internal sealed class DiffRecords
     public void SkipTo(long offset)
     {
         while (Offset < offset) { Skip(Math.Min(End, offset) - Offset); }
+    }
+
+    /// <summary>Refuses a present record that no image can take.</summary>
+    public void RequireSectors()
+    {
+        if ((Offset | (End == Header.SizeBytes ? 0 : End)) % Units.SectorBytes == 0) { return; }
+        throw _file.Refusal($"changes a part of a sector near byte {Offset} of the disk: it is damaged, or must be "
+            + "made again with 'rbd export-diff --whole-object'");
+    }
+
+    private void SkipData(long bytes)
+    {
+        if (_skipped is null)
+        {
+            (_file.Position, _hasGaps) = (_file.Position + bytes, true);
+            return;
+        }
+        for (; bytes > 0; bytes -= _skipped.Length) { Take(_skipped.AsSpan(0, (int)Math.Min(bytes, _skipped.Length))); }
+    }
+
+    private void Take(Span<byte> into)
+    {
+        _file.ReadAll(into, LastRecord);
+        _sum = Crc32C.Append(_sum, into);
     }
 
     private void Advance(long bytes)
@@ -92,17 +125,33 @@ internal sealed class DiffRecords
             (Offset, End, IsZero) = ((long)offset, (long)(offset + length), tag == DiffHeader.ZerosTag);
             return;
         }
-        if (!_file.IsDevice && _file.Read(stackalloc byte[1]) > 0)
+        ReadSeal();
+        Offset = End = long.MaxValue;
+    }
+
+    private void ReadSeal()
+    {
+        const int Whole = DiffSeal.Bytes + sizeof(uint);
+        Span<byte> rest = stackalloc byte[Whole + 1];
+        rest = rest[.._file.Read(rest)];
+        bool isSealed = rest.StartsWith(DiffSeal.Banner);
+        if (!_file.IsDevice && rest.Length > (isSealed ? Whole : 0))
         {
             throw Damage("it has bytes behind its last record");
         }
-        Offset = End = long.MaxValue;
+        if (!isSealed) { return; }
+        if (rest.Length < Whole) { throw _file.CutOff("its checksum"); }
+        if (!_hasGaps && Crc32C.Append(_sum, rest[..DiffSeal.Bytes]) != BitConverter.ToUInt32(rest[DiffSeal.Bytes..]))
+        {
+            throw _file.Refusal("is damaged: its checksum is wrong; use another copy of it");
+        }
+        Seal = DiffSeal.Read(rest);
     }
 
     private ulong ReadNumber(int bytes)
     {
         Span<byte> number = [0, 0, 0, 0, 0, 0, 0, 0];
-        _file.ReadAll(number[..bytes], LastRecord);
+        Take(number[..bytes]);
         return BinaryPrimitives.ReadUInt64LittleEndian(number);
     }
 
@@ -111,7 +160,7 @@ internal sealed class DiffRecords
         ulong length = ReadNumber(4);
         if (length > MaxNameBytes) { throw Damage($"the name of a snapshot has {length} bytes"); }
         Span<byte> bytes = stackalloc byte[(int)length];
-        _file.ReadAll(bytes, LastRecord);
+        Take(bytes);
         string name = Encoding.UTF8.GetString(bytes);
         return name.Any(c => char.IsControl(c) || c == '\ufffd') ? throw Damage("a name is no text") : name;
     }

@@ -29,6 +29,7 @@ internal sealed class SourceFile : ICopySource, IDisposable
         (_run, _file, _reader) = (run, file, reader);
         DataKey? key = run.Parsed.GetValue(CopyOptions.DataKeyFile) is { } path ? ReadDataKey(path) : null;
         _dataBytes = reader.Begin(0);
+        KeyCheck = key?.Check ?? 0;
         _cipher = key is null ? null : new ImageCipher(key);
         Version = file.Version is null || reader is RawReader { IsStream: true } ? null
             : $"{file.Version} {reader is RawReader}{format} {key?.Check:x}";
@@ -37,6 +38,9 @@ internal sealed class SourceFile : ICopySource, IDisposable
     public string Name => _file.Name;
     public long SizeBytes => _reader.SizeBytes;
     public bool ReadsAhead => false;
+
+    /// <summary>The check of the key from --data-key; 0 = none was given.</summary>
+    public ulong KeyCheck { get; }
 
     /// <summary>Differs whenever the extents may differ; null = that cannot be known.</summary>
     public string? Version { get; }

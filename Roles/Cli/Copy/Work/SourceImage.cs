@@ -17,6 +17,8 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
     SnapshotStatus? since)
 {
     public long SizeBytes { get; } = image.SizeBytes;
+    public SnapshotStatus? Snapshot => snapshot;
+    public SnapshotStatus? Since => since;
 
     /// <summary>Differs whenever the extents may differ.</summary>
     public string Version => $"{run.Step().Mon.Map.Cluster?.Uuid:N} {before.Id.Value} {since?.Record.Id} "

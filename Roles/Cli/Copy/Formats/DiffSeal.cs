@@ -1,0 +1,31 @@
+using System;
+
+namespace Fastblock.Roles.Cli.Copy.Formats;
+
+/// <summary>The bytes behind the end mark of our diffs, which rbd does not read: docs/decisions/sealed-diffs.md. The
+/// CRC-32C of the whole file follows them.</summary>
+/// <param name="KeyCheck">The check of the data key if the diff is ciphertext, else 0.</param>
+internal sealed record DiffSeal(SnapshotOrigin From, SnapshotOrigin To, ulong KeyCheck = 0)
+{
+    public const int Bytes = KeyAt + sizeof(ulong);
+
+    private const int FromAt = 16, ToAt = FromAt + SnapshotOrigin.Bytes, KeyAt = ToAt + SnapshotOrigin.Bytes;
+
+    public static ReadOnlySpan<byte> Banner => "fastblock seal1\n"u8;
+
+    public static DiffSeal Read(ReadOnlySpan<byte> bytes) => new(SnapshotOrigin.Read(bytes[FromAt..]),
+        SnapshotOrigin.Read(bytes[ToAt..]), BitConverter.ToUInt64(bytes[KeyAt..]));
+
+    /// <summary>Returns the seal for the effect of two diffs; null if neither has one.</summary>
+    public static DiffSeal? Join(DiffSeal? first, DiffSeal? second) => (second ?? first) is { } any
+        ? new DiffSeal(first?.From ?? default, second?.To ?? default, any.KeyCheck) : null;
+
+    /// <summary>Judges two diffs whose names of snapshots fit.</summary>
+    /// <returns>Null unless their seals show that the second does not follow the first.</returns>
+    public static string? WhyApart(DiffSeal? first, DiffSeal? second) => first is null || second is null ? null
+        : first.To.Contradicts(second.From)
+            ? first.To.HasImageOf(second.From) ? "they mean two snapshots of the same name" : "they are of two images"
+        : first.KeyCheck != second.KeyCheck ? "they are not encrypted with the same key" : null;
+
+    public byte[] ToBytes() => [.. Banner, .. From.ToBytes(), .. To.ToBytes(), .. BitConverter.GetBytes(KeyCheck)];
+}

@@ -1,0 +1,100 @@
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Nbd;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Unit.Client;
+using Fastblock.Tests.Unit.Limits;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.Nbd;
+
+/// <summary>Goal: a write that waits for a limit or for room harms neither its guest nor other clients.</summary>
+public sealed class WaitingWriteTests
+{
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 0)]
+    public void It_outlives_a_goodbye_only_for_a_time_and_not_on_a_shared_image(int writers, int left)
+    {
+        ClientBench cluster = ClientBench.Opened();
+        ImageInfo image = cluster.Client.Info with { Writers = new ImageWriters { Most = writers } };
+        Assert.True(cluster.Cluster.Map.TryPut(MapKeys.Image(image.Id), image.ToBytes(), new Epoch(100)));
+        cluster.Cluster.NotifyMapChanged();
+        cluster.Client.Limiter.Local = ThrottleTests.Of((LimitKind.Iops, 1));
+        _ = cluster.Read(0, 4096);
+        NbdBench bench = new() { Export = new NbdExport("vol/demo", cluster.Client, false, null) };
+        FakeStream stream = bench.Ready();
+        stream.Type([.. NbdBench.Command(NbdWire.CMD_TRIM, 1, 0, 4096), .. Goodbye]);
+        bench.Pump();
+        Assert.Equal(1, cluster.Client.Throttled);
+        stream.EndInput();
+        bench.Pump();
+        Assert.Equal(left, cluster.Client.Throttled);
+        bench.Clock.NowNanos += NbdLimits.FarewellNanos;
+        bench.Pump();
+        Assert.Equal(0, cluster.Client.Throttled);
+    }
+
+    [Fact]
+    public void The_next_client_reads_its_place_only_after_it()
+    {
+        NbdBench bench = new() { Orphans = new NbdOrphans() };
+        FakeStream leaving = bench.Ready(), next = bench.Ready();
+        bench.Image.IsStuck = true;
+        leaving.Type([.. Write(1), .. Goodbye]);
+        leaving.EndInput();
+        bench.Pump();
+        next.Type(NbdBench.Command(NbdWire.CMD_READ, 1, 1 << 20, 512));
+        next.Type(NbdBench.Command(NbdWire.CMD_READ, 2, 0, 512));
+        bench.Pump();
+        Assert.Equal(2, bench.Image.Submitted);
+        bench.Image.IsStuck = false;
+        bench.Image.Kick();
+        bench.Pump();
+        Assert.Equal(3, bench.Image.Submitted);
+        bench.AssertAtRest();
+    }
+
+    [Theory]
+    [InlineData(Errno.ShutDown, true, false)]
+    [InlineData(Errno.ShutDown, false, false)]
+    [InlineData(Errno.Stale, true, true)]
+    [InlineData(Errno.NoSpace, true, true)]
+    internal void A_stop_leaves_it_unanswered(Errno status, bool knowsOfStop, bool isAnswered)
+    {
+        NbdBench bench = new();
+        FakeStream stream = bench.Ready();
+        bench.Image.IsStuck = true;
+        stream.Type(Write(1));
+        bench.Pump();
+        if (knowsOfStop) { bench.StopAll(); }
+        (bench.Image.IsStuck, bench.Image.Failure) = (false, status);
+        bench.Image.Kick();
+        bench.Pump();
+        Assert.Equal((isAnswered, true), (stream.Sent.Count > 0, stream.IsClosed));
+        bench.AssertAtRest();
+    }
+
+    [Fact]
+    public void Small_ones_of_many_connections_empty_no_class_of_buffers()
+    {
+        const int Connections = 12, Half = 300;
+        NbdBench bench = new();
+        bench.Image.IsStuck = true;
+        byte[] writes = [.. Enumerable.Range(0, NbdLimits.MaxRequests).SelectMany(Write)];
+        for (int i = 0; i < Connections; i++) { bench.Ready().Type(writes); }
+        bench.Pump();
+        Assert.InRange(bench.Image.Pending, Half, Half + Connections);
+        bench.Image.IsStuck = false;
+        bench.Image.Kick();
+        bench.Pump();
+        Assert.Equal(Connections * NbdLimits.MaxRequests, bench.Image.Submitted);
+        bench.AssertAtRest();
+    }
+
+    private static byte[] Goodbye => NbdBench.Command(NbdWire.CMD_DISC, 2, 0, 0);
+
+    private static byte[] Write(int cookie) =>
+        [.. NbdBench.Command(NbdWire.CMD_WRITE, (ulong)cookie, 0, 512), .. new byte[512]];
+}
