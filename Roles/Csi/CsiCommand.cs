@@ -51,14 +51,34 @@ internal static class CsiCommand
         "fastblock csi --endpoint unix:///csi/csi.sock --node worker1")
     {
         Endpoint, IsController, NodeName, MapSocket,
-    }.With([ManifestsCommand.Create()]).Does(Serve);
+    }.With([ManifestsCommand.Create(), CreateProbe()]).Does(Serve);
+
+    private static ManualCommand CreateProbe() => new ManualCommand("probe",
+        "Check that a driver answers at its socket. The probes of its pods run this.",
+        "fastblock csi probe --endpoint unix:///csi/csi.sock") { Endpoint }.Does(Probe);
+
+    private static ExitCode Probe(ParseResult parsed)
+    {
+        string path = SocketOf(parsed);
+        CsiProbe.Run(path, CommonOptions.TimeoutOf(parsed));
+        CommandOutput.PrintObject(parsed.GetValue(CommonOptions.Json), json => json.WriteString("socket", path),
+            $"the driver at {path} answers");
+        return ExitCode.Ok;
+    }
+
+    private static string SocketOf(ParseResult parsed)
+    {
+        string endpoint = parsed.GetValue(Endpoint) ?? Environment.GetEnvironmentVariable("CSI_ENDPOINT") ?? "";
+        return endpoint.StartsWith(Scheme + "/", StringComparison.Ordinal) ? Path.GetFullPath(endpoint[Scheme.Length..])
+            : throw new OperatorException(ExitCode.Usage, "csi: give --endpoint unix:///PATH");
+    }
 
     private static ExitCode Serve(ParseResult parsed)
     {
-        string endpoint = parsed.GetValue(Endpoint) ?? Environment.GetEnvironmentVariable("CSI_ENDPOINT") ?? "";
+        string path = SocketOf(parsed);
         string? node = parsed.GetValue(NodeName);
-        string? wrong = !endpoint.StartsWith(Scheme + "/", StringComparison.Ordinal) ? "give --endpoint unix:///PATH"
-            : node is "" || (node is null && !parsed.GetValue(IsController)) ? "give --controller, --node NODE, or both"
+        string? wrong =
+            node is "" || (node is null && !parsed.GetValue(IsController)) ? "give --controller, --node NODE, or both"
             : node is null && parsed.GetValue(MapSocket) is not null ? "--map-socket goes with --node" : null;
         if (wrong is not null) { throw new OperatorException(ExitCode.Usage, $"csi: {wrong}"); }
         if (OpenSslLibrary.WhyMissing is { } missing)
@@ -75,7 +95,6 @@ internal static class CsiCommand
             CsiRoutes.AddIdentity(calls);
             if (parsed.GetValue(IsController)) { CsiRoutes.AddController(calls, cluster, log); }
             if (node is not null) { CsiRoutes.AddNode(calls, cluster, new NodeDevices(service, node, log), log); }
-            string path = Path.GetFullPath(endpoint[Scheme.Length..]);
             return BlockingWork.RunAsync(session.Reactor, () => CsiServer.Run(path, calls, log));
         });
     }

@@ -14,8 +14,8 @@ internal static class CsiRoutes
     /// <summary>Every process describes the whole driver, whatever part it serves.</summary>
     public static void AddIdentity(CallTable calls)
     {
-        const int Controller = 1, GroupController = 3, SnapshotMetadata = 4, Online = 1;
-        Abilities abilities = Offer(Controller, GroupController, SnapshotMetadata);
+        const int Controller = 1, Segments = 2, GroupController = 3, SnapshotMetadata = 4, Online = 1;
+        Abilities abilities = Offer(Controller, Segments, GroupController, SnapshotMetadata);
         abilities.All.Add(new Ability { Expansion = new() { Value = Online } });
         calls.Add<Nothing>("Identity/GetPluginCapabilities", _ => abilities);
         calls.Add<Nothing>("Identity/GetPluginInfo",

@@ -7,7 +7,7 @@ use v5.36;
 
 use Fcntl qw(LOCK_EX LOCK_NB LOCK_SH);
 use JSON ();
-use List::Util qw(any first max);
+use List::Util qw(any first max min);
 use Time::HiRes ();
 
 use PVE::Tools ();
@@ -18,6 +18,7 @@ our %SETTINGS = (
     program => '/usr/bin/fastblock',
     links => '/dev/fastblock/images',
     keys => '/etc/pve/priv/storage',
+    nodes => '/etc/pve/nodes',
     holds => '/run/fastblock-proxmox',
     status_seconds => 5,    # pvestatd asks all storages of a node in turn
     seconds => 25,          # Proxmox gives a locked storage 60 s
@@ -25,6 +26,9 @@ our %SETTINGS = (
 
 my $NEWEST_API = 15;
 my $BASE_SNAPSHOT = 'pve.base';    # no snapshot of Proxmox has a dot
+my $ANY_BASE_SNAPSHOT = qr/\A\Q$BASE_SNAPSHOT\E(?:\.\d+)?\z/a;    # earlier ones end in their id
+my $MOST_HOLDS = 256;      # one backup task may activate more volumes than it may have open files
+my $COPY_SECONDS = 300;    # a copy waits for two locks before it asks for its source's path
 my $STREAM = 'raw+size';
 my $NAME = qr/[[:alnum:]][\w.-]*/a;
 my $VOLUME = qr/(vm|base)-(\d+)-[\w.-]+/a;
@@ -37,8 +41,11 @@ my %FEATURES = (
     rename => { current => 1 },
 );
 
-# Shared file locks on the templates and snapshots that this process has activated, by file name.
-my %holds;
+# Shared file locks on the volumes that this process has activated, the oldest first: pairs of path and file.
+my @holds;
+
+# The volume that Proxmox is about to copy: its image, its storage, and the time when Proxmox said so.
+my %copied;
 
 push @PVE::Storage::Plugin::SHARED_STORAGE, 'fastblock';
 
@@ -88,7 +95,7 @@ sub volume_of ($scfg, $pool, $image) {
 
 sub template_of ($scfg, $image) {
     my $parent = $image->{parent} // {};
-    my $is_linked = !$parent->{removed} && ($parent->{snapshot} // '') eq $BASE_SNAPSHOT;
+    my $is_linked = !$parent->{removed} && ($parent->{snapshot} // '') =~ $ANY_BASE_SNAPSHOT;
     my $name = volume_of($scfg, $parent->@{qw(pool image)});
     return $is_linked && $name && is_template($name) ? $name : undef;
 }
@@ -163,27 +170,146 @@ sub hold ($spec, $mode) {
     return;
 }
 
+sub drop_hold ($spec) {
+    @holds = grep { $_->[0] ne hold_file($spec) } @holds;
+    return;
+}
+
+sub keep_hold ($spec) {
+    my $file = hold($spec, LOCK_SH);
+    drop_hold($spec);
+    push @holds, [hold_file($spec), $file];
+    shift @holds if @holds > $MOST_HOLDS;
+    return;
+}
+
+# True in a process of Proxmox that is no task, and so may never end.
+sub may_be_daemon () { return PVE::RESTEnvironment->can('is_worker') && !PVE::RESTEnvironment->is_worker }
+
 # Never takes a device that is open or mounted.
 sub unmap ($storeid, $spec, @allowed) {
-    delete $holds{ hold_file($spec) };
+    drop_hold($spec);
     return fastblock($storeid, ['unmap', $spec], allow => \@allowed);
 }
 
-# Leaves the device to other tasks that have activated it, even if they have not opened it yet.
+# Leaves the device to other tasks that have activated it, even if they have not opened it yet. Other nodes call this
+# by its name, also those of other versions.
 sub unmap_if_last ($storeid, $spec) {
-    delete $holds{ hold_file($spec) };
+    drop_hold($spec);
     my $lock = hold($spec, LOCK_EX | LOCK_NB) or return;
     unmap($storeid, $spec, 'in_use');
     close $lock;
     return;
 }
 
-sub refuse_other_nodes ($storeid, $spec, $image) {
+# ---- Other nodes
+
+# Returns the nodes of Proxmox's cluster, by name. There are none without a cluster.
+sub members () {
+    return {} if !PVE::Cluster->can('get_members');
+    PVE::Cluster::cfs_update(1);
+    return PVE::Cluster::get_members() // {};
+}
+
+# Returns the member with a host's short name, unless that is this node.
+sub node_of ($host) {
+    my $node = first { lc $_ eq lc($host =~ s/\..*//sr) } keys members()->%*;
+    return defined $node && $node ne PVE::INotify::nodename() ? checked('node', $NAME, $node) : undef;
+}
+
+sub sessions ($storeid, $spec) {
+    return grep { $_->{image} eq $spec } fastblock($storeid, ['session', 'ls'])->@*;
+}
+
+sub other_attachments ($storeid, $spec, $image) {
     my @attachments = $image->{attachments}->@* or return;
     my $own = (device($storeid, $spec) // {})->{attachment} // 0;
-    my $other = first { $_->{number} != $own } @attachments or return;
-    die "fastblock: $spec is attached to node $other->{host}: run 'fastblock unmap $spec' there. "
-        . "If that node is dead, run 'fastblock image detach $spec --host $other->{host}'\n";
+    return grep { $_->{number} != $own } @attachments;
+}
+
+sub unmap_on ($node, $storeid, $spec) {
+    my $call = __PACKAGE__ . '::unmap_if_last(@ARGV)';
+    my $line = "perl -MPVE::Storage -e '$call' " . checked('storage', $NAME, $storeid) . " $spec";
+    eval {
+        my $ssh = PVE::SSHInfo::ssh_info_to_command(PVE::SSHInfo::get_ssh_info($node), '-n', '-o', 'ConnectTimeout=5');
+        PVE::Tools::run_command([@$ssh, $line], timeout => $SETTINGS{seconds}, outfunc => sub (@) { });
+        1;
+    } or warn "fastblock: node $node has not unmapped $spec: $@\n";
+    return;
+}
+
+# A guest that runs on a cut-off node belongs to that node.
+sub may_cut_off_member ($image) {
+    my (undef, $vmid) = $image->{name} =~ /(?:\A|\.)$VOLUME\z/;
+    my $guest = (PVE::Cluster::get_vmlist()->{ids} // {})->{$vmid};
+    return PVE::Cluster::check_cfs_quorum(1) && (!$guest || $guest->{node} eq PVE::INotify::nodename());
+}
+
+# Without a cluster, all guests belong to this node, and only the monitors know of a host's death.
+sub has_died_writing ($storeid, $spec, $image, $host) {
+    return lc $image->{owner_host} eq lc $host && !any { $_->{alive} } sessions($storeid, $spec);
+}
+
+# Ends an attachment of another node, unless a guest or task may be using it.
+sub try_to_end ($storeid, $spec, $image, $attachment) {
+    my $host = checked('host', $NAME, $attachment->{host});
+    if (defined(my $node = node_of($host))) {
+        return unmap_on($node, $storeid, $spec) if members()->{$node}{online};
+        return if !may_cut_off_member($image);
+    } else {
+        return if members()->%* || !has_died_writing($storeid, $spec, $image, $host);
+    }
+    return fastblock($storeid, ['image', 'detach', $spec, '--host', $host]);
+}
+
+# Returns the attachments that have stayed.
+sub try_to_end_all ($storeid, $spec, $image, @attachments) {
+    return if !@attachments;
+    try_to_end($storeid, $spec, $image, $_) for @attachments;
+    my %hosts = map { $_->{host} => 1 } @attachments;
+    return grep { $hosts{ $_->{host} } } info($storeid, $spec)->{attachments}->@*;
+}
+
+sub refuse_other_nodes ($storeid, $spec, $image) {
+    my ($other) = try_to_end_all($storeid, $spec, $image, other_attachments($storeid, $spec, $image)) or return;
+    die "fastblock: $spec is attached to node $other->{host}, which may be using it: run 'fastblock unmap $spec' "
+        . "there. If that node is dead, run 'fastblock image detach $spec --host $other->{host}'\n";
+}
+
+# Returns the number of a guest of another node that has a volume as a disk, and is not migrating.
+sub guest_on ($host, $storeid, $volname) {
+    my $node = node_of($host) // return;
+    my $name = parts_of($volname)->{name};
+    my $volid = qr{\Q$storeid\E:(?:$VOLUME/)?\Q$name\E};
+    for my $path (glob "$SETTINGS{nodes}/$node/{qemu-server,lxc}/*.conf") {
+        open my $file, '<', $path or next;    # the guest has just moved
+        my $text = do { local $/ = undef; <$file> } // '';
+        close $file;
+        $text =~ s/^\[.*//ms;                 # its snapshots
+        next if $text =~ /^lock: *migrate$/m;
+        return $path =~ s{.*/|\.conf}{}gr if $text =~ /^(?!unused)\w+: (?:.*[\ ,=])? $volid (?:,|$)/mx;
+    }
+    return;
+}
+
+# Returns the option of 'map' for a guest's disk. Dies if a write here would take the disk from another guest.
+sub way_to_write ($storeid, $spec, $volname) {
+    my $image = info($storeid, $spec);
+    if ($image->{max_writers} > 1) {
+        my @writing = grep { $_->{mode} ne 'read-only' } $image->{attachments}->@*;
+        return '--shared' if @writing < $image->{max_writers} && !any { $_->{mode} ne 'shared' } @writing;
+        fastblock($storeid, ['unmap', $spec], allow => ['in_use']) if any { $_->{mode} ne 'shared' } @writing;
+        try_to_end($storeid, $spec, $image, $_) for @writing;
+        $image = info($storeid, $spec);
+        return '--shared' if !any { $_->{mode} =~ /write|incoming/ } $image->{attachments}->@*;
+    }
+    for my $other (grep { $_->{mode} ne 'read-only' } $image->{attachments}->@*) {
+        my $guest = guest_on($other->{host}, $storeid, $volname) // next;
+        next if !try_to_end_all($storeid, $spec, $image, $other);
+        die "fastblock: $spec is a disk of guest $guest on node $other->{host}, which would lose it. To share it, "
+            . "stop its guests, and run 'fastblock image set $spec --writers 16'\n";
+    }
+    return '--incoming';
 }
 
 # Removes all devices of an image that is about to lose its name.
@@ -195,10 +321,7 @@ sub vacate ($storeid, $spec, $image) {
 
 # ---- The storage
 
-sub api ($class) {
-    my ($version, $age) = (PVE::Storage->APIVER, PVE::Storage->APIAGE);
-    return $version - $age <= $NEWEST_API ? $version : $NEWEST_API;
-}
+sub api ($class) { return min(PVE::Storage->APIVER, $NEWEST_API) }
 
 sub type (@) { return 'fastblock' }
 
@@ -282,11 +405,18 @@ sub filesystem_path ($class, $scfg, $volname, $snapshot = undef, @) {
     return wantarray ? ($path, parts_of($volname)->{vmid}, 'images') : $path;
 }
 
+# Activates the source of a copy: 'import-from' reads an EFI disk without doing so.
 sub path ($class, $scfg, $volname, $storeid = undef, $snapshot = undef, @) {
+    my $spec = spec_of($scfg, $volname, $snapshot);
+    if (($copied{spec} // '') eq $spec && time - $copied{time} < $COPY_SECONDS && !-e "$SETTINGS{links}/$spec") {
+        delete $copied{spec};
+        eval { $class->map_volume($copied{storeid}, $scfg, $volname, $snapshot) } or warn "$@\n";
+    }
     return $class->filesystem_path($scfg, $volname, $snapshot);
 }
 
 sub volume_has_feature ($class, $scfg, $feature, $storeid, $volname, $snapshot = undef, @) {
+    %copied = (spec => spec_of($scfg, $volname, $snapshot), storeid => $storeid, time => time) if $feature eq 'copy';
     return ($FEATURES{$feature} // {})->{ $snapshot ? 'snapshot' : is_template($volname) ? 'base' : 'current' };
 }
 
@@ -311,12 +441,15 @@ sub list_images ($class, $storeid, $scfg, $vmid = undef, $volids = undef, @) {
     return \@volumes;
 }
 
-# Reports the whole size as used: the true figure needs an answer of every OSD.
+# Reports the whole size as used if a PG does not answer.
 sub volume_size_info ($class, $scfg, $storeid, $volname, $timeout = undef, @) {
     my $seconds = $timeout ? max(number($timeout), $SETTINGS{status_seconds}) : undef;
     my $image = fastblock($storeid, ['image', 'info', spec_of($scfg, $volname)], seconds => $seconds);
     my $size = number($image->{size_bytes});
-    return wantarray ? ($size, 'raw', $size, template_of($scfg, $image)) : $size;
+    return $size if !wantarray;
+    my @measure = ('image', 'du', spec_of($scfg, $volname));
+    my $used = eval { fastblock($storeid, \@measure, seconds => $SETTINGS{status_seconds})->{used_bytes} } // $size;
+    return ($size, 'raw', min(number($used), $size), template_of($scfg, $image));
 }
 
 # Keeps the exact size: QEMU mirrors only between equal disks. Refuses a taken name: Proxmox expects zeros.
@@ -374,26 +507,22 @@ sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = undef, 
 # Only a write takes the image from another node.
 sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     my $spec = spec_of($scfg, $volname, $snapshot);
-    my @map = ('map', $spec, '--guest', $spec =~ /@/ ? '--read-only' : '--incoming');
-    if (length $snapshot || is_template($volname)) {
-        $holds{ hold_file($spec) } //= hold($spec, LOCK_SH);
-        fastblock($storeid, \@map);
-    } else {
+    my $is_source = length $snapshot || is_template($volname);
+    my $way = length $snapshot ? '--read-only' : $is_source ? '--incoming' : way_to_write($storeid, $spec, $volname);
+    my @map = ('map', $spec, '--guest', $way);
+    keep_hold($spec) if !may_be_daemon();
+    my $own = fastblock($storeid, \@map)->{attachment};
+    if (!$is_source && $way eq '--incoming') {
         # A first write ends all older attachments. So the target of a migration needs the newest one.
-        my $own = fastblock($storeid, \@map)->{attachment};
         my $is_old = any { $_->{number} > $own && $_->{mode} ne 'read-only' } info($storeid, $spec)->{attachments}->@*;
-        fastblock($storeid, \@map) if $is_old && unmap($storeid, $spec, 'in_use');
+        fastblock($storeid, \@map) if $is_old && fastblock($storeid, ['unmap', $spec], allow => ['in_use']);
     }
     return scalar $class->filesystem_path($scfg, $volname, $snapshot);
 }
 
 sub unmap_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
-    my $spec = spec_of($scfg, $volname, $snapshot);
-    if (length $snapshot || is_template($volname)) {
-        unmap_if_last($storeid, $spec);
-    } else {
-        unmap($storeid, $spec);
-    }
+    %copied = ();
+    unmap_if_last($storeid, spec_of($scfg, $volname, $snapshot));
     return 1;
 }
 
@@ -422,6 +551,12 @@ sub volume_snapshot ($class, $scfg, $storeid, $volname, $snapshot, @) {
 sub volume_snapshot_delete ($class, $scfg, $storeid, $volname, $snapshot, @) {
     my $spec = spec_of($scfg, $volname, $snapshot);
     unmap($storeid, $spec);
+    return if fastblock($storeid, ['snap', 'rm', $spec], allow => ['no_snapshot', 'no_image', 'in_use']);
+    for my $session (sessions($storeid, $spec)) {
+        my ($host) = $session->{owner} =~ / on (\S+), pid / or next;
+        my $node = node_of($host) // next;
+        unmap_on($node, $storeid, $spec) if members()->{$node}{online};
+    }
     fastblock($storeid, ['snap', 'rm', $spec], allow => ['no_snapshot', 'no_image']);
     return;
 }
@@ -436,7 +571,7 @@ sub rename_snapshot ($class, $scfg, $storeid, $volname, $snapshot, $name, @) {
 sub volume_snapshot_info ($class, $scfg, $storeid, $volname, @) {
     my $rows = fastblock($storeid, ['snap', 'ls', spec_of($scfg, $volname)], allow => ['no_image']) // [];
     my %snapshots;
-    for my $row (grep { $_->{name} ne $BASE_SNAPSHOT } @$rows) {
+    for my $row (grep { $_->{name} !~ $ANY_BASE_SNAPSHOT } @$rows) {
         $snapshots{ $row->{name} } = {
             id => number($row->{id}),
             timestamp => int(number($row->{created_ms}) / 1000),
@@ -446,7 +581,7 @@ sub volume_snapshot_info ($class, $scfg, $storeid, $volname, @) {
     return \%snapshots;
 }
 
-# Changes nothing. Proxmox asks this for all disks before it stops the guest, and again before each rollback.
+# Changes no data. Proxmox asks this for all disks before it stops the guest, and again before each rollback.
 sub volume_rollback_is_possible ($class, $scfg, $storeid, $volname, $snapshot, @) {
     my $spec = spec_of($scfg, $volname);
     info($storeid, spec_of($scfg, $volname, $snapshot));
@@ -462,8 +597,15 @@ sub volume_snapshot_rollback ($class, $scfg, $storeid, $volname, $snapshot, @) {
 
 # ---- Templates
 
+# Returns a snapshot of the present contents. A template may have been a guest again, and Proxmox does not say so.
 sub base_snapshot ($storeid, $scfg, $volname) {
-    my $spec = spec_of($scfg, $volname, $BASE_SNAPSHOT);
+    my ($image, $spec) = map { spec_of($scfg, $volname, $_) } undef, $BASE_SNAPSHOT;
+    if (my $old = info($storeid, $spec, 'no_snapshot')) {
+        my @changes = ('image', 'diff', $image, '--from-snap', $BASE_SNAPSHOT);
+        return $spec if !$old->{before_recovery} && !fastblock($storeid, \@changes)->@*;
+        # Its clones must go on naming their template.
+        fastblock($storeid, ['snap', 'rename', $spec, "$spec." . number($old->{id})]);
+    }
     fastblock($storeid, ['snap', 'create', $spec], allow => ['exists']);
     return $spec;
 }

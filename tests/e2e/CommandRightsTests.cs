@@ -171,7 +171,7 @@ public sealed class CommandRightsTests
         ("doctor", Offline), // it reports a refusal as something that it could not check
         ("inspect", Offline),
         ("fsck", Offline),
-        ("csi", Offline), ("csi manifests", Offline), ("map serve", Offline),
+        ("csi", Offline), ("csi manifests", Offline), ("csi probe", Offline), ("map serve", Offline),
         // they use the key of the service
         ("map", Offline), ("map boot", Offline), ("map ls", Offline), ("map shutdown", Offline), ("unmap", Offline),
         ("init", Offline), ("join", Offline), ("leave", Offline), ("restart", Offline), // they use the key of the host

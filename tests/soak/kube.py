@@ -209,6 +209,8 @@ class Trial:
         for node in NODES:
             drivers = until("the registration", lambda: kube.get(f"{STORAGE}/csinodes/{node}")["spec"]["drivers"])
             expect(drivers[0]["nodeID"], f"host/{node}")
+        if self.side_cars:
+            until("the capacity", lambda: kube.items(f"{STORAGE}/csistoragecapacities"))
 
     def volumes(self) -> None:
         self.clear()

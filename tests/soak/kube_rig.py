@@ -239,7 +239,7 @@ class Kubernetes:
         for number, (name, command) in enumerate(entry_points.items()):
             files[f"{number}.json"] = json.dumps({
                 "os": "linux", "architecture": architecture,
-                "config": {"Entrypoint": command, "Env": ["PATH=/usr/sbin:/usr/bin"]},
+                "config": {"Entrypoint": command, "Env": ["PATH=/opt:/usr/sbin:/usr/bin"]},
                 "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}"]}}).encode()
             index.append({"Config": f"{number}.json", "RepoTags": [name], "Layers": ["layer.tar"]})
         (self.folder / "images.tar").write_bytes(archive({**files, "manifest.json": json.dumps(index).encode()}, {}))

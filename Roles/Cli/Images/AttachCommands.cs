@@ -34,7 +34,7 @@ internal static class AttachCommands
         }.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
-            ImageAttachRequest request = new() { Host = ImageSpec.ParseName(parsed.GetValue(host)!, "host") };
+            ImageAttachRequest request = new() { Host = ParseHost(parsed.GetValue(host)!) };
             request.Mode = (parsed.GetValue(readOnly), parsed.GetValue(incoming), parsed.GetValue(shared)) switch
             {
                 (false, false, false) => AttachMode.Write,
@@ -60,7 +60,7 @@ internal static class AttachCommands
             ImageDetachRequest request = (parsed.GetValue(host), parsed.GetValue(all)) switch
             {
                 (null, true) => new() { All = true },
-                ({ } name, false) => new() { Host = ImageSpec.ParseName(name, "host") },
+                ({ } name, false) => new() { Host = ParseHost(name) },
                 _ => throw new OperatorException(ExitCode.Usage, "image detach: give either --host NAME or --all"),
             };
             return ClusterSession.Run(parsed, session => DetachAsync(session, image, request));
@@ -69,6 +69,8 @@ internal static class AttachCommands
 
     private static Option<string?> HostOption(bool isRequired) =>
         new("--host") { Description = "The name of the host.", HelpName = "NAME", Required = isRequired };
+
+    private static string ParseHost(string text) => ImageSpec.ParseName(AttachedName.Of(text), "host");
 
     private static AttachmentCalls CallsOf(ClusterSession session) => new(session.Mon,
         new OsdLinks(session.Reactor, session.Transport,

@@ -1,6 +1,7 @@
 using System;
 using System.Text;
 using Fastblock.Native.OpenSsl;
+using Fastblock.Roles.Client.Attachments;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 
@@ -37,7 +38,7 @@ internal static class CsiNames
             ? spec with { Snapshot = name } : null;
 
     public static string? Host(string node) =>
-        node.StartsWith(NodePrefix, StringComparison.Ordinal) ? node[NodePrefix.Length..] : null;
+        node.StartsWith(NodePrefix, StringComparison.Ordinal) ? AttachedName.Of(node[NodePrefix.Length..]) : null;
 
     private static string Hash(string text)
     {

@@ -25,6 +25,8 @@ internal sealed class VolumeUse
 
     public bool IsReadOnly => Mode is AccessMode.NodeReads or AccessMode.NodesRead;
 
+    public bool OnlyReadsFiles => IsReadOnly && Mount is not null;
+
     /// <summary>True if a node writes while others have the volume, too.</summary>
     public bool IsShared => Mode is AccessMode.NodesWrite;
 

@@ -26,6 +26,12 @@ internal static class CsiLabels
     /// lasts.</summary>
     public const string Formatting = "csi.formatting";
 
+    /// <summary>Marks a copy that was made for readers of its file system. The value is <see cref="ReplayIsDue"/>, or
+    /// the number of the attachment that has replayed the journal.</summary>
+    public const string Replay = "csi.replay";
+
+    public const string ReplayIsDue = "due";
+
     /// <summary>Begins the parameters that the side-cars add.</summary>
     public const string SideCarPrefix = "csi.storage.k8s.io/";
 

@@ -17,14 +17,7 @@ internal sealed class VolumeChanges(ClusterLink cluster, Catalog catalog, BusyNa
         using IDisposable held = busy.Hold(call.Volume);
         KnownVolume volume = catalog.Volume(call.Volume);
         string host = CsiNames.Host(call.Node) ?? throw Refusal.NotFound($"no node has reported the id '{call.Node}'");
-        // The cluster allows readers beside a writer. Their file systems would see its changes as damage.
-        if (!use.IsShared && volume.Image.Attachments.Find(host) is null && Array.Find(volume.Image.Attachments.All,
-            one => use.Mode is not AccessMode.NodesRead || one.Mode is not AttachMode.ReadOnly) is { } other)
-        {
-            throw Refusal.WrongState($"{volume.Spec} is attached to the node {CsiNames.NodePrefix}{other.Host}");
-        }
-        AttachMode mode = call.ReadOnly || use.IsReadOnly ? AttachMode.ReadOnly
-            : use.IsShared ? AttachMode.Shared : AttachMode.Write;
+        AttachMode mode = ModeFor(volume, host, use, call.ReadOnly);
         if (!catalog.TryAdopt(volume))
         {
             log.Warn($"{volume.Spec} has no room for the label that protects its name: do not rename it");
@@ -64,5 +57,30 @@ internal sealed class VolumeChanges(ClusterLink cluster, Catalog catalog, BusyNa
         using IDisposable held = busy.Hold(call.Volume);
         attributes.Limit(cluster, catalog.Volume(call.Volume).Spec);
         return new Nothing();
+    }
+
+    /// <summary>Chooses the mode of an attachment. Throws if another attachment is in the way.</summary>
+    private static AttachMode ModeFor(KnownVolume volume, string host, VolumeUse use, bool isReadOnly)
+    {
+        AttachmentRecord[] all = volume.Image.Attachments.All;
+        AttachMode mode = isReadOnly || use.IsReadOnly ? AttachMode.ReadOnly
+            : use.IsShared ? AttachMode.Shared : AttachMode.Write;
+        if (volume.Image.Attachments.Find(host) is { } own)
+        {
+            if (mode is not AttachMode.ReadOnly && volume.ModeOf(own) != own.Mode)
+            {
+                throw Refusal.Exists($"{volume.Spec} is attached to host {host} for reading: detach it first");
+            }
+            return use.OnlyReadsFiles && volume.Replay is not null && own.Mode is AttachMode.Write ? own.Mode : mode;
+        }
+        bool isReplayDue = use.OnlyReadsFiles && volume.Replay == CsiLabels.ReplayIsDue;
+        // The cluster allows readers beside a writer. Their file systems would see its changes as damage.
+        if (!use.IsShared && Array.Find(all,
+            one => use.Mode is not AccessMode.NodesRead || volume.ModeOf(one) is not AttachMode.ReadOnly) is { } other)
+        {
+            throw Refusal.WrongState($"{volume.Spec} is attached to the node {CsiNames.NodePrefix}{other.Host}"
+                + (isReplayDue ? ", which must replay its journal first" : ""));
+        }
+        return isReplayDue && all.Length == 0 ? AttachMode.Write : mode;
     }
 }

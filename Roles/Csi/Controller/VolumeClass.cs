@@ -28,7 +28,7 @@ internal sealed class VolumeClass
                 IsEncrypted = text is "true" or "false" ? text == "true"
                     : throw Refusal.Invalid($"encrypted: '{text}' is neither \"true\" nor \"false\"");
             }
-            else { AddLimit(name, text, "pool, encrypted, "); }
+            else if (!IsOfProvisioner(name)) { AddLimit(name, text, "pool, encrypted, fsType, "); }
         }
         foreach ((string name, string text) in attributes) { AddLimit(name, text, ""); }
     }
@@ -68,6 +68,12 @@ internal sealed class VolumeClass
         LimitRequest request = new() { Pool = spec.Pool, Image = spec.Image, Set = { _limits } };
         cluster.Ask($"the limits of {spec} were not set", new ControlRequest { ImageLimit = request });
     }
+
+    /// <summary>True for the older names of the provisioner's own parameters. It obeys them, but passes them on. The
+    /// file system also arrives in each capability.</summary>
+    private static bool IsOfProvisioner(string name) => name.Equals("fsType", StringComparison.OrdinalIgnoreCase)
+        || name.Split("Secret") is
+            ["csiProvisioner" or "csiControllerPublish" or "csiNodeStage" or "csiNodePublish", "Name" or "Namespace"];
 
     private void AddLimit(string name, string text, string otherNames)
     {

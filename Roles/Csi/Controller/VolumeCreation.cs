@@ -68,6 +68,10 @@ internal sealed class VolumeCreation(ClusterLink cluster, Catalog catalog, BusyN
             create.SizeBytes = VolumeClass.SizeIn(call.Size, from.Record.SizeBytes, hasContents: true);
             create.Parent = new AncestorRecord { Image = parent.Id, Snapshot = from.Record.Id };
             create.Labels[CsiLabels.Source] = wish.Source;
+            if (Array.Exists(wish.Uses, use => use.OnlyReadsFiles))
+            {
+                create.Labels[CsiLabels.Replay] = CsiLabels.ReplayIsDue;
+            }
         }
         if (wish.Class.IsEncrypted is true) { new VolumeKeys(cluster, call.Secrets).Encrypt(create, parent); }
         try { cluster.Ask($"{wish.Spec} is not ready", () => cluster.Labels.CreateAsync(create)); }

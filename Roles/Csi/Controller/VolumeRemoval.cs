@@ -1,5 +1,6 @@
 using System;
 using System.Linq;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Images;
@@ -7,6 +8,7 @@ using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Csi.Calls;
 using Fastblock.Roles.Csi.Cluster;
 using Fastblock.Roles.Csi.Proto;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 using Grpc.Core;
 
@@ -15,6 +17,8 @@ namespace Fastblock.Roles.Csi.Controller;
 /// <summary>Deletes volumes. The image of one with snapshots stays until the last of them goes.</summary>
 internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNames busy, Log log)
 {
+    private const int LookMillis = 250;
+
     public Nothing Delete(VolumeCall call)
     {
         using IDisposable held = busy.Hold(call.Volume);
@@ -58,9 +62,56 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
     {
         ImageRemoveRequest request = new() { Pool = volume.Spec.Pool, Name = volume.Spec.Image, Id = volume.Id };
         ControlReply reply = cluster.Run(() => cluster.Labels.RemoveAsync(request));
+        if (reply.Code is ErrorCode.InUse && TryLeaveGroup(volume))
+        {
+            reply = cluster.Run(() => cluster.Labels.RemoveAsync(request));
+        }
         if (reply.Code is ErrorCode.HasSnapshots) { return false; }
         if (reply.Status is not ControlStatus.StatusNotFound) { ClusterSession.Require(reply, $"{volume.Spec} stays"); }
         return true;
+    }
+
+    /// <summary>The earlier snapshots of the group keep their parts.</summary>
+    /// <returns>False if the volume is in no group that the key sees.</returns>
+    private bool TryLeaveGroup(KnownVolume volume)
+    {
+        ImageGroupRecord? group = null;
+        for (GroupListResult page = new() { More = true }; group is null && page.More;)
+        {
+            GroupListRequest list = new() { After = page.Groups is [.., { } last] ? last.Id : 0 };
+            page = cluster.Ask("the groups were not listed", new ControlRequest { GroupList = list }).GroupListResult;
+            group = page.Groups.FirstOrDefault(one => one.Images.Contains(volume.Id));
+        }
+        if (group is null) { return false; }
+        GroupChangeRequest leave = new() { Name = group.Name, Change = GroupChange.Remove, Images = { volume.Id } };
+        cluster.Look(map => leave.Pool = map.TryGetPool(new PoolId(group.Pool), out PoolInfo? pool) ? pool.Name : "");
+        if (leave.Pool.Length == 0) { return false; }
+        cluster.Ask($"{volume.Spec} stays in group {leave.Pool}/{leave.Name}",
+            new ControlRequest { GroupChange = leave });
+        return true;
+    }
+
+    /// <summary>A reader of the image itself would take discarded blocks for zeros of the volume.</summary>
+    private void RequireNoReader(KnownVolume volume)
+    {
+        SessionListResult users = AskUsers();
+        for (long waited = 0; users.MayLackReaders; waited += LookMillis * Units.NanosPerMilli)
+        {
+            if (waited >= cluster.TimeoutNanos)
+            {
+                throw Refusal.Of(StatusCode.Unavailable, "the leading monitor has not heard all readers yet");
+            }
+            Thread.Sleep(LookMillis);
+            users = AskUsers();
+        }
+        if (users.Sessions.FirstOrDefault(one => one.Reader && one.Image == volume.Id
+            && one.ImageName == volume.Spec.Image) is { } reader)
+        {
+            throw Refusal.WrongState($"{volume.Spec} is being read by {reader.Description}: it stays until that ends");
+        }
+
+        SessionListResult AskUsers() =>
+            cluster.Ask($"{volume.Spec} stays", new ControlRequest { SessionList = new() }).SessionListResult;
     }
 
     /// <summary>Marks an image that snapshots or clones keep, and frees the blocks that only the volume had. A pool
@@ -71,6 +122,7 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
         cluster.Look(map => isServed = map.Fabrics.TryFindImage(volume.Image.Id, out _, out _));
         if (isServed) { throw Refusal.WrongState($"{volume.Spec} is a volume of an NVMe subsystem"); }
         using VolumeContents? contents = volume.Pool.GraceMillis == 0 && volume.Image.MayHaveData ? Open() : null;
+        if (contents is not null) { RequireNoReader(volume); }
         catalog.Label(volume, CsiLabels.Deleted, "true");
         try { contents?.Discard(); }
         catch (OperatorException error) when (error.Code is ExitCode.WrongState) { Tell(error.Message); } // no room

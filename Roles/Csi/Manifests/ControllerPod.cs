@@ -7,6 +7,21 @@ internal static class ControllerPod
 {
     private const string Name = "fastblock-controller", Metadata = "fastblock-snapshot-metadata", MetadataPort = "7390";
 
+    /// <summary>Leads the provisioner to its Deployment, which owns the reports of capacity.</summary>
+    private const string OwnPod = """
+          env:
+          - name: NAMESPACE
+            valueFrom:
+              fieldRef: {fieldPath: metadata.namespace}
+          - name: POD_NAME
+            valueFrom:
+              fieldRef: {fieldPath: metadata.name}
+        """;
+
+    /// <summary>All nodes reach all volumes, so a claim need not wait for the topology of any.</summary>
+    private static readonly string[] Capacity = ["--enable-capacity", "--capacity-ownerref-level=2",
+        "--capacity-for-immediate-binding", "--immediate-topology=false"];
+
     /// <summary>The pod of a lost node may still run. The long lease outlasts a restart of the API server.</summary>
     private static readonly string[] Elected = ["--leader-election", "--leader-election-lease-duration=60s",
         "--leader-election-renew-deadline=45s"];
@@ -33,6 +48,7 @@ internal static class ControllerPod
               volumeMounts:
               - {name: socket, mountPath: /csi}
               - {name: key, mountPath: /secret, readOnly: true}
+              {{PodParts.Probes(PodParts.DriverProbe)}}
             {{string.Join('\n', SideCars(choice))}}
             volumes:
             {{string.Join('\n', volumes)}}
@@ -52,7 +68,7 @@ internal static class ControllerPod
     private static IEnumerable<string> SideCars(Installation choice)
     {
         yield return PodParts.SideCar(choice, "provisioner", "v6.3.0",
-            [.. Elected, "--extra-create-metadata", "--worker-threads=16"]);
+            [.. Elected, "--extra-create-metadata", "--worker-threads=16", .. Capacity]) + $"\n{OwnPod}";
         yield return PodParts.SideCar(choice, "attacher", "v4.12.0", [.. Elected, "--retry-interval-max=30s"]);
         // Volumes grow while in use, so the resizer need not watch all pods.
         yield return PodParts.SideCar(choice, "resizer", "v2.2.1", [.. Elected, "--handle-volume-inuse-error=false"]);

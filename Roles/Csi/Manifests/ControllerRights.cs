@@ -10,7 +10,9 @@ internal static class ControllerRights
     public static string Of(Installation choice)
     {
         string local = $$"""{name: fastblock-controller, namespace: "{{choice.Namespace}}"}""";
-        string localRules = Rule("coordination.k8s.io", "leases", "get, create, update") + Rule("", "secrets", "get");
+        string localRules = Rule("coordination.k8s.io", "leases", "get, create, update") + Rule("", "secrets", "get")
+            + Rule(Storage, "csistoragecapacities", $"{Read}, create, update, patch, delete")
+            + Rule("", "pods", "get") + Rule("apps", "replicasets", "get");
         return $"""
             apiVersion: v1
             kind: ServiceAccount

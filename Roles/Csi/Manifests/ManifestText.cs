@@ -33,6 +33,7 @@ internal static class ManifestText
         spec:
           attachRequired: true
           fsGroupPolicy: File
+          storageCapacity: true
           volumeLifecycleModes: [Persistent]
         """;
 

@@ -13,6 +13,7 @@ internal static class NodePods
             {{Privileged(choice, "\"csi\", \"--node=$(NODE)\", \"--endpoint=unix:///csi/csi.sock\"", "10m", "64Mi")}}
               - {name: socket, mountPath: /csi}
               - {name: kubelet, mountPath: "{{kubelet}}", mountPropagation: Bidirectional}
+              {{PodParts.Probes(PodParts.DriverProbe)}}
             {{registrar}}
               - {name: registration, mountPath: /registration}
             {{CommonVolumes()}}
@@ -29,6 +30,7 @@ internal static class NodePods
             {{Privileged(choice, "\"map\", \"serve\", \"--host=$(NODE)\"", "500m", "256Mi")}}
               - {name: state, mountPath: /var/lib/fastblock-map}
               - {name: modules, mountPath: /lib/modules, readOnly: true}
+              {{PodParts.Probes("\"map\", \"ls\"")}}
             {{CommonVolumes()}}
             {{HostPath("state", "/var/lib/fastblock-map", "DirectoryOrCreate")}}
             {{HostPath("modules", "/lib/modules")}}

@@ -3,6 +3,23 @@ namespace Fastblock.Roles.Csi.Manifests;
 /// <summary>Text that all pods share.</summary>
 internal static class PodParts
 {
+    public const string DriverProbe = "\"csi\", \"probe\", \"--endpoint=unix:///csi/csi.sock\"";
+
+    /// <summary>Returns the probes of a container. They run a command: on the node's network, a port may be
+    /// taken.</summary>
+    public static string Probes(string arguments) => $"""
+        readinessProbe:
+          exec:
+            command: ["fastblock", {arguments}, "--timeout=20"]
+          timeoutSeconds: 25
+        livenessProbe:
+          exec:
+            command: ["fastblock", {arguments}, "--timeout=20"]
+          timeoutSeconds: 25
+          periodSeconds: 30
+          failureThreshold: 5
+        """.ReplaceLineEndings("\n  ");
+
     /// <summary>Returns a Deployment or DaemonSet. All use the node's network, which must reach the OSDs
     /// anyway.</summary>
     /// <param name="pod">More lines for the pod's spec.</param>

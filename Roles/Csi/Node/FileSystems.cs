@@ -50,7 +50,7 @@ internal static class FileSystems
         if (isReadOnly) { options.Add("ro"); }
         else if (type == VolumeUse.Ext4) { Tool.Run("e2fsck", ["-p", device], Repaired); }
         Tool.Run("mount", ["-t", type, "-o", string.Join(',', options), device, path], advice: !isReadOnly ? ""
-            : "; a journal may need a replay: use the volume once for writing, or give the mount option norecovery");
+            : "; a journal may need a replay: use the volume once for writing, or clone it as ReadOnlyMany");
     }
 
     /// <summary>Lets a mounted file system fill its device. The journal makes that safe from crashes.</summary>

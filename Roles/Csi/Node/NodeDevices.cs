@@ -1,3 +1,4 @@
+using System;
 using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
@@ -12,16 +13,27 @@ namespace Fastblock.Roles.Csi.Node;
 /// <param name="node">The name by which Kubernetes knows this node.</param>
 internal sealed class NodeDevices(DeviceMapClient service, string node, Log log)
 {
-    /// <summary>Images that a map service with one core takes.</summary>
-    private const int MaxVolumes = 128;
+    /// <summary>The one segment of all nodes. The provisioner reports no capacity for nodes without any.</summary>
+    private const string Segment = "csi.fastblock.io/node";
 
     public string Host() => service.Host().Host;
 
     public NodeAnswer Describe()
     {
-        string host = Host();
-        log.Info($"the volumes of node {node} are attached to host {host}");
-        return new NodeAnswer { Id = CsiNames.NodePrefix + host, MostVolumes = MaxVolumes };
+        DeviceMapHost host = service.Host();
+        log.Info($"the volumes of node {node} are attached to host {host.Host}");
+        if (host.LacksMultipath)
+        {
+            log.Warn("this node's kernel has no NVMe multipath, so pods get I/O errors in a long pause: "
+                + "boot with nvme_core.multipath=Y");
+        }
+        int ownDevices = service.List().FindAll(row => !row.Guest).Count;
+        return new NodeAnswer
+        {
+            Id = CsiNames.NodePrefix + host.Host,
+            MostVolumes = Math.Max(1, host.MaxDevices - ownDevices), // 0 would mean no limit
+            Topology = new() { Segments = { [Segment] = "true" } },
+        };
     }
 
     public NodeDevice? Find(string volume) =>

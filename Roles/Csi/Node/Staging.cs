@@ -30,14 +30,29 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
         if (devices.Find(call.Volume) is { WhyEnded: not null } ended) { Release(ended, path); }
         NodeDevices.UnmountOrphan(path);
         VolumeKeys keys = new(cluster, call.Secrets);
-        NodeDevice device = devices.Map(volume, attachment.Mode, keys.TextFor(volume), cluster.Uuid());
-        try { Prepare(volume, keys, device.RequireLive(), use, path, attachment.Number); }
-        catch
+        AttachMode mode = volume.ModeOf(attachment);
+        if (use.OnlyReadsFiles && volume.Replay is not null && mode is AttachMode.Write)
         {
-            TryUnmap(volume, device);
-            throw;
+            // The kernel replays a journal also for a read-only mount, if the device takes writes.
+            Release(MapAndPrepare(), path);
+            devices.Unmap(call.Volume);
+            catalog.Label(volume, CsiLabels.Replay, $"{attachment.Number}");
+            mode = AttachMode.ReadOnly;
         }
+        MapAndPrepare();
         return new Nothing();
+
+        NodeDevice MapAndPrepare()
+        {
+            NodeDevice device = devices.Map(volume, mode, keys.TextFor(volume), cluster.Uuid());
+            try { Prepare(volume, keys, device.RequireLive(), use, path, attachment.Number); }
+            catch
+            {
+                TryUnmap(volume, device);
+                throw;
+            }
+            return device;
+        }
     }
 
     /// <summary>Does not ask the cluster, so a node can let go of volumes that it has lost.</summary>

@@ -11,6 +11,7 @@ using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Google.Protobuf.Collections;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
 namespace Fastblock.Roles.Mon.Decisions;
@@ -61,7 +62,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             TrashChange.Move => RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots)
                 ?? Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),
             TrashChange.Restore => QuotaCommands.WhyNotProvision(Map, image.Pool, image.SizeBytes)
-                ?? images.Rename(image with { Trash = null }, request.Name.Length > 0 ? request.Name : image.Name),
+                ?? Restore(image, request.Name.Length > 0 ? request.Name : image.Name),
             TrashChange.Remove when !request.Force && facts.Locks.IsInGrace(image.Trash!, now) => WrongState(
                 $"its grace time lasts until {WallTime.Format(image.Trash!.EndsMillis)}: --force removes it now"),
             TrashChange.Remove => Free(image, now),
@@ -109,6 +110,15 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             return changes;
         }
         return null;
+    }
+
+    /// <summary>The CSI driver would take an image with its label of deletion as missing, and remove it.</summary>
+    private MonVerdict Restore(ImageInfo image, string name)
+    {
+        MonVerdict verdict = images.Rename(image with { Trash = null }, name);
+        MapField<string, string> labels = facts.Store.LabelsOf(image.Id.Value).Clone();
+        if (labels.Remove("csi.deleted")) { verdict.Changes?.PutLabels(image.Id.Value, snapshot: 0, labels); }
+        return verdict;
     }
 
     private bool IsExpired(ImageInfo image, LeaderTime now) =>

@@ -149,7 +149,9 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
     /// <inheritdoc cref="StatusAsync"/>
     public async ReactorTask<SessionListResult> SessionsAsync(MapView view, long nowNanos)
     {
-        SessionListResult result = new();
+        // Readers renew three times within their time to live.
+        SessionListResult result =
+            new() { MayLackReaders = nowNanos - facts.Began.Nanos < facts.Options.OwnerTtlNanos / 2 };
         foreach (ImageInfo image in Map.Images)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }

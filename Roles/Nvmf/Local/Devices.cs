@@ -33,6 +33,9 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
     public LocalTarget Target => target;
     public Turns<NamespaceInfo> Turns { get; } = new(process.Session.Reactor);
 
+    /// <summary>Known from the start, or else from the first device, which loads the kernel's driver.</summary>
+    public bool LacksMultipath { get; private set; }
+
     /// <summary>Takes over the devices of an earlier run. Blocks.</summary>
     public void Start()
     {
@@ -53,6 +56,13 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
         }
         target.Start(entries, options.Settings.Port);
         for (int i = 0; i < found.Length; i++) { target.Find(entries[i].Volume)!.Device = found[i]?.Path ?? ""; }
+        NoteMultipath(options.Kernel.LacksMultipath());
+        // This process has these ports now, so no other service can serve their controllers.
+        foreach (string nqn in entries.Select(entry => entry.Port).Append(target.Port).Distinct()
+            .SelectMany(port => options.Kernel.Subsystems(port)).Except(entries.Select(entry => entry.Nqn)))
+        {
+            DropUnlistedAsync(nqn).Start();
+        }
     }
 
     /// <summary>Makes a device. A failure removes what was made.</summary>
@@ -74,6 +84,7 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
             }
             await SaveAsync(volume);
             await work.DoAsync(SlowWork.Kind.Connect, () => options.Kernel.Connect(entry, target.Queues));
+            NoteMultipath(await work.GetAsync(SlowWork.Kind.RunFiles, options.Kernel.LacksMultipath));
             return volume;
         }
         catch (OperatorException)
@@ -129,7 +140,7 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
         if (_saved.ContainsKey(entry.Volume)) { await TolerateAsync(SaveAsync(volume), mayFail: true); }
         (volume.Device, volume.IsLeaving) = ("", true);
         await TolerateAsync(LinkAsync(), force);
-        await work.DoAsync(SlowWork.Kind.Disconnect, () => options.Kernel.Disconnect(entry));
+        await work.DoAsync(SlowWork.Kind.Disconnect, () => options.Kernel.Disconnect(entry.Nqn));
         await TolerateAsync(work.DoAsync(SlowWork.Kind.RunFiles, () => _list.Remove(entry.Volume)), force);
         _ = _saved.Remove(entry.Volume);
         target.Remove(volume);
@@ -198,9 +209,36 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
     {
         Link = options.Links.PathOf(entry.Name),
         ReadOnly = entry.ReadOnly,
+        Mode = ImageAttachments.NameOf(ModeOf(entry)),
         Guest = entry.Guest,
         Attachment = entry.Attachment,
     };
+
+    /// <summary>The attachment decides: 'image attach' may have made it, and a first write changes it.</summary>
+    private AttachMode ModeOf(DeviceEntry entry) => entry.ReadOnly ? AttachMode.ReadOnly
+        : process.Session.Mon.Map.TryGetImage(entry.Volume.Image, out ImageInfo? image)
+            && image.Attachments.Find(entry.Attachment) is { } attachment ? attachment.Mode
+        : entry.Shared ? AttachMode.Shared : AttachMode.Write;
+
+    private void NoteMultipath(bool lacks)
+    {
+        if (lacks && !LacksMultipath)
+        {
+            process.Log.Warn("the kernel has no NVMe multipath, so mapped images get I/O errors in a long pause: "
+                + "boot with nvme_core.multipath=Y");
+        }
+        LacksMultipath = lacks;
+    }
+
+    /// <summary>Deletes a controller whose entry is lost. Its I/O would wait for ever, and the kernel would refuse the
+    /// next device of its image.</summary>
+    private async ReactorTask DropUnlistedAsync(string nqn)
+    {
+        string outcome = "it is removed";
+        try { await work.DoAsync(SlowWork.Kind.Disconnect, () => options.Kernel.Disconnect(nqn)); }
+        catch (OperatorException failure) { outcome = failure.Message; }
+        process.Log.Warn($"the device of {nqn} has lost its file, and cannot be served: {outcome}");
+    }
 
     private bool IsUnsaved(MappedVolume volume) => _saved.GetValueOrDefault(volume.Entry.Volume) != volume.Entry;
 

@@ -97,8 +97,7 @@ internal static class MapCommand
             foreach (DeviceMapRow row in rows)
             {
                 table.Add(row.Image, row.Device.Length > 0 ? row.Device : "-", SizeText.Format(row.SizeBytes),
-                    (row.ReadOnly ? "read-only" : "write") + (row.Guest ? ",guest" : "")
-                        + (row.AtBoot ? ",at-boot" : ""),
+                    row.Mode + (row.Guest ? ",guest" : "") + (row.AtBoot ? ",at-boot" : ""),
                     row.Reason.Length > 0 ? $"{row.State}: {row.Reason}" : row.State);
             }
             table.WriteTo(output);

@@ -80,13 +80,8 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
             case "map_list":
                 return ListOf(await ListAsync(), (json, row) => row.WriteTo(json));
             case "map_host":
-                return json =>
-                {
-                    json.WriteStartObject();
-                    json.WriteString("host", host);
-                    json.WriteString("cluster", process.Session.Mon.Map.Cluster?.Uuid.ToString() ?? "");
-                    json.WriteEndObject();
-                };
+                return new DeviceMapHost(host, process.Session.Mon.Map.Cluster?.Uuid.ToString() ?? "",
+                    devices.Target.MaxDevices, devices.LacksMultipath).WriteTo;
             case "map_boot":
                 _ = await devices.ListAsync(); // notices devices that are gone
                 boot.Start(atBoot.Entries.Where(one => devices.Target.Find(one.Volume) is not { Device.Length: > 0 }));

@@ -57,7 +57,8 @@ internal sealed class MapService : IMapListener
         process.Start(session.Config.Map.MetricsKeys,
             () => service?._trouble is { Length: > 0 } trouble ? (false, trouble) : (true, "serving"));
         using ClientCores clients = new(session, options);
-        List<NvmfCore> cores = clients.StartAll(core => new NvmfCore(core, process, hasRdma: false, BudgetParts));
+        List<NvmfCore> cores =
+            clients.StartAll(core => new NvmfCore(core, process, hasRdma: false, BudgetParts, LocalTarget.Connections));
         options.Reload.Follow(process.Log, session.MonNames, ("map.poll", now => clients.SetStrategy(now.Map.Poll)));
         service = new MapService(process, options, cores);
         RpcServer rpc = service.Start(options, cores[0].Streams);

@@ -4,6 +4,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Threading;
 using Fastblock.Native.Linux;
+using Fastblock.Roles.Client.Attachments;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Nvmf.Local.Kernel;
 using Fastblock.Roles.Nvmf.Local.State;
@@ -37,7 +38,8 @@ internal static class MapUnitCommands
             bool isProtected = IoFlusher.TrySet(); // before any thread starts
             using ConfigReload reload = new(parsed, "map");
             MapConfig settings = reload.AtStart.Map;
-            string name = parsed.GetValue(host) ?? (settings.Host.Length > 0 ? settings.Host : HostName.Full);
+            string name =
+                AttachedName.Of(parsed.GetValue(host) ?? (settings.Host.Length > 0 ? settings.Host : HostName.Full));
             if (!Names.IsValid(name))
             {
                 throw new OperatorException(ExitCode.Usage,

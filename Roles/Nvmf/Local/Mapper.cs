@@ -54,14 +54,24 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
             await devices.RemoveAsync(volume, force: false);
             volume = null;
         }
+        bool isNew = volume is null && !atBoot.Has(found.Volume);
         if (volume is null) { volume = await CreateAsync(found, request); }
         else { await ConfirmAsync(volume, found, request); }
-        DeviceMapRow row = await devices.AwaitReadyAsync(volume);
-        if (request.AtBoot || atBoot.Has(found.Volume))
+        try
         {
-            await devices.TolerateAsync(atBoot.PutAsync(volume.Entry), mayFail: !request.AtBoot);
+            DeviceMapRow row = await devices.AwaitReadyAsync(volume);
+            if (request.AtBoot || atBoot.Has(found.Volume))
+            {
+                await devices.TolerateAsync(atBoot.PutAsync(volume.Entry), mayFail: !request.AtBoot);
+            }
+            return row with { AtBoot = atBoot.Has(found.Volume) };
         }
-        return row with { AtBoot = atBoot.Has(found.Volume) };
+        catch (OperatorException failure) when (isNew && failure.Code is not ExitCode.Timeout)
+        {
+            // Callers repeat or undo a request after a time-out, but not after a refusal.
+            await RemoveInTurnAsync(found.Volume, force: true, detaches: true);
+            throw;
+        }
     }
 
     public async ReactorTask RemoveAsync(string name, bool force, string? cluster)
@@ -189,6 +199,11 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
     {
         if (force) { Target.Find(id)?.End("it is being unmapped"); } // ends a call that has the turn, and waits
         using IDisposable turn = await devices.Turns.TakeAsync(id);
+        await RemoveInTurnAsync(id, force, detaches);
+    }
+
+    private async ReactorTask RemoveInTurnAsync(NamespaceInfo id, bool force, bool detaches)
+    {
         MappedVolume? volume = Target.Find(id);
         if (volume is not null && !force) { await devices.RequireUnusedAsync(volume); }
         await devices.TolerateAsync(atBoot.RemoveAsync(id, force), force);

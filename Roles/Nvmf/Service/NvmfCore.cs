@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.FrontEnd;
+using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Target;
 
 namespace Fastblock.Roles.Nvmf.Service;
@@ -10,7 +11,8 @@ internal sealed class NvmfCore : IDisposable
 {
     private const int KeepAliveSeconds = 60;
 
-    public NvmfCore(ClientCore core, FrontEndProcess process, bool hasRdma, int budgetParts = 4)
+    public NvmfCore(ClientCore core, FrontEndProcess process, bool hasRdma, int budgetParts = 4,
+        int connections = NvmfLimits.Connections)
     {
         Client = core;
         Volumes = core.Images with { Options = core.Images.Options with { ReadsAfterTakeover = true } };
@@ -22,6 +24,7 @@ internal sealed class NvmfCore : IDisposable
         });
         Target = new TargetCore(core.Reactor, core.Index, Streams, budgetParts)
         {
+            MaxConnections = connections,
             Rdma = hasRdma ? process.Session.Config.Net.ToRdmaOptions().CreateHub(core.Reactor, process.Log) : null,
         };
     }

@@ -111,7 +111,7 @@ internal sealed partial class Gateway
         int free = 0;
         foreach (TargetCore core in _cores)
         {
-            int any = NvmfLimits.Connections - core.QueueCount;
+            int any = core.MaxConnections - core.QueueCount;
             // No core is of more use than the first, which has every admin queue.
             int byRdma = NvmfLimits.RdmaConnections - Math.Max(core.RdmaCount, First.RdmaCount);
             free += isRdma ? Math.Min(any, byRdma) : any;

@@ -55,6 +55,9 @@ internal sealed class TargetCore : IIterationHook
     public int Index { get; }
     public CoreStats Stats { get; } = new();
 
+    /// <inheritdoc cref="NvmfLimits.Connections"/>
+    public int MaxConnections { get; init; } = NvmfLimits.Connections;
+
     /// <summary>RDMA of this reactor; null if the gateway has no such address.</summary>
     public RdmaHub? Rdma { get; init; }
 
@@ -82,7 +85,7 @@ internal sealed class TargetCore : IIterationHook
 
     /// <summary>True if there is no room for another connection. A PG without a majority may keep I/O for hours, while
     /// hosts time out and connect anew: that must not shut others out so soon.</summary>
-    private bool IsFull => QueueCount >= NvmfLimits.Connections || Lingering >= NvmfLimits.Lingering;
+    private bool IsFull => QueueCount >= MaxConnections || Lingering >= NvmfLimits.Lingering;
 
     /// <summary>Serves a socket that was accepted on this core.</summary>
     /// <param name="port">Address that is listened on.</param>
@@ -91,7 +94,7 @@ internal sealed class TargetCore : IIterationHook
         if (IsFull)
         {
             _ = Libc.close(fd);
-            gateway.OnFull(NvmfLimits.Connections);
+            gateway.OnFull(MaxConnections);
             return;
         }
         TcpQueue queue = new(gateway, this) { Port = port };

@@ -39,10 +39,7 @@ internal sealed class DeviceMapClient(string socket, TimeSpan timeout)
     public List<DeviceMapRow> List() =>
         Call("map_list", _ => { }, rows => rows.EnumerateArray().Select(DeviceMapRow.Read).ToList());
 
-    /// <summary>Returns the name under which the service attaches, and its cluster's uuid. That is empty until the
-    /// service has reached the cluster.</summary>
-    public (string Host, string Cluster) Host() => Call("map_host", _ => { },
-        it => (it.GetProperty("host").GetString() ?? "", it.GetProperty("cluster").GetString() ?? ""));
+    public DeviceMapHost Host() => Call("map_host", _ => { }, DeviceMapHost.Read);
 
     public T Call<T>(string method, Action<Utf8JsonWriter> parameters, Func<JsonElement, T> read)
     {

@@ -19,6 +19,9 @@ internal sealed record DeviceMapRow(string Image, ulong Id)
     /// <summary>Size as the kernel shows it.</summary>
     public long SizeBytes { get; init; }
 
+    /// <summary>One of read-only, write, incoming and shared. Version 0.3.0 does not report it.</summary>
+    public string? Mode { get => field ?? (ReadOnly ? "read-only" : "write"); init; }
+
     public bool ReadOnly { get; init; }
     public bool Guest { get; init; }
     public bool AtBoot { get; init; }
@@ -39,6 +42,7 @@ internal sealed record DeviceMapRow(string Image, ulong Id)
             Link = Text("link"),
             SizeBytes = row.GetProperty("size_bytes").GetInt64(),
             ReadOnly = row.GetProperty("read_only").GetBoolean(),
+            Mode = row.TryGetProperty("mode", out JsonElement mode) ? mode.GetString() : null,
             Guest = row.GetProperty("guest").GetBoolean(),
             AtBoot = row.GetProperty("at_boot").GetBoolean(),
             Attachment = row.GetProperty("attachment").GetUInt64(),
@@ -58,6 +62,7 @@ internal sealed record DeviceMapRow(string Image, ulong Id)
         json.WriteString("link", Link);
         json.WriteNumber("size_bytes", SizeBytes);
         json.WriteBoolean("read_only", ReadOnly);
+        json.WriteString("mode", Mode);
         json.WriteBoolean("guest", Guest);
         json.WriteBoolean("at_boot", AtBoot);
         json.WriteNumber("attachment", Attachment);

@@ -37,6 +37,35 @@ public sealed class ManifestsTests
     }
 
     [Fact]
+    public void Each_pod_is_probed_by_a_command_that_this_executable_has() =>
+        Assert.All(Objects(Full, "containers:"), pod =>
+        {
+            Assert.Equal("readiness liveness", string.Join(' ', All(pod, @"^ {8}(\w+)Probe:\n {10}exec:")));
+            string line = Assert.Single(All(pod, @"^ {12}command: \[""fastblock"", ""(.*)""\]").Distinct());
+            Assert.Empty(CommandTree.Root.Parse(line.Split("\", \"")).Errors);
+        });
+
+    [Theory]
+    [InlineData("CSIDriver", "storageCapacity: true")]
+    [InlineData("Deployment", "--enable-capacity")]
+    [InlineData("Deployment", "\n        - name: NAMESPACE")]
+    [InlineData("Deployment", "\n        - name: POD_NAME")]
+    [InlineData("Role", "[csistoragecapacities]")]
+    [InlineData("Role", "[pods]")]
+    [InlineData("Role", "[replicasets]")]
+    public void Capacity_is_tracked(string kind, string needed) =>
+        Assert.Contains($"\nkind: {kind}\n", Assert.Single(Objects(Plain, needed)), StringComparison.Ordinal);
+
+    [Fact]
+    public void Devices_outlast_the_units_that_run_pods()
+    {
+        string unit = RepositoryFiles.PathOf("Roles", "Setup", "files", "units", "fastblock-mapped.service");
+        string[] later = string.Join(' ', All(File.ReadAllText(unit), "^Before=(.*)")).Split(' ');
+        Assert.All(["kubelet", "containerd", "crio", "k3s", "k3s-agent", "rke2-server", "rke2-agent"],
+            name => Assert.Contains($"{name}.service", later));
+    }
+
+    [Fact]
     public void Each_pod_has_the_volumes_that_it_mounts()
     {
         string[] pods = [.. Objects(Plain, "containers:"), .. Objects(Full, "containers:")];

@@ -251,6 +251,14 @@ public sealed class MonImageTests
     }
 
     [Fact]
+    public void A_new_leader_says_that_its_sessions_may_lack_readers()
+    {
+        Assert.True(_mon.Do(new ControlRequest { SessionList = new() }).SessionListResult.MayLackReaders);
+        _mon.Now += _mon.Options.OwnerTtlNanos;
+        Assert.False(_mon.Do(new ControlRequest { SessionList = new() }).SessionListResult.MayLackReaders);
+    }
+
+    [Fact]
     public void Owners_are_listed_as_sessions()
     {
         _mon.CreateImage();

@@ -6,8 +6,12 @@ namespace Fastblock.Roles.Nvmf.Local.Kernel;
 /// <summary>The kernel as the map service needs it. Calls block, and come from any thread.</summary>
 internal interface IMapKernel
 {
-    /// <summary>Returns the subsystems of all mapped devices.</summary>
-    IReadOnlyCollection<string> Subsystems();
+    /// <summary>True if the driver is loaded, and fails I/O that has timed out a few times.</summary>
+    bool LacksMultipath();
+
+    /// <summary>Returns the subsystems of mapped devices.</summary>
+    /// <param name="port">Port of their target; null = any.</param>
+    IReadOnlyCollection<string> Subsystems(ushort? port = null);
 
     /// <summary>Returns the device of each entry; null = it has no controller.</summary>
     KernelDevice?[] Find(IReadOnlyList<DeviceEntry> entries);
@@ -18,6 +22,6 @@ internal interface IMapKernel
     /// <summary>Describes a use of the device; empty = it is unused and flushed.</summary>
     string UseOf(string device);
 
-    /// <summary>Deletes the controller, if there is one.</summary>
-    void Disconnect(DeviceEntry entry);
+    /// <summary>Deletes the controller of a subsystem, if there is one.</summary>
+    void Disconnect(string nqn);
 }

@@ -21,7 +21,9 @@ internal sealed class LinuxKernel(string machine) : IMapKernel
     /// <summary>The last known controller of each subsystem. Checked at each use.</summary>
     private readonly ConcurrentDictionary<string, string> _controllers = new();
 
-    public IReadOnlyCollection<string> Subsystems() => _sysfs.Controllers().Keys;
+    public bool LacksMultipath() => _sysfs.LacksMultipath();
+
+    public IReadOnlyCollection<string> Subsystems(ushort? port = null) => _sysfs.Controllers(port).Keys;
 
     public KernelDevice?[] Find(IReadOnlyList<DeviceEntry> entries)
     {
@@ -58,14 +60,14 @@ internal sealed class LinuxKernel(string machine) : IMapKernel
     public string UseOf(string device) => KernelCall.Run($"{device} cannot be flushed (--force removes it as it is)",
         UseLimit, KernelCall.Use, Path.GetFileName(device));
 
-    public void Disconnect(DeviceEntry entry)
+    public void Disconnect(string nqn)
     {
         Dictionary<string, string>? all = null;
-        if (ControllerOf(entry.Nqn, ref all) is { } controller)
+        if (ControllerOf(nqn, ref all) is { } controller)
         {
-            _ = KernelCall.Run($"the kernel keeps {controller}", CallLimit, KernelCall.Delete, controller, entry.Nqn);
+            _ = KernelCall.Run($"the kernel keeps {controller}", CallLimit, KernelCall.Delete, controller, nqn);
         }
-        _ = _controllers.TryRemove(entry.Nqn, out _);
+        _ = _controllers.TryRemove(nqn, out _);
     }
 
     /// <param name="all">All controllers, once they had to be listed.</param>

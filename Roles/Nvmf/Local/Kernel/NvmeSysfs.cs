@@ -33,16 +33,25 @@ internal sealed class NvmeSysfs(string root = "/sys")
     }
 
     /// <summary>Returns the controllers of all mapped devices, such as "nvme3", by their subsystems.</summary>
-    public Dictionary<string, string> Controllers()
+    /// <param name="port">Port of their target; null = any.</param>
+    public Dictionary<string, string> Controllers(ushort? port = null)
     {
         Dictionary<string, string> found = [];
         foreach (string controller in NamesIn($"{root}/class/nvme"))
         {
+            if (port is not null && !Read(PathOf(controller, "address")).Split(',').Contains($"trsvcid={port}"))
+            {
+                continue;
+            }
             string nqn = SubsystemOf(controller);
             if (nqn.StartsWith(DeviceEntry.NqnPrefix, StringComparison.Ordinal)) { found[nqn] = controller; }
         }
         return found;
     }
+
+    /// <summary>A kernel that was built without multipath lacks the parameter.</summary>
+    public bool LacksMultipath() =>
+        Directory.Exists($"{root}/module/nvme_core") && Read($"{root}/module/nvme_core/parameters/multipath") != "Y";
 
     public string SubsystemOf(string controller) => Read(PathOf(controller, "subsysnqn"));
 

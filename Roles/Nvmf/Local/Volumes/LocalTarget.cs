@@ -26,8 +26,11 @@ namespace Fastblock.Roles.Nvmf.Local.Volumes;
 /// describe them. Lives on the first core.</summary>
 internal sealed class LocalTarget : IVolumeBackend
 {
-    /// <summary>Connections of the first core that devices may use. The rest is for reconnects.</summary>
-    private const int Connections = NvmfLimits.Connections * 3 / 4;
+    /// <summary>Connections of each core. Devices may use three quarters. The rest is for reconnects.</summary>
+    public const int Connections = 4096;
+
+    /// <summary>Stays below <see cref="NvmfLimits.Controllers"/>.</summary>
+    private const int DeviceLimit = 1000;
 
     private const long NeverNanos = long.MaxValue / 2;
 
@@ -56,7 +59,8 @@ internal sealed class LocalTarget : IVolumeBackend
     public int Queues { get; }
 
     /// <summary>The first core has each admin queue, and its part of the I/O queues.</summary>
-    public int MaxDevices => Connections / (1 + ((Queues + _cores.Count - 1) / _cores.Count));
+    public int MaxDevices =>
+        Math.Min(DeviceLimit, Connections * 3 / 4 / (1 + ((Queues + _cores.Count - 1) / _cores.Count)));
 
     /// <summary>Port of new devices.</summary>
     public ushort Port { get; private set; }

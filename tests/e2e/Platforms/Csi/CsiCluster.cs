@@ -45,16 +45,20 @@ public sealed class CsiCluster : IDisposable
     internal JsonElement Cli(params string[] words) => Cluster.Cli([.. words, "--json", "--timeout", "120"]).Json();
 
     /// <summary>Runs commands of qemu-io on a volume that is not attached.</summary>
-    internal void Io(string volume, params string[] commands)
+    internal void Io(string volume, params string[] commands) => WhileExported([volume],
+        uri => Shell.Run("qemu-io", ["-f", "raw", .. commands.SelectMany(one => (string[])["-c", one]), uri]).Ok());
+
+    /// <param name="words">The volume, and options of its export.</param>
+    /// <param name="use">Gets the URI of the export.</param>
+    internal void WhileExported(string[] words, Action<string> use)
     {
         string socket = PathOf(Path.GetRandomFileName());
-        using Process server = Shell.Start(Binary.Path, "nbd", volume, "--socket", socket, "--metrics", "127.0.0.1:0",
-            "--config", PathOf("fastblock.toml"));
+        using Process server = Shell.Start(Binary.Path, ["nbd", .. words, "--socket", socket,
+            "--metrics", "127.0.0.1:0", "--config", PathOf("fastblock.toml")]);
         try
         {
-            Shell.Until($"an export of {volume}", () => File.Exists(socket) || server.HasExited);
-            Shell.Run("qemu-io", ["-f", "raw", .. commands.SelectMany(one => (string[])["-c", one]),
-                $"nbd+unix:///?socket={socket}"]).Ok();
+            Shell.Until($"an export of {words[0]}", () => File.Exists(socket) || server.HasExited);
+            use($"nbd+unix:///?socket={socket}");
         }
         finally
         {

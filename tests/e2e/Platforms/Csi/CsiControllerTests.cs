@@ -7,6 +7,7 @@ using System.Net.Http;
 using System.Text.RegularExpressions;
 using System.Threading.Tasks;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Csi.Proto;
 using Fastblock.Tests.E2e.Kit;
 using Google.Protobuf;
@@ -98,6 +99,82 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
             _csi.Delete(volume);
             _csi.Detach(volume, "a");
         }
+    }
+
+    [Fact]
+    public void The_probe_fails_for_a_frozen_or_absent_driver()
+    {
+        const int SIGCONT = 18, SIGSTOP = 19;
+        Probe(_csi.Socket, "120").Ok();
+        Probe(rig.PathOf("none"), "120").Refused(7, "no driver answers");
+        Assert.Equal(0, Libc.kill(_csi.Pid, SIGSTOP));
+        try { Probe(_csi.Socket, "0.2").Refused(7, "no driver answers"); }
+        finally { _ = Libc.kill(_csi.Pid, SIGCONT); }
+
+        CommandResult Probe(string socket, string seconds) =>
+            rig.Cluster.Cli("csi", "probe", "--endpoint", $"unix://{socket}", "--timeout", seconds);
+    }
+
+    [Fact]
+    public void Long_node_names_and_the_older_parameters_of_the_provisioner_are_taken()
+    {
+        string volume = _csi.Create(Claim("long", use: Files("ext4")).With("fsType", "ext4")
+            .With("csiNodeStageSecretName", "key"));
+        string one = $"{new string('n', 63)}.example.org", other = $"{new string('n', 63)}.example.net";
+        _csi.Attach(volume, one);
+        Refused(FailedPrecondition, () => _csi.Attach(volume, other));
+        rig.Cli("image", "detach", volume, "--host", one);
+        _csi.Attach(volume, other);
+        _csi.Detach(volume, other);
+        _csi.Delete(volume);
+    }
+
+    [Needs("qemu-io")]
+    public void A_deletion_waits_for_readers_of_the_volume_but_not_of_its_snapshots()
+    {
+        string volume = _csi.Create(Claim("read"));
+        rig.Io(volume, "write -P 7 0 8k");
+        string snapshot = _csi.Snap(volume, "read");
+        rig.WhileExported([volume, "--read-only"], uri =>
+        {
+            UntilRead(volume);
+            Refused(FailedPrecondition, () => _csi.Delete(volume), "is being read by nbd");
+            Shell.Run("qemu-io", "-r", "-f", "raw", "-c", "read -P 7 0 8k", uri).Ok();
+        });
+        Shell.Until("the reader to go", () => !IsOpen(volume));
+        rig.WhileExported([snapshot], _ =>
+        {
+            UntilRead(snapshot);
+            _csi.Delete(volume);
+        });
+
+        void UntilRead(string name) => Shell.Until($"a reader of {name}", () => IsOpen(name));
+
+        bool IsOpen(string name) => $"{rig.Cli("session", "ls")}".Contains($"\"{name}\"", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_deleted_claim_leaves_its_group_whose_snapshots_stay()
+    {
+        string a = _csi.Create(Claim("member-a")), b = _csi.Create(Claim("member-b"));
+        rig.Cli("group", "create", "k8s/app", a, b);
+        _csi.Delete(a);
+        rig.UntilGone("member-a");
+        rig.Cli("group", "snap", "create", "k8s/app@kept");
+        _csi.Delete(b);
+        Assert.Equal(1, rig.Cli("snap", "ls", b).GetArrayLength());
+    }
+
+    [Fact]
+    public void A_volume_from_the_trash_is_a_volume_again()
+    {
+        string volume = _csi.Create(Claim("back"));
+        rig.Cli("pool", "set", Pool, "--grace", "1d");
+        try { _csi.Delete(volume, _csi.Snap(volume, "back")); }
+        finally { rig.Cli("pool", "set", Pool, "--grace", "0"); }
+        rig.Cli("trash", "restore", volume);
+        Assert.Equal(volume, _csi.Create(Claim("back")));
+        _csi.Delete(volume);
     }
 
     [Fact]

@@ -111,6 +111,35 @@ public sealed class CsiNodeTests(CsiCluster rig) : IClassFixture<CsiCluster>
         });
     }
 
+    [NeedsTheory("python3", "nbdfuse", "mkfs.ext4", "mkfs.xfs", "blockdev")]
+    [InlineData("ext4")]
+    [InlineData("xfs")]
+    public void Readers_get_the_snapshot_of_a_mounted_file_system_with_its_journal_replayed(string type)
+    {
+        Shell.RunOrSkip("grep", "-qw", type, "/proc/filesystems");
+        using CsiNode node = new(rig);
+        Capability readers = Files(type, AccessMode.NodesRead);
+        string source = _csi.Create(Claim($"live-{type}", use: Files(type)));
+        node.Stage(source, Files(type));
+        Write($"{node.StagingOf(source)}/file", "kept").Ok();
+        string copy = _csi.Create(Claim($"copy-{type}", _csi.Snap(source, $"live-{type}"), readers));
+        node.Release(source);
+
+        _csi.Attach(copy, "other", readers);
+        Refused(FailedPrecondition, () => node.Stage(copy, readers), "replay its journal first");
+        _csi.Detach(copy, "other");
+        node.Stage(copy, readers);
+        for (int round = 0; round < 2; round++) // as the node of the replay, and as a later one
+        {
+            _csi.Attach(copy, "other", readers);
+            node.Stage(copy, readers);
+            Refused(AlreadyExists, () => _csi.Attach(copy, CsiNode.Host, Files(type)));
+            Assert.Equal("kept", File.ReadAllText($"{node.StagingOf(copy)}/file"));
+            Assert.Equal("1\n", Shell.Run("blockdev", "--getro", $"{node.Map.Links}/{copy}").Ok().Output);
+            node.Release(copy);
+        }
+    }
+
     [Needs("python3", "nbdfuse", "blockdev")]
     public void A_block_volume_is_read_only_for_the_pod_that_asks_for_it()
     {

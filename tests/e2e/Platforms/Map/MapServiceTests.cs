@@ -1,9 +1,12 @@
 using System;
 using System.IO;
+using System.Linq;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Csi.Proto;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Management;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.E2e.Platforms.Csi;
 using Fastblock.Tests.Integration.FrontEnd;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Xunit;
@@ -75,6 +78,65 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
     }
 
     [Fact]
+    public void A_failed_note_for_the_boot_removes_only_a_new_device()
+    {
+        DeviceMapRequest image = Create("unnoted");
+        using MapMachine a = new(_cluster, "a");
+        File.WriteAllText(a.PathOf("var"), "no folder");
+        SocketKernel.Disk disk = a.Map(image);
+        Assert.Equal(ErrorCode.Failed, a.Refusal(image with { AtBoot = true }));
+        _ = disk.Write(1).Ok();
+        a.Client.Remove(image.Image);
+        Assert.Equal(ErrorCode.Failed, a.Refusal(image with { AtBoot = true }));
+        File.Delete(a.PathOf("var"));
+        AssertNothingLeft(a, image);
+    }
+
+    [Fact]
+    public void A_restart_removes_the_controller_whose_file_is_lost()
+    {
+        DeviceMapRequest image = Create("unlisted");
+        using MapMachine a = new(_cluster, "a");
+        SocketKernel.Disk kept = a.Map(Create("listed")), lost = a.Map(image);
+        _ = lost.Write(4).Ok();
+        a.Stop();
+        File.Delete(a.PathOf($"run/devices/{lost.Entry.Volume.Image.Value}-0.json"));
+        a.Start();
+        Shell.Until("the controller to go", () => a.Kernel.Subsystems().Count == 1);
+        Assert.Equal(4, a.Map(image).Read());
+        Assert.Contains(kept.Entry.Nqn, a.Kernel.Subsystems());
+    }
+
+    [Fact]
+    public void A_node_has_more_devices_than_a_gateway_could_and_reports_its_limit_and_its_kernel()
+    {
+        const int Count = 180; // with three connections each
+        using MapMachine a = new(_cluster, "a");
+        a.Kernel.HasMultipath = false;
+        using CsiDriver csi = new(_cluster, "--controller", "--node", "a", "--map-socket", a.Socket);
+        SocketKernel.Disk[] disks = [.. Enumerable.Range(0, Count)
+            .Select(i => a.Map(new(csi.Create(Claims.Claim($"many-{i}").With("pool", "vol"))) { Guest = i > 0 }))];
+        Assert.All(disks, disk => Assert.Equal(0, disk.Read()));
+        NodeAnswer node = csi.Call<NodeAnswer>("NodeGetInfo", new Nothing());
+        Assert.Equal((999, "true"), (node.MostVolumes, node.Topology.Segments["csi.fastblock.io/node"]));
+        Assert.Contains("nvme_core.multipath=Y", csi.Stop(), StringComparison.Ordinal);
+    }
+
+    /// <summary>Shows a fault of docs/operate/limits.md.</summary>
+    [Fact]
+    public void A_key_that_only_reads_holds_an_image_until_its_host_is_detached()
+    {
+        DeviceMapRequest image = Create("held");
+        string key = Path.Combine(_cluster.Root, "reader.key");
+        _ = _cluster.Cli("auth", "add", "reader", "--read", image.Image, "--out", key).Ok();
+        using MapMachine a = new(_cluster, "a", key: key);
+        _ = a.Map(image with { ReadOnly = true });
+        _cluster.Cli("image", "rm", image.Image).Refused(5, "image detach vol/held --host a");
+        _ = _cluster.Cli("image", "detach", image.Image, "--host", "a").Ok();
+        _ = _cluster.Cli("image", "rm", image.Image).Ok();
+    }
+
+    [Fact]
     public void An_unmap_for_another_cluster_leaves_the_device_of_that_name()
     {
         DeviceMapRequest image = Create("twin");
@@ -98,6 +160,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         DeviceMapRequest image = Create("moved");
         using MapMachine a = new(_cluster, "a"), b = new(_cluster, "b", FrontEndRig.TwoCores);
         SocketKernel.Disk source = a.Map(image), target = b.Map(image with { Incoming = true });
+        Assert.Equal(("write", "incoming"), (a.Client.List()[0].Mode, b.Client.List()[0].Mode));
         Assert.Equal(0, target.Read());
         _ = source.Write(1).Ok();
         Assert.Equal(1, target.Read());
@@ -125,6 +188,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         using MapMachine a = new(_cluster, "a"), b = new(_cluster, "b");
         SocketKernel.Disk one = a.Map(image), other = b.Map(image);
         Assert.Equal(ErrorCode.Differs, a.Refusal(image with { Shared = false }));
+        Assert.Matches(" shared +live", _cluster.Cli("map", "ls", "--socket", a.Socket).Ok().Output);
         _ = one.Write(1).Ok();
         Assert.Equal(1, other.Read());
         _ = _cluster.Cli("image", "detach", image.Image, "--host", "a").Ok();

@@ -22,6 +22,7 @@ internal sealed class SocketKernel : IMapKernel, IDisposable
 
     public string Use { get; set; } = "";
     public bool RefusesConnects { get; set; }
+    public bool HasMultipath { get; set; } = true;
 
     public Disk this[DeviceMapRow row]
     {
@@ -31,9 +32,11 @@ internal sealed class SocketKernel : IMapKernel, IDisposable
         }
     }
 
-    public IReadOnlyCollection<string> Subsystems()
+    public bool LacksMultipath() => !HasMultipath;
+
+    public IReadOnlyCollection<string> Subsystems(ushort? port = null)
     {
-        lock (_gate) { return [.. _disks.Keys]; }
+        lock (_gate) { return [.. _disks.Keys.Where(nqn => port is null || _disks[nqn].Entry.Port == port)]; }
     }
 
     public KernelDevice?[] Find(IReadOnlyList<DeviceEntry> entries)
@@ -50,8 +53,8 @@ internal sealed class SocketKernel : IMapKernel, IDisposable
         if (RefusesConnects) { throw new IOException("no NVMe here"); }
         lock (_gate)
         {
-            string node = Enumerable.Range(0, 999).Select(number => $"disk{number}")
-                .First(name => _disks.Values.All(disk => disk.Node != name));
+            string node = Enumerable.Range(0, _disks.Count + 1).Select(number => $"disk{number}")
+                .Except(_disks.Values.Select(disk => disk.Node)).First();
             _disks.Add(entry.Nqn, new Disk(entry, node, queues));
             _disks[entry.Nqn].Reconnect();
         }
@@ -59,18 +62,18 @@ internal sealed class SocketKernel : IMapKernel, IDisposable
 
     public string UseOf(string device) => Use;
 
-    public void Disconnect(DeviceEntry entry)
+    public void Disconnect(string nqn)
     {
         lock (_gate)
         {
-            if (_disks.Remove(entry.Nqn, out Disk? disk)) { disk.Dispose(); }
+            if (_disks.Remove(nqn, out Disk? disk)) { disk.Dispose(); }
         }
     }
 
     /// <summary>Deletes all controllers.</summary>
     public void Dispose()
     {
-        lock (_gate) { _disks.Values.ToList().ForEach(disk => Disconnect(disk.Entry)); }
+        lock (_gate) { _disks.Keys.ToList().ForEach(Disconnect); }
     }
 
     internal sealed class Disk(DeviceEntry entry, string node, int queues) : IDisposable

@@ -6,15 +6,18 @@ use v5.36;
 
 use Exporter 'import';
 use Fcntl qw(O_RDONLY O_RDWR O_SYNC);
+use File::Path qw(make_path);
 use File::Temp qw(tempdir);
+use IPC::Open3 qw(open3);
 use POSIX ();
 use Test::More;
+use Time::HiRes ();
 
 use StandIns;
 
-our @EXPORT_OK = qw(admin pve on refuses tainted open_volume put get hosts volumes killed_after);
+our @EXPORT_OK = qw(admin pve on refuses tainted open_volume put get hosts volumes killed_after guest);
 
-my (%nodes, $cfg, $folder, $admin_key);
+my (%nodes, %cluster, $cfg, $folder, $admin_key);
 my $settings = \%PVE::Storage::Custom::FastblockPlugin::SETTINGS;
 
 sub tainted ($value) { return $value . substr $^X, 0, 0 }
@@ -26,13 +29,75 @@ sub start (@arguments) {
     @more ? StandIns::load_real($plugin, @more) : StandIns::load_own($plugin);
     $folder = tempdir(CLEANUP => 1);
     $settings->@{qw(program keys status_seconds seconds)} = ($program, "$folder/keys", 120, 120);
+    $settings->{nodes} = "$folder/nodes";
+    play_cluster();
     $cfg = PVE::Storage::Plugin->parse_config('storage.cfg', tainted(join "\n",
         "fastblock: fb\n\tpool vol\n", "fastblock: lab\n\tpool vol\n\tfastblock-prefix lab\n"));
     return $cfg->{ids};
 }
 
+# Returns the state of Proxmox's cluster, which tests change.
+sub cluster () { return \%cluster }
+
+# A command for SSH runs in this process, on the other node.
+sub play_cluster () {
+    %cluster = (members => { map { $_ => { online => 1 } } qw(a b) }, guests => {}, has_quorum => 1, has_ssh => 1);
+    StandIns::define(
+        'PVE::Cluster',
+        cfs_update => sub (@) { },
+        get_members => sub () { $cluster{members} },
+        get_vmlist => sub () { return { ids => $cluster{guests} } },
+        check_cfs_quorum => sub (@) { $cluster{has_quorum} },
+    );
+    StandIns::define('PVE::INotify', nodename => sub () { $cluster{node} // 'a' });
+    StandIns::define('PVE::RESTEnvironment', is_worker => sub (@) { !$cluster{is_daemon} });
+    StandIns::define(
+        'PVE::SSHInfo',
+        get_ssh_info => sub ($node) { return { name => $node } },
+        ssh_info_to_command => sub ($info, @) { return ['played-ssh', $info->{name}] },
+    );
+    my $run = \&PVE::Tools::run_command;
+    StandIns::define('PVE::Tools', run_command => sub ($command, @options) {
+        return $run->($command, @options) if $command->[0] ne 'played-ssh';
+        my (undef, $node, $line) = @$command;
+        die "no route to host\n" if !$cluster{has_ssh} || !$cluster{members}{$node}{online};
+        my ($package, $function, @arguments) = $line =~ /'(.*)::(\w+)\(\@ARGV\)' (\S+) (\S+)\z/;
+        return on($node => sub { $package->can($function)->(@arguments) });
+    });
+    return;
+}
+
+# Gives a guest to a node, with the lines of its configuration.
+sub guest ($vmid, $node, @lines) {
+    unlink "$folder/nodes/$_/qemu-server/$vmid.conf" for keys %nodes;
+    make_path(my $place = "$folder/nodes/$node/qemu-server");
+    StandIns::file_set_contents("$place/$vmid.conf", join("\n", @lines, ''), oct 600);
+    $cluster{guests}{$vmid} = { node => $node };
+    return;
+}
+
 sub admin (@words) {
     return PVE::Storage::Custom::FastblockPlugin::fastblock('admin', [map { /(.*)/ } @words], key => $admin_key);
+}
+
+sub until_true ($condition) {
+    for (1 .. 1200) {
+        return if $condition->();
+        Time::HiRes::sleep(0.1);
+    }
+    die "waited in vain\n";
+}
+
+# Makes an image that is attached to this machine, and whose owner was killed.
+sub leave_dead_writer ($image) {
+    admin('image', 'create', $image, '--size', '1M');
+    admin('image', 'attach', $image, '--host', (POSIX::uname)[1]);
+    my @serve = ('nbd', $image, '--key', $admin_key, '--socket', "$folder/nbd", '--metrics', '127.0.0.1:0');
+    my $pid = open3(my $input, my $output, undef, $settings->{program}, @serve);
+    until_true(sub { admin('image', 'info', $image)->{owned} });
+    kill KILL => $pid;
+    close $_ for $input, $output;
+    return waitpid $pid, 0;
 }
 
 # Returns the text of a new key.
@@ -45,6 +110,7 @@ sub new_key ($name, @rights) {
 sub on ($node, $code) {
     local ($ENV{FASTBLOCK_MAP_SOCKET}, $settings->{links}) = $nodes{$node}->@*;
     local $settings->{holds} = "$folder/$node";
+    local $cluster{node} = $node;
     return $code->();
 }
 
@@ -96,7 +162,7 @@ sub killed_after ($count, @call) {
         my $run = \&PVE::Tools::run_command;
         StandIns::define('PVE::Tools', run_command => sub ($command, @options) {
             $run->($command, @options);
-            kill KILL => $$ if "@$command" !~ / (?:df|info|ls) / && !--$count;
+            kill KILL => $$ if "@$command" !~ / (?:df|diff|info|ls) / && !--$count;
         });
         POSIX::_exit(eval { pve(@call); 1 } ? 0 : 1 + diag($@));
     }

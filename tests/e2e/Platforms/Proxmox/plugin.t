@@ -11,13 +11,14 @@ use POSIX ();
 use Scalar::Util ();
 use Test::More;
 
-use Rig qw(admin pve on refuses open_volume put get hosts volumes killed_after);
+use Rig qw(admin pve on refuses open_volume put get hosts volumes killed_after guest);
 
 local %ENV = (PATH => '/usr/sbin:/usr/bin');
 local $SIG{__WARN__} = sub ($warning) { fail("a warning: $warning") };
 
 my $PLUGIN = 'PVE::Storage::Custom::FastblockPlugin';
 my $storages = Rig::start(@ARGV);
+my $cluster = Rig::cluster();
 my $key = Rig::new_key('pve', '--manage', 'vol');
 $PLUGIN->on_add_hook($_, $storages->{$_}, keyring => $key) for qw(fb lab);
 
@@ -32,6 +33,10 @@ sub in_trash ($name) {
 sub storage () {
     ok(${^TAINT}, 'taint checks are on');
     is($PLUGIN->api, PVE::Storage->APIVER, 'the version of the API');
+    for my $version (11, 16, PVE::Storage->APIVER) {
+        StandIns::define('PVE::Storage', APIVER => sub (@) { $version });
+        is($PLUGIN->api, $version == 16 ? 15 : $version, "the claim under version $version");
+    }
     ok($storages->{fb}{shared}, 'the storage is shared');
     my ($total, $free, $used, $active) = $PLUGIN->status('fb', $storages->{fb});
     ok($active && $free > 0 && $total == $free + $used, 'status');
@@ -72,6 +77,9 @@ sub names_and_sizes () {
     ok(-b pve(map_volume => $volids[0]), 'the state of a TPM is mapped without activation');
     my $disk = open_volume($volids[0]);
     is(sysseek($disk, 0, SEEK_END), 529 * 1024, 'the device has the exact size');
+    put($disk, 'little');
+    my $used = (pve(volume_size_info => $volids[0]))[2];
+    ok($used > 0 && $used <= 65_536, 'only written room counts as used');
     pve(volume_resize => $volids[0], 2051 * 1024, 1);
     is(sysseek($disk, 0, SEEK_END), 2051 * 1024, 'and has grown when the resize returns');
     refuses(qr/shrink/, volume_resize => $volids[0], 1024, 1);
@@ -151,14 +159,79 @@ sub two_nodes () {
     close $_ for $source, $target;
     pve(deactivate_volumes => [$volid]);
     is(hosts($image), 'b', 'only the target stays attached');
+    return pve(vdisk_free => $volid);
+}
 
-    pve(volume_snapshot => $volid, 'one');
-    my $advice = "image detach vol/$image --host b";
-    refuses(qr/dead, run 'fastblock $advice'/, @$_)
-        for [volume_rollback_is_possible => $volid, 'one'], [vdisk_free => $volid], [vdisk_create_base => $volid];
-    admin(split ' ', $advice);
-    pve(vdisk_free => $volid);
-    return on(b => sub { pve(deactivate_volumes => [$volid]) });
+sub left_devices () {
+    my ($volid, $image) = (new_volume(130), 'vm-130-disk-0');
+    my @rollback = (volume_snapshot_rollback => $volid, 'one');
+    my $advice = qr/'fastblock image detach \S+ --host b'/;
+    pve(volume_snapshot => $volid, $_) for qw(one two);
+    on(b => sub { pve(activate_volumes => [$volid], $_) for undef, 'two' });
+    {
+        local $cluster->{has_ssh} = 0;
+        refuses($advice, @rollback);
+    }
+    pve(@rollback);
+    pve(volume_snapshot_delete => $volid, 'two');
+    is_deeply(on(b => sub { admin(qw(map ls))->{devices} }), [], 'an online node gives up its idle devices');
+
+    my $disk = on(b => sub { open_volume($volid) });
+    for my $members (undef, { a => { online => 1 } }) {    # the host is no member
+        local $cluster->{members} = $members;
+        refuses($advice, @rollback);
+    }
+    local $cluster->{members}{b}{online} = 0;
+    guest(130, 'b');
+    refuses($advice, @$_) for \@rollback, [vdisk_free => $volid], [vdisk_create_base => $volid];
+    guest(130, 'a');
+    {
+        local $cluster->{has_quorum} = 0;
+        refuses($advice, @rollback);
+    }
+    ok(put($disk, 'kept'), 'no refusal has cut the node off');
+    pve(@rollback);
+    ok(!put($disk, 'late'), 'an offline node loses the disk of a guest that has moved');
+    close $disk;
+    on(b => sub { pve(deactivate_volumes => [$volid]) });
+
+    delete $cluster->{guests}{130};
+    admin('image', 'attach', "vol/$image", '--host', 'B.example.org');
+    return pve(vdisk_free => $volid);
+}
+
+sub two_guests () {
+    my ($volid, $image) = (new_volume(131), 'vm-131-disk-0');
+    guest(131, 'a', "scsi1: $volid,size=1M");
+    my $disk = open_volume($volid);
+    on(b => sub { refuses(qr/guest 131 on node a.*--writers/, activate_volumes => [$volid]) });
+    pve(deactivate_volumes => [$volid]);    # as a second guest of the same node
+    ok(put($disk, 'first'), 'the first guest keeps its disk');
+    guest(131, 'a', 'lock: migrate', "scsi1: $volid,size=1M");
+    guest(133, 'a', "scsi0: ${volid}1", "unused0: $volid", '[old]', "scsi1: $volid");
+    is(on(b => sub { get(open_volume($volid)) }), 'first', 'its own migration is let through');
+    close $disk;
+    guest(131, 'a', "scsi1: $volid");
+    on(b => sub { pve(activate_volumes => [$volid]) });
+    is(hosts($image), 'b', 'a stopped guest is not in the way');
+    on(b => sub { pve(deactivate_volumes => [$volid]) });
+
+    admin('image', 'set', "vol/$image", '--writers', 16);
+    my @disks = map { on($_ => sub { open_volume($volid) }) } qw(a b);
+    ok(put($_, 'both'), 'guests of two nodes write to a shared disk') for @disks, $disks[0];
+    close $_ for @disks;
+    return pve(vdisk_free => $volid);
+}
+
+sub copies () {
+    my $volid = new_volume(134);
+    ok(!is_mapped($volid), 'a path alone activates nothing');
+    pve(volume_has_feature => 'copy', $volid);
+    ok(is_mapped($volid), 'import-from finds an EFI disk at its path');
+    pve(deactivate_volumes => [$volid]);
+    local $cluster->{is_daemon} = 1;
+    parallel_clones($volid);
+    return pve(vdisk_free => $volid);
 }
 
 # Another task has activated the source, and has not opened it yet.
@@ -174,7 +247,7 @@ sub parallel_clones ($volid, $snapshot = undef) {
     close $tells;
     sysread $ready, my $byte, 1;
     pve($_ => [$volid], $snapshot) for qw(activate_volumes deactivate_volumes);
-    ok(is_mapped($volid, $snapshot), 'the device stays for the other task');
+    is(is_mapped($volid, $snapshot), $cluster->{is_daemon} ? 0 : 1, 'the device stays only for another task');
     close $ends;
     waitpid $pid, 0;
     pve(deactivate_volumes => [$volid], $snapshot);
@@ -195,7 +268,21 @@ sub templates () {
     is(get(open_volume($clone)), 'golden', 'and the contents');
     refuses(qr/linked clones/, vdisk_free => $base) if PVE::Storage->can('volume_is_base_and_used');
     pve(volume_snapshot => $clone, 'one');
-    parallel_clones(@$_) for [$base], [$clone, 'one'];
+    parallel_clones(@$_) for [$base], [$clone, 'one'], [$clone];
+    my $count = admin(qw(image info vol/base-106-disk-0))->{snapshots};
+    pve(vdisk_free => pve(vdisk_clone => $base, 108));
+    is(admin(qw(image info vol/base-106-disk-0))->{snapshots}, $count, 'an unchanged template keeps its snapshot');
+
+    put(open_volume($base), 'newer');    # its guest was no template for a while
+    my $later = pve(vdisk_clone => $base, 108);
+    is(get(open_volume($later)), 'newer', 'a later clone has the later contents');
+    is(volumes('fb', 107), $clone, 'the earlier one still names its template');
+    pve(vdisk_free => $_) for $clone, $later;
+    $volid = pve(rename_volume => $base, 109);
+    put(open_volume($volid), 'newest');
+    $base = pve(vdisk_create_base => $volid);
+    $clone = pve(vdisk_clone => $base, 107);
+    is(get(open_volume($clone)), 'newest', 'also after a second conversion');
     pve(vdisk_free => $_) for $clone, $base;
     return;
 }
@@ -250,9 +337,18 @@ sub streams () {
     return;
 }
 
-for my $test (qw(storage names_and_sizes snapshots two_nodes templates kills streams)) {
+sub without_cluster () {
+    local $cluster->{members} = undef;
+    Rig::until_true(sub { !grep { $_->{alive} && $_->{image} =~ /dead/ } admin(qw(session ls))->@* });
+    $PLUGIN->free_image('fb', { pool => 'vol', 'fastblock-prefix' => 'dead' }, 'vm-140-disk-0');
+    return is_deeply(admin(qw(image ls vol --prefix dead)), [], 'the disk of a dead writer is removed');
+}
+
+Rig::leave_dead_writer('vol/dead.vm-140-disk-0');    # its time runs out during the other tests
+for my $test (qw(storage names_and_sizes snapshots two_nodes left_devices two_guests copies templates kills streams)) {
     subtest $test => sub { on(a => main->can($test)) };
 }
+on(a => \&without_cluster);
 is(volumes('fb'), '', 'no volume is left');
 is_deeply(on($_ => sub { admin(qw(map ls))->{devices} }), [], "no device is left on $_") for qw(a b);
 done_testing();

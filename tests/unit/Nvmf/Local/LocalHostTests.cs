@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Roles.Client.Attachments;
 using Fastblock.Roles.Nvmf.Local.Kernel;
 using Fastblock.Roles.Nvmf.Local.State;
 using Fastblock.Roles.Shared.Cluster;
@@ -39,6 +40,38 @@ public sealed class LocalHostTests : IDisposable
         Assert.Null(DeviceEntry.TryRead((Entry with { Name = "../../etc" }).ToBytes()));
         Assert.Null(DeviceEntry.TryRead((Entry with { SizeBytes = -512 }).ToBytes()));
         Assert.True(Nqns.IsValid(DeviceEntry.NewNqn(new string('x', 194))));
+    }
+
+    [Fact]
+    public void A_long_host_name_gets_a_permanent_short_one()
+    {
+        string name = "Worker." + new string('a', 246);
+        Assert.Equal($"worker-{new string('a', 40)}-eeb55df78c1305d0", AttachedName.Of(name));
+        Assert.NotEqual(AttachedName.Of(name), AttachedName.Of($"{name[..^1]}b"));
+        Assert.All([name[..64], $"{name}a", $"{name[..70]}/"], kept => Assert.Equal(kept, AttachedName.Of(kept)));
+    }
+
+    [Fact]
+    public void Multipath_is_missed_once_the_driver_is_loaded()
+    {
+        NvmeSysfs sysfs = new(_root);
+        Assert.False(sysfs.LacksMultipath());
+        string folder = Directory.CreateDirectory($"{_root}/module/nvme_core/parameters").FullName;
+        Assert.True(sysfs.LacksMultipath());
+        File.WriteAllText($"{folder}/multipath", "N\n");
+        Assert.True(sysfs.LacksMultipath());
+        File.WriteAllText($"{folder}/multipath", "Y\n");
+        Assert.False(sysfs.LacksMultipath());
+    }
+
+    [Fact]
+    public void Controllers_are_told_apart_by_their_port()
+    {
+        string folder = Directory.CreateDirectory($"{_root}/class/nvme/nvme0").FullName;
+        File.WriteAllText($"{folder}/subsysnqn", Entry.Nqn);
+        File.WriteAllText($"{folder}/address", "traddr=127.0.0.1,trsvcid=2940,src_addr=127.0.0.1\n");
+        Assert.Equal(Entry.Nqn, Assert.Single(new NvmeSysfs(_root).Controllers(2940)).Key);
+        Assert.Empty(new NvmeSysfs(_root).Controllers(294));
     }
 
     [Fact]
