@@ -192,7 +192,12 @@ class FastblockDriver(driver.VolumeDriver):
         return True
 
     def extend_volume(self, volume: objects.Volume, new_size: int) -> None:
-        self._limit(volume, volume.volume_type_id, new_size)  # first: a failure must leave the old size
+        try:
+            self._limit(volume, volume.volume_type_id, new_size)  # first: a failure must leave the old size
+        except FastblockError as error:
+            if error.reason not in {"permission", "wrong_state"}:  # a tenant raises no limit
+                raise
+            LOG.warning("The volume keeps its limits: %s", error)
         self._run("image", "resize", self._image(volume), "--size", f"{new_size}G")
 
     def retype(self, context: contexts.RequestContext, volume: objects.Volume, new_type: objects.VolumeType,

@@ -1,5 +1,6 @@
 using System;
 using System.CommandLine;
+using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
@@ -64,7 +65,8 @@ internal static class PoolRemoveCommand
                 groups:      {found.Groups}
                 schedules:   {found.Schedules}
                 subsystems:  {found.Subsystems}
-                rights of:   {(found.Keys.Count > 0 ? string.Join(", ", found.Keys) : "no key")}
+                keys:        {string.Join(", ", found.Keys.DefaultIfEmpty("none"))}
+            keys that only lose their rights to it: {string.Join(", ", found.NarrowedKeys.DefaultIfEmpty("none"))}
             """);
         if (found.Obstacle.Length > 0)
         {

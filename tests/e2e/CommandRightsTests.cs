@@ -63,6 +63,7 @@ public sealed class CommandRightsTests
         ("cluster unset norebalance", "admin"),
         ("pool create vol", "admin"),
         ("pool ls", Known),
+        ("pool parts vol", "manage admin"),
         ("pool set vol --replicas 1 --check", "admin"),
         ("pool limit vol --unset all", "admin"),
         ("pool rm nowhere", "admin"),
@@ -127,6 +128,7 @@ public sealed class CommandRightsTests
         ("?trash purge vol", "read write manage see admin"), // each key empties the part that it sees
         ("subsystem create s", "manage admin"),
         ("subsystem ls", Known),
+        ("subsystem set s --pool vol", "admin"),
         ("?subsystem add s vol/read", "manage admin"),
         ("subsystem allow s any", "manage admin"),
         ("subsystem deny s any", "manage admin"),

@@ -127,7 +127,10 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
     /// <summary>Deletes the outcomes, events and numbers of volumes that a pool has kept as a tenant's.</summary>
     private async ReactorTask DeleteRingsAsync(MonChanges changes, PoolId pool)
     {
-        if (!facts.Store.TryGet(StoreKeys.TenantMark(pool), out _)) { return; }
+        bool wasTenant = facts.Store.TryGet(StoreKeys.TenantMark(pool), out _);
+        if (!wasTenant && !TenantPart.OfPool(Map, pool).IsTenant) { return; }
+        new NsidHistory(facts.Store, StoreKeys.NsidHistory).Inherit(changes, pool);
+        new NsidHistory(facts.Store, StoreKeys.NsidOffers).Inherit(changes, pool);
         string[] rings = [StoreKeys.Counters, StoreKeys.Requests, StoreKeys.NsidHistory, EventStore.Prefix];
         rings = Array.ConvertAll(rings, ring => StoreKeys.OfTenant(ring, pool));
         foreach ((string key, _) in facts.Store.Values)

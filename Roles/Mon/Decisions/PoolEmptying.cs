@@ -73,13 +73,15 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
         AuthCommands.Forget(facts, changes, pool.Id, image: null);
         foreach (ClientInfo key in KeysOf(pool).Where(key => changes.Has(MapKeys.Client(key.Name))))
         {
-            bool isOwn = key.Grants.All(grant => grant.Pool == pool.Id)
-                || (TenantPart.OfKey(Map, key).Pool == pool.Id && (key.Grants.Any(grant => grant.Changes)
-                    || !key.Grants.Any(grant => grant.Pool is not { } id
-                        || (id != pool.Id && TenantPart.OfPool(Map, id).IsTenant))));
-            if (isOwn && !TenantPart.ServesAll(key)) { changes.Delete(MapKeys.Client(key.Name)); }
+            if (GoesWith(pool, key)) { changes.Delete(MapKeys.Client(key.Name)); }
         }
     }
+
+    private bool GoesWith(PoolInfo pool, ClientInfo key) => !TenantPart.ServesAll(key)
+        && (key.Grants.All(grant => grant.Pool == pool.Id)
+            || (TenantPart.OfKey(Map, key).Pool == pool.Id && (key.Grants.Any(grant => grant.Changes)
+                || key.Grants.All(grant =>
+                    grant.Pool is { } id && (id == pool.Id || !TenantPart.OfPool(Map, id).IsTenant)))));
 
     /// <summary>Frees the newest images, so that clones go before their parents.</summary>
     private MonVerdict Free(MonChanges changes, List<ImageInfo> images, LeaderTime now)
@@ -87,7 +89,15 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
         foreach (ImageInfo image in Enumerable.Reverse(images).Take(ImagesOfStep))
         {
             MonVerdict freed = removal.Free(image with { Attachments = image.Attachments.Without(_ => true) }, now);
-            if (freed.Changes is null) { return changes.IsEmpty ? freed : Do(changes, Result()); }
+            if (freed.Changes is null)
+            {
+                // Too many wait to be freed, perhaps for a PG that is lost. The PGs will go as a whole.
+                foreach (ImageInfo one in Map.Freeing.Where(one => one.Pool == image.Pool))
+                {
+                    if (one.State is ImageState.Purging) { changes.Delete(MapKeys.Image(one.Id)); }
+                }
+                return changes.IsEmpty ? freed : Do(changes, Result());
+            }
             changes.Add(freed.Changes);
             if (changes.Entries.Count >= RecordsOfStep) { break; }
         }
@@ -96,12 +106,14 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
 
     private MonVerdict Count(PoolInfo pool, List<ImageInfo> images, int ownSubsystems, string? obstacle)
     {
+        ILookup<bool, string> keys = KeysOf(pool).ToLookup(key => GoesWith(pool, key), key => key.Name);
         PoolUse use = facts.Store.Ledger.Of(pool.Id);
         return Answer(new ControlReply
         {
             PoolEmptyResult = new PoolEmptyResult
             {
-                Keys = { KeysOf(pool).Take(MonLimits.ItemsListed).Select(key => key.Name) },
+                Keys = { keys[true].Take(MonLimits.ItemsListed) },
+                NarrowedKeys = { keys[false].Take(MonLimits.ItemsListed) },
                 Images = (uint)images.Count(image => !image.IsRetired),
                 ImagesInUse = (uint)images.Count(image => image.HasWriters || image.Attachments.All.Length > 0),
                 Snapshots = (uint)use.Snapshots,

@@ -75,7 +75,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     {
         if (!TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal)) { return refusal; }
         if (!Map.TryGetPool(request.Pool, out PoolInfo? pool)) { return NoSuchPool(request.Pool); }
-        subsystem = subsystem with { Pool = pool.Id, AllowedBy = "" };
+        subsystem = subsystem with { Pool = pool.Id, AllowedBy = "", IsNarrow = false };
         return subsystem.OwnerIn(Map) == pool.Id ? Put(subsystem)
             : WrongState($"subsystem {NameOf(subsystem.Nqn)} belongs to the pool of its volumes: take them out first");
     }
@@ -348,10 +348,13 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     private bool HadOther(string nqn, NamespaceInfo volume) =>
         Retired(nqn).HadOther(nqn, volume) || Offers(nqn).HadOther(nqn, volume);
 
-    // A key that only reads can add offers and views without end, so each kind has its own table.
-    private NsidHistory Retired(string nqn) => NsidHistory.Of(facts.Store, StoreKeys.NsidHistory, Owners.HomeOf(nqn));
+    // A key that only reads can add offers and views without end, so each kind has its own table. The name of a
+    // subsystem chooses a tenant's tables, since its owner may change.
+    private NsidHistory Retired(string nqn) =>
+        NsidHistory.Of(facts.Store, StoreKeys.NsidHistory, Owners.PoolIn(NameOf(nqn)));
 
-    private NsidHistory Offers(string nqn) => NsidHistory.Of(facts.Store, StoreKeys.NsidOffers, Owners.HomeOf(nqn));
+    private NsidHistory Offers(string nqn) =>
+        NsidHistory.Of(facts.Store, StoreKeys.NsidOffers, Owners.PoolIn(NameOf(nqn)));
 
     /// <summary>Remembers the number of a volume that is removed. Its reservation ends with its last
     /// subsystem.</summary>

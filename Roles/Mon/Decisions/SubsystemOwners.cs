@@ -26,9 +26,11 @@ internal sealed class SubsystemOwners(MonFacts facts)
         ? subsystem.OwnerIn(Map) : TenantIn(Nqns.Shorten(Map.Cluster!.Uuid, nqn));
 
     /// <summary>Returns the tenant of a name POOL.NAME; 0 = none.</summary>
-    public PoolId TenantIn(string name) =>
-        Map.HasTenants && Names.IsValid(name) && name.Split('.') is [{ } first, _, ..]
-        && Map.TryGetPool(first, out PoolInfo? pool) && pool.IsTenant ? pool.Id : default;
+    public PoolId TenantIn(string name) => TenantPart.OfPool(Map, PoolIn(name)).Pool;
+
+    /// <summary>Returns the pool of a name POOL.NAME; 0 = none.</summary>
+    public PoolId PoolIn(string name) => Names.IsValid(name) && name.Split('.') is [{ } first, _, ..]
+        && Map.TryGetPool(first, out PoolInfo? pool) ? pool.Id : default;
 
     /// <summary>Gives a subsystem without an owner to the first pool that a limited key manages.</summary>
     /// <param name="letsIn">True if the key allows hosts, or sets their secrets.</param>
@@ -41,13 +43,16 @@ internal sealed class SubsystemOwners(MonFacts facts)
                 : Map.Pools.FirstOrDefault(pool => key!.Allows(AuthLevel.Manage, pool.Id))?.Id ?? default,
             AllowedBy = !letsIn || subsystem.AllowedBy == key!.Name ? subsystem.AllowedBy
                 : subsystem.AllowedBy.Length == 0 ? key.Name : Several,
+            IsNarrow = subsystem.IsNarrow || (letsIn && key!.Grants.Any(grant =>
+                grant is { Level: AuthLevel.Manage, Pool: { } pool } && !key.Allows(AuthLevel.Manage, pool))),
         };
     }
 
     /// <returns>Null if the image may become a volume of the subsystem, otherwise the refusal.</returns>
     public MonVerdict? WhyNotAdd(SubsystemInfo subsystem, ImageInfo image)
     {
-        if (subsystem.Pool == image.Pool || PoolsOf(subsystem).Contains(image.Pool)) { return null; }
+        bool hasPool = subsystem.Pool == image.Pool || PoolsOf(subsystem).Contains(image.Pool);
+        if (hasPool && !subsystem.IsNarrow) { return null; } // each key that let hosts in has managed that whole pool
         string name = Nqns.Shorten(Map.Cluster!.Uuid, subsystem.Nqn);
         if (subsystem.Pool != default && TenantPart.OfPool(Map, subsystem.Pool) != TenantPart.OfPool(Map, image.Pool))
         {
@@ -57,7 +62,7 @@ internal sealed class SubsystemOwners(MonFacts facts)
             || (Map.Clients.TryGet(subsystem.AllowedBy, out ClientInfo? key)
                 && key.Allows(AuthLevel.Manage, image.Pool, image.Id));
         string pool = Map.FullName(subsystem.Namespaces.Count > 0 ? subsystem.Pool : image.Pool, "").TrimEnd('/');
-        return isTrusted ? null : WrongState($"keys of another pool have let hosts into subsystem {name}, which would "
+        return isTrusted ? null : WrongState($"keys for other images have let hosts into subsystem {name}, which would "
             + $"get {Map.FullName(image.Id)}: use another subsystem, or have an administrator check its hosts and run "
             + $"'fastblock subsystem set {ShellText.Quote(name)} --pool {pool}'");
     }

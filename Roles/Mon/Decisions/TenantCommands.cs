@@ -32,9 +32,9 @@ internal sealed class TenantCommands(MonFacts facts)
         }
         MonChanges changes = new(facts.Store);
         changes.Put(pool with { TenantPerMille = (int)request.PerMille });
+        if (request.PerMille == 0 && pool.IsTenant) { changes.Put(StoreKeys.TenantMark(pool.Id), [1]); }
         if (request.PerMille == 0 || pool.IsTenant) { return Do(changes); }
         if (WhyNotTenant(pool) is { } refusal) { return refusal; }
-        changes.Put(StoreKeys.TenantMark(pool.Id), [1]);
         foreach (SubsystemInfo subsystem in Map.Fabrics.Subsystems)
         {
             PoolId owner = subsystem.OwnerIn(Map);

@@ -28,13 +28,13 @@ internal sealed class TenantGuard(MonFacts facts)
         foreach ((string name, byte[]? after) in changes.Entries)
         {
             byte[]? before = facts.Store.TryGet(name, out StoreValue stored) ? stored.Bytes : null;
-            bool isFree = before is not null && after is not null && MayAlwaysGrow(name, before, after);
+            bool isFree = after is not null && MayAlwaysGrow(name, before, after);
             foreach ((byte[]? value, int sign) in ((byte[]?, int)[])[(before, -1), (after, 1)])
             {
                 if (value is null) { continue; }
                 RecordOwner owner = RecordOwner.Of(name, value);
                 PoolId pool = owner.Pool != default ? owner.Pool : PoolOf(owner.Image, changes);
-                if (own.IsTenant && pool != own.Pool && !IsBookkeeping(name, own.Pool, changes)
+                if (own.IsTenant && pool != own.Pool && !IsBookkeeping(name, changes)
                     && !Sabotage.Is(SabotageKind.TenantChangesForeign))
                 {
                     return Refuse(ControlStatus.StatusPermission, $"{key!.Name} is a tenant's key, and changes nothing "
@@ -59,9 +59,11 @@ internal sealed class TenantGuard(MonFacts facts)
 
     /// <summary>A pool above its part still opens, moves and removes its images, and locks its snapshots. That adds a
     /// few fields of bounded size.</summary>
-    private static bool MayAlwaysGrow(string name, byte[] before, byte[] after) =>
-        MapKeys.TryParseImage(name, out _) ? UsersIn(after) <= Math.Max(UsersIn(before), FreeUsers)
-            : MapKeys.TryParseSnapshot(name, out _, out _);
+    private static bool MayAlwaysGrow(string name, byte[]? before, byte[] after) =>
+        MapKeys.TryParseReservation(name, out _)
+        ? ReservationRecord.Parser.ParseFrom(after).Registrants.Count <= FreeUsers
+        : before is not null && (MapKeys.TryParseSnapshot(name, out _, out _)
+            || (MapKeys.TryParseImage(name, out _) && UsersIn(after) <= Math.Max(UsersIn(before), FreeUsers)));
 
     private static int UsersIn(byte[] value)
     {
@@ -70,10 +72,10 @@ internal sealed class TenantGuard(MonFacts facts)
     }
 
     /// <summary>True for the records without a pool that a tenant's own work changes. Each is bounded.</summary>
-    private bool IsBookkeeping(string name, PoolId tenant, MonChanges changes) =>
+    private bool IsBookkeeping(string name, MonChanges changes) =>
         name is StoreKeys.NextImage or StoreKeys.HadLabels or StoreKeys.Withdrawals or MapKeys.Uptime
         || (name == MapKeys.Cluster && !Map.Cluster!.Has(ClusterFlag.Snapshots)) // the first use sets that flag
-        || name.StartsWith(StoreKeys.OfTenant(StoreKeys.NsidHistory, tenant), StringComparison.Ordinal)
+        || name.StartsWith(StoreKeys.NsidHistory, StringComparison.Ordinal) // its own, or for its few older names
         || (name.StartsWith(HostSecretCommands.Secrets, StringComparison.Ordinal) // its subsystem is judged
             && changes.Has(MapKeys.Subsystem(name[HostSecretCommands.Secrets.Length..])));
 }

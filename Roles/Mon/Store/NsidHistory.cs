@@ -33,13 +33,13 @@ internal sealed class NsidHistory(MonStore store, string table, int lists = Nsid
     /// <summary>Returns the table for the subsystems of a pool. A tenant has its own.</summary>
     public static NsidHistory Of(MonStore store, string table, PoolId pool)
     {
-        string own = StoreKeys.OfTenant(StoreKeys.NsidHistory, pool) + table[StoreKeys.NsidHistory.Length..];
+        string own = TableOf(table, pool);
         return TenantPart.OfPool(store.Map, pool) is { IsTenant: true } part
             ? new(store, own, ListsOfTenant, (int)part.Of(Lists * EntriesOfList / ListsOfTenant))
             {
                 Earlier = new(store, table),
             }
-            : new(store, table) { Earlier = new(store, own, ListsOfTenant) };
+            : new(store, table) { Earlier = pool == default ? null : new(store, own, ListsOfTenant) };
     }
 
     /// <summary>True if a host may know another image under this number.</summary>
@@ -47,16 +47,37 @@ internal sealed class NsidHistory(MonStore store, string table, int lists = Nsid
         (ImageOf(name, volume.Nsid) is { } had && had != IdOf(volume)) || Earlier?.HadOther(name, volume) is true;
 
     /// <summary>True if the number stands for this image, and no other.</summary>
-    public bool IsLast(string name, NamespaceInfo volume) => ImageOf(name, volume.Nsid) == IdOf(volume);
+    public bool IsLast(string name, NamespaceInfo volume) =>
+        (ImageOf(name, volume.Nsid) ?? Earlier?.ImageOf(name, volume.Nsid)) == IdOf(volume);
 
     /// <summary>Notes that hosts have seen a volume under its number, beside those before it.</summary>
     public void Note(MonChanges changes, string name, NamespaceInfo volume) => Set(changes, name,
         volume.IsReused || HadOther(name, volume) ? new NamespaceInfo(volume.Nsid, new ImageId(Several)) : volume);
 
     /// <summary>Notes a volume in the place of those before it.</summary>
-    public void Set(MonChanges changes, string name, NamespaceInfo volume)
+    public void Set(MonChanges changes, string name, NamespaceInfo volume) =>
+        Set(changes, HashOf(name, volume.Nsid), IdOf(volume));
+
+    /// <summary>Takes over the entries of a pool that is being removed. Its names may be used again.</summary>
+    public void Inherit(MonChanges changes, PoolId pool)
     {
-        (ulong hash, ulong image) = (HashOf(name, volume.Nsid), IdOf(volume));
+        NsidHistory own = new(store, TableOf(table, pool), ListsOfTenant);
+        for (ulong number = 0; number < ListsOfTenant; number++)
+        {
+            byte[] list = Stored(own.KeyOf(number << 32));
+            for (int at = list.Length - EntryBytes; at >= 0; at -= EntryBytes)
+            {
+                ulong hash = BinaryPrimitives.ReadUInt64LittleEndian(list.AsSpan(at)), image = ImageAt(list, at);
+                Set(changes, hash, (ImageOf(hash) ?? image) == image ? image : Several);
+            }
+        }
+    }
+
+    private static string TableOf(string table, PoolId pool) =>
+        StoreKeys.OfTenant(StoreKeys.NsidHistory, pool) + table[StoreKeys.NsidHistory.Length..];
+
+    private void Set(MonChanges changes, ulong hash, ulong image)
+    {
         string key = KeyOf(hash);
         byte[] list = changes.Entries.TryGetValue(key, out byte[]? changed) ? changed! : Stored(key);
         int at = Find(list, hash);
@@ -68,9 +89,10 @@ internal sealed class NsidHistory(MonStore store, string table, int lists = Nsid
         changes.Put(key, now[..Math.Min(now.Length, entries * EntryBytes)]);
     }
 
-    private ulong? ImageOf(string name, uint nsid)
+    private ulong? ImageOf(string name, uint nsid) => ImageOf(HashOf(name, nsid));
+
+    private ulong? ImageOf(ulong hash)
     {
-        ulong hash = HashOf(name, nsid);
         byte[] list = Stored(KeyOf(hash));
         return Find(list, hash) is >= 0 and int at ? ImageAt(list, at) : null;
     }

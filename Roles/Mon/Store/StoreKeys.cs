@@ -69,7 +69,7 @@ internal static class StoreKeys
     public static string OfTenant(string ring, PoolId pool) =>
         string.Create(CultureInfo.InvariantCulture, $"{ring}pool/{pool.Value:x8}/");
 
-    /// <summary>Returns the key of the mark that a pool is or was a tenant's, and may have such keys.</summary>
+    /// <summary>Returns the key of the mark that a pool was a tenant's, and may have such keys.</summary>
     public static string TenantMark(PoolId pool) => OfTenant(Counters, pool) + "tenant";
 
     /// <summary>Returns the key of a LabelRecord; snapshot 0 = the image. It sorts after all watched keys.</summary>

@@ -129,9 +129,13 @@ internal sealed partial class Gateway
         return Math.Min(ofCore * _cores.Count, NvmfLimits.Queues);
     }
 
-    /// <summary>True if a tenant has all its controllers. Each takes two connections of the first core.</summary>
-    private bool IsOverPart(SubsystemInfo subsystem) => _backend.PartOf(subsystem.Pool) is { IsTenant: true } part
-        && _controllers.Values.Count(one => one.Subsystem.Pool == part.Pool) >= part.Of(NvmfLimits.Connections / 2);
+    /// <summary>True if a tenant has all its controllers. Each takes two connections of the first core. One without a
+    /// proof does not count: anybody can begin that.</summary>
+    private bool IsOverPart(SubsystemInfo subsystem, bool isRdma) =>
+        _backend.PartOf(subsystem.Pool) is { IsTenant: true } part
+        && _controllers.Values.Count(one => one.Subsystem.Pool == part.Pool && one.Path is not null
+            && (one.IsRdma || !isRdma))
+            >= Math.Max(1, part.Of((isRdma ? NvmfLimits.RdmaConnections : NvmfLimits.Connections) / 2));
 
     /// <summary>Called when a host has sent an admin command: it is there.</summary>
     public void Touch(NvmfController controller)
@@ -237,7 +241,7 @@ internal sealed partial class Gateway
             return NvmeStatus.ConnectParameters;
         }
         if (_controllers.Count == NvmfLimits.Controllers) { return NvmeStatus.ConnectBusy; }
-        if (IsOverPart(subsystem))
+        if (IsOverPart(subsystem, queue.Port is { IsRdma: true }))
         {
             SayRefused(queue.Peer, data, $"the tenant of {subsystem.Nqn} has used up its part of the connections");
             return NvmeStatus.ConnectBusy;

@@ -21,6 +21,9 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
 
     public bool IsClosed { get; private set; }
 
+    /// <inheritdoc cref="ImageRights.TenantIn"/>
+    public PoolId Tenant => _rights.TenantIn(shard.Map);
+
     /// <summary>True if the client is known to stamp its changes. Requests that a follower passes on may be of any
     /// client.</summary>
     public bool SendsStamps =>

@@ -21,6 +21,7 @@ internal sealed class ImageRights(NodeKeys? keys, PeerIdentity? peer)
         new (ImageId, PoolId, AuthLevel)[Places];
 
     private KnownKeys? _askedOf;
+    private (Epoch AsOf, PoolId Pool) _tenant;
 
     /// <summary>The client's record in <see cref="_askedOf"/>; null = it has none.</summary>
     private ClientInfo? _client;
@@ -55,6 +56,13 @@ internal sealed class ImageRights(NodeKeys? keys, PeerIdentity? peer)
         return Allow(in request);
     }
 
+    /// <summary>Returns the tenant whose key the client has; 0 = none. Valid after a check of its rights.</summary>
+    public PoolId TenantIn(ClusterMap map)
+    {
+        if (_tenant.AsOf != map.Epoch) { _tenant = (map.Epoch, TenantPart.OfKey(map, _client).Pool); }
+        return _tenant.Pool;
+    }
+
     private bool Allow(AuthLevel level, PoolId pool, ImageId image)
     {
         KnownKeys known = keys!.Known;
@@ -72,7 +80,7 @@ internal sealed class ImageRights(NodeKeys? keys, PeerIdentity? peer)
     private void Follow(KnownKeys known)
     {
         Array.Clear(_granted);
-        _askedOf = known;
+        (_askedOf, _tenant) = (known, default);
         _client = peer is { Role: PeerRole.Client } && known.Clients.TryFind(peer.Key, out ClientInfo? client) ? client
             : null;
     }

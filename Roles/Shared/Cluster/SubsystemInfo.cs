@@ -39,6 +39,9 @@ internal sealed record SubsystemInfo
     /// <summary>The key for single pools or images that has let hosts in; * = several; empty = none.</summary>
     public string AllowedBy { get; init; } = "";
 
+    /// <summary>True if one of these keys has managed only single images of a pool.</summary>
+    public bool IsNarrow { get; init; }
+
     public long CreatedMillis { get; init; }
 
     /// <summary>Number of the volume that was added last.</summary>
@@ -47,9 +50,10 @@ internal sealed record SubsystemInfo
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
-    /// <summary>Returns the pool of the first volume, or else the recorded one; 0 = none.</summary>
+    /// <summary>Returns the pool of the first volume, or else the recorded one; 0 = none, or it is gone.</summary>
     public PoolId OwnerIn(ClusterMap map) =>
-        Namespaces is [var first, ..] && map.TryGetImage(first.Image, out ImageInfo? image) ? image.Pool : Pool;
+        Namespaces is [var first, ..] && map.TryGetImage(first.Image, out ImageInfo? image) ? image.Pool
+            : map.TryGetPool(Pool, out _) ? Pool : default;
 
     /// <summary>True if the manager of any pool may take it over. Secrets go to no one by chance.</summary>
     public bool IsFreeIn(ClusterMap map) => (OwnerIn(map) == default && Secured.Count == 0 && !map.HasTenants)
@@ -131,6 +135,7 @@ internal sealed record SubsystemInfo
             LastNsid = record.LastNsid,
             Pool = new PoolId(record.Pool),
             AllowedBy = record.AllowedBy,
+            IsNarrow = record.Narrow,
             Changed = changed,
         };
         return true;
@@ -147,6 +152,7 @@ internal sealed record SubsystemInfo
             LastNsid = LastNsid,
             Pool = Pool.Value,
             AllowedBy = AllowedBy,
+            Narrow = IsNarrow,
             SecretsVersion = SecretsVersion,
         };
         foreach (string host in Hosts)

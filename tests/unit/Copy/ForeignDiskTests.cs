@@ -176,6 +176,9 @@ public sealed class ForeignDiskTests : IDisposable
         File.WriteAllBytes(_bench.PathOf("x.raw"), Encoding.Latin1.GetBytes(contents));
         Refused("x.raw", $"looks like {kind}");
         FormatBench.Same(BytesOf("x.raw"), Read("raw", BytesOf("x.raw"))[..contents.Length]);
+        File.WriteAllBytes(_bench.PathOf("export.raw"), Encoding.Latin1.GetBytes(contents.PadRight(4096)));
+        using InputFile export = InputFile.Open(_bench.PathOf("export.raw"));
+        Assert.Equal(4096, DiskFormats.Open(export, format: null).SizeBytes);
     }
 
     [Fact]

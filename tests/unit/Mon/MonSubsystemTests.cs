@@ -224,7 +224,8 @@ public sealed class MonSubsystemTests
         Assert.Equal([1u, 2u, 3u], Db.Namespaces.Select(volume => volume.Nsid));
         Assert.Equal(3u, Take("c").SubsystemResult.Nsid);
         Assert.Equal(2u, Take("", nsid: 2).SubsystemResult.Nsid);
-        Assert.Equal(4u, Add("b").SubsystemResult.Nsid);
+        _ = _mon.CreateImage("e");
+        Assert.Equal(4u, Add("e").SubsystemResult.Nsid);
         Assert.Equal(1024u, Add("c", nsid: 1024).SubsystemResult.Nsid);
         _ = _mon.CreateImage("d");
         Assert.Equal(5u, Add("d").SubsystemResult.Nsid);

@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Shared.Errors;
 
@@ -33,6 +34,11 @@ internal static class DiskFormats
     /// <param name="sizeBytes">Size that the disk must have; 0 = any.</param>
     public static IDiskReader Open(InputFile file, string? format, long sizeBytes = 0)
     {
+        // An export has whole sectors, and must come back whatever its guest wrote. Few other files have such a size.
+        if (DiskKind.EndingOf(file.Name) == Raw && !file.IsPipe && file.Length % Units.SectorBytes == 0)
+        {
+            format ??= Raw;
+        }
         IDiskReader reader = OpenAs(file, DiskKind.Of(file.Name, format), sizeBytes);
         return sizeBytes == 0 || sizeBytes == reader.SizeBytes ? reader
             : throw file.Refusal($"holds a disk of {reader.SizeBytes} bytes, and --size says {sizeBytes}");

@@ -65,7 +65,7 @@ internal sealed class FairScheduler(PgShard shard, long delayNanos) : TimerEntry
             _lastImage = image;
         }
         if (now >= _sharedUntilNanos || request.Op is DataOp.OpenSession or DataOp.CloseSession
-            || (_shares.Find(image) ?? _shares.Find(request.Image)) is not { } share)
+            || (_shares.Find(image, link.Tenant) ?? _shares.Find(request.Image)) is not { } share)
         {
             shard.Dispatch(link, in request, payload);
             return;

@@ -31,9 +31,10 @@ internal sealed class ShareTable(ClusterMap map)
     public bool IsAnyModest { get; private set; }
 
     /// <returns>Null if the map lacks the image.</returns>
-    public ImageShare? Find(ImageId image)
+    /// <param name="tenant">Of the client's key, which pays for reads of common templates, too.</param>
+    public ImageShare? Find(ImageId image, PoolId tenant = default)
     {
-        if (map.HasTenants) { image = AccountOf(image); }
+        if (map.HasTenants) { image = tenant == default ? AccountOf(image) : new ImageId(TenantBit | tenant.Value); }
         if (_index.TryGetValue(image.Value, out ImageShare? share)) { return share; }
         if (WeightOf(image) is not { } weight) { return null; }
         if (!_free.TryPop(out share)) { share = new ImageShare(); }

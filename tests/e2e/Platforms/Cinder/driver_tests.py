@@ -252,6 +252,20 @@ class Hosts(unittest.TestCase):
                                volume, host)
         self.assertEqual(set(), hosts_of(volume))
 
+    def test_a_tenant_keeps_its_subsystems_and_names_new_ones_after_its_pool(self) -> None:
+        volume = service.create(volume_type_id=service.new_type(total_iops_sec_per_gb="100"))
+        old, new = new_host(), new_host()
+        service.driver.initialize_connection(volume, old)
+        service.cli("pool", "set", "vol", "--tenant", "90%", "--max-used", "512M")
+        self.addCleanup(service.cli, "pool", "set", "vol", "--tenant", "0")
+        names = [service.driver.initialize_connection(volume, host)["data"]["target_nqn"] for host in (old, new)]
+        self.assertEqual([False, True], [":vol.cinder-" in name for name in names])
+        service.driver.extend_volume(volume, 2)
+        self.assertEqual((2 * GIB, [100]), (info(volume)["size_bytes"], limits(volume, "iops")))
+        for host in old, new:
+            service.driver.terminate_connection(volume, host)
+        self.assertEqual(set(), hosts_of(volume))
+
     def test_portals_are_those_that_other_machines_reach_by_tcp(self) -> None:
         from fastblock_cinder import portals_of
         away = {"state": "stopped", "addresses": ["192.0.2.1:4420"]}

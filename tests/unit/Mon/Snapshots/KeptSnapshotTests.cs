@@ -1,4 +1,3 @@
-using System.Linq;
 using Fastblock.Net.Proto;
 using Xunit;
 using static Fastblock.Net.Proto.ControlStatus;

@@ -64,7 +64,26 @@ public sealed class SubsystemOwnerTests
         (_, _, _) = (Ok(Allow(key, "s")), Ok(Add(key, "s", "bob")), Ok(Add(key, "s", "alice")));
         _ = Ok(_world.Ask(key, new() { NamespaceRemove = new() { Subsystem = "s", Nsid = 1 } }));
         _ = Ok(Allow("alice", "s"));
-        Refused(Add(key, "s", "bob"), StatusWrongState, "keys of another pool");
+        Refused(Add(key, "s", "bob"), StatusWrongState, "keys for other images");
+    }
+
+    [Fact]
+    public void The_host_of_a_key_for_one_image_gets_no_other_of_that_pool()
+    {
+        Create("alice");
+        (_, _) = (Ok(Add("alice", "s", "alice")), Ok(Allow("alice-one", "s")));
+        Refused(_world.Ask("alice", new() { NamespaceAdd = new() { Subsystem = "s", Pool = "alice", Image = "x" } }),
+            StatusWrongState, "keys for other images");
+    }
+
+    [Fact]
+    public void A_subsystem_whose_pool_is_removed_has_no_owner()
+    {
+        _ = _world.Mon.WithPool("old");
+        _ = Ok(_world.Ask("", new() { SubsystemCreate = new() { Subsystem = "s", Pool = "old" } }));
+        Assert.False(Sees("bob", "s"));
+        _ = Ok(_world.Ask("", new() { PoolRemove = new() { Name = "old" } }));
+        _ = Ok(Add("bob", "s", "bob"));
     }
 
     private void Create(string key) => Ok(_world.Ask(key, new() { SubsystemCreate = new() { Subsystem = "s" } }));

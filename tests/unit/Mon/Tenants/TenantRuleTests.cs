@@ -156,6 +156,21 @@ public sealed class TenantRuleTests
     }
 
     [Fact]
+    public void A_removal_waits_for_no_pg_and_keeps_the_numbers_of_volumes_guarded()
+    {
+        for (int i = 0; i < 40; i++) { _ = Ok(Create("alice", $"i{i}")); }
+        for (int step = 0; step < 20; step++) { _ = Ok(Admin(new() { PoolEmpty = new() { Pool = 1 } })); }
+        Assert.False(_world.Map.TryGetPool("alice", out _));
+        _ = Ok(Admin(new() { SubsystemCreate = new() { Subsystem = "alice.db" } }));
+        _ = Ok(Admin(new() { NamespaceRemove = new() { Subsystem = "bob.db", Nsid = 1 } }));
+        _ = Ok(Admin(new() { SubsystemSet = new() { Subsystem = "bob.db", Pool = "common" } }));
+        Assert.All((string[])["alice.db", "bob.db"], name => Assert.True(Ok(Admin(new()
+        {
+            NamespaceAdd = new() { Subsystem = name, Pool = "common", Image = "gold", Nsid = 1, Shared = true },
+        })).SubsystemResult.Reused));
+    }
+
+    [Fact]
     public void A_full_queue_of_one_tenant_delays_another_by_one_turn()
     {
         (TenantPart alice, TenantPart bob, FairQueue queue) = (new(new(1), 20), new(new(2), 20), new());
@@ -175,6 +190,7 @@ public sealed class TenantRuleTests
         ImageShare Of(string image) => shares.Find(_world.Image(image).Id)!;
         Assert.Same(Of("alice/disk"), Of("alice/spare"));
         Assert.NotSame(Of("alice/disk"), Of("bob/disk"));
+        Assert.Same(Of("alice/disk"), shares.Find(_world.Image("common/gold").Id, new PoolId(1)));
         Assert.Null(shares.Find(Of("bob/disk").Image));
         _ = Ok(_world.SetPart("alice", 0));
         Assert.NotSame(Of("alice/disk"), Of("alice/spare"));

@@ -1,0 +1,40 @@
+using System;
+using Fastblock.Tests.E2e.Backups;
+using Fastblock.Tests.E2e.Kit;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Life;
+
+/// <summary>Goal: the steps of tenants.md and move.md work on real processes.</summary>
+[Collection(E2eCollection.Name)]
+public sealed class TenantLifeTests
+{
+    [Fact]
+    public void A_tenant_gets_a_volume_meets_its_part_and_is_removed()
+    {
+        using BackupRig rig = new();
+        rig.Run("""
+            head -c 1M /dev/urandom > vm.raw
+            fastblock image import vm.raw vol/vm
+            fastblock snap create vol/vm@move
+            fastblock pool create alice --replicas 1 --pgs 2
+            fastblock pool set alice --tenant 0.5% --max-used 100M --grace 7d
+            fastblock auth add alice --manage alice --read vol
+            fastblock image cp vol/vm@move alice/copy --key alice.key 2>&1 | grep 'stay with vol/vm'
+            fastblock image clone vol/vm@move alice/vm --key alice.key
+            fastblock image flatten alice/vm --key alice.key
+            fastblock snap create alice/vm@s --key alice.key
+            fastblock image export alice/vm@s - --key alice.key | cmp - vm.raw
+            fastblock subsystem create alice.db --allow any --key alice.key
+            fastblock subsystem add alice.db alice/vm --key alice.key
+            fastblock pool parts alice --key alice.key | grep -E '^subsystems +1 +1$'
+            """);
+        rig.Try("fastblock subsystem create db --key alice.key").Refused(8, "begin with 'alice.'");
+        rig.Try("fastblock subsystem create alice.b --key alice.key").Refused(5, "fastblock pool parts alice");
+        rig.Try("fastblock pool rm alice --all --yes --key alice.key").Refused(8, "no administrator");
+        Assert.Equal(2, rig.Try("fastblock pool rm alice --all < /dev/null").Code);
+        rig.Run("fastblock image info alice/vm; fastblock pool rm alice --all --yes");
+        Assert.DoesNotContain("alice", rig.Try("fastblock pool ls; fastblock auth ls; fastblock subsystem ls").Output,
+            StringComparison.Ordinal);
+    }
+}
