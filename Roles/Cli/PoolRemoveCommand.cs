@@ -70,7 +70,7 @@ internal static class PoolRemoveCommand
             """);
         if (found.Obstacle.Length > 0)
         {
-            Console.Error.WriteLine($"only its keys and schedules can go now: {found.Obstacle}");
+            Console.Error.WriteLine($"only its keys, schedules and subsystems can go now: {found.Obstacle}");
         }
     }
 

@@ -81,6 +81,7 @@ internal static class PoolSetCommand
             }
             return ClusterSession.Run(parsed, async session =>
             {
+                if (part is not null) { await TenantOptions.CheckAsync(session, request.Name, part.Value, quota); }
                 PoolSetResult result = (await session.AskAsync(new ControlRequest { PoolSet = request },
                     $"pool '{request.Name}' was not changed")).PoolSetResult;
                 if ((keep.HasGraceMs || keep.HasMaxLockMs) && !request.CheckOnly)

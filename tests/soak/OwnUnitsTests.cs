@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Fastblock.Tests.Soak;
 
-/// <summary>The steps of docs/operate/upgrade.md, "From your own units to the package", under a real systemd.</summary>
+/// <summary>The steps of docs/operate/own-units.md under a real systemd.</summary>
 [Collection(E2eCollection.Guests)]
 public sealed class OwnUnitsTests
 {

@@ -30,6 +30,15 @@ internal static class TenantOptions
         : throw new OperatorException(ExitCode.Usage,
             $"--tenant '{text}': must be 0, or 0.5% to 90% with at most one decimal, as in 2%");
 
+    /// <summary>Throws if the part would be refused, before the command's other options are applied.</summary>
+    public static async ReactorTask CheckAsync(ClusterSession session, string pool, uint perMille,
+        PoolQuotaRequest? quota)
+    {
+        PoolTenantRequest request = new() { Name = pool, PerMille = perMille, CheckOnly = true };
+        if (quota is { HasMaxUsedBytes: true }) { request.MaxUsedBytes = quota.MaxUsedBytes; }
+        _ = await NewRequest.AskAsync(session, new() { PoolTenant = request }, $"pool '{pool}' was not changed");
+    }
+
     public static async ReactorTask SetAsync(ClusterSession session, string pool, uint perMille)
     {
         ControlReply reply = await NewRequest.AskAsync(session,

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
@@ -98,7 +99,8 @@ internal sealed class CommandAccess(MonFacts facts)
                 Needs(client, AuthRight.SeeStatus, "see the status of the cluster"),
             CommandRight.AddOsds => Needs(client, AuthRight.AddOsds, "add OSDs"),
             CommandRight.Admin => IsQuestion(request) || client.IsAdmin ? null : Refuse(ControlStatus.StatusPermission,
-                $"{client.Name} may not do this, being no administrator: {RightsAdvice.ForAdmin(client.Name)}"),
+                $"{client.Name} may not do this, being no administrator: "
+                    + (ForTenant(client, "") ?? RightsAdvice.ForAdmin(client.Name))),
             CommandRight.Manage when request.Turn is not null && HostClients.HostOf(client.Name) is not null
                 && WhyNotImages(request, client, right) is not null => Refusal(client, "restart hosts", "--may host"),
             CommandRight.Read when request.ImageOffer is { } offer =>
@@ -134,7 +136,7 @@ internal sealed class CommandAccess(MonFacts facts)
             : Refuse(ControlStatus.StatusPermission, $"{caller.Name} may not ask this: it has the key of a node");
     }
 
-    private static MonVerdict? Needs(ClientInfo client, AuthRight right, string doing) => client.Has(right) ? null
+    private MonVerdict? Needs(ClientInfo client, AuthRight right, string doing) => client.Has(right) ? null
         : Refusal(client, doing, $"--may {GrantNames.WordFor(right)}");
 
     private MonVerdict? WhyNotImages(ControlRequest request, ClientInfo client, CommandRight right)
@@ -206,7 +208,12 @@ internal sealed class CommandAccess(MonFacts facts)
         return client.IsAdmin;
     }
 
-    private static MonVerdict Refusal(ClientInfo client, string doing, string option) =>
-        Refuse(ControlStatus.StatusPermission,
-            $"{client.Name} may not {doing}: {RightsAdvice.Grant(client.Name, option)}");
+    private MonVerdict Refusal(ClientInfo client, string doing, string option) => Refuse(ControlStatus.StatusPermission,
+        $"{client.Name} may not {doing}: {ForTenant(client, option) ?? RightsAdvice.Grant(client.Name, option)}");
+
+    /// <returns>Null unless the right would lead a tenant out of its pool. No refusal advises that.</returns>
+    private string? ForTenant(ClientInfo client, string option) =>
+        Map.TryGetPool(TenantPart.OfKey(Map, client).Pool, out PoolInfo? pool)
+        && !$"{option}/".Contains($" {pool.Name}/", StringComparison.Ordinal)
+            ? $"it is a tenant's key, and works with the images and clones of pool {pool.Name}" : null;
 }

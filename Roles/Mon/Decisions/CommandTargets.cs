@@ -28,7 +28,8 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.ImageRemove => [Image("remove", request.ImageRemove.Pool, request.ImageRemove.Name)],
         CommandOneofCase.ImageResizeById => Of(new() { ImageResize = request.ImageResizeById }),
         CommandOneofCase.ImageRenameById when request.ImageRenameById is var rename =>
-            [Image("rename", rename.Pool, ImageCommands.IsRenamed(Map, rename) ? rename.NewName : rename.Name)],
+            [Image("rename", rename.Pool, ImageCommands.IsRenamed(Map, rename) ? rename.NewName : rename.Name)
+                with { Name = $"{rename.Pool}/{rename.Name}" }],
         CommandOneofCase.ImageRemoveById => Of(new() { ImageRemove = request.ImageRemoveById }),
         CommandOneofCase.LabelChange => Image("label", request.LabelChange.Image),
         CommandOneofCase.ImageAcquire => Image("write to", request.ImageAcquire.Image),

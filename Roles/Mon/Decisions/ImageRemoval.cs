@@ -64,7 +64,8 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             TrashChange.Restore => QuotaCommands.WhyNotProvision(Map, image.Pool, image.SizeBytes)
                 ?? Restore(image, request.Name.Length > 0 ? request.Name : image.Name),
             TrashChange.Remove when !request.Force && facts.Locks.IsInGrace(image.Trash!, now) => WrongState(
-                $"its grace time lasts until {WallTime.Format(image.Trash!.EndsMillis)}: --force removes it now"),
+                $"its grace time lasts until {WallTime.Format(image.Trash!.EndsMillis)}: --force removes it now"
+                    + (TenantPart.OfPool(Map, image.Pool).IsTenant ? ", with an administrator's key" : "")),
             TrashChange.Remove => Free(image, now),
             _ => Invalid("this monitor does not know that change of the trash"),
         };

@@ -26,29 +26,28 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
     public async ReactorTask<MonVerdict> StepAsync(PoolEmptyRequest request, LeaderTime now)
     {
         if (!Map.TryGetPool(new PoolId(request.Pool), out PoolInfo? pool)) { return Answer(Result(isGone: true)); }
-        MonChanges changes = new(facts.Store);
-        if (!request.CheckOnly)
-        {
-            EndKeys(changes, pool);
-            changes.DeleteSchedules(schedule => schedule.Pool == request.Pool);
-            if (!changes.IsEmpty) { return Do(changes, Result()); }
-        }
         List<ImageInfo> images = [];
-        string? obstacle = subsystems.Owners.FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool);
+        string? locked = null, obstacle = subsystems.Owners.FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool);
         foreach (ImageInfo image in Map.Images)
         {
             bool isOwn = image.Pool == pool.Id && image.State is ImageState.Ready;
             if (facts.Steps.IsDue(1 + (isOwn ? image.Snapshots.Count / 16 : 0))) { await facts.Steps.RestAsync(); }
             if (isOwn) { images.Add(image); }
-            obstacle ??= isOwn ? facts.Locks.FindLock(image.Id, now) : WhyNeededBy(image, pool);
+            locked ??= isOwn ? facts.Locks.FindLock(image.Id, now) : null;
+            obstacle ??= WhyNeededBy(image, pool);
         }
         SubsystemInfo[] own = [.. Map.Fabrics.Subsystems.Where(one => one.OwnerIn(Map) == pool.Id)];
-        if (request.CheckOnly) { return Count(pool, images, own.Length, obstacle); }
         if (obstacle is not null) { return WrongState(obstacle); }
+        if (request.CheckOnly) { return Count(pool, images, own.Length, locked); }
+        MonChanges changes = new(facts.Store);
+        EndKeys(changes, pool);
+        changes.DeleteSchedules(schedule => schedule.Pool == request.Pool);
+        if (!changes.IsEmpty) { return Do(changes, Result()); }
         if (own is [{ } subsystem, ..])
         {
             return Step(subsystems.Remove(new SubsystemRemoveRequest { Subsystem = subsystem.Nqn, Force = true }));
         }
+        if (locked is not null) { return WrongState(locked); }
         foreach (ImageGroupRecord group in Map.Snapshots.Groups.Values.Where(one => one.Pool == request.Pool))
         {
             changes.Delete(MapKeys.Group(group.Id));
@@ -60,8 +59,10 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
 
     private string? WhyNeededBy(ImageInfo image, PoolInfo pool) =>
         image.Pool != pool.Id && Array.Exists(image.Ancestors, one => one.Pool == pool.Id.Value)
-            ? $"the clone {Map.FullName(image.Id)} inherits from pool {pool.Name}: remove it, or flatten it and remove "
-                + "its older snapshots" : null;
+            ? $"the clone {Map.FullName(image.Id)} inherits from pool {pool.Name}: "
+                + (image.Trash is not null ? "remove it from the trash"
+                    : image.IsRetired ? "it was removed, and stays for its own clones"
+                    : "remove it, or flatten it and remove its older snapshots") : null;
 
     private IEnumerable<ClientInfo> KeysOf(PoolInfo pool) =>
         Map.Clients.All.Where(key => key.Grants.Any(grant => grant.Pool == pool.Id));

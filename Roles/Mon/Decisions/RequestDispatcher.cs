@@ -124,6 +124,11 @@ internal sealed class RequestDispatcher
         if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(caller), out byte[] earlier)
             && ProtoReader.TryParse(ControlReply.Parser, earlier, out ControlReply reply))
         {
+            if (reply.ReservationResult is { Record: null } result && request.Reservation is { } asked
+                && Access.WhyNot(request, caller, rights) is null)
+            {
+                result.Record = _facts.Map.Fabrics.ReservationOf(new ImageId(asked.Image)).ToRecord();
+            }
             return new MonVerdict(reply, null);
         }
         if (Access.WhyNot(request, caller, rights) is { } refusal) { return refusal; }

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
@@ -30,18 +31,33 @@ internal sealed class TenantCommands(MonFacts facts)
         {
             return WrongState($"the tenants' parts add up to at most 90%, which leaves {TenantPart.Format(left)}");
         }
+        long quota = request is { CheckOnly: true, HasMaxUsedBytes: true } ? request.MaxUsedBytes : pool.MaxUsedBytes;
+        if (request.PerMille > 0 && quota == 0)
+        {
+            return WrongState("a tenant could fill the cluster: give --max-used, too");
+        }
+        if (request.PerMille > 0 && !pool.IsTenant && WhyNotTenant(pool) is { } refusal) { return refusal; }
+        if (request.CheckOnly) { return Answer(new ControlReply()); }
         MonChanges changes = new(facts.Store);
         changes.Put(pool with { TenantPerMille = (int)request.PerMille });
-        if (request.PerMille == 0 && pool.IsTenant) { changes.Put(StoreKeys.TenantMark(pool.Id), [1]); }
-        if (request.PerMille == 0 || pool.IsTenant) { return Do(changes); }
-        if (WhyNotTenant(pool) is { } refusal) { return refusal; }
+        if (request.PerMille == 0)
+        {
+            if (pool.IsTenant) { changes.Put(StoreKeys.TenantMark(pool.Id), [1]); }
+            return Do(changes);
+        }
         foreach (SubsystemInfo subsystem in Map.Fabrics.Subsystems)
         {
             PoolId owner = subsystem.OwnerIn(Map);
             if ((owner == pool.Id) != (subsystem.Pool == pool.Id)) { changes.Put(subsystem with { Pool = owner }); }
         }
-        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, Map.Cluster!.Auth is AuthMode.AuthRequired ? ""
-            : "clients without a key may still do everything: 'fastblock auth require' ends that"));
+        List<string> notes = [.. new TenantTables(facts, new(pool.Id, (int)request.PerMille)).List()
+            .Where(row => row.Used > row.Limit)
+            .Select(row => $"it has {row.Used} {row.Table} of {row.Limit}, and gets no more")];
+        if (Map.Cluster!.Auth is not AuthMode.AuthRequired)
+        {
+            notes.Add("clients without a key may still do everything: 'fastblock auth require' ends that");
+        }
+        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, string.Join("; ", notes)));
     }
 
     public MonVerdict List(PoolPartsRequest request, ClientInfo? key)
@@ -75,7 +91,6 @@ internal sealed class TenantCommands(MonFacts facts)
             return Invalid("the name of a tenant's pool begins those of its subsystems: it has no dot, at most "
                 + $"{MaxNameChars} characters, and is not 'nqn'");
         }
-        if (pool.MaxUsedBytes == 0) { return WrongState("a tenant could fill the cluster: give --max-used, too"); }
         foreach (ClientInfo key in Map.Clients.All)
         {
             if (WhyTooWide(Map, key, pool.Id) is { } wide) { return wide; }
@@ -94,7 +109,14 @@ internal sealed class TenantCommands(MonFacts facts)
             return WrongState($"subsystem {Nqns.Shorten(Map.Cluster.Uuid, free.Nqn)} belongs to no pool, and would "
                 + "be left to administrators: first give it one with 'fastblock subsystem set', or remove it");
         }
-        return (new SubsystemOwners(facts).FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool)) is { } mixed
+        SubsystemOwners owners = new(facts);
+        foreach (SubsystemInfo subsystem in Map.Fabrics.Subsystems.Where(one => one.OwnerIn(Map) != pool.Id))
+        {
+            string name = Nqns.Shorten(Map.Cluster.Uuid, subsystem.Nqn);
+            if (owners.PoolIn(name) != pool.Id) { continue; }
+            return WrongState($"subsystem {name} of another pool has a name that the tenant would get: remove it");
+        }
+        return (owners.FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool)) is { } mixed
             ? WrongState(mixed) : null;
     }
 }

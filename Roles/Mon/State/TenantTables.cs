@@ -90,8 +90,9 @@ internal sealed class TenantTables(MonFacts facts, TenantPart part)
             _ => row.Table,
         };
         string text = Map.TryGetPool(part.Pool, out PoolInfo? pool)
-            ? $"pool {pool.Name} may have {row.Limit} {things}: remove some, or have an administrator raise its part "
-                + $"of {TenantPart.Format(part.PerMille)}; 'fastblock pool parts {pool.Name}' shows its use"
+            ? $"pool {pool.Name} may have {row.Limit} {things}: remove some for good, or have an "
+                + $"administrator raise its part of {TenantPart.Format(part.PerMille)}; "
+                + $"'fastblock pool parts {pool.Name}' shows its use"
             : $"the tenants' parts leave {row.Limit} {things} to all other pools: remove some, or lower a part";
         return ControlCodec.Reply(ControlStatus.StatusWrongState, text, ErrorCode.QuotaExceeded);
     }

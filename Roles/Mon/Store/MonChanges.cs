@@ -143,6 +143,10 @@ internal sealed class MonChanges(MonStore store)
         _ = store.Map.Clients.TryGet(caller, out ClientInfo? key);
         if (TenantPart.OfKey(store.Map, key) is { IsTenant: true } part)
         {
+            if (reply.ReservationResult is { } large) // its record may have kilobytes, and the map has it
+            {
+                outcome.Reply = new ControlReply { ReservationResult = new(large) { Record = null } }.ToByteString();
+            }
             ulong slots = (ulong)Math.Max(part.Of((long)kept), MonLimits.LeastTenantOutcomes);
             ulong slot = Take(StoreKeys.OfTenant(StoreKeys.Counters, part.Pool) + "request", first: 0) % slots;
             Put($"{StoreKeys.OfTenant(StoreKeys.Requests, part.Pool)}{slot:x4}", outcome.ToByteArray());

@@ -7,4 +7,10 @@
       <method body="remove" signature="System.Text.RegularExpressions.RegexRunner CreateInstance()" />
     </type>
   </assembly>
+  <!-- Only the ToString of a message needs the descriptors of all messages, and the product prints none. -->
+  <assembly fullname="Google.Protobuf">
+    <type fullname="Google.Protobuf.JsonFormatter">
+      <method body="stub" signature="System.String ToDiagnosticString(Google.Protobuf.IMessage)" />
+    </type>
+  </assembly>
 </linker>

@@ -29,6 +29,8 @@ public sealed class TenantLifeTests
             fastblock subsystem add alice.db alice/vm --key alice.key
             fastblock pool parts alice --key alice.key | grep -E '^subsystems +1 +1$'
             """);
+        rig.Try("fastblock pool set vol --tenant 90% --max-used 1M").Refused(5, "leaves 89.5%");
+        Assert.DoesNotContain(" 1 MiB", rig.Try("fastblock pool ls").Output, StringComparison.Ordinal);
         rig.Try("fastblock subsystem create db --key alice.key").Refused(8, "begin with 'alice.'");
         rig.Try("fastblock subsystem create alice.b --key alice.key").Refused(5, "fastblock pool parts alice");
         rig.Try("fastblock pool rm alice --all --yes --key alice.key").Refused(8, "no administrator");

@@ -40,6 +40,9 @@ public sealed class TenantRuleTests
     public void Other_pools_leave_the_tenants_their_parts()
     {
         Refused(_world.SetPart("bob", 900), StatusWrongState, "leaves 89.5%");
+        Refused(_world.SetPart("bob", 5), StatusOk, "it has 2 subsystems of 1");
+        Assert.DoesNotContain("auth rights", _world.Ask("alice", new() { PoolParts = new() { Name = "bob" } }).Text,
+            StringComparison.Ordinal);
         _ = Ok(_world.SetPart("bob", 895));
         for (int i = 0; i < 25; i++) { _ = Ok(Admin(new() { SubsystemCreate = new() { Subsystem = $"s{i}" } })); }
         Refused(Admin(new() { SubsystemCreate = new() { Subsystem = "x" } }), StatusWrongState, "leave 25");
@@ -145,12 +148,13 @@ public sealed class TenantRuleTests
         {
             _ = Ok(Admin(new() { ImageCreateShared = new() { Pool = pool, Name = "c", Parent = parent } }));
         }
-        Refused(_world.Empty("alice"), StatusWrongState, "alice/disk@v1 is locked");
-        Assert.Equal(StatusPermission, Create("alice", "more").Status);
-        Assert.Equal(new PoolUse(5, 1, 1, 0, 2, 0), _world.Mon.Store.Ledger.Of(disk.Pool) with { Bytes = 0 });
-        (_world.Mon.Now, _world.Mon.WallMillis) = (Units.NanosPerSecond, _world.Mon.WallMillis + 1000);
         Refused(_world.Empty("alice"), StatusWrongState, "the clone common/c");
         _ = Ok(Admin(new() { ImageRemove = new() { Pool = "common", Name = "c" } }));
+        Assert.True(_world.Map.Clients.TryGet("alice", out _));
+        Refused(_world.Empty("alice"), StatusWrongState, "alice/disk@v1 is locked");
+        Assert.Equal(StatusPermission, Create("alice", "more").Status);
+        Assert.Equal(new PoolUse(5, 1, 1, 0, 0, 0), _world.Mon.Store.Ledger.Of(disk.Pool) with { Bytes = 0 });
+        (_world.Mon.Now, _world.Mon.WallMillis) = (Units.NanosPerSecond, _world.Mon.WallMillis + 1000);
         _ = Ok(_world.Empty("alice"));
         Assert.Equal(new PoolId(2), _world.Mon.Facts.PartOf("audit").Pool);
     }

@@ -103,7 +103,7 @@ public sealed class TenantTests
         try
         {
             List<uint> done = [];
-            for (uint seed = 0; seed < (done.Count == 0 ? 9000 : 600); seed++)
+            for (uint seed = 0; seed < (done.Count < 16 ? 6000 : 600); seed++)
             {
                 if (Compare(world, without, kind, seed).Status is StatusOk) { done.Add(seed); }
             }
@@ -135,7 +135,7 @@ public sealed class TenantTests
     {
         string[] before = Foreign(world);
         uint fresh = 100_000;
-        foreach (uint seed in seeds.Take(6))
+        foreach (uint seed in seeds.TakeWhile(_ => fresh < 102_000))
         {
             for (int i = 0; i < 700; i++)
             {
