@@ -23,16 +23,17 @@ internal static class CheckDiffCommand
                 using DiffFolder folder = new(path);
                 DiffChain chain = folder.FindChain(parsed.GetValue(ImportDiffCommand.To));
                 chain.Check();
-                return Print(parsed, path, chain.Header, chain.Count, chain.Unsealed);
+                return Print(parsed, path, chain.Header, chain.Count, chain.Unchecked);
             }
             using InputFile input = InputFile.Open(path);
             DiffRecords records = new(input, readsAll: true);
             for (; !records.IsOver; records.SkipTo(records.End)) { records.RequireSectors(); }
-            return Print(parsed, input.Name, records.Header, 1, records.Seal is null ? 1 : 0);
+            bool hasSum = SumFile.Verify(input) || records.Seal is not null;
+            return Print(parsed, input.Name, records.Header, 1, hasSum ? 0 : 1);
         });
     }
 
-    private static ExitCode Print(ParseResult parsed, string name, DiffHeader header, int diffs, int unsealed)
+    private static ExitCode Print(ParseResult parsed, string name, DiffHeader header, int diffs, int withoutSum)
     {
         CommandOutput.PrintObject(parsed.GetValue(CommonOptions.Json), json =>
         {
@@ -41,10 +42,10 @@ internal static class CheckDiffCommand
             json.WriteString("to_snapshot", header.To is "" ? null : header.To);
             json.WriteNumber("size_bytes", header.SizeBytes);
             json.WriteNumber("diffs", diffs);
-            json.WriteNumber("diffs_without_checksum", unsealed);
+            json.WriteNumber("diffs_without_checksum", withoutSum);
         }, $"'{name}' holds {(header.From is "" ? "a whole disk" : $"the changes since '{header.From}'")}"
             + (header.To is "" ? "" : $" as of snapshot '{header.To}'")
-            + $": no damage found; diffs with a checksum: {diffs - unsealed} of {diffs}");
+            + $": no damage found; diffs with a checksum: {diffs - withoutSum} of {diffs}");
         return ExitCode.Ok;
     }
 }

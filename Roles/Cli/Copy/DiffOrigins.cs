@@ -29,6 +29,10 @@ internal sealed class DiffOrigins(CopyRun run)
         snapshot is not null && ImportedAs(snapshot) is { IsKnown: true } origin ? origin
             : new SnapshotOrigin(Cluster, image.Value, snapshot?.Record.Id ?? 0);
 
+    /// <summary>Returns the origin at which an export ends. Diffs from before a recovery must not fit it.</summary>
+    public SnapshotOrigin EndOf(ImageId image, SourceImage source) => source.Snapshot is { UnsafeBase: true }
+        ? Of(image, source.Snapshot).AfterRecovery(source.RecoveredAt) : Of(image, source.Snapshot);
+
     private Guid Cluster => run.Step().Mon.Map.Cluster?.Uuid ?? Guid.Empty;
 
     /// <summary>Takes the snapshot at the end of a diff, together with its label.</summary>
@@ -68,7 +72,7 @@ internal sealed class DiffOrigins(CopyRun run)
     {
         ClusterMap map = await run.Step().MapAsync();
         if (origin.Cluster != Cluster || !map.TryGetImage(new ImageId(origin.Image), out ImageInfo? info)
-            || !info.IsNamed || (info.Encryption is not null && info.Id != target.Id)
+            || origin.IsRecovered || !info.IsNamed || (info.Encryption is not null && info.Id != target.Id)
             || !ImageSpec.TryParse(map.FullName(info.Id), out ImageSpec? spec))
         {
             return null;

@@ -48,7 +48,7 @@ internal static class ExportDiffCommand
         if (!run.Parsed.GetValue(NoSeal))
         {
             DiffOrigins origins = new(run);
-            writer.Seal = new DiffSeal(origins.Of(info.Id, source.Since), origins.Of(info.Id, source.Snapshot),
+            writer.Seal = new DiffSeal(origins.Of(info.Id, source.Since), origins.EndOf(info.Id, source),
                 keys is null ? info.Encryption!.Check : 0);
         }
         string version = $"diff {fromSnap} {spec} {(keys is null ? "ciphertext" : "plain")} {source.Version}";

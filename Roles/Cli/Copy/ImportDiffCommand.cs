@@ -120,9 +120,9 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
         }
         if (target.Mark is not null) { await target.MarkAsync(null); }
         else { done = 0; } // only verified
-        if (Chain is { Unsealed: > 0 })
+        if (Chain is { Unchecked: > 0 })
         {
-            Console.Error.WriteLine($"fastblock: diffs without a checksum in {name}: {Chain.Unsealed} of "
+            Console.Error.WriteLine($"fastblock: diffs without a checksum in {name}: {Chain.Unchecked} of "
                 + $"{Chain.Count}; damage to their data would pass unnoticed");
         }
         return new CopyResult(name, $"{spec with { Snapshot = to }}", source.SizeBytes, bytes, done)
@@ -161,7 +161,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
         OperatorException differs = new(ExitCode.Failed,
             $"the data that was read back differs from {name}: check the disk of that folder, and 'fastblock health'");
         await target.SaveAsync(source.SizeBytes);
-        try { await VerifyAsync(target, differs); }
+        try { await VerifyAsync(target.Image, differs); }
         catch (OperatorException error) when (error == differs)
         {
             await ForgetProgressAsync(target);
@@ -169,11 +169,11 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
         }
     }
 
-    private async ReactorTask VerifyAsync(TargetImage target, OperatorException differs)
+    private async ReactorTask VerifyAsync(CopyImage image, OperatorException differs)
     {
-        if (target.Image.SizeBytes != source.SizeBytes) { throw differs; }
+        if (image.SizeBytes != source.SizeBytes) { throw differs; }
         await run.BlockAsync(() => Chain!.Rewind(0));
-        await new ReadBack(target.Image, differs).RequireAsync(run, source);
+        await new ReadBack(image, differs).RequireAsync(run, source);
     }
 
     private async ReactorTask<(TargetImage Target, UnfinishedRecord Mark, bool IsNew)> OpenAsync()
@@ -226,15 +226,16 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
     private async ReactorTask<bool> HasEndAsync(TargetImage target)
     {
         if (to is null || await run.TryFindAsync(target.Id, to) is not { } end) { return false; }
-        if (DiffOrigins.ImportedAs(end).Contradicts(diff.Seal?.To ?? default))
-        {
-            throw new OperatorException(ExitCode.WrongState, $"{name} ends at snapshot '{to}', and image '{spec}' has "
-                + "another snapshot of that name: rename or remove that one, or name a new image");
-        }
+        OperatorException other = new(ExitCode.WrongState, $"{name} ends at snapshot '{to}', and image '{spec}' has "
+            + "another snapshot of that name: rename or remove that one, or name a new image");
+        if (DiffOrigins.ImportedAs(end).Contradicts(diff.Seal?.To ?? default)) { throw other; }
         if (Chain is not null)
         {
-            await VerifyAsync(target, new OperatorException(ExitCode.WrongState, $"image '{spec}' differs from "
-                + $"snapshot '{to}' in {name}: name a new image, or run 'fastblock snap rollback {spec}@{to}'"));
+            CopyImage snapshot = await target.OpenAsync(end);
+            await VerifyAsync(snapshot, other);
+            await snapshot.CloseAsync();
+            await target.RequireSameAsync(end, new OperatorException(ExitCode.WrongState, $"image '{spec}' differs "
+                + $"from snapshot '{to}' in {name}: name a new image, or run 'fastblock snap rollback {spec}@{to}'"));
             return true;
         }
         OperatorException exists = new(ExitCode.Exists,

@@ -1,3 +1,4 @@
+using System;
 using System.CommandLine;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -58,6 +59,11 @@ internal static class MergeDiffCommand
         writer.Seal = merger.JoinSeals();
         writer.End();
         file.Complete();
+        foreach (string name in merger.ListUnchecked())
+        {
+            Console.Error.WriteLine($"fastblock: {name} has no checksum: if its data is damaged, so is the result, "
+                + "and no later check shows that");
+        }
         return new CopyResult(first.Name, "", merger.Header.SizeBytes, merger.DataBytes, from);
     }
 }

@@ -140,9 +140,7 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
     [Needs("qemu-img", "qemu-io")]
     public void The_scripts_of_the_manual_back_up_merge_and_restore()
     {
-        string page = File.ReadAllText(Unit.Config.RepositoryFiles.PathOf("docs", "operate", "backups.md"));
-        string[] scripts = [.. page.Replace("/backup/", "backup/", StringComparison.Ordinal).Split("```sh\n")[1..]
-            .Select(rest => rest.Split("```")[0])];
+        string[] scripts = ScriptsFor("vm1");
         File.WriteAllText(rig.PathOf("nightly"), scripts[0]);
         Import("vm1", 8 * Mib, (0, Mib));
         for (int night = 1; night <= 3; night++)
@@ -168,6 +166,35 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         Assert.Equal(2, Directory.GetFiles(rig.PathOf("backup/vm1"), "*.diff").Length);
         rig.Same("vol/vm1-restored", "vm1.raw");
     }
+
+    [Needs("qemu-img")]
+    public void The_scripts_of_the_manual_heed_the_checksums_in_a_folder_without_seals()
+    {
+        string[] scripts = ScriptsFor("aged");
+        Import("aged", Mib, (0, Mib));
+        rig.Run("""
+            d=backup/aged; mkdir -p $d; fastblock snap create vol/aged@2
+            fastblock image export-diff vol/aged@1 $d/1.diff --no-seal
+            fastblock image export-diff --from-snap 1 vol/aged@2 $d/2.diff --no-seal
+            for diff in $d/*.diff; do sha256sum < $diff > $diff.sum; done
+            cp $d/1.diff sound; printf x | dd of=$d/1.diff bs=1 seek=9999 conv=notrunc
+            """);
+        const string Check = "fastblock image check-diff backup/aged";
+        Assert.All([scripts[1], scripts[2], Check, $"{Check}/1.diff"],
+            script => rig.Try(script).Refused(1, "is not in 1.diff.sum"));
+        Assert.Contains("sound has no checksum",
+            rig.Try("fastblock image merge-diff sound backup/aged/2.diff unsure").Ok().Error, StringComparison.Ordinal);
+        Assert.Equal("", rig.Try($"mv sound backup/aged/1.diff\n{scripts[1]}{scripts[2]}").Ok().Error);
+        rig.Same("vol/aged-restored@2", "aged.raw");
+        rig.Try($"touch backup/aged/3.diff.sum\n{scripts[2]}").Refused(3, "no diff in");
+    }
+
+    private static string[] ScriptsFor(string image) =>
+    [
+        .. File.ReadAllText(Unit.Config.RepositoryFiles.PathOf("docs", "operate", "backups.md"))
+            .Replace("/backup/", "backup/", StringComparison.Ordinal).Replace("vm1", image, StringComparison.Ordinal)
+            .Split("```sh\n")[1..].Select(rest => rest.Split("```")[0]),
+    ];
 
     /// <summary>Makes vol/NAME with the snapshot 1, and their models NAME.raw and NAME1.raw.</summary>
     private void Import(string name, long size, params (long, int)[] ranges)

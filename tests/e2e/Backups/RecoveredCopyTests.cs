@@ -13,6 +13,7 @@ public sealed class RecoveredCopyTests
         using BackupRig rig = new(osds: 3);
         rig.MakeDisk("a.raw", 24 << 20, (0, 24 << 20));
         rig.Run("fastblock image import a.raw vol/a; fastblock snap create vol/a@s");
+        rig.Run("fastblock snap create vol/a@t; mkdir d; fastblock image export-diff --from-snap s vol/a@t d/t.diff");
         rig.Kill("image export vol/a a.out", "a.out");
         rig.During("image import a.raw vol/b --timeout 300", "vol/b", _ =>
         {
@@ -28,6 +29,9 @@ public sealed class RecoveredCopyTests
         rig.Same("vol/b", "a.raw");
         rig.Try("fastblock image export-diff --from-snap s vol/a a.diff").Refused(5, "full backup");
         rig.Run("fastblock image export vol/a@s s.out 2>&1 | grep 'check the result'");
+        rig.Run("fastblock image export-diff vol/a@s d/s.diff; fastblock image import-diff d/s.diff vol/c");
+        rig.Try("fastblock image check-diff d").Refused(5, "two snapshots of the same name");
+        rig.Try("fastblock image import-diff d/t.diff vol/c").Refused(5, "never existed");
         rig.Run("fastblock snap rollback vol/a@s 2>&1 | grep 'check the result'");
     }
 }

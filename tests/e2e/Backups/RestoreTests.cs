@@ -67,6 +67,19 @@ public sealed class RestoreTests(BackupRig rig) : IClassFixture<BackupRig>
     }
 
     [Fact]
+    public void A_restore_verifies_the_snapshot_that_it_names()
+    {
+        rig.MakeDisk("s.raw", Mib, (0, 4096));
+        rig.Run("""
+            fastblock image import s.raw vol/s; fastblock snap create vol/s@1
+            mkdir s; fastblock image export-diff vol/s@1 s/1.diff
+            fastblock image create vol/t --size 1M; fastblock snap create vol/t@1
+            fastblock image export-diff vol/s - | fastblock image import-diff - vol/t
+            """);
+        rig.Try("fastblock image import-diff s vol/t").Refused(5, "has another snapshot");
+    }
+
+    [Fact]
     public void Ciphertext_is_refused_without_its_key()
     {
         rig.Run("""

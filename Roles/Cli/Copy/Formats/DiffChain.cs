@@ -21,8 +21,8 @@ internal sealed class DiffChain(List<DiffReader> diffs) : IDiffReader
     public InputFile Newest => diffs[0].File;
     public int Count => diffs.Count;
 
-    /// <summary>Number of diffs without a checksum.</summary>
-    public int Unsealed => diffs.Count(diff => diff.Seal is null);
+    /// <summary>Number of diffs without a checksum, after <see cref="Check"/>.</summary>
+    public int Unchecked => diffs.Count(diff => !diff.HasSum);
 
     public DiffSeal? Seal =>
         diffs.Select(diff => diff.Seal).Aggregate((later, earlier) => DiffSeal.Join(earlier, later));

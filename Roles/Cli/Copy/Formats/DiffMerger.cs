@@ -1,15 +1,17 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
-/// <summary>Makes one diff with the effect of two that follow each other. It reads each once, in order.</summary>
+/// <summary>Makes one diff with the effect of two that follow each other. It merges them in one pass.</summary>
 internal sealed class DiffMerger
 {
     private readonly InputFile _firstFile, _secondFile;
     private readonly DiffRecords _first, _second;
+    private readonly bool _firstHasSum, _secondHasSum;
     private readonly byte[] _data = new byte[CopyBatch.MaxBytes];
 
     public DiffMerger(InputFile first, InputFile second)
@@ -23,6 +25,7 @@ internal sealed class DiffMerger
                 + (_second.Header.From is "" ? "holds a whole disk" : $"begins at {Words(_second.Header.From)}"));
         }
         Header = _second.Header with { From = _first.Header.From };
+        (_firstHasSum, _secondHasSum) = (SumFile.Verify(first), SumFile.Verify(second));
 
         static string Words(string name) => name.Length == 0 ? "no snapshot" : $"snapshot '{name}'";
     }
@@ -61,6 +64,13 @@ internal sealed class DiffMerger
         ? DiffSeal.Join(_first.Seal, _second.Seal)
         : throw new OperatorException(ExitCode.WrongState,
             $"the diffs {_firstFile.Name} and {_secondFile.Name} do not follow each other: {why}");
+
+    /// <summary>Names the diffs without a checksum, after the last step.</summary>
+    public IEnumerable<string> ListUnchecked()
+    {
+        if (!_firstHasSum && _first.Seal is null) { yield return _firstFile.Name; }
+        if (!_secondHasSum && _second.Seal is null) { yield return _secondFile.Name; }
+    }
 
     private static void SkipTo(DiffRecords records, InputFile file, long offset)
     {

@@ -20,6 +20,9 @@ internal sealed class DiffReader(InputFile file) : IDiffReader
     public DiffHeader Header => _records.Header;
     public long SizeBytes => DiskSize.InSectors(Header.SizeBytes);
 
+    /// <summary>True once a seal or a <see cref="SumFile"/> has shown the data to be sound.</summary>
+    public bool HasSum { get; private set; }
+
     public long Begin(long from)
     {
         if (file.IsPipe) { return 0; }
@@ -44,10 +47,12 @@ internal sealed class DiffReader(InputFile file) : IDiffReader
         return bytes;
     }
 
-    /// <summary>Reads the whole file if <see cref="Scan"/> has found a checksum; once.</summary>
+    /// <summary>Reads the whole file if it has a checksum; once, after <see cref="Scan"/>.</summary>
     public void RequireSum()
     {
-        if (_seal is not null && !_isSound) { new DiffRecords(file, readsAll: true).SkipTo(long.MaxValue); }
+        if (_isSound) { return; }
+        HasSum = SumFile.Verify(file) || _seal is not null;
+        if (_seal is not null) { new DiffRecords(file, readsAll: true).SkipTo(long.MaxValue); }
         _isSound = true;
     }
 

@@ -9,7 +9,12 @@ internal readonly record struct SnapshotOrigin(Guid Cluster, ulong Image, ulong 
 {
     public const int Bytes = 32;
 
+    private const ulong RecoveredBit = 1UL << 63;
+
     public bool IsKnown => Snapshot != 0;
+
+    /// <summary>True for a result of <see cref="AfterRecovery"/>. No snapshot has such an id.</summary>
+    public bool IsRecovered => Snapshot >= RecoveredBit;
 
     public static SnapshotOrigin Read(ReadOnlySpan<byte> bytes) => new(new Guid(bytes[..16], bigEndian: true),
         BitConverter.ToUInt64(bytes[16..]), BitConverter.ToUInt64(bytes[24..]));
@@ -20,6 +25,10 @@ internal readonly record struct SnapshotOrigin(Guid Cluster, ulong Image, ulong 
         && ulong.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out ulong image)
         && ulong.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out ulong snapshot)
         ? new SnapshotOrigin(cluster, image, snapshot) : default;
+
+    /// <summary>Names the contents that the recovery at that revision has left of this snapshot.</summary>
+    public SnapshotOrigin AfterRecovery(ulong revision) =>
+        this with { Snapshot = RecoveredBit | (Snapshot ^ (revision << 32)) };
 
     public bool Contradicts(SnapshotOrigin other) => IsKnown && other.IsKnown && this != other;
 

@@ -19,10 +19,11 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
     public long SizeBytes { get; } = image.SizeBytes;
     public SnapshotStatus? Snapshot => snapshot;
     public SnapshotStatus? Since => since;
+    public ulong RecoveredAt => run.RecoveredAt(image);
 
     /// <summary>Differs whenever the extents may differ.</summary>
     public string Version => $"{run.Step().Mon.Map.Cluster?.Uuid:N} {before.Id.Value} {since?.Record.Id} "
-        + (snapshot is null ? VersionOf(before) : $"@{snapshot.Record.Id}") + $" {run.RecoveredAt(image)}";
+        + (snapshot is null ? VersionOf(before) : $"@{snapshot.Record.Id}") + $" {RecoveredAt}";
 
     /// <param name="keys">Null = as it is stored.</param>
     /// <param name="onlyMaps">True if no data is read. An encrypted clone needs its key even then.</param>
