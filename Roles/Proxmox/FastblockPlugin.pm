@@ -238,9 +238,27 @@ sub unmap_on ($node, $storeid, $spec) {
     return;
 }
 
-# A guest that runs on a cut-off node belongs to that node.
-sub may_cut_off_member ($image) {
-    my (undef, $vmid) = $image->{name} =~ /(?:\A|\.)$VOLUME\z/;
+# Returns the configurations of a node's guests, by their numbers.
+sub configurations ($node) {
+    my %texts;
+    for my $path (glob "$SETTINGS{nodes}/$node/{qemu-server,lxc}/*.conf") {
+        if (open my $file, '<', $path) {
+            $texts{ $path =~ s{.*/|\.conf}{}gr } = do { local $/ = undef; <$file> } // '';
+            close $file;
+        } elsif (!$!{ENOENT}) {    # a guest may just have moved
+            die "fastblock: cannot read $path: $!\n";
+        }
+    }
+    return \%texts;
+}
+
+sub volid_pattern ($storeid, $name) { return qr{\Q$storeid\E:(?:$VOLUME/)?\Q$name\E} }
+
+# A guest that runs on a cut-off node belongs to that node. It may use the volume of another guest.
+sub may_cut_off_member ($node, $storeid, $image) {
+    my ($name, undef, $vmid) = $image->{name} =~ /(?:\A|\.)($VOLUME)\z/;
+    my $volid = volid_pattern($storeid, $name);
+    return 0 if any { /[ ,=]$volid(?:,|\s*$)/m } values configurations($node)->%*;
     my $guest = (PVE::Cluster::get_vmlist()->{ids} // {})->{$vmid};
     return PVE::Cluster::check_cfs_quorum(1) && (!$guest || $guest->{node} eq PVE::INotify::nodename());
 }
@@ -255,7 +273,7 @@ sub try_to_end ($storeid, $spec, $image, $attachment) {
     my $host = checked('host', $NAME, $attachment->{host});
     if (defined(my $node = node_of($host))) {
         return unmap_on($node, $storeid, $spec) if members()->{$node}{online};
-        return if !may_cut_off_member($image);
+        return if !may_cut_off_member($node, $storeid, $image);
     } else {
         return if members()->%* || !has_died_writing($storeid, $spec, $image, $host);
     }
@@ -279,17 +297,36 @@ sub refuse_other_nodes ($storeid, $spec, $image) {
 # Returns the number of a guest of another node that has a volume as a disk, and is not migrating.
 sub guest_on ($host, $storeid, $volname) {
     my $node = node_of($host) // return;
-    my $name = parts_of($volname)->{name};
-    my $volid = qr{\Q$storeid\E:(?:$VOLUME/)?\Q$name\E};
-    for my $path (glob "$SETTINGS{nodes}/$node/{qemu-server,lxc}/*.conf") {
-        open my $file, '<', $path or next;    # the guest has just moved
-        my $text = do { local $/ = undef; <$file> } // '';
-        close $file;
-        $text =~ s/^\[.*//ms;                 # its snapshots
+    my $volid = volid_pattern($storeid, parts_of($volname)->{name});
+    my $texts = configurations($node);
+    for my $guest (sort keys %$texts) {
+        my $text = $texts->{$guest} =~ s/^\[.*//msr;    # without its snapshots
         next if $text =~ /^lock: *migrate$/m;
-        return $path =~ s{.*/|\.conf}{}gr if $text =~ /^(?!unused)\w+: (?:.*[\ ,=])? $volid (?:,|$)/mx;
+        return $guest if $text =~ /^(?!unused)\w+: (?:.*[\ ,=])? $volid (?:,|$)/mx;
     }
     return;
+}
+
+sub refuse_second_guest ($spec, $guest, $host) {
+    die "fastblock: $spec is a disk of guest $guest on node $host, which would lose it. To share it, "
+        . "stop its guests, and run 'fastblock image set $spec --writers 16'\n";
+}
+
+# Of two guests that have mapped a disk at the same time, the one with the newer attachment unmaps it and dies.
+# Returns true if another node has a newer attachment that will stay.
+sub settle_order ($storeid, $spec, $volname, $own) {
+    my $is_old = 0;
+    for my $other (grep { $_->{mode} ne 'read-only' } info($storeid, $spec)->{attachments}->@*) {
+        next if $other->{number} == $own;
+        my $guest = guest_on($other->{host}, $storeid, $volname);
+        if ($other->{number} > $own) {
+            $is_old ||= !defined $guest;
+        } elsif (defined $guest) {
+            unmap_if_last($storeid, $spec);
+            refuse_second_guest($spec, $guest, $other->{host});
+        }
+    }
+    return $is_old;
 }
 
 # Returns the option of 'map' for a guest's disk. Dies if a write here would take the disk from another guest.
@@ -305,9 +342,7 @@ sub way_to_write ($storeid, $spec, $volname) {
     }
     for my $other (grep { $_->{mode} ne 'read-only' } $image->{attachments}->@*) {
         my $guest = guest_on($other->{host}, $storeid, $volname) // next;
-        next if !try_to_end_all($storeid, $spec, $image, $other);
-        die "fastblock: $spec is a disk of guest $guest on node $other->{host}, which would lose it. To share it, "
-            . "stop its guests, and run 'fastblock image set $spec --writers 16'\n";
+        refuse_second_guest($spec, $guest, $other->{host}) if try_to_end_all($storeid, $spec, $image, $other);
     }
     return '--incoming';
 }
@@ -514,8 +549,10 @@ sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     my $own = fastblock($storeid, \@map)->{attachment};
     if (!$is_source && $way eq '--incoming') {
         # A first write ends all older attachments. So the target of a migration needs the newest one.
-        my $is_old = any { $_->{number} > $own && $_->{mode} ne 'read-only' } info($storeid, $spec)->{attachments}->@*;
-        fastblock($storeid, \@map) if $is_old && fastblock($storeid, ['unmap', $spec], allow => ['in_use']);
+        my $is_old = settle_order($storeid, $spec, $volname, $own);
+        if ($is_old && fastblock($storeid, ['unmap', $spec], allow => ['in_use'])) {
+            settle_order($storeid, $spec, $volname, fastblock($storeid, \@map)->{attachment});
+        }
     }
     return scalar $class->filesystem_path($scfg, $volname, $snapshot);
 }

@@ -39,7 +39,8 @@ sub start (@arguments) {
 # Returns the state of Proxmox's cluster, which tests change.
 sub cluster () { return \%cluster }
 
-# A command for SSH runs in this process, on the other node.
+# A command for SSH runs in this process, on the other node. A step in 'after' runs once, after the next command
+# with that first word.
 sub play_cluster () {
     %cluster = (members => { map { $_ => { online => 1 } } qw(a b) }, guests => {}, has_quorum => 1, has_ssh => 1);
     StandIns::define(
@@ -58,7 +59,12 @@ sub play_cluster () {
     );
     my $run = \&PVE::Tools::run_command;
     StandIns::define('PVE::Tools', run_command => sub ($command, @options) {
-        return $run->($command, @options) if $command->[0] ne 'played-ssh';
+        if ($command->[0] ne 'played-ssh') {
+            my $result = $run->($command, @options);
+            my $step = delete $cluster{after}{ $command->[1] // '' };
+            $step->() if $step;
+            return $result;
+        }
         my (undef, $node, $line) = @$command;
         die "no route to host\n" if !$cluster{has_ssh} || !$cluster{members}{$node}{online};
         my ($package, $function, @arguments) = $line =~ /'(.*)::(\w+)\(\@ARGV\)' (\S+) (\S+)\z/;

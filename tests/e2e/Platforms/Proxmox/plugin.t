@@ -185,6 +185,9 @@ sub left_devices () {
     guest(130, 'b');
     refuses($advice, @$_) for \@rollback, [vdisk_free => $volid], [vdisk_create_base => $volid];
     guest(130, 'a');
+    guest(135, 'b', 'lock: migrate', "scsi1: $volid,size=1M");
+    refuses($advice, @$_) for \@rollback, [vdisk_free => $volid];
+    guest(135, 'b', "scsi1: ${volid}1");
     {
         local $cluster->{has_quorum} = 0;
         refuses($advice, @rollback);
@@ -220,6 +223,24 @@ sub two_guests () {
     my @disks = map { on($_ => sub { open_volume($volid) }) } qw(a b);
     ok(put($_, 'both'), 'guests of two nodes write to a shared disk') for @disks, $disks[0];
     close $_ for @disks;
+    return pve(vdisk_free => $volid);
+}
+
+sub two_starts () {
+    my ($volid, $image) = (new_volume(136), 'vm-136-disk-0');
+    guest(@$_, "scsi1: $volid") for [136, 'a'], [137, 'b'];
+    my $disk;
+    $cluster->{after}{image} = sub { $disk = on(a => sub { open_volume($volid) }) };
+    on(b => sub { refuses(qr/guest 136 on node a/, activate_volumes => [$volid]) });
+    is(hosts($image), 'a', 'the newer attachment has gone');
+    ok(put($disk, 'first'), 'and the older one writes');
+    close $disk;
+    pve(deactivate_volumes => [$volid]);
+
+    $cluster->{after}{map} = sub { on(b => sub { admin('map', "vol/$image", '--guest', '--incoming') }) };
+    pve(activate_volumes => [$volid]);
+    my %numbers = map { $_->{host} => $_->{number} } admin('image', 'info', "vol/$image")->{attachments}->@*;
+    cmp_ok($numbers{a}, '<', $numbers{b}, 'the older one keeps its place');
     return pve(vdisk_free => $volid);
 }
 
@@ -345,7 +366,9 @@ sub without_cluster () {
 }
 
 Rig::leave_dead_writer('vol/dead.vm-140-disk-0');    # its time runs out during the other tests
-for my $test (qw(storage names_and_sizes snapshots two_nodes left_devices two_guests copies templates kills streams)) {
+for my $test (
+    qw(storage names_and_sizes snapshots two_nodes left_devices two_guests two_starts copies templates kills streams)
+) {
     subtest $test => sub { on(a => main->can($test)) };
 }
 on(a => \&without_cluster);
