@@ -34,8 +34,9 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
         }
         // The attempt finds other users before any block is discarded. A killed driver has made it already.
         bool isResumed = VolumeContents.IsOwner(volume.Image);
-        if (volume.Image.Snapshots.Count > 0 && !isResumed && TryRemove(volume)) { return new Nothing(); }
-        Empty(volume, new VolumeKeys(cluster, call.Secrets));
+        ControlReply? attempt = volume.Image.Snapshots.Count > 0 && !isResumed ? AskToRemove(volume) : null;
+        if (attempt is not null && !IsKeptByGroup(attempt) && IsGone(volume, attempt)) { return new Nothing(); }
+        Empty(volume, new VolumeKeys(cluster, call.Secrets), attempt);
         foreach (FoundItem one in catalog.FindSnapshots(new FindRequest { Image = volume.Id }).Items)
         {
             string name = one.Snapshot.Record.Name;
@@ -60,12 +61,24 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
     /// <returns>False if nothing but its snapshots keeps the image.</returns>
     private bool TryRemove(KnownVolume volume)
     {
+        ControlReply reply = AskToRemove(volume);
+        return IsGone(volume, IsKeptByGroup(reply) && TryLeaveGroup(volume) ? AskToRemove(volume) : reply);
+    }
+
+    private ControlReply AskToRemove(KnownVolume volume)
+    {
         ImageRemoveRequest request = new() { Pool = volume.Spec.Pool, Name = volume.Spec.Image, Id = volume.Id };
-        ControlReply reply = cluster.Run(() => cluster.Labels.RemoveAsync(request));
-        if (reply.Code is ErrorCode.InUse && TryLeaveGroup(volume))
-        {
-            reply = cluster.Run(() => cluster.Labels.RemoveAsync(request));
-        }
+        return cluster.Run(() => cluster.Labels.RemoveAsync(request));
+    }
+
+    /// <summary>The monitors name the group only if there is no writer and no subsystem. All three have one
+    /// code.</summary>
+    private static bool IsKeptByGroup(ControlReply reply) =>
+        reply.Code is ErrorCode.InUse && reply.Text.Contains(" is in a group: ", StringComparison.Ordinal);
+
+    /// <summary>Throws for any refusal but that for snapshots.</summary>
+    private static bool IsGone(KnownVolume volume, ControlReply reply)
+    {
         if (reply.Code is ErrorCode.HasSnapshots) { return false; }
         if (reply.Status is not ControlStatus.StatusNotFound) { ClusterSession.Require(reply, $"{volume.Spec} stays"); }
         return true;
@@ -116,13 +129,18 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
 
     /// <summary>Marks an image that snapshots or clones keep, and frees the blocks that only the volume had. A pool
     /// with a grace time keeps those, so that the deletion can be undone.</summary>
-    private void Empty(KnownVolume volume, VolumeKeys keys)
+    /// <param name="attempt">The refusal of its removal, if that was tried.</param>
+    private void Empty(KnownVolume volume, VolumeKeys keys, ControlReply? attempt)
     {
         bool isServed = false; // hosts may use a volume that no gateway owns at present
         cluster.Look(map => isServed = map.Fabrics.TryFindImage(volume.Image.Id, out _, out _));
         if (isServed) { throw Refusal.WrongState($"{volume.Spec} is a volume of an NVMe subsystem"); }
         using VolumeContents? contents = volume.Pool.GraceMillis == 0 && volume.Image.MayHaveData ? Open() : null;
         if (contents is not null) { RequireNoReader(volume); }
+        if (attempt is not null && IsKeptByGroup(attempt) && !TryLeaveGroup(volume))
+        {
+            ClusterSession.Require(attempt, $"{volume.Spec} stays");
+        }
         catalog.Label(volume, CsiLabels.Deleted, "true");
         try { contents?.Discard(); }
         catch (OperatorException error) when (error.Code is ExitCode.WrongState) { Tell(error.Message); } // no room

@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Images;
@@ -34,18 +35,18 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
         if (use.OnlyReadsFiles && volume.Replay is not null && mode is AttachMode.Write)
         {
             // The kernel replays a journal also for a read-only mount, if the device takes writes.
-            Release(MapAndPrepare(), path);
+            Release(MapAndPrepare(ForReplay(call.Capability)), path);
             devices.Unmap(call.Volume);
             catalog.Label(volume, CsiLabels.Replay, $"{attachment.Number}");
             mode = AttachMode.ReadOnly;
         }
-        MapAndPrepare();
+        MapAndPrepare(use);
         return new Nothing();
 
-        NodeDevice MapAndPrepare()
+        NodeDevice MapAndPrepare(VolumeUse wanted)
         {
             NodeDevice device = devices.Map(volume, mode, keys.TextFor(volume), cluster.Uuid());
-            try { Prepare(volume, keys, device.RequireLive(), use, path, attachment.Number); }
+            try { Prepare(volume, keys, device.RequireLive(), wanted, path, attachment.Number); }
             catch
             {
                 TryUnmap(volume, device);
@@ -70,6 +71,16 @@ internal sealed class Staging(ClusterLink cluster, Catalog catalog, NodeDevices 
         // Also without a device: the service may still work on a request whose time has run out.
         if (CsiNames.Volume(call.Volume) is not null) { devices.Unmap(call.Volume); }
         return new Nothing();
+    }
+
+    /// <summary>Leaves out the mount options that skip the journal. One flag may hold several options.</summary>
+    private static VolumeUse ForReplay(Capability capability)
+    {
+        Capability replay = capability.Clone();
+        replay.Mount.Flags.Clear();
+        replay.Mount.Flags.AddRange(capability.Mount.Flags.SelectMany(flag => flag.Split(','))
+            .Where(option => option is not ("norecovery" or "noload")));
+        return new VolumeUse(replay);
     }
 
     private void Prepare(KnownVolume volume, VolumeKeys keys, NodeDevice device, VolumeUse use, string path,

@@ -135,12 +135,14 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
         string volume = _csi.Create(Claim("read"));
         rig.Io(volume, "write -P 7 0 8k");
         string snapshot = _csi.Snap(volume, "read");
+        rig.Cli("group", "create", "k8s/read", volume);
         rig.WhileExported([volume, "--read-only"], uri =>
         {
             UntilRead(volume);
             Refused(FailedPrecondition, () => _csi.Delete(volume), "is being read by nbd");
             Shell.Run("qemu-io", "-r", "-f", "raw", "-c", "read -P 7 0 8k", uri).Ok();
         });
+        rig.Cluster.Cli("image", "rm", volume).Refused(5, "is in a group");
         Shell.Until("the reader to go", () => !IsOpen(volume));
         rig.WhileExported([snapshot], _ =>
         {
@@ -158,6 +160,12 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
     {
         string a = _csi.Create(Claim("member-a")), b = _csi.Create(Claim("member-b"));
         rig.Cli("group", "create", "k8s/app", a, b);
+        rig.WhileExported([a], _ =>
+        {
+            Shell.Until("the writer", () => rig.Cli("image", "info", a).GetProperty("owned").GetBoolean());
+            Refused(FailedPrecondition, () => _csi.Delete(a), "is in use");
+        });
+        rig.Cluster.Cli("image", "rm", a).Refused(5, "is in a group");
         _csi.Delete(a);
         rig.UntilGone("member-a");
         rig.Cli("group", "snap", "create", "k8s/app@kept");

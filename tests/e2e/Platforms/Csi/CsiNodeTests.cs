@@ -119,6 +119,7 @@ public sealed class CsiNodeTests(CsiCluster rig) : IClassFixture<CsiCluster>
         Shell.RunOrSkip("grep", "-qw", type, "/proc/filesystems");
         using CsiNode node = new(rig);
         Capability readers = Files(type, AccessMode.NodesRead);
+        readers.Mount.Flags.Add(type == "xfs" ? "norecovery" : "noatime,noload");
         string source = _csi.Create(Claim($"live-{type}", use: Files(type)));
         node.Stage(source, Files(type));
         Write($"{node.StagingOf(source)}/file", "kept").Ok();
