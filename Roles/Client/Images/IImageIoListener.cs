@@ -11,4 +11,7 @@ internal interface IImageIoListener
     /// <summary>True if an I/O must not wait for a limit or for room any longer, since its sender has gone or lost its
     /// right. Done late, it could overwrite the data of a successor.</summary>
     bool IsAbandoned(ImageIo io) => false;
+
+    /// <summary>True if an I/O is to be done now or never: it passes the limits, and does not wait for room.</summary>
+    bool IsUrgent(ImageIo io) => false;
 }

@@ -121,8 +121,11 @@ internal sealed class ClientBench : IImageIoListener, IImageFaultListener
     }
 
     public Predicate<ImageIo> Abandons { get; set; } = _ => false;
+    public bool IsUrgent { get; set; }
 
     bool IImageIoListener.IsAbandoned(ImageIo io) => Abandons(io);
+
+    bool IImageIoListener.IsUrgent(ImageIo io) => IsUrgent;
 
     void IImageIoListener.OnCompleted(ImageIo io)
     {

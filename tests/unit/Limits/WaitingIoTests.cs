@@ -69,6 +69,14 @@ public sealed class WaitingIoTests
     }
 
     [Fact]
+    public void Urgent_writes_do_not_wait_for_room()
+    {
+        ImageIo[] writes = Park();
+        _bench.IsUrgent = true;
+        EndWith(Errno.Canceled, writes);
+    }
+
+    [Fact]
     public void Waiting_writes_fail_when_the_setting_changes()
     {
         ImageIo[] writes = Park();

@@ -30,6 +30,7 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
     {
         Line line = io.IsChange ? _changes : _reads;
         if (line.Ios.IsEmpty && !NeedsMoreTurns(io) && IsDue(line, io, reactor.NowNanos)) { return true; }
+        if (io.Listener.IsUrgent(io)) { return true; }
         line.Ios.PushBack(io);
         counts.Throttled++;
         counts.Waiting++;
@@ -73,17 +74,18 @@ internal sealed class ThrottledIos(Reactor reactor, OpenImage image, IoCounts co
 
     private void Withdraw(Line line)
     {
-        List<ImageIo>? unwanted = null;
+        List<ImageIo>? leaving = null;
         for (int i = 0, count = line.Ios.Count; i < count; i++)
         {
             ImageIo io = line.Ios.PopFront();
-            if (io.Listener.IsAbandoned(io)) { (unwanted ??= []).Add(io); } else { line.Ios.PushBack(io); }
-            if (i == 0 && unwanted is not null) { (line.Bookings, line.DueNanos) = (0, 0); }
+            if (io.Listener.IsAbandoned(io) || io.Listener.IsUrgent(io)) { (leaving ??= []).Add(io); }
+            else { line.Ios.PushBack(io); }
+            if (i == 0 && leaving is not null) { (line.Bookings, line.DueNanos) = (0, 0); }
         }
-        if (unwanted is null) { return; }
-        foreach (ImageIo io in unwanted) // their listeners may submit more, so the line is in order first
+        if (leaving is null) { return; }
+        foreach (ImageIo io in leaving) // their listeners may submit more, so the line is in order first
         {
-            io.Fail(Errno.Canceled);
+            if (!io.Listener.IsUrgent(io)) { io.Fail(Errno.Canceled); }
             Resume(io);
         }
     }

@@ -344,7 +344,7 @@ internal sealed partial class PgRequests : TimerEntry
         {
             _parked.Remove(op);
             _parked.AddLast(op);
-            if (op.Io!.Listener.IsAbandoned(op.Io)) { Finish(op, Errno.Canceled); }
+            if (op.Io!.Listener.IsAbandoned(op.Io) || op.Io.Listener.IsUrgent(op.Io)) { Finish(op, Errno.Canceled); }
             else if (op.WaitsForRoom) { Resume(op, Errno.None); }
         }
     }
