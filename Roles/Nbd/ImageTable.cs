@@ -17,7 +17,7 @@ namespace Fastblock.Roles.Nbd;
 internal sealed class ImageTable(ExportContext context)
 {
     private readonly List<ImageUse> _uses = [];
-    private readonly List<(NbdPeer Peer, ImageId Image, SeenImage Seen)> _brokenOff = []; // the oldest first
+    private readonly List<(NbdPeer Peer, ImageId Image, SeenImage Seen, long Nanos)> _brokenOff = []; // oldest first
     private volatile ServedImage[] _images = []; // replaced, never changed: the thread of the metrics reads it
 
     public int Count => _images.Length;
@@ -93,14 +93,16 @@ internal sealed class ImageTable(ExportContext context)
     {
         if (use is not { IsReadOnly: false, Peer.IsOneTool: true, Seen: { } seen }) { return; }
         if (_brokenOff.Count == NbdLimits.MaxBrokenOff) { _brokenOff.RemoveAt(0); }
-        _brokenOff.Add((use.Peer, use.Image.Id, seen));
+        _brokenOff.Add((use.Peer, use.Image.Id, seen, context.Reactor.NowNanos));
     }
 
     private void Recall(ImageUse use)
     {
         int index = _brokenOff.FindIndex(one => one.Peer == use.Peer && one.Image == use.Image.Id);
         if (index < 0 || use.IsReadOnly) { return; }
-        use.Seen = _brokenOff[index].Seen;
+        SeenImage seen = _brokenOff[index].Seen;
+        long away = seen.AwayNanos + context.Reactor.NowNanos - _brokenOff[index].Nanos;
+        if (away < NbdLimits.MaxAwayNanos) { use.Seen = seen with { AwayNanos = away }; }
         _brokenOff.RemoveAt(index);
     }
 

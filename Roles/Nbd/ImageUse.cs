@@ -135,8 +135,9 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         RequireNoHost(before);
         if (Seen is { HasWriters: true })
         {
+            if (!before.HasWriters) { throw Outdated(); }
             throw NotFree("it had a writer when this process read it: stop that one, or end a dead one with "
-                + $"'fastblock image fence {spec}'");
+                + $"'fastblock image fence {spec}'; then start the program again");
         }
         if (Seen is not null && Seen.OwnerGeneration != before.OwnerGeneration) { throw Outdated(); }
         image.Writer = _writer = context.NewClient();

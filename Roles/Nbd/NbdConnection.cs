@@ -40,7 +40,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private bool _hasHungUp; // true if the client has gone, and its waiting I/O is dropped
     private bool _saidGoodbye; // true after NBD_CMD_DISC
     private bool _hasLostImage;
-    private long _graceEnds; // time at which a client that has left after its goodbye counts as hung up; 0 = none
+    private long _graceEnds; // time at which the I/O that a goodbye has left becomes urgent; 0 = none
+    private bool _isUrgent;
     private bool _waitsForOrphans;
     private NbdLine? _line;     // state of this connection for the other cores
     private NbdOrphans? _orphans;
@@ -146,11 +147,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             _unsentBytes -= give;
             GiveBudget(give);
         }
-        if (_graceEnds != 0 && !_hasHungUp && _server.Reactor.NowNanos >= _graceEnds)
-        {
-            _hasHungUp = true;
-            OnClientLeft();
-        }
+        if (_graceEnds != 0 && _requestsInFlight > 0) { WatchGrace(); }
         if (_isStreamClosed) { return; }
         ResumeReads();
         if (IsHeldUpByOthers) { GoInOrder(); }
@@ -237,6 +234,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     bool IImageIoListener.IsAbandoned(ImageIo io) =>
         _hasHungUp || (_isBlocked && _phase != NbdPhase.Ending && _stream.IsPeerGone);
 
+    bool IImageIoListener.IsUrgent(ImageIo io) => _isUrgent && !_hasHungUp;
+
     /// <summary>The protocol wants the commands before a goodbye done. So they may still wait for some time, and the
     /// client's successor waits behind them. A successor at another server of a shared image would not.</summary>
     private void OnClientLeft()
@@ -244,11 +243,23 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         if (_requestsInFlight == 0) { return; }
         if (_saidGoodbye && _graceEnds == 0)
         {
-            _graceEnds = _server.Reactor.NowNanos + NbdLimits.FarewellNanos;
-            _hasHungUp |= _export.Image.Info is { Writers.Most: > 1 };
-            _line?.HoldReadsUntil(_graceEnds);
+            bool isShared = _export.Image.Info is { Writers.Most: > 1 };
+            _graceEnds = _server.Reactor.NowNanos + (isShared ? 0 : NbdLimits.FarewellNanos);
+            _line?.HoldReadsUntil(_graceEnds + NbdLimits.FarewellNanos);
         }
         if (_hasHungUp) { _export.Image.Withdraw(); }
+    }
+
+    /// <summary>Urgent I/O may still stand behind others that wait for room. So it has a time limit, too.</summary>
+    private void WatchGrace()
+    {
+        long lateNanos = _server.Reactor.NowNanos - _graceEnds;
+        if (_isUrgent) { _hasHungUp |= lateNanos >= NbdLimits.FarewellNanos; }
+        else if (lateNanos >= 0)
+        {
+            _isUrgent = true;
+            _export.Image.Withdraw();
+        }
     }
 
     /// <summary>Ends the connection without answers: the client broke the protocol.</summary>

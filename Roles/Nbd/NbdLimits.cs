@@ -44,6 +44,9 @@ internal static class NbdLimits
     /// <summary>Maximum number of processes whose knowledge of an image is kept after their connection broke.</summary>
     public const int MaxBrokenOff = 4096;
 
+    /// <summary>Total time without a connection after which that knowledge ends.</summary>
+    public const long MaxAwayNanos = 600 * Units.NanosPerSecond;
+
     /// <summary>Silence after which the kernel checks whether a client still exists.</summary>
     public const int KeepAliveSeconds = 60;
 

@@ -113,6 +113,12 @@ internal sealed class AllBench : INbdServer
         return replies.Parse(stream.Sent).Errors[1];
     }
 
+    public void Skip(long nanos)
+    {
+        _client.Clock.NowNanos += nanos;
+        Pump();
+    }
+
     public void Pump(int millis = 40)
     {
         for (int i = 0; i < millis; i++)

@@ -118,6 +118,23 @@ public sealed class NbdAllTests
         _bench.Stop();
     }
 
+    [Fact]
+    public void A_daemon_that_never_says_goodbye_writes_again_after_some_time_despite_its_retries()
+    {
+        FakeStream stream = _bench.Open();
+        Assert.Equal(None, _bench.Run(stream, CMD_READ));
+        _bench.Change(image => image with { OwnerGeneration = ++Cluster.LastGeneration });
+        foreach (uint error in (uint[])[EPERM, None])
+        {
+            stream.HangUp();
+            _bench.Pump();
+            _bench.Skip(NbdLimits.MaxAwayNanos / 2);
+            stream = _bench.Open();
+            Assert.Equal(error, _bench.Run(stream, CMD_WRITE));
+        }
+        _bench.Stop();
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

@@ -1,6 +1,7 @@
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Client;
@@ -15,7 +16,7 @@ public sealed class WaitingWriteTests
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 0)]
-    public void It_outlives_a_goodbye_only_for_a_time_and_not_on_a_shared_image(int writers, int left)
+    public void It_passes_the_limit_some_time_after_a_goodbye_and_at_once_on_a_shared_image(int writers, int left)
     {
         ClientBench cluster = ClientBench.Opened();
         ImageInfo image = cluster.Client.Info with { Writers = new ImageWriters { Most = writers } };
@@ -28,12 +29,20 @@ public sealed class WaitingWriteTests
         stream.Type([.. NbdBench.Command(NbdWire.CMD_TRIM, 1, 0, 4096), .. Goodbye]);
         bench.Pump();
         Assert.Equal(1, cluster.Client.Throttled);
+        _ = cluster.Start(ImageOp.Discard, 8192, 4096); // of another client, whose limit holds
         stream.EndInput();
         bench.Pump();
-        Assert.Equal(left, cluster.Client.Throttled);
+        Assert.Equal(left + 1, cluster.Client.Throttled);
         bench.Clock.NowNanos += NbdLimits.FarewellNanos;
         bench.Pump();
-        Assert.Equal(0, cluster.Client.Throttled);
+        Assert.Equal(1, cluster.Client.Throttled);
+        for (int i = 0; i < 10; i++)
+        {
+            cluster.Cluster.Deliver();
+            cluster.Reactor.RunOnce();
+        }
+        bench.Pump();
+        Assert.Equal(NbdError.None, new NbdReplies().Parse(stream.Sent).Errors[1]);
     }
 
     [Fact]
