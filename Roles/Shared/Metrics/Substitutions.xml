@@ -10,7 +10,7 @@
   <!-- Only the ToString of a message needs the descriptors of all messages, and the product prints none. -->
   <assembly fullname="Google.Protobuf">
     <type fullname="Google.Protobuf.JsonFormatter">
-      <method body="stub" signature="System.String ToDiagnosticString(Google.Protobuf.IMessage)" />
+      <method body="stub" signature="System.Void Format(Google.Protobuf.IMessage,System.IO.TextWriter,System.Int32)" />
     </type>
   </assembly>
 </linker>
