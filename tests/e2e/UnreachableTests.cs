@@ -82,6 +82,17 @@ public sealed class UnreachableTests
         Assert.Equal(2, stopped.Json().GetProperty("stopped").GetInt32());
     }
 
+    [Fact]
+    public void A_command_names_the_OSD_that_does_not_answer()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "256M", "--pgs", "1");
+        _ = cluster.Cli("config", "set", "mon", "down_after_ms", "60000").Ok();
+        cluster.Signal("osd.0", Faults.SIGSTOP);
+        string error = cluster.Cli("auth", "rotate", "osd.0", "--timeout", "5").Error;
+        cluster.Kill("osd.0");
+        Assert.Contains("osd.0", error, StringComparison.Ordinal);
+    }
+
     /// <summary>It is asked while it counts as up, and the map says that it is down before its time is over.</summary>
     [Fact]
     public void What_a_stopped_OSD_does_not_answer_is_in_the_exit_code()

@@ -46,7 +46,8 @@ internal sealed class OsdCall : IControlChannelOwner
         bool isUp = await call._settled;
         session.Reactor.Disarm(timer);
         ControlReply reply = isUp ? await channel.RequestAsync(request, deadline)
-            : ControlCodec.Reply(ControlStatus.StatusNoConnection, $"{address}: {call._whyNot}");
+            : ControlCodec.Reply(ControlStatus.StatusNoConnection,
+                $"{(name.Length > 0 ? $"{name} at " : "")}{address}: {call._whyNot}");
         channel.Close(Errno.ShutDown);
         if (reply.Status is ControlStatus.StatusPermission) { reply.Text += session.Keys.Blame; }
         return reply;
