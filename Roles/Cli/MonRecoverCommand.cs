@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.IO;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -62,7 +63,12 @@ internal static class MonRecoverCommand
                 + "and would drop the OSDs of --keep-osd: restart the monitors with this version");
         }
         MonRecoverResult result = await AskAsync(session, wish);
-        CommandOutput.Print(session.Json, json => WriteJson(json, result), output => WriteText(output, result));
+        string[] kept = result.Done ? [.. wish.KeepOsds.Select(id => $"osd.{id}")] : [];
+        CommandOutput.Print(session.Json, json => WriteJson(json, result, kept), output =>
+        {
+            WriteText(output, result);
+            if (kept.Length > 0) { output.WriteLine($"kept from the old store: {string.Join(", ", kept)}"); }
+        });
         return ExitCode.Ok;
     }
 
@@ -108,7 +114,7 @@ internal static class MonRecoverCommand
             : "nothing was done: without --check they continue from that map");
     }
 
-    private static void WriteJson(Utf8JsonWriter json, MonRecoverResult result)
+    private static void WriteJson(Utf8JsonWriter json, MonRecoverResult result, string[] kept)
     {
         json.WriteStartObject();
         json.WriteBoolean("behind", result.KnownEpoch > 0);
@@ -124,6 +130,7 @@ internal static class MonRecoverCommand
         foreach (string line in result.Gone) { json.WriteStringValue(line); }
         json.WriteEndArray();
         CommandOutput.WriteStrings(json, "mixed", result.Mixed);
+        CommandOutput.WriteStrings(json, "kept", kept);
         json.WriteStartArray("lost_keys");
         foreach (string name in result.LostKeys) { json.WriteStringValue(name); }
         json.WriteEndArray();

@@ -41,9 +41,8 @@ public sealed class RestoredMonitorTests : IDisposable
         AwaitNewerMap();
 
         _cluster.Cli("mon", "recover", "--force", "--without-osds").Refused(5, "--keep-osd 103");
-        Assert.Contains("made on the old store: image vol/bob",
-            _cluster.Cli("mon", "recover", "--force", "--without-osds", "--keep-osd", "103").Ok().Output,
-            StringComparison.Ordinal);
+        Assert.Matches("(?s)made on the old store: image vol/bob.*kept from the old store: osd.103",
+            _cluster.Cli("mon", "recover", "--force", "--without-osds", "--keep-osd", "103").Ok().Output);
         StartOsds(_cluster, 103);
         AwaitUp("osd.103");
     }
