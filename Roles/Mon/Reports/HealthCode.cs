@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
@@ -342,6 +343,19 @@ internal sealed class HealthCode
     public string Summary { get; }
 
     public string Advice { get; }
+
+    /// <summary>Returns the advice with commands for the OSD, PG, pool or gateway that a detail begins with.</summary>
+    public string AdviceFor(string detail) => detail.Split(' ', ':', ',') switch
+    {
+        [{ } gateway, ..] when this == GatewayDown => Fill(Advice, "NAME", gateway),
+        [['o', 's', 'd', '.', .. { } id], ..] => Fill(Fill(Advice, "@N", $"@{id}"), " ID", $" {id}"),
+        ["pg", { } pg, ..] => Fill(Advice, "recover PG", $"recover {pg}"),
+        ["pool", { } pool, ..] => Fill(Advice, " POOL", $" {pool}"),
+        _ => Advice,
+    };
+
+    private static string Fill(string text, string gap, string value) =>
+        text.Replace(gap, value, StringComparison.Ordinal);
 
     public string SummaryOf(int count, int of = 0) =>
         string.Format(CultureInfo.InvariantCulture, count == 1 ? _singular : Summary, count, of);

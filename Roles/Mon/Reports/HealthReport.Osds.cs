@@ -36,6 +36,7 @@ internal sealed partial class HealthReport
                 text += $": osd.{heir.Id.Value} has its disk now, so do not start it; "
                     + $"'fastblock osd rm {osd.Id.Value}' removes it";
             }
+            else if (osd is { Up: false, Full: true }) { text += "; it was full when it last reported"; }
             if (osd.AutoOut) { putOut.Add(text); }
             else if (!osd.Up && (osd.In || holding.Contains(osd.Id.Value))) { down.Add(text); }
             if (!facts.TryGetReport(osd.Id, out OsdReport? report)) { continue; }

@@ -45,7 +45,10 @@ internal sealed partial class HealthReport
                 {
                     continue;
                 }
-                SortedDictionary<uint, int> counts = stat.Aside is PgAside.Restored ? restored : lost;
+                // An old copy of a device has nothing of the PGs that came to it later.
+                bool isOfCopy = stat.Aside is PgAside.Restored || (stat is { Durable: false, Remains: false }
+                    && Map.TryGetOsd(member.Osd, out OsdInfo? holder) && holder.IsRestored);
+                SortedDictionary<uint, int> counts = isOfCopy ? restored : lost;
                 counts[member.Osd.Value] = counts.GetValueOrDefault(member.Osd.Value) + 1;
             }
             if (pg.Diverged.Count > 0 && pg.Undecided(Map) is { Count: > 0 } kept)

@@ -236,7 +236,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             Level = code.Level,
             Code = code.Name,
             Summary = code.SummaryOf(count ?? details.Count, of),
-            Advice = code.Advice,
+            Advice = code.AdviceFor(details[0]),
         };
         const int Most = MonLimits.DetailsListed;
         for (int i = 0; i < Math.Min(details.Count, Most); i++) { item.Details.Add(details[i]); }

@@ -1,5 +1,6 @@
 using System;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Store;
@@ -50,6 +51,45 @@ public sealed class HealthTextTests
         _mon.ReportAll();
         _ = Ok(_mon.Do(new() { OsdRemove = new() { Id = 0, Force = true } }));
         Assert.All(Item("PG_DEGRADED").Details, line => Assert.Matches("osd.0 was removed|only 2 of its 3", line));
+    }
+
+    [Fact]
+    public void Advice_has_the_commands_for_the_first_case()
+    {
+        Put(_mon.Map.Osds[2] with { Up = false, Full = true });
+        Assert.EndsWith("was full when it last reported", Item("OSD_DOWN").Details[0], StringComparison.Ordinal);
+        Assert.Contains("fastblock-osd@2'", Item("OSD_DOWN").Advice, StringComparison.Ordinal);
+        Assert.Contains("recover 1.2f'", HealthCode.PgDiverged.AdviceFor("pg 1.2f: kept"), StringComparison.Ordinal);
+        Assert.DoesNotContain("POOL", HealthCode.PoolQuota.AdviceFor("pool vol: 90 %"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_old_copy_has_not_lost_the_pgs_that_it_never_had()
+    {
+        OsdHeartbeatRequest beat = _mon.HeartbeatOf(0);
+        (beat.Pgs[0].Role, beat.Pgs[0].Durable) = (PgRole.Lost, false);
+        _ = Ok(_mon.Do(new() { OsdHeartbeat = beat }));
+        Assert.True(_mon.HasHealth("OSD_LOST_DATA"));
+        Put(_mon.Map.Osds[0] with { IsRestored = true });
+        Assert.False(_mon.HasHealth("OSD_LOST_DATA"));
+        Assert.Contains("osd.0: 1", Item("OSD_RESTORED").Details[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_osd_with_two_kinds_of_failed_links_counts_once()
+    {
+        _mon.Now += 6 * Units.NanosPerSecond;
+        _mon.ReportAll();
+        _ = _mon.Do(new() { OsdHeartbeat = new(_mon.HeartbeatOf(1)) { SilentPeers = { 0 } } });
+        _ = _mon.Do(new() { OsdHeartbeat = new(_mon.HeartbeatOf(2)) { SilentPeers = { 0 }, HeardPeers = { 0 } } });
+        Assert.Equal(('1', 2), (Item("OSD_UNREACHABLE").Summary[0], Item("OSD_UNREACHABLE").Details.Count));
+    }
+
+    private void Put(OsdInfo osd)
+    {
+        MonChanges changes = new(_mon.Store);
+        changes.Put(osd);
+        _mon.Apply(changes);
     }
 
     private HealthItem Item(string code) => _mon.Health().Items.Single(item => item.Code == code);
