@@ -26,6 +26,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private readonly Func<VhostVolume, ReactorTask> _onChanged;
     private readonly int _first;
     private MultiCoreImage? _image;
+    private Errno _fault;
     private MultiCoreImage? _opening;
     private bool _isBusy; // true while the image is being opened, joined or given back
     private bool _isClosed;
@@ -283,7 +284,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         ImageClient client = image.First;
         Spec = Spec with { ImageId = client.ImageId.Value, SnapshotId = client.Snapshot };
         client.Limiter.Local = Spec.Limits;
-        client.FaultListener = this; // of this client only: the others would report the same fault again
+        (image.FaultListener, _fault) = (this, Errno.None);
         (_image, _ports[0]!.Port.Image) = (image, client);
         Device.SizeBytes = client.SizeBytes;
         Core.Authority.AddListener(this);
@@ -293,7 +294,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private async ReactorTask CloseImageAsync()
     {
         if (_image is not { } image) { return; }
-        _image = null;
+        (_image, image.FaultListener) = (null, null);
         Problem = "it is being opened";
         Core.Authority.RemoveListener(this);
         await image.CloseAsync();
@@ -303,7 +304,8 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     /// client changes.</summary>
     void IImageFaultListener.OnImageFault(Errno status, string text)
     {
-        Problem = text;
+        if (_fault == status) { return; } // each core reports it
+        (_fault, Problem) = (status, text);
         _log.Error($"volume '{Spec.Name}' has failed, and its guest gets I/O errors: {text}");
         if (status != Errno.Stale) { return; }
         // a restart must not give the image back to a guest whose disk another client has written to

@@ -169,6 +169,9 @@ public sealed class FrontEndTests : IDisposable
             Assert.Null(second.Image);
             Assert.True(await ((IVhostDisk)volume).OpenAsync(second, () => true));
             Assert.False(second.Image!.IsReadOnly);
+            // Without monitors, only a core that writes learns of a takeover.
+            ((ImageClient)second.Image).FaultListener!.OnImageFault(Errno.Stale, "taken over");
+            while (!volume.Spec.IsLost) { await process.Session.Reactor.Delay(Units.NanosPerMilli); }
             await volume.CloseAsync();
             return ExitCode.Ok;
         });
