@@ -304,7 +304,7 @@ internal sealed class OutlierWatch
         {
             if (peer.HasSay) { _figures.Add(peer.Link.Id.Value, peer.Host, peer.Told.Has(opinion) ? 1 : 0); }
         }
-        return _figures.TakeMajority() == 1 && FloorNanos > 0;
+        return _figures.TakeMajority() == 1 && (FloorNanos > 0 || opinion is VitalFlags.ReceiverIsDown);
     }
 
     private void Ask(PeerVitals peer, long now)

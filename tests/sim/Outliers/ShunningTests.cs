@@ -36,9 +36,15 @@ public sealed class ShunningTests
     });
 
     /// <summary>It gets no maps, so it would serve no new image.</summary>
-    [Fact]
-    public void An_OSD_that_reaches_no_monitor_leads_nothing_until_it_does() => Run(trio =>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_OSD_that_reaches_no_monitor_leads_nothing_until_it_does(bool seeksOutliers) => Run(trio =>
     {
+        foreach (OsdNode osd in trio.Osds)
+        {
+            if (!seeksOutliers) { ShardOf(osd).Outliers.FloorNanos = 0; }
+        }
         trio.StartClients();
         trio.Sim.Network.CutBoth(trio.Victim.Host, trio.Mons[0].Host);
         trio.Sim.RunFor(15 * Second);
