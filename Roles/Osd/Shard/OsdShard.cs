@@ -286,12 +286,15 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
             Reached.Mark("osd: state handed over");
             _log.Info($"pg {pg.Id}: osd.{peer.Value} has the state");
         }
+        else if (status is Errno.Again or Errno.Busy or Errno.Stale)
+        {
+            string why = status is Errno.Stale ? "the PG has changed meanwhile" : "one side is not ready";
+            _log.Info($"pg {pg.Id}: the hand-over to osd.{peer.Value} stopped ({why}), it will continue where it was");
+        }
         else
         {
             string why = status switch
             {
-                Errno.Again or Errno.Busy => "one side is not ready",
-                Errno.Stale => "the PG has changed meanwhile",
                 Errno.NotPermitted => "its connection needs a new key, or encryption",
                 Errno.NoSpace => "no room in the log here, or on the device there",
                 _ => ErrnoText.Of(status),

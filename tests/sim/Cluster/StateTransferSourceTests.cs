@@ -287,4 +287,18 @@ public sealed class StateTransferSourceTests
             outcome = status;
         }
     }
+
+    [Theory]
+    [InlineData(Errno.Busy, false)]
+    [InlineData(Errno.Stale, false)]
+    [InlineData(Errno.NoSpace, true)]
+    public void A_planned_restart_is_no_warning(object status, bool warns)
+    {
+        using OneShard world = new(24);
+        world.Start();
+        world.PutPool();
+        world.Do(shard => shard.OnStateTransferEnded(shard.Pgs.Single(), new NodeId(1), (Errno)status));
+        string said = Assert.Single(world.LogLines, line => line.Contains("hand-over", StringComparison.Ordinal));
+        Assert.Equal(warns, said.Contains("warn", StringComparison.OrdinalIgnoreCase));
+    }
 }
