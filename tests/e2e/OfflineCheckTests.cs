@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Linq;
 using System.Net.Http;
 using System.Text.Json;
 using Fastblock.Tests.E2e.Kit;
@@ -39,6 +40,17 @@ public sealed class OfflineCheckTests(ITestOutputHelper output)
         _ = load.Finish(cluster);
         output.WriteLine($"{Kills} kills left {moving} blocks that were being moved home");
         cluster.RequireEqualReplicas();
+        cluster.Stop();
+        RequireObjectFields(Path.Combine(cluster.Root, "osd.1.img"));
+    }
+
+    private static void RequireObjectFields(string device)
+    {
+        JsonElement row = Shell.Fastblock("inspect", device, "--objects", "--json").Json().EnumerateArray()
+            .First(one => one.GetProperty("kind").GetString() == "object");
+        Assert.StartsWith($"object group={row.GetProperty("group").GetString()} "
+            + $"image={row.GetProperty("image").GetUInt64()} index={row.GetProperty("index").GetUInt32()} ",
+            row.GetProperty("text").GetString(), StringComparison.Ordinal);
     }
 
     /// <summary>Waits until the log becomes shorter, and some moments more.</summary>

@@ -1,4 +1,5 @@
 using System;
+using System.Globalization;
 using System.IO;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -57,8 +58,19 @@ internal sealed class RowPrinter : IDisposable
         if (_json.BytesPending > FlushBytes) { _json.Flush(); }
     }
 
-    /// <summary>Prints a row for a reader that formats its own text.</summary>
-    public void Print(string kind, string text) => Print(new InspectRow(kind).With("text", text));
+    /// <summary>Prints a row for a reader that formats its own text. In JSON, each NAME=VALUE of the text is also a
+    /// field.</summary>
+    public void Print(string kind, string text)
+    {
+        InspectRow row = new InspectRow(kind).With("text", text);
+        foreach (string word in _json is null ? [] : text.Split(' '))
+        {
+            if (word.Split('=') is not [{ } name, { } value]) { continue; }
+            _ = ulong.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
+                ? row.With(name, number) : row.With(name, value);
+        }
+        Print(row);
+    }
 
     public void Dispose()
     {
