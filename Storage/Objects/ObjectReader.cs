@@ -172,6 +172,7 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
                 return true;
             default:
                 read.HasLostBlocks |= row.Page == HistoryRow.Lost && !row.IsDamaged;
+                read.HasDamagedRows |= row.IsDamaged;
                 (read.Sources[index], read.ExpectedCrcs[index]) = (ObjectRead.Source.Patch, row.Crc);
                 AddPage(read, index, row.Page, ref part);
                 return true;

@@ -43,10 +43,11 @@ internal static class RestChecker
         if (!osd.IsStarted || osd.IsDamaged) { return; }
         foreach (OsdShard shard in osd.Server!.Shards)
         {
-            if (shard.Corruptions == 0 && shard.Counters.ReadErrors == 0) { continue; }
+            long damaged = shard.Counters.ReadErrors + shard.Repairs.LostHistories;
+            if (shard.Corruptions == 0 && damaged == 0) { continue; }
             throw new SimFailure(
                 $"{osd.Host.Name} shard {shard.Index}: {shard.Corruptions} corruptions and "
-                    + $"{shard.Counters.ReadErrors} damaged blocks on a device that is in order");
+                    + $"{damaged} damaged blocks on a device that is in order");
         }
     }
 

@@ -57,6 +57,7 @@ public sealed class HistoryRepairTests : IDisposable
         Pg.Scrub();
         _rig.AwaitRepairs();
         Assert.Equal((1, 1L), (_rig.Stored(Follower, _first), OnePg.ShardOf(Follower).Counters.RepairedBlocks));
+        Assert.Equal(1, OnePg.ShardOf(Follower).Counters.ReadErrors);
     }
 
     [Fact]
@@ -166,6 +167,22 @@ public sealed class HistoryRepairTests : IDisposable
         _rig.Rot(Pg.Followers[1], root: false);
         _rig.BringBack(Follower);
         Assert.Equal((HistoryRig.Unreadable, 2), (_rig.Stored(Follower, _first), _rig.Stored(Follower, second)));
+    }
+
+    [Fact]
+    public void A_copied_loss_is_known_but_not_blamed_on_the_device()
+    {
+        A_kept_block_without_a_good_copy_holds_up_no_state_transfer();
+        Assert.Equal((1, 0), Damage());
+        Pg.World.Network.HealAll();
+        Follower.Host.Kill();
+        Follower.Start();
+        Pg.World.RunFor(90 * Units.NanosPerSecond);
+        Pg.Scrub();
+        Assert.Equal((1, 0), Damage());
+
+        (int Known, long ReadErrors) Damage() =>
+            (OnePg.ShardOf(Follower).Repairs.Known, OnePg.ShardOf(Follower).Counters.ReadErrors);
     }
 
     /// <summary>The follower has missed the write that made the others keep the block.</summary>

@@ -93,6 +93,9 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     /// <summary>Number of those blocks of which no replica has a good copy.</summary>
     public int Hopeless { get; private set; }
 
+    /// <summary>Calls of <see cref="AddLostHistory"/> since the start.</summary>
+    public long LostHistories { get; private set; }
+
     /// <summary>Counts the known damage of one PG's replica.</summary>
     public (ulong Damaged, ulong Hopeless) CountOf(PgId pg)
     {
@@ -118,6 +121,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     public void OnReadFailed(ObjectRead read)
     {
         if (read.KnowsHistory && !read.HasKeptBlocks) { OnReadFailed(read.Group, read.Object, read.FirstBlock); }
+        else if (read.HasDamagedRows) { AddLostHistory(read.Group, read.Object, read.FirstBlock); }
         else if (!read.HasLostBlocks) { AddHistory(read.Group, read.Object, read.FirstBlock); }
     }
 
@@ -131,6 +135,16 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         if (!_known.TryGetValue(history, out State? state)) { return; }
         if (block >= 0) { state.KeptBlocks.Add(block); }
         state.Model = model ?? state.Model;
+    }
+
+    /// <summary>Notes a history that is stored with a loss, which it may have from another replica. No read has failed,
+    /// so the device is not blamed.</summary>
+    /// <inheritdoc cref="AddHistory"/>
+    public void AddLostHistory(PgId pg, ObjectId obj, int block = -1)
+    {
+        LostHistories++;
+        Add(new DamagedBlock(pg, obj, DamagedBlock.History), isSuspect: false, isReported: true);
+        AddHistory(pg, obj, block);
     }
 
     void IObjectDamageSink.OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block)

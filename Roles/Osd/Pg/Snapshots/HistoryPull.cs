@@ -45,7 +45,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         if (peers.Source is null) { return Errno.Again; }
         _leavesBytes = install.LeavesBytes;
         (status, Errno missing) = await CopyAsync(peers, default, install.Number, isUrgent);
-        if (status == Errno.None && missing != Errno.None) { shard.Repairs.AddHistory(pg.Id, obj); }
+        if (status == Errno.None && missing != Errno.None) { shard.Repairs.AddLostHistory(pg.Id, obj); }
         return status is Errno.None or Errno.NoSpace ? status : Errno.Again;
     }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg.Repair;
@@ -38,14 +39,17 @@ internal sealed class HistoryScrub(PgShard shard, PgReplica pg)
         if (isLost) { shard.Repairs.AddHistory(pg.Id, noted.Object); }
         if (status != Errno.None) { return unknown; }
         HistoryList.Normalise(list.Rows, live, list.LostUpTo);
+        int storedAsLost = list.Rows.Count(static row => row.IsDamaged);
         if (goesOn is not null && list.Rows.Count > 0) { await ReadAsync(list, goesOn); }
+        bool hasReadFailed = list.Rows.Count(static row => row.IsDamaged) > storedAsLost;
+        if (hasReadFailed) { shard.Repairs.AddHistory(pg.Id, noted.Object); }
         ulong digest = Empty;
         foreach (HistoryRow row in list.Rows)
         {
             digest = Mix.Fold(Mix.Fold(digest, row.Stamp),
                 ((ulong)row.Block << 32) | (row.HasData ? row.Crc : row.Page));
             isLost |= row.IsDamaged;
-            if (row.IsDamaged) { shard.Repairs.AddHistory(pg.Id, noted.Object, row.Block); }
+            if (row.IsDamaged) { shard.Repairs.AddLostHistory(pg.Id, noted.Object, row.Block); }
         }
         return isAtMark && !isLost ? unknown with { Version = live.Digest(), Digest = digest } : unknown;
     }
