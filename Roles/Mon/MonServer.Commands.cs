@@ -150,6 +150,10 @@ internal sealed partial class MonServer
     {
         if (IsStoreOld) // that was noticed while the command waited
         {
+            if (command.Request is { Status: not null } or { Overview: not null } or { Health: not null })
+            {
+                return await DecideOldStatusAsync(command);
+            }
             command.Reply = _oldStore.Refusal();
             return null;
         }
@@ -172,6 +176,7 @@ internal sealed partial class MonServer
         command.Reply = (await EvaluateAsync(command)).Reply;
         StatusResult? status = command.Reply.StatusResult ?? command.Reply.OverviewResult?.Status;
         status?.Health = _oldStore.Health();
+        if (command.Reply.HealthResult is not null) { command.Reply.HealthResult = _oldStore.Health(); }
         return null;
     }
 

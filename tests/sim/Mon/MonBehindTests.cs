@@ -113,11 +113,18 @@ public sealed class MonBehindTests
                 ImageCreate = new ImageCreateRequest { Pool = "vol", Name = $"i{i}", SizeBytes = Units.MiB },
             }));
         }
+        List<ControlReply> status = world.Begin(new ControlRequest { Status = new() });
+        List<ControlReply> health = world.Begin(new ControlRequest { Health = new() });
         world.Seat.Do(() => world.Client.OnMapKnown(new Epoch(1000), era: 5));
         List<ControlReply> notice = world.Begin(new ControlRequest { Health = new HealthRequest() });
         world.Require(() => notice.Count > 0 && made.TrueForAll(reply => reply.Count > 0), "all answers");
         Assert.Equal(ControlStatus.StatusOk, made[0][0].Status);
         Assert.Equal(ControlStatus.StatusWrongState, made[^1][0].Status);
+        // Status and health are answered, although they waited in the same queue.
+        world.Require(() => status.Count > 0 && health.Count > 0, "status and health");
+        Assert.NotEmpty(notice[0].HealthResult.Items);
+        Assert.Equal(notice[0].HealthResult, status[0].StatusResult?.Health);
+        Assert.Equal(notice[0].HealthResult, health[0].HealthResult);
         Assert.Equal(made.FindAll(reply => reply[0].Status is ControlStatus.StatusOk).Count,
             world.Leader!.Server!.Store.Map.ImageCount);
     }
