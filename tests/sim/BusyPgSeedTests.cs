@@ -13,5 +13,6 @@ public sealed class BusyPgSeedTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [InlineData(250UL)] // the first writes after the backfill fill what the log can keep
     public void A_replica_gets_in_sync_under_load(ulong seed) => FixedSeeds.Check("busy", seed);
 }

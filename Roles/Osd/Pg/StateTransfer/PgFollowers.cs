@@ -4,6 +4,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Raft.Host;
+using Fastblock.Raft.Host.Wire;
 using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Osd.Pg.StateTransfer;
@@ -144,7 +145,8 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     {
         RaftGroup group = _pg.Group!;
         Pace = PaceFor(source.Peer, WritePace.LeastPrice, int.MaxValue);
-        OnProgress((long)RaftLimits.CaughtUpEntries); // a light load never waits
+        // A light load never waits. In a small log, that head start alone must not use up what the log can keep.
+        OnProgress(long.Min((long)RaftLimits.CaughtUpEntries, source.PinLimit / ReplicationLimits.MaxPayloadBytes));
         long addedBytes = 0;
         while (Pace?.IsFollowed(_shard.Reactor.NowNanos) is true && addedBytes < source.PinLimit
             && group.PinLog(reached))
