@@ -46,9 +46,9 @@ internal sealed class BlkDevice(string name, long sizeBytes, bool isReadOnly = f
     /// of them could overwrite newer data.</summary>
     public int Orphans => Volatile.Read(ref _orphans);
 
-    /// <summary>True if the driver has chosen a write cache. Every write is durable before it is
-    /// acknowledged in any case.</summary>
-    public bool IsWriteback { get; private set; } = true;
+    /// <summary>True if the driver has chosen a write cache. Every write is durable before it is acknowledged in
+    /// any case, so a guest that still assumes a cache only sends needless flushes.</summary>
+    public bool IsWriteback { get; private set; }
 
     public VirtioFeatures Features => VirtioFeatures.BlkSegMax | VirtioFeatures.BlkGeometry
         | VirtioFeatures.BlkBlockSize | VirtioFeatures.BlkFlush | VirtioFeatures.BlkTopology

@@ -47,6 +47,9 @@ fi
 say "disk of $(sectors) sectors, $(ls /sys/block/vda/mq | wc -l) queues"
 mkfs.ext4 -q -F -E lazy_itable_init=1,lazy_journal_init=1 /dev/vda || fail "mkfs"
 mount -t ext4 /dev/vda /data || fail "mount"
+[ "$(awk '{ print $16 }' /sys/block/vda/stat)" = 0 ] || fail "the disk was flushed, although it has no write cache"
+# From here on like a guest of an older server: the next server, and the next host, know nothing of this cache.
+echo "write back" > /sys/block/vda/cache_type || fail "the write cache cannot be switched on"
 i=0
 while [ $i -lt FILES ]; do
     i=$((i + 1))
