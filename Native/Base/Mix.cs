@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Fastblock.Native.Base;
 
 /// <summary>Mixing of bits for hash tables and digests; not cryptographic.</summary>
@@ -8,6 +10,7 @@ internal static class Mix
 
     /// <summary>One step and the finaliser of splitmix64 (Steele, Lea, Flood 2014): every input bit changes every
     /// output bit with a probability near one half. The values are part of formats.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Bits(ulong value)
     {
         unchecked

@@ -1,5 +1,6 @@
 using System;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Fastblock.Storage.Blobs;
 
@@ -14,6 +15,7 @@ internal struct UnitMasks(PageRun run, int pagesPerAu)
 
     public readonly UnitMasks GetEnumerator() => this;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool MoveNext()
     {
         if (_next >= run.End) { return false; }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -49,6 +50,7 @@ internal sealed unsafe class ChunkedSlab : IDisposable
     public uint End => _end;
 
     /// <summary>Start of record <paramref name="number"/>; fixed until <see cref="Dispose"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte* At(uint number) =>
         _chunks[number >> ChunkShift] + ((nint)(number & (ChunkRecords - 1)) * _recordBytes);
 

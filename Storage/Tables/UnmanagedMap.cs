@@ -1,5 +1,6 @@
 using System;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
 using Fastblock.Native.Linux;
@@ -106,6 +107,7 @@ internal sealed unsafe class UnmanagedMap<TKey, TValue> : IDisposable
         GC.SuppressFinalize(this);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int HomeOf(TKey key) => unchecked((int)key.Hash()) & _mask;
 
     private Cell* Find(TKey key)

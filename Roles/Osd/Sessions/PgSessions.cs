@@ -28,6 +28,9 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     private readonly List<ImageSession> _dirty = [];
     private readonly SortedSet<ulong> _gone = [];
 
+    /// <summary>The session that was found last. One entry asks for it several times.</summary>
+    private ImageSession? _recent;
+
     /// <summary>Number of sessions that <see cref="AddTo"/> has put into the batch.</summary>
     private int _sessionsInBatch;
     private int _goneInBatch;
@@ -52,7 +55,8 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     public RefusedEntries Refused { get; } = new();
 
     /// <summary>The session state of an image, or null when no owner was ever seen.</summary>
-    public ImageSession? Find(ImageId image) => _images.GetValueOrDefault(image.Value);
+    public ImageSession? Find(ImageId image) =>
+        _recent?.Image == image ? _recent : _recent = _images.GetValueOrDefault(image.Value);
 
     /// <summary>Judges an operation by the present state. The leader asks before it proposes, but
     /// the verdict at apply counts.</summary>
@@ -131,6 +135,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                 break;
             case PgOpKind.PurgeImage:
                 PurgeEpoch = new Epoch(Math.Max(PurgeEpoch.Value, op.Sequence));
+                _recent = null;
                 if (_images.Remove(op.Image, out ImageSession? purged))
                 {
                     if (purged.IsDirty) { _ = _dirty.Remove(purged); }
@@ -251,6 +256,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     public void LoadImage(ImageSession session)
     {
         session.IsDirty = false;
+        _recent = null;
         _images.Set(session.Image.Value, session);
     }
 
@@ -259,6 +265,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     {
         foreach (ImageSession session in _images.Values) { _ = _gone.Add(session.Image.Value); }
         _images.Clear();
+        _recent = null;
         _dirty.Clear();
         Refused.Clear();
         Applied = 0;
