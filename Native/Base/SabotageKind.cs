@@ -780,4 +780,13 @@ internal enum SabotageKind
 
     /// <summary>A tenant sees the other readers of a common template.</summary>
     TenantSeesReaders,
+
+    /// <summary>A batch goes to a segment while that is being prewritten.</summary>
+    BatchRacesPrewrite,
+
+    /// <summary>The oldest segment of a log is prewritten.</summary>
+    LiveSegmentPrewritten,
+
+    /// <summary>Units can be allocated while they are being prewritten.</summary>
+    UnitRacesPrewrite,
 }

@@ -37,7 +37,12 @@ internal struct FileStatus
     public readonly bool IsRegularFile => (Mode & Libc.S_IFMT) == Libc.S_IFREG;
 
     /// <summary>"major:minor" of the device for which a node stands.</summary>
-    public readonly string NodeNumber => $"{(Node >> 8) & 0xFFF}:{(Node & 0xFF) | ((Node >> 12) & 0xFFF00)}";
+    public readonly string NodeNumber => NumberOf(Node);
+
+    /// <summary>"major:minor" of the device that holds the file.</summary>
+    public readonly string DeviceNumber => NumberOf(Device);
+
+    private static string NumberOf(ulong id) => $"{(id >> 8) & 0xFFF}:{(id & 0xFF) | ((id >> 12) & 0xFFF00)}";
 
     private readonly ulong Node => Libc.IsArm64 ? NodeArm64 : NodeX64;
 }

@@ -111,5 +111,11 @@ internal static unsafe partial class Libc
     public static partial nint read(int fd, void* buffer, nuint bytes);
 
     [LibraryImport("libc", SetLastError = true)]
+    public static partial nint preadv(int fd, IoVector* vectors, int count, long offset);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial nint pwritev(int fd, IoVector* vectors, int count, long offset);
+
+    [LibraryImport("libc", SetLastError = true)]
     public static partial nint write(int fd, void* buffer, nuint bytes);
 }

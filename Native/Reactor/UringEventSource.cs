@@ -43,6 +43,12 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
     /// <inheritdoc/>
     public long MovedBytes { get; private set; }
 
+    /// <summary>Number of system calls that have entered the ring.</summary>
+    public long Entries { get; private set; }
+
+    /// <summary>Number of sends on stream sockets, counted by those who start them.</summary>
+    public long Sends { get; set; }
+
     /// <summary>True if the next call into the kernel has something to submit.</summary>
     public bool HasUnsubmitted => _ring.Unsubmitted > 0 || _backlogCount > 0;
 
@@ -166,6 +172,7 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
 
     private void Enter(uint minComplete, long timeoutNanos)
     {
+        Entries++;
         OnEntered(_ring.Enter(minComplete, timeoutNanos));
     }
 

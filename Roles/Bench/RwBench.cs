@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Client.Images;
@@ -127,10 +128,12 @@ internal static class RwBench
         // the reactor's time stood still during the preparation, which would otherwise count as waiting time of the
         // first requests
         await reactor.Delay(Units.NanosPerMilli);
+        KernelCounts own = KernelWork.CountsOf(clients.Select(client => client.Reactor));
         long started = reactor.Clock.NowNanos;
         await engines.RunAsync(engine => engine.RunAsync());
         long nanos = reactor.Clock.NowNanos - started;
         ProcessUsage used = meter.Stop();
+        own = KernelWork.Between(own, KernelWork.CountsOf(clients.Select(client => client.Reactor)));
         BenchStage[] stages = [.. BenchStage.Of("read", clients.Select(client => client.Stats.ReadStages)),
             .. BenchStage.Of("write", clients.Select(client => client.Stats.WriteStages))];
         DeviceWork devices = await before.AskSinceAsync(session);
@@ -156,6 +159,7 @@ internal static class RwBench
             CpuProcesses = used.Processes,
             WrittenBytes = options.Mode is RwMode.Write or RwMode.RandWrite ? used.WrittenBytes : 0,
             Devices = devices,
+            Kernel = KernelWork.Of(devices, own),
             Stages = stages,
             Seed = options.Seed,
             VerifiedBlocks = options.Verify ? engines.Verified : null,

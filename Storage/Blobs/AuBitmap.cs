@@ -165,6 +165,27 @@ internal sealed unsafe class AuBitmap : IDisposable
         Free += (uint)count;
     }
 
+    /// <summary>Takes the next units that are not known as freed out of reach, until <see cref="EndPrewrite"/>.
+    /// </summary>
+    /// <returns>Number of consecutive units; 0 = too few are free to spare them.</returns>
+    public int BeginPrewrite(int most, out uint first)
+    {
+        first = BlobGeometry.None;
+        if (Free - _freed.Count < 4L * most) { return 0; }
+        _next = first = NextFree();
+        return BeginDiscardOfUnknown(most, ref first);
+    }
+
+    /// <summary>Makes the units free, like freed ones: they are used first, or else discarded in time.</summary>
+    public void EndPrewrite(uint first, int count)
+    {
+        for (uint au = first; au < first + (uint)count; au++)
+        {
+            if (!_freed.TryPushBack(au)) { Clear(_taken, au); }
+        }
+        Free += (uint)count;
+    }
+
     public void Dispose()
     {
         NativeMemory.Free(_used);

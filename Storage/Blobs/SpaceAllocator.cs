@@ -207,6 +207,22 @@ internal sealed class SpaceAllocator : IDisposable
         _bitmap.EndDiscard(first, count);
     }
 
+    /// <inheritdoc cref="AuBitmap.BeginPrewrite"/>
+    internal int BeginPrewrite(int most, out uint first)
+    {
+        int count = _bitmap.BeginPrewrite(most, out first);
+        LeavingAus += count;
+        return count;
+    }
+
+    /// <inheritdoc cref="AuBitmap.EndPrewrite"/>
+    internal void EndPrewrite(uint first, int count)
+    {
+        LeavingAus -= count;
+        _bitmap.EndPrewrite(first, count);
+        _trimmer?.Start(this);
+    }
+
     public void Dispose()
     {
         _trimmer?.Stop();

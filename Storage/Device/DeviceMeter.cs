@@ -18,7 +18,7 @@ internal sealed unsafe class DeviceMeter(Reactor reactor, IBlockDevice device, D
 
     public DeviceTimes Reads { get; } = new();
 
-    /// <summary>Writes and flushes.</summary>
+    /// <summary>Writes, prewrites and flushes.</summary>
     public DeviceTimes Writes { get; } = new();
 
     public bool IsInTrial => _tried is not null;
@@ -26,6 +26,8 @@ internal sealed unsafe class DeviceMeter(Reactor reactor, IBlockDevice device, D
     public long SizeBytes => device.SizeBytes;
 
     public bool HasWriteCache => device.HasWriteCache;
+
+    public bool GainsByPrewrites => device.GainsByPrewrites;
 
     private bool MayStart => !trials.AreOn || Reads.InFlight + Writes.InFlight == 0;
 

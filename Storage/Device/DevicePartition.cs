@@ -37,6 +37,8 @@ internal sealed unsafe class DevicePartition : IBlockDevice
 
     public bool HasWriteCache => _device.HasWriteCache;
 
+    public bool GainsByPrewrites => _device.GainsByPrewrites;
+
     /// <summary>Bytes of all read requests since the partition was opened.</summary>
     public long BytesRead { get; private set; }
 

@@ -14,8 +14,12 @@ internal static unsafe class FileRoom
     private const int HeadBytes = 32;
     private const int ExtentsAtOnce = 64;
     private const uint LastExtent = 1;
+    private const uint UnwrittenExtent = 0x800;
+    private const long EXT4_SUPER_MAGIC = 0xEF53;
+    private const long XFS_SUPER_MAGIC = 0x58465342;
 
-    private static readonly Lazy<ulong> Boot = new(ReadBoot);
+    /// <inheritdoc cref="ReadBoot"/>
+    internal static readonly Lazy<ulong> Boot = new(ReadBoot);
 
     /// <param name="sizeBytes">Full size of the file.</param>
     public static DeviceRoom Measure(int fd, long sizeBytes)
@@ -43,6 +47,21 @@ internal static unsafe class FileRoom
         return Libc.LastErrno is Errno.NoSpace or Errno.QuotaExceeded ? Errno.NoSpace : Errno.NotSupported;
     }
 
+    public static bool IsInMemory(int fd) => TypeOf(fd) == Libc.TMPFS_MAGIC;
+
+    /// <summary>True if the file system changes no metadata when a block is written again.</summary>
+    public static bool OverwritesInPlace(int fd) => TypeOf(fd) is EXT4_SUPER_MAGIC or XFS_SUPER_MAGIC;
+
+    /// <summary>True if the range has neither holes nor storage that is only reserved.</summary>
+    public static bool IsWritten(int fd, long offsetBytes, long lengthBytes) =>
+        Allocated(fd, offsetBytes, lengthBytes, without: UnwrittenExtent) == lengthBytes;
+
+    private static long TypeOf(int fd)
+    {
+        long* status = stackalloc long[Libc.StatfsBytes / sizeof(long)];
+        return Libc.fstatfs(fd, status) == 0 ? status[0] : 0;
+    }
+
     private static bool TryRead(int fd, out long freeBytes, out bool isMemory)
     {
         byte* bytes = stackalloc byte[Libc.StatfsBytes];
@@ -60,7 +79,8 @@ internal static unsafe class FileRoom
     }
 
     /// <summary>Bytes of the range that have storage, written or not; 0 where the file system does not tell.</summary>
-    private static long Allocated(int fd, long offsetBytes, long lengthBytes)
+    /// <param name="without">Flags of the extents that do not count.</param>
+    private static long Allocated(int fd, long offsetBytes, long lengthBytes, uint without = 0)
     {
         byte* buffer = stackalloc byte[HeadBytes + (ExtentsAtOnce * ExtentBytes)];
         Span<byte> head = new(buffer, HeadBytes);
@@ -82,8 +102,9 @@ internal static unsafe class FileRoom
                 long from = Math.Max(at, BinaryPrimitives.ReadInt64LittleEndian(extent));
                 long to = Math.Min(end, BinaryPrimitives.ReadInt64LittleEndian(extent)
                     + BinaryPrimitives.ReadInt64LittleEndian(extent[16..]));
-                isLast = (BinaryPrimitives.ReadUInt32LittleEndian(extent[40..]) & LastExtent) != 0 || to <= at;
-                allocated += Math.Max(0, to - from);
+                uint flags = BinaryPrimitives.ReadUInt32LittleEndian(extent[40..]);
+                isLast = (flags & LastExtent) != 0 || to <= at;
+                allocated += (flags & without) == 0 ? Math.Max(0, to - from) : 0;
                 at = Math.Max(at, to);
             }
             if (isLast) { break; }

@@ -16,6 +16,9 @@ internal unsafe interface IBlockDevice
     /// <summary>True if a durable write costs more than a plain one. Several writes then share a flush.</summary>
     bool HasWriteCache => true;
 
+    /// <summary>True if the first write of a block costs more than later ones.</summary>
+    bool GainsByPrewrites => false;
+
     /// <summary>Starts the request, or queues it when the device's queue is full: never fails, never completes before
     /// it returns. The request and its memory belong to the device until <see cref="IoRequest.OnCompleted"/>.</summary>
     void Submit(IoRequest request);
@@ -27,6 +30,9 @@ internal unsafe interface IBlockDevice
     /// <summary>Measures the free space beneath a device that is not fully allocated. A write that finds no space there
     /// waits until there is some.</summary>
     DeviceRoom MeasureRoom() => default;
+
+    /// <summary>Reads the kernel's counts for the disk beneath the device; null = there are none.</summary>
+    DiskStats? ReadDiskStats() => null;
 
     /// <summary>Allocates storage for a range that must always be writable, if it has none yet.</summary>
     /// <returns>None; NoSpace = too little is left for that; NotSupported = the device cannot do it.</returns>

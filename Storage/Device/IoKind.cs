@@ -13,4 +13,8 @@ internal enum IoKind : byte
 
     /// <summary>The range's contents become undefined and its space may be given back.</summary>
     Discard,
+
+    /// <summary>The range's contents become undefined, and later writes there need no metadata of a file system. Only
+    /// for a device that <see cref="IBlockDevice.GainsByPrewrites"/>. It never waits for space.</summary>
+    Prewrite,
 }

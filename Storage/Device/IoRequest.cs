@@ -24,7 +24,7 @@ internal abstract unsafe class IoRequest : IDisposable
 
     public IoKind Kind { get; private set; }
 
-    /// <summary>Write only: durable (as O_DSYNC) when it completes.</summary>
+    /// <summary>Writes and prewrites only: durable (as O_DSYNC) when it completes.</summary>
     public bool Durable { get; set; }
 
     public long OffsetBytes { get; private set; }
@@ -49,14 +49,14 @@ internal abstract unsafe class IoRequest : IDisposable
     /// <summary>Distance by which partitions have moved <see cref="OffsetBytes"/> on its way to the device.</summary>
     private long _shiftBytes;
 
-    /// <summary>Begins a request; for Read and Write add segments next. Discard needs the length here.</summary>
+    /// <summary>Begins a request; for Read and Write add segments next. Other ranges get their length here.</summary>
     public void Prepare(IoKind kind, long offsetBytes, int lengthBytes = 0, bool durable = false)
     {
         Invariant.Require(offsetBytes >= 0 && offsetBytes % Units.BlockBytes == 0);
         Invariant.Require(lengthBytes >= 0 && lengthBytes % Units.BlockBytes == 0);
         Kind = kind;
         OffsetBytes = offsetBytes;
-        LengthBytes = kind is IoKind.Discard ? lengthBytes : 0;
+        LengthBytes = kind is IoKind.Discard or IoKind.Prewrite ? lengthBytes : 0;
         Durable = durable;
         SegmentCount = 0;
         RegisteredIndex = -1;

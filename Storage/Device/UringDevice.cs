@@ -51,6 +51,8 @@ internal sealed unsafe class UringDevice : IBlockDevice
 
     public bool HasWriteCache => _file.HasWriteCache;
 
+    public bool GainsByPrewrites => _file.GainsByPrewrites;
+
     /// <summary>Number of requests in the kernel.</summary>
     public int InFlight { get; private set; }
 
@@ -76,14 +78,13 @@ internal sealed unsafe class UringDevice : IBlockDevice
         {
             _flushes.Add(request);
         }
-        else if (InFlight == _queueDepth)
+        else if (request.Kind is IoKind.Prewrite)
         {
-            _waiting.PushBack(request);
+            new ExtentCheck(this, request).Start();
         }
         else
         {
-            Start(request);
-            if (InFlight <= _submitAtOnceBelow) { _source.SubmitNow(); }
+            StartOrQueue(request);
         }
     }
 
@@ -95,6 +96,19 @@ internal sealed unsafe class UringDevice : IBlockDevice
     public DeviceRoom MeasureRoom() => _file.MeasureRoom();
 
     public Errno Reserve(long offsetBytes, long lengthBytes) => _file.Reserve(offsetBytes, lengthBytes);
+
+    public DiskStats? ReadDiskStats() => DiskStats.Read(_file.Fd);
+
+    private void StartOrQueue(IoRequest request)
+    {
+        if (InFlight == _queueDepth)
+        {
+            _waiting.PushBack(request);
+            return;
+        }
+        Start(request);
+        if (InFlight <= _submitAtOnceBelow) { _source.SubmitNow(); }
+    }
 
     private void Start(IoRequest request)
     {
@@ -143,9 +157,26 @@ internal sealed unsafe class UringDevice : IBlockDevice
         protected override void Block() => _status = device._file.Discard(request.OffsetBytes, request.LengthBytes);
     }
 
-    /// <summary>One request in the kernel, until all its bytes are transferred.</summary>
-    private sealed class Transfer(UringDevice device) : UringOperation
+    /// <summary>Ends a prewrite early if its range is written already. The file system may have to read that from
+    /// the disk.</summary>
+    private sealed class ExtentCheck(UringDevice device, IoRequest request) : BlockingCall(device._reactor)
     {
+        private bool _isWritten;
+
+        public override void Run()
+        {
+            if (_isWritten) { request.Complete(Errno.None); } else { device.StartOrQueue(request); }
+        }
+
+        protected override void Block() =>
+            _isWritten = FileRoom.IsWritten(device._file.Fd, request.OffsetBytes, request.LengthBytes);
+    }
+
+    /// <summary>One request in the kernel, until all its bytes are transferred.</summary>
+    private sealed class Transfer(UringDevice device) : UringOperation, IRunnable
+    {
+        private static readonly Lazy<AlignedMemory> Zeros = new(() => new AlignedMemory(Prewriter.PieceBytes));
+
         private IoRequest _request = null!;
         private long _doneBytes;
         private IoVector* _rest; // what is left of the segments after a short transfer, or null
@@ -168,7 +199,7 @@ internal sealed unsafe class UringDevice : IBlockDevice
                 Queue();
                 return;
             }
-            bool moves = request.Kind is IoKind.Read or IoKind.Write;
+            bool moves = request.Kind is IoKind.Read or IoKind.Write or IoKind.Prewrite;
             if (result > 0 && moves)
             {
                 _doneBytes += result;
@@ -188,8 +219,25 @@ internal sealed unsafe class UringDevice : IBlockDevice
             device.Finish(this, request, status);
         }
 
+        /// <summary>Transfers the bytes of a file in memory. That is only a copy, for which the ring would wake a
+        /// thread of the kernel.</summary>
+        void IRunnable.Run()
+        {
+            (int fd, int count, long at) = (device._file.Fd, _request.SegmentCount, _request.OffsetBytes + _doneBytes);
+            IoVector* vectors = _doneBytes == 0 ? (IoVector*)_request.Segments : RestOfSegments(out count);
+            int moved = (int)(_request.Kind is IoKind.Read ? Libc.preadv(fd, vectors, count, at)
+                : Libc.pwritev(fd, vectors, count, at));
+            device._reactor.PolledBytes += Math.Max(0, moved);
+            OnCompletion(moved < 0 ? -(int)Libc.LastErrno : moved);
+        }
+
         private void Queue()
         {
+            if (device._file.IsInMemory && _request.Kind is IoKind.Read or IoKind.Write)
+            {
+                device._reactor.Enqueue(this);
+                return;
+            }
             UringSqe* sqe = device._source.Begin(this);
             sqe->Fd = device._file.Fd;
             switch (_request.Kind)
@@ -203,6 +251,13 @@ internal sealed unsafe class UringDevice : IBlockDevice
                     sqe->Offset = (ulong)_request.OffsetBytes;
                     sqe->Address = (ulong)_request.LengthBytes;
                     sqe->Length = Libc.FALLOC_FL_PUNCH_HOLE | Libc.FALLOC_FL_KEEP_SIZE;
+                    break;
+                case IoKind.Prewrite:
+                    sqe->Opcode = UringOp.Write;
+                    sqe->Offset = (ulong)(_request.OffsetBytes + _doneBytes);
+                    if (_request.Durable) { sqe->OpFlags = Libc.RWF_DSYNC; }
+                    sqe->Address = (ulong)Zeros.Value.Pointer;
+                    sqe->Length = (uint)Math.Min(Zeros.Value.Bytes, _request.LengthBytes - _doneBytes);
                     break;
                 default:
                     FillTransfer(sqe);

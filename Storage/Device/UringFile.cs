@@ -44,9 +44,15 @@ internal sealed unsafe class UringFile : IDeviceFile
 
     public bool IsBlockDevice { get; }
 
+    /// <summary>True for a file on tmpfs.</summary>
+    public bool IsInMemory { get; private init; }
+
     /// <summary>False for a disk whose writes are durable without a flush. A file system may always have something to
-    /// flush.</summary>
+    /// flush, unless it is in memory.</summary>
     public bool HasWriteCache { get; private init; }
+
+    /// <inheritdoc cref="IBlockDevice.GainsByPrewrites"/>
+    public bool GainsByPrewrites { get; private init; }
 
     public string Kind => IsDirect ? "O_DIRECT" : "the page cache: this file system has no O_DIRECT";
 
@@ -134,11 +140,14 @@ internal sealed unsafe class UringFile : IDeviceFile
             whyNot = $"{path} has only {size} bytes, less than one block: give it a size first";
             return Errno.Invalid;
         }
+        bool isInMemory = !isBlockDevice && FileRoom.IsInMemory(fd);
         file = new UringFile(fd, path, size / Units.BlockBytes * Units.BlockBytes, isDirect, isBlockDevice)
         {
             IsReserved = !isBlockDevice && Libc.fstat(fd, out FileStatus status) == 0
                 && status.Sectors * Units.SectorBytes >= size,
-            HasWriteCache = !isBlockDevice || !isDirect || !WritesThrough(fd),
+            IsInMemory = isInMemory,
+            HasWriteCache = !isDirect || !(isBlockDevice ? WritesThrough(fd) : isInMemory),
+            GainsByPrewrites = !isBlockDevice && isDirect && FileRoom.OverwritesInPlace(fd),
         };
         whyNot = "";
         return Errno.None;

@@ -47,6 +47,9 @@ internal sealed unsafe class KvStore : IKvLogClient, IDisposable
     /// <summary>True if the log takes records without using any of its reserves.</summary>
     public bool HasRoomToSpare => _log is { HasRoomForEntries: true };
 
+    /// <summary>Number of writes that the log has handed to the device.</summary>
+    public long LogWrites => _log?.Statistics.Writes ?? 0;
+
     /// <summary>Returns the bytes of the keys that begin with this byte, and of their values.</summary>
     public long DataBytesOf(byte prefix) => _bytesByPrefix[prefix];
 

@@ -17,6 +17,7 @@ internal sealed partial class DiskLog
     private readonly DurableGate _durable;
     private readonly CallbackTimer _sealTimer;
     private LogWrite? _open;
+    private LogPrewriter? _prewriter;
 
     /// <summary>The newest batches, which later ones repeat.</summary>
     internal LogEchoes Echoes { get; } = new();
@@ -54,6 +55,9 @@ internal sealed partial class DiskLog
     /// <summary>Called once when the log has failed, also by a write that has no listener.</summary>
     public Action<Errno>? OnFailed { get; set; }
 
+    /// <summary>Prewrites free segments from now on. The log must have its storage reserved.</summary>
+    public void StartPrewriting() => _prewriter ??= new LogPrewriter(_reactor, _layout, _options.WritesPerPrewrite);
+
     /// <summary>Group commit: hands the gathered records to the device. If enough is in flight, the log keeps
     /// gathering.</summary>
     public void OnIterationEnd()
@@ -68,7 +72,9 @@ internal sealed partial class DiskLog
             }
             // The record of a large write follows its payload, so that a replay need not check that.
             if (_queue[_submitted].PayloadsUnderWay > 0) { return; }
+            if (_prewriter?.Holds(_queue[_submitted].SegmentNumber) is true) { return; }
             SubmitNext();
+            _prewriter?.OnWrite(_headSegment, FreeSegments);
         }
     }
 
@@ -109,6 +115,7 @@ internal sealed partial class DiskLog
                 Flags = old.Flags | SuperblockFlags.CleanEnd,
             });
         }
+        while (_prewriter is { IsRunning: true }) { await _reactor.Delay(Units.NanosPerMilli); }
         Detach();
         return status;
     }

@@ -33,6 +33,9 @@ internal sealed record DiskLogOptions
     /// <summary>Bytes of recent entries' headers and checksums kept in memory.</summary>
     public int HeaderCacheBytes { get; init; } = (int)(2 * Units.MiB);
 
+    /// <summary>Writes of the log from one prewrite to the next, at least (<see cref="LogPrewriter"/>).</summary>
+    public int WritesPerPrewrite { get; init; } = 32;
+
     /// <summary>Cleaning begins when fewer segments than this are free; 0 = half of all.</summary>
     public int CleanBelowSegments { get; init; }
 

@@ -146,12 +146,12 @@ internal sealed unsafe class ObjectReader(ObjectStore store) : IDisposable
         }
         Submit(part);
         // Each slot that a large read touches should take one request.
-        bool isInPieces = store.Counters.ReadRequests - requests > (read.Blocks / store.Options.BlocksPerAu) + 1;
-        if (isInPieces && read.Blocks >= store.Options.BlocksPerAu / 2 && read.IsForClient && rows.IsEmpty
-            && onode->Gather is not GatherHint.Wanted)
+        long extra = store.Counters.ReadRequests - requests - (read.Blocks / store.Options.BlocksPerAu) - 1;
+        // The blocks that a snapshot keeps are never gathered.
+        if (extra > 0 && read.Blocks >= store.Options.BlocksPerAu / 2 && read.IsForClient && !read.HasKeptBlocks)
         {
-            onode->Gather = GatherHint.Wanted;
-            store.GatherChanges++;
+            if (onode->Gather < GatherHint.Wanted) { store.GatherChanges++; }
+            store.Hot.OnRead(number, extra);
         }
         if (read.MissingCrcs.Exists || read.MissingPlaces.Exists) { StartTables(read); }
     }

@@ -133,6 +133,7 @@ internal sealed unsafe partial class ObjectStore
         _overlay.Set(number, change.FirstBlock, (uint)(at.DeviceOffset / Units.BlockBytes), crcs);
         if (onode->Gather is GatherHint.Done) { onode->Gather = GatherHint.Unknown; }
         GatherChanges++;
+        HotObjects.OnWrite(onode);
         LostMarks.Clear(onode, change.FirstBlock, change.Blocks);
         if (durableWith > 0) { Early.Add(number, change.FirstBlock, change.Blocks, durableWith); }
         _statistics.BlocksApplied += change.Blocks;

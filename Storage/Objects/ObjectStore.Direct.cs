@@ -12,6 +12,7 @@ namespace Fastblock.Storage.Objects;
 internal sealed unsafe partial class ObjectStore : IDirectPayloads
 {
     private readonly GoneEntries _gone;
+    private readonly UnitPrewriter _prewriter;
 
     ILogListener IDirectPayloads.Durability => _durable;
 
@@ -26,8 +27,10 @@ internal sealed unsafe partial class ObjectStore : IDirectPayloads
         if (!MayGoDirectly(firstBlock, blocks)) { return false; }
         int lead = _blobs.Geometry.PlaceInAu((uint)firstBlock);
         bool needsUnits = blocks > _options.BlocksPerAu || (blocks == _options.BlocksPerAu && lead == 0);
+        uint freeAus = _blobs.FreeAus;
         uint first = needsUnits ? TryAllocateInUnits(lead, blocks) : TryAllocatePages(blocks);
         if (first == BlobGeometry.None) { return false; }
+        if (!needsUnits && _blobs.FreeAus < freeAus) { _prewriter.OnUnitTaken(_records.LogWrites); }
         Held.AddEntry(new PageRun(first, blocks));
         at = new LogLocation(_blobs.Geometry.AddressOfPage(first));
         return true;

@@ -85,6 +85,8 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
         Scattered = new ScatteredPages(this);
         Rebuild = new PageRebuild(this);
         _gone = new GoneEntries(this);
+        _prewriter = new UnitPrewriter(reactor, device, _blobs, Budget);
+        Hot = new HotObjects(_onodes);
         _crcPages = new CrcPageCache(options.CrcCacheBytes);
         _reads = new ReadGate(_blobs.Pins);
         _reader = new ObjectReader(this);
@@ -182,6 +184,7 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
     public LostRanges LostRanges { get; }
     public LostMarks LostMarks { get; }
     public EarlyWrites Early { get; }
+    public HotObjects Hot { get; }
     public ImageObjects Images { get; }
     public BlockLocator Locator { get; }
     public RecordWriter Writer { get; }
@@ -295,6 +298,7 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
     public void Dispose()
     {
         IsDisposed = true;
+        _prewriter.Stop();
         while (_installs.TryPop(out ObjectInstall? install)) { install.Dispose(); }
         Flushes.Dispose();
         Repair.Dispose();

@@ -9,8 +9,7 @@ using Xunit;
 
 namespace Fastblock.Tests.Integration;
 
-/// <summary>A sparse file on a small file system that something else fills. Not on a tmpfs,
-/// where nothing is reserved.</summary>
+/// <summary>A sparse file on a small file system that something else fills.</summary>
 [Collection("kernel")]
 public sealed class FullFileSystemTests : IDisposable
 {
@@ -85,6 +84,61 @@ public sealed class FullFileSystemTests : IDisposable
         UringDevice device = new(rig.Reactor, opened);
         Assert.Equal(Errno.None, rig.Run(device.DiscardAsync(0, 8 * (int)Units.MiB)));
         Assert.Equal(default, device.MeasureRoom());
+    }
+
+    [Needs("mount", "umount", "mkfs.ext4")]
+    public void A_prewrite_fills_holes_and_reserved_ranges_once_and_does_not_wait_for_room()
+    {
+        const int Piece = Prewriter.PieceBytes;
+        MakeFileSystem(32);
+        using UringRig rig = new();
+        string path = Path.Combine(Mount, "device");
+        Assert.Equal(Errno.None, UringFile.TryCreate(path, DeviceBytes));
+        Assert.Equal(Errno.None, UringFile.TryOpen(path, out UringFile? file, out _));
+        using UringFile opened = file!;
+        UringDevice device = new(rig.Reactor, opened);
+        Assert.Equal(Errno.None, device.Reserve(0, Piece));
+        foreach (long at in (long[])[0, Piece])
+        {
+            Assert.False(FileRoom.IsWritten(opened.Fd, at, Piece));
+            Assert.True(Prewrite(at) && FileRoom.IsWritten(opened.Fd, at, Piece));
+        }
+        long written = device.ReadDiskStats()!.Value.WrittenBytes;
+        Assert.True(written >= 2 * Piece && Prewrite(0));
+        Assert.InRange(device.ReadDiskStats()!.Value.WrittenBytes - written, 0, Piece - 1);
+
+        Fill(Path.Combine(Mount, "ballast"));
+        Assert.False(Prewrite(2 * Piece));
+        Assert.Equal(0, device.WithoutRoom);
+
+        bool Prewrite(long at) => rig.Run(new Prewriter(rig.Reactor, device).RunAsync(at, Piece));
+    }
+
+    [Needs("mount", "umount")]
+    public void A_write_that_fills_a_tmpfs_halfway_through_goes_on_when_there_is_room()
+    {
+        const int Bytes = 64 * Units.BlockBytes;
+        _ = Directory.CreateDirectory(Mount);
+        Shell.RunOrSkip("mount", "-t", "tmpfs", "-o", $"size={2 * Bytes}", "none", Mount);
+        _isMounted = true;
+        string path = Path.Combine(Mount, "device"), ballast = Path.Combine(Mount, "ballast");
+        File.WriteAllBytes(ballast, new byte[Bytes + (Bytes / 2)]);
+        using UringRig rig = new();
+        Assert.Equal(Errno.None, UringFile.TryCreate(path, DeviceBytes));
+        Assert.Equal(Errno.None, UringFile.TryOpen(path, out UringFile? file, out _));
+        using UringFile opened = file!;
+        UringDevice device = new(rig.Reactor, opened);
+        Assert.True(opened.IsInMemory && !device.GainsByPrewrites && device.ReadDiskStats() is null);
+
+        using AlignedMemory memory = new(2 * Bytes);
+        new Random(1).NextBytes(memory.Span(0, Bytes));
+        ReactorTask<Errno> write = memory.Request(IoKind.Write, Units.MiB, 0, Bytes, durable: true).RunAsync(device);
+        rig.Until(() => device.WithoutRoom > 0 || write.IsCompleted);
+        Assert.False(write.IsCompleted);
+        File.Delete(ballast);
+        Assert.Equal(Errno.None, rig.Run(write));
+        Assert.Equal(Errno.None, rig.Run(memory.Request(IoKind.Read, Units.MiB, Bytes, Bytes).RunAsync(device)));
+        Assert.True(memory.Span(0, Bytes).SequenceEqual(memory.Span(Bytes, Bytes)));
     }
 
     private void MakeFileSystem(int mib)

@@ -127,6 +127,7 @@ internal sealed unsafe partial class TcpStream
         public void Start()
         {
             stream._sending.Describe(_header);
+            stream._streams.Source.Sends++;
             UringSqe* sqe = stream._streams.Source.Begin(this);
             sqe->Opcode = UringOp.SendMsg;
             sqe->Fd = stream._fd;

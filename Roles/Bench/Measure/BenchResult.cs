@@ -30,6 +30,9 @@ internal sealed record BenchResult
     /// <summary>Requests to the devices of the OSDs during the run; null = the run has no OSDs.</summary>
     public DeviceWork? Devices { get; init; }
 
+    /// <summary>Null if the OSDs have not told their counts.</summary>
+    public KernelWork? Kernel { get; init; }
+
     /// <summary>Time of the requests by stage; empty if none went to OSDs.</summary>
     public IReadOnlyList<BenchStage> Stages { get; init; } = [];
 
@@ -68,6 +71,7 @@ internal sealed record BenchResult
                 string.Create(plain, $"  devices: {written:0.00} bytes written per byte, all replicas together"));
         }
         if (Devices is not null) { output.WriteLine($"  {Devices.Describe(Operations)}"); }
+        if (Kernel is not null) { output.WriteLine($"  {Kernel.Describe(Operations)}"); }
         if (Seed is ulong seed) { output.WriteLine(string.Create(plain, $"  seed: {seed}")); }
         if (VerifiedBlocks is long blocks)
         {
@@ -99,6 +103,7 @@ internal sealed record BenchResult
         json.WriteNumber("cpu_processes", CpuProcesses);
         if (WrittenPerByte is double written) { json.WriteNumber("device_bytes_per_byte", Rounded(written)); }
         Devices?.WriteJson(json, Operations);
+        Kernel?.WriteJson(json, Operations);
         json.WriteNumber("operations", Operations);
         json.WriteNumber("bytes", Bytes);
         json.WriteNumber("seconds", Rounded(Nanos / 1e9));

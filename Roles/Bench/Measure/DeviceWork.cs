@@ -60,6 +60,7 @@ internal sealed record DeviceWork(IReadOnlyList<DeviceCounts> Shards, string? Wh
             WrittenBytes = now.WrittenBytes - then.WrittenBytes,
             DurableWrites = now.DurableWrites - then.DurableWrites,
             Flushes = now.Flushes - then.Flushes,
+            Kernel = now.Kernel is null || then.Kernel is null ? null : KernelWork.Between(then.Kernel, now.Kernel),
         })]);
 
         static long Start(DeviceCounts counts) => counts.StartedNanos;

@@ -10,6 +10,7 @@ internal sealed partial class OsdShard
 {
     private bool _wasLeakStuck;
     private bool _hasMissedRoom;
+    private bool _isLogReserved;
     private ObjectTidier? _tidier;
 
     /// <summary>Measures the room of the device; called with every report.</summary>
@@ -52,7 +53,8 @@ internal sealed partial class OsdShard
     {
         _hasMissedRoom = Part.MeasureRoom().MissingBytes > 0;
         Errno status = Part.Reserve(0, Layout.DataOffset);
-        if (status == Errno.None) { return; }
+        _isLogReserved = status == Errno.None;
+        if (_isLogReserved) { return; }
         Log.Warn($"shard {Index}: {Layout.DataOffset / Units.MiB} MiB for its log are not reserved "
             + (status == Errno.NoSpace ? "on the file system, which has less than twice as much free"
                 : "because the file system cannot do that")

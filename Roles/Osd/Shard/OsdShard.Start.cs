@@ -127,6 +127,7 @@ internal sealed partial class OsdShard
     {
         if (Objects.Rebuild.PagesLeft + Objects.History.Rebuild.Left > 0) { RebuildAsync().Start(); }
         SharedLog.StartCleaner(Host, Mover);
+        if (_isLogReserved) { SharedLog.StartPrewriting(); }
         Reactor.AddIterationHook(this);
         Reactor.Buffers.AddReclaimer(Stalls.OnShortage);
         RecallPeers();
@@ -190,7 +191,7 @@ internal sealed partial class OsdShard
     private ShardControl NewControl() => new(
         Identity.Id, Map, Replicas, () => LedPgs, ImageRoom, Digests, Scrubs, Keys, _owner.OnProcessRequest)
     {
-        Probe = new ShardProbe(Reactor, SharedLog, Part, () => _options.Lease && !_options.ClockMayStop),
+        Probe = new ShardProbe(Reactor, SharedLog, Part, Device, () => _options.Lease && !_options.ClockMayStop),
         DescribeReplica = DescribeReplica,
         MapPage = MapPage,
     };

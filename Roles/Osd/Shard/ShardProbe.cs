@@ -10,7 +10,8 @@ namespace Fastblock.Roles.Osd.Shard;
 
 /// <summary>Answers a client's probe, with the figures of this shard's log and device if it asks for them.</summary>
 /// <param name="trustsClock">Tells whether leaders answer reads by their leases.</param>
-internal sealed class ShardProbe(Reactor reactor, DiskLog log, DevicePartition part, Func<bool> trustsClock)
+internal sealed class ShardProbe(
+    Reactor reactor, DiskLog log, DevicePartition part, IBlockDevice device, Func<bool> trustsClock)
 {
     public ControlReply Answer(ProbeRequest request)
     {
@@ -33,8 +34,20 @@ internal sealed class ShardProbe(Reactor reactor, DiskLog log, DevicePartition p
                 WrittenBytes = part.BytesWritten,
                 DurableWrites = part.DurableWrites,
                 Flushes = part.Flushes,
+                Kernel = reactor.Source is UringEventSource ring ? CountsOf(ring, device.ReadDiskStats()) : null,
             };
         }
         return reply;
     }
+
+    private static KernelCounts CountsOf(UringEventSource ring, DiskStats? disk) => new()
+    {
+        Sends = ring.Sends,
+        RingEntries = ring.Entries,
+        Disk = disk?.Disk ?? "",
+        DiskReads = disk?.Reads ?? 0,
+        DiskWrites = disk?.Writes ?? 0,
+        DiskWrittenBytes = disk?.WrittenBytes ?? 0,
+        DiskFlushes = disk?.Flushes ?? 0,
+    };
 }

@@ -19,9 +19,12 @@ internal sealed unsafe partial class ObjectMover
         moveOf.Fill(-1);
         for (int i = 0; i < _moveCount; i++) { moveOf[_moves[i].Block] = (short)i; }
         // A slot with a few new blocks is copied only for clients that have read the object in large requests.
-        int pieces = onode->Gather is GatherHint.Wanted ? 2 : Math.Max(2, _options.BlocksPerAu / 2);
+        int pieces = onode->Gather >= GatherHint.Wanted ? 2 : Math.Max(2, _options.BlocksPerAu / 2);
+        // Under load it waits for an idle time even then.
+        bool leavesSome = onode->Gather is GatherHint.Hot && !_store.LoadWatch.IsIdle();
+        if (leavesSome) { pieces = Math.Max(2, _options.BlocksPerAu / 4); }
         bool isNeeded = _kind is MoveKind.Compact && (IsSparse(onode->Crcs) || IsSparse(onode->Places));
-        if (_kind is MoveKind.Gather) { onode->Gather = GatherHint.Done; }
+        if (_kind is MoveKind.Gather) { onode->Gather = leavesSome ? GatherHint.Wanted : GatherHint.Done; }
         for (int slot = 0; slot < fold.Slots.Length; slot++)
         {
             int first = slot * _options.BlocksPerAu;

@@ -14,7 +14,8 @@ namespace Fastblock.Storage.Objects.Move;
 /// <item>Gather: slots that are in pieces get whole units, while the shard is idle.</item>
 /// <item>Compact: sparse units are emptied if whole ones are scarce or vacancies are many, while the shard is
 /// idle.</item>
-/// </list></summary>
+/// </list>
+/// The <see cref="HotObjects"/> are gathered first, and under load, too. That gets a thirtieth of the time.</summary>
 internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
 {
     /// <summary>Maximum number of objects that are looked at before other work has its turn.</summary>
@@ -24,6 +25,9 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     /// for room asks for the next pass in every iteration of the reactor.</summary>
     private const long RestNanos = 10 * Units.NanosPerMilli;
 
+    /// <summary>Rest after a gathering under load, as a multiple of its duration. Shards may share a disk.</summary>
+    private const int RestFactor = 29;
+
     private readonly List<uint> _chosen = [];
 
     /// <summary>First object that an interrupted pass has not reached, by kind. The next pass begins there, or a large
@@ -32,6 +36,9 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     private readonly uint[] _resumesAt = new uint[(int)MoveKind.Compact + 1];
 
     private bool _isStopped;
+
+    /// <summary>Earliest time of the next gathering under load.</summary>
+    private long _restsUntilNanos = long.MinValue;
 
     /// <summary><see cref="ObjectStore.GatherChanges"/> when the last complete gathering began.</summary>
     private long _gatheredChanges = -1;
@@ -47,7 +54,7 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     /// <summary>Starts a pass if one is due. Called about once a second, and when room is short.</summary>
     public void Look()
     {
-        if (IsRunning || Due() is MoveKind.Home) { return; }
+        if (IsRunning || (Due() is MoveKind.Home && !IsHotDue(out _))) { return; }
         IsRunning = true;
         RunAsync().Start();
     }
@@ -60,7 +67,9 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     }
 
     /// <summary>True if an object may be copied now.</summary>
-    private bool MayCopy() => store.LoadWatch.IsIdle() && store.Budget.Lendable >= store.Options.BlocksPerObject;
+    private bool MayCopy() => store.LoadWatch.IsIdle() && HasRoomForCopy;
+
+    private bool HasRoomForCopy => store.Budget.Lendable >= store.Options.BlocksPerObject;
 
     /// <summary>True if less than an eighth of what is free lies in whole units.</summary>
     private bool AreUnitsScarce => store.Budget.InFreeUnits * 7 < store.Blobs.Vacancies
@@ -68,13 +77,22 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
 
     private bool HasHiddenBlocks => store.History.Keeper.HidingObjects > 0;
 
-    private bool MayGoOn(MoveKind kind) => !_isStopped && !store.IsDisposed && store.WritesOnce
-        && !store.Blobs.IsIncomplete && store.Records.HasRoomToSpare && kind switch
-        {
-            MoveKind.Fold => (store.Onodes.PatchCount > 0 && store.FoldsEarly) || HasHiddenBlocks,
-            MoveKind.Gather => MayCopy() && !AreUnitsScarce,
-            _ => MayCopy(),
-        };
+    private bool MayMove => !_isStopped && !store.IsDisposed && store.WritesOnce && !store.Blobs.IsIncomplete
+        && store.Records.HasRoomToSpare;
+
+    private bool MayGoOn(MoveKind kind) => MayMove && kind switch
+    {
+        MoveKind.Fold => (store.Onodes.PatchCount > 0 && store.FoldsEarly) || HasHiddenBlocks,
+        MoveKind.Gather => MayCopy() && !AreUnitsScarce,
+        _ => MayCopy(),
+    };
+
+    /// <summary>True if a hot object should be gathered. Folds come first, since writes may wait for them.</summary>
+    private bool IsHotDue(out uint number)
+    {
+        number = 0;
+        return MayMove && store.Hot.TryPeek(out number) && HasRoomForCopy && !AreUnitsScarce && !MayGoOn(MoveKind.Fold);
+    }
 
     /// <returns>The pass that is due; Home = none.</returns>
     private MoveKind Due()
@@ -105,8 +123,11 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     {
         // The caller may be in the middle of an append.
         await store.Reactor.Delay(1);
-        for (MoveKind kind; (kind = Due()) is not MoveKind.Home;)
+        while (true)
         {
+            while (IsHotDue(out uint hot)) { await GatherHotAsync(hot); }
+            MoveKind kind = Due();
+            if (kind is MoveKind.Home) { break; }
             long changes = store.GatherChanges;
             bool hasWork = kind is not MoveKind.Compact || store.Blobs.ChooseSparse(UnitsToEmpty());
             Errno status = hasWork ? await PassAsync(kind) : Errno.None;
@@ -146,6 +167,24 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
         return result;
     }
 
+    /// <summary>Gathers the object, or spends a short part of the rest that must come first.</summary>
+    private async ReactorTask GatherHotAsync(uint number)
+    {
+        long began = store.Reactor.NowNanos;
+        if (began < _restsUntilNanos && !store.LoadWatch.IsIdle())
+        {
+            await store.Reactor.Delay(Math.Min(RestNanos, _restsUntilNanos - began));
+            return;
+        }
+        Reached.Mark("objects: a hot object is gathered");
+        _chosen.Clear();
+        _chosen.Add(number);
+        Errno status = await mover.TidyAsync(_chosen, MoveKind.Gather);
+        if (status is not Errno.Busy && !store.IsDisposed) { store.Hot.Remove(number); }
+        _restsUntilNanos = store.Reactor.NowNanos + (RestFactor * (store.Reactor.NowNanos - began));
+        await store.Reactor.Delay(status is Errno.None ? 1 : ObjectStore.RetryNanos);
+    }
+
     /// <summary>Chooses the objects of the next move.</summary>
     /// <returns>Number of the first object that was not looked at.</returns>
     private unsafe uint Choose(MoveKind kind, uint first)
@@ -166,7 +205,7 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
         if (kind is MoveKind.Fold) { return onode->HidesBlocks || (onode->PatchCount > 0 && store.FoldsEarly); }
         if (kind is MoveKind.Compact) { return onode->Crcs.Exists || onode->PatchCount > 0; }
         int single = onode->PatchCount + onode->OverlayCount - (onode->OverlaySlots * store.Options.BlocksPerAu);
-        return onode->Gather is GatherHint.Wanted
+        return onode->Gather is GatherHint.Wanted or GatherHint.Hot
             || (onode->Gather is GatherHint.Unknown
             && (onode->Places.Exists || single > store.Options.BlocksPerAu / 4));
     }

@@ -17,6 +17,9 @@ internal interface IObjectRecords
     /// <summary>True if records that nothing waits for may be written.</summary>
     bool HasRoomToSpare => true;
 
+    /// <summary>Number of writes that the log has handed to the device, for whomever.</summary>
+    long LogWrites => 0;
+
     /// <summary>Empties the batch.</summary>
     void Begin();
 

@@ -19,6 +19,8 @@ internal sealed class KvObjectRecords(KvStore store) : IObjectRecords
 
     public bool HasRoomToSpare => store.HasRoomToSpare;
 
+    public long LogWrites => store.LogWrites;
+
     public void Begin()
     {
         _batch.Clear();

@@ -11,4 +11,7 @@ internal enum GatherHint : byte
 
     /// <summary>A large read of a client has found the object in pieces.</summary>
     Wanted,
+
+    /// <summary>The object is among the <see cref="HotObjects"/>.</summary>
+    Hot,
 }

@@ -87,6 +87,9 @@ internal unsafe struct Onode : ISortedNode<ObjectKey, Onode>
 
     public GatherHint Gather;
 
+    /// <summary>Kept by <see cref="HotObjects"/>.</summary>
+    public byte ExtraRequests;
+
     /// <summary>True if the record is in use, false if it is free.</summary>
     public bool Live;
 

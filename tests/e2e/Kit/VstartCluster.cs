@@ -36,9 +36,13 @@ internal sealed class VstartCluster : IDisposable
     /// <summary>As NBD clients name the export vol/demo.</summary>
     public string NbdUri => $"nbd+unix:///vol/demo?socket={NbdSocket}";
 
-    public static VstartCluster Start(params string[] options)
+    public static VstartCluster Start(params string[] options) =>
+        StartIn(Directory.CreateTempSubdirectory("fb"), options);
+
+    /// <param name="folder">Is deleted with the cluster.</param>
+    public static VstartCluster StartIn(DirectoryInfo folder, params string[] options)
     {
-        string directory = Path.Combine(Directory.CreateTempSubdirectory("fb").FullName, "c");
+        string directory = Path.Combine(folder.FullName, "c");
         VstartCluster cluster = new(directory,
             ["vstart", "--dir", directory, "--no-bench", "--detach", "--nbd-port", "0", .. options], _ => []);
         try

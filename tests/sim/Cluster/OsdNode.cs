@@ -63,6 +63,7 @@ internal sealed class OsdNode : ISimNode
         DiskBytes = isSmall ? draw.SmallDiskBytes : 96 * Units.MiB;
         _disk = Host.AddDisk(DiskBytes);
         _disk.HasWriteCache = _storeDraw % 7 < 4;
+        _disk.GainsByPrewrites = Mix.Bits(scenario.World.Seed) % 4 == 1;
         _device = GroupsScenario.NewGuid(prng);
     }
 

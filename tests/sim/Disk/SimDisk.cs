@@ -71,6 +71,8 @@ internal sealed partial class SimDisk
     /// <summary>What the disk tells the product. Writes that are not durable can be lost either way.</summary>
     public bool HasWriteCache { get; set; } = true;
 
+    public bool GainsByPrewrites { get; set; }
+
     /// <summary>Gets the offset of each request that is served, except flushes.</summary>
     public Action<long>? OnRequest { get; set; }
 
@@ -176,10 +178,25 @@ internal sealed partial class SimDisk
             case IoKind.Flush:
                 FlushUpTo(flushUpTo);
                 return Errno.None;
+            case IoKind.Prewrite:
+                return Prewrite(offsetBytes, request.LengthBytes, request.Durable);
             default:
                 Discard(offsetBytes, request.LengthBytes);
                 return Errno.None;
         }
+    }
+
+    /// <summary>Writes zeros, also where a file system would find that needless.</summary>
+    internal Errno Prewrite(long offsetBytes, int lengthBytes, bool durable)
+    {
+        if (!TryTakePlaces(offsetBytes, lengthBytes)) { return Errno.NoSpace; }
+        ulong sequence = ++_sequence;
+        byte[] zeros = new byte[Units.BlockBytes];
+        for (int block = BlockOf(offsetBytes); block < BlockOf(offsetBytes + lengthBytes); block++)
+        {
+            if (Newest(block) != null) { Put(block, SimBlocks.Pack(zeros), sequence, durable); }
+        }
+        return Errno.None;
     }
 
     internal void OnProcessEnded(bool powerCut)

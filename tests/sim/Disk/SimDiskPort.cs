@@ -45,6 +45,8 @@ internal sealed class SimDiskPort : IBlockDevice
 
     public bool HasWriteCache => _disk.HasWriteCache;
 
+    public bool GainsByPrewrites => _disk.GainsByPrewrites;
+
     /// <summary>Requests not completed yet.</summary>
     public int UnderWay => _underWay.Count;
 
@@ -78,7 +80,12 @@ internal sealed class SimDiskPort : IBlockDevice
         foreach (Operation operation in _underWay)
         {
             operation.IsCancelled = true;
-            if (operation.Request.Kind != IoKind.Write || operation.SubmittedAt > _disk.World.Now) { continue; }
+            if (operation.SubmittedAt > _disk.World.Now) { continue; }
+            if (operation.Request is { Kind: IoKind.Prewrite } prewrite)
+            {
+                _ = _disk.Prewrite(_offsetBytes + prewrite.OffsetBytes, prewrite.LengthBytes, durable: false);
+            }
+            if (operation.Request.Kind != IoKind.Write) { continue; }
             _disk.ArriveInPart(operation.Request, _offsetBytes + operation.Request.OffsetBytes,
                 operation.Early, powerCut);
         }

@@ -60,6 +60,8 @@ internal static class CoverageMarks
         "log: lost batches reported",
         "log: torn tail cut off",
         "log: wrapped",
+        "log: a free segment is prewritten",
+        "objects: free units are prewritten",
         "objects: a block gets a new place",
         "objects: a block overwrites its own page",
         "objects: a large write stays where it was written",

@@ -81,6 +81,12 @@ internal sealed unsafe class CrashDevice : IBlockDevice, IRunnable
 
     public bool HasWriteCache { get; set; } = true;
 
+    public bool GainsByPrewrites { get; set; }
+
+    /// <summary>Prewrites submitted so far. They count as writes, too, and reach the medium as late as they can.
+    /// </summary>
+    public int Prewrites { get; private set; }
+
     /// <summary>The medium itself, for damaging it. Only meaningful when everything is flushed.</summary>
     public Span<byte> Media => _media;
 
@@ -91,6 +97,7 @@ internal sealed unsafe class CrashDevice : IBlockDevice, IRunnable
         if (IsCut) { return; }
         _number++;
         if (request.Kind is IoKind.Write) { Record(request); }
+        if (request.Kind is IoKind.Prewrite) { (Writes, Prewrites) = (Writes + 1, Prewrites + 1); }
         _underWay.Add((request, _number));
         if (Writes >= CutAtWrite)
         {
@@ -126,7 +133,14 @@ internal sealed unsafe class CrashDevice : IBlockDevice, IRunnable
                     .CopyTo(media.AsSpan((int)(sector * Units.SectorBytes)));
             }
         }
-        return new CrashDevice(reactor, _prng.Fork(), media);
+        foreach ((IoRequest prewrite, _) in _underWay.FindAll(one => one.Request.Kind is IoKind.Prewrite))
+        {
+            for (int at = 0; at < prewrite.LengthBytes; at += Units.SectorBytes)
+            {
+                if (_prng.Chance(500_000)) { media.AsSpan((int)prewrite.OffsetBytes + at, Units.SectorBytes).Clear(); }
+            }
+        }
+        return new CrashDevice(reactor, _prng.Fork(), media) { GainsByPrewrites = GainsByPrewrites };
     }
 
     void IRunnable.Run()
@@ -179,6 +193,9 @@ internal sealed unsafe class CrashDevice : IBlockDevice, IRunnable
                 break;
             case IoKind.Flush:
                 foreach (Pending done in _writes.FindAll(w => w.Completed && w.Number < number)) { Settle(done); }
+                break;
+            case IoKind.Prewrite:
+                Settle(new Pending(request, ++_number, request.OffsetBytes, new byte[request.LengthBytes]));
                 break;
             case IoKind.Read:
                 Read(request);

@@ -131,6 +131,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
             HashedBelowBytes = 4 * Units.BlockBytes,
             MaxWritesInFlight = 3,
             WriteSlots = 6,
+            WritesPerPrewrite = 2,
             MaxWriteBytes = 32 * 1024,
             CacheBytes = 64 * 1024,
             CacheEntries = 64,
@@ -162,6 +163,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
         _tidier = new ObjectTidier(Store, Mover);
         Store.OnRoomWanted = Tend;
         Log.StartCleaner(this, Mover);
+        Log.StartPrewriting();
         return true;
     }
 

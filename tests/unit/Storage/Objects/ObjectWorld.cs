@@ -195,11 +195,12 @@ internal sealed class ObjectWorld : IDisposable
     public ulong StampOf(PgId group, ObjectId obj, int block) => _model.GetValueOrDefault((group, obj, block));
 
     /// <summary>Starts a read; it is checked against the model of this moment when it completes.</summary>
-    public TestRead StartRead(PgId group, ObjectId obj, int first, int blocks)
+    public TestRead StartRead(PgId group, ObjectId obj, int first, int blocks, bool isOfClient = false)
     {
         if (!_idleReads.TryPop(out TestRead? read)) { read = new TestRead(); }
         read.Begin();
         read.Prepare(group, obj, first, blocks, TestRead.Rent(_buffers, blocks));
+        read.IsOfClient = isOfClient;
         read.Expected.Clear();
         for (int b = 0; b < blocks; b++) { read.Expected.Add(StampOf(group, obj, first + b)); }
         _reads.Add(read);

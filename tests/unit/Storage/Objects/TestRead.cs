@@ -15,6 +15,10 @@ internal sealed class TestRead : ObjectRead
     /// <summary>Stamp of each block; 0 = hole.</summary>
     public List<ulong> Expected { get; } = [];
 
+    public bool IsOfClient { get; set; }
+
+    protected internal override bool IsForClient => IsOfClient;
+
     protected override void OnCompleted(Errno status)
     {
         Result = status;
