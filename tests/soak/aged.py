@@ -52,16 +52,18 @@ def age(cluster: Vstart) -> None:
 
 def measure_writer(cluster: Vstart, depth: int, rounds: range) -> None:
     ratios = []
+    alone = write(cluster, depth, 2)
     for number in rounds:
-        alone = write(cluster, depth, 2)
         read(cluster, number * ROUND_MIB)
-        before = cluster.metrics(GATHERED)
-        beside = write(cluster, depth, 2)
-        if cluster.metrics(GATHERED) == before:
-            sys.exit("nothing was gathered under load")
-        while (now := cluster.metrics(GATHERED)) != before:
-            before, after = now, write(cluster, depth, 2)
-        ratios.append(2 * beside / (alone + after))
+        beside = [write(cluster, depth, 1)]
+        # The last objects may lie on one OSD, while the others are done.
+        while cluster.metrics(GATHERED)[0] < (number - 0.2) * ROUND_MIB * MIB:
+            if len(beside) == 60:
+                sys.exit("what was read has not been gathered within a minute")
+            beside.append(write(cluster, depth, 1))
+        write(cluster, depth, 1)
+        before, alone = alone, write(cluster, depth, 2)
+        ratios.append(2 * statistics.mean(beside) / (before + alone))
     print(f"a writer at depth {depth} keeps {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})",
           flush=True)
 
