@@ -3,7 +3,7 @@ using Fastblock.Native.Reactor;
 
 namespace Fastblock.Storage.Device;
 
-/// <summary>Sends prewrites one at a time, for at most a twentieth of the time. See docs/design/devices.md,
+/// <summary>Sends prewrites one at a time, for a twentieth of the time. See docs/design/devices.md,
 /// "Prewriting files".</summary>
 internal sealed class Prewriter(Reactor reactor, IBlockDevice device)
 {
@@ -12,6 +12,9 @@ internal sealed class Prewriter(Reactor reactor, IBlockDevice device)
 
     /// <summary>Rest after a prewrite, as a multiple of its duration.</summary>
     private const int RestFactor = 19;
+
+    /// <summary>Limit of that rest, for a device that has hung.</summary>
+    private const long LongestRestNanos = 10 * Units.NanosPerSecond;
 
     private long _restsUntilNanos = long.MinValue;
 
@@ -30,7 +33,8 @@ internal sealed class Prewriter(Reactor reactor, IBlockDevice device)
         // Durable, or its time would leave out what it adds to the next flush.
         operation.Prepare(IoKind.Prewrite, offsetBytes, lengthBytes, durable: true);
         Errno status = await operation.RunAsync(device);
-        (IsRunning, _restsUntilNanos) = (false, reactor.NowNanos + (RestFactor * (reactor.NowNanos - began)));
+        IsRunning = false;
+        _restsUntilNanos = reactor.NowNanos + long.Min(LongestRestNanos, RestFactor * (reactor.NowNanos - began));
         return status is Errno.None;
     }
 }

@@ -48,7 +48,7 @@ internal sealed unsafe class UringFile : IDeviceFile
     public bool IsInMemory { get; private init; }
 
     /// <summary>False for a disk whose writes are durable without a flush. A file system may always have something to
-    /// flush, unless it is in memory.</summary>
+    /// flush, except tmpfs with O_DIRECT.</summary>
     public bool HasWriteCache { get; private init; }
 
     /// <inheritdoc cref="IBlockDevice.GainsByPrewrites"/>

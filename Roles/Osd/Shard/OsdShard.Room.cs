@@ -28,7 +28,7 @@ internal sealed partial class OsdShard
             + $"has {room.FreeBytes / Units.MiB} MiB free: only that much counts as free space of this OSD");
     }
 
-    /// <summary>Lets a store that writes once take back the pages that it has lent, and tidy up while it is idle.
+    /// <summary>Lets a store that writes once take back the pages that it has lent, and tidy up.
     /// Called with every report, and when a write waits for room.</summary>
     private void TendPages()
     {

@@ -28,6 +28,9 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
     /// <summary>Rest after a gathering under load, as a multiple of its duration. Shards may share a disk.</summary>
     private const int RestFactor = 29;
 
+    /// <summary>Limit of that rest, for a device that has hung.</summary>
+    private const long LongestRestNanos = 10 * Units.NanosPerSecond;
+
     private readonly List<uint> _chosen = [];
 
     /// <summary>First object that an interrupted pass has not reached, by kind. The next pass begins there, or a large
@@ -181,7 +184,8 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
         _chosen.Add(number);
         Errno status = await mover.TidyAsync(_chosen, MoveKind.Gather);
         if (status is not Errno.Busy && !store.IsDisposed) { store.Hot.Remove(number); }
-        _restsUntilNanos = store.Reactor.NowNanos + (RestFactor * (store.Reactor.NowNanos - began));
+        long ended = store.Reactor.NowNanos;
+        _restsUntilNanos = ended + Math.Min(LongestRestNanos, RestFactor * (ended - began));
         await store.Reactor.Delay(status is Errno.None ? 1 : ObjectStore.RetryNanos);
     }
 

@@ -64,8 +64,12 @@ public sealed class PrewriteTests
         {
             if (kind is not IoKind.Prewrite || world.IsData(offset)) { return false; }
             Assert.True(places.Add(offset), "a segment is prewritten twice");
-            long oldest = world.OffsetOf(world.Log!.RangeOf(world.Log.OldestSegment).Start);
-            Assert.True(offset != oldest, "a live segment is prewritten");
+            // The oldest segment, and the two that an older superblock may name.
+            for (ulong back = 0; back <= 2; back++)
+            {
+                long needed = world.OffsetOf(world.Log!.RangeOf(world.Log.OldestSegment + Segments - back).Start);
+                Assert.True(offset != needed, "a live segment is prewritten");
+            }
             return false;
         };
         for (int i = 0; world.Log!.HeadSegment < 3 * Segments; i++)
