@@ -13,7 +13,11 @@ class Connection:
     def __init__(self, path: str) -> None:
         self.socket = socket.socket(socket.AF_UNIX)
         self.socket.settimeout(120)
-        self.socket.connect(path)
+        try:
+            self.socket.connect(path)
+        except ConnectionRefusedError:
+            time.sleep(2)  # the socket's file exists a moment before its server listens
+            self.socket.connect(path)
         self.replies = self.socket.makefile("rb")
         self.replies.read(18)
         self.socket.sendall(struct.pack(">I8sII", 3, b"IHAVEOPT", 1, 0))  # the default export, by its name
