@@ -80,7 +80,7 @@ internal sealed unsafe class UringDevice : IBlockDevice
         }
         else if (request.Kind is IoKind.Prewrite)
         {
-            new ExtentCheck(this, request).Start();
+            if (!new ExtentCheck(this, request).TryStartAlone()) { _refused.Add(request, Errno.Again); }
         }
         else
         {
