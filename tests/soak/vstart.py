@@ -120,8 +120,9 @@ class Vstart:
                 for name in sorted(os.listdir(folder)) if name.startswith(role)]
 
     def written(self):
-        """Bytes that the OSDs have handed to their devices, without the zeros of prewrites."""
-        return int(self.metrics("fastblock_osd_device_written_bytes_total")[0])
+        """Bytes that the OSDs have handed to their devices."""
+        return sum(int(re.search(r"^write_bytes: (\d+)", open(f"/proc/{pid}/io").read(), re.M)[1])
+                   for pid in self.pids("osd"))
 
     def ports(self):
         """Where the OSDs have their metrics."""
