@@ -9,8 +9,9 @@ using Xunit.Abstractions;
 namespace Fastblock.Tests.E2e;
 
 /// <summary>Goal: a cluster works over real RDMA, and goes on when that goes away. Method: a monitor, three OSDs and a
-/// verifying client in one guest, each with an address of its own on one soft-RoCE device.</summary>
-[Collection(E2eCollection.Guests)]
+/// verifying client in one guest, each with an address of its own on one soft-RoCE device. The guest needs two
+/// cores, so it runs alone: beside other tests it takes over four times as long, and reaches its time limit.</summary>
+[Collection("kernel")]
 public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
 {
     private const string Config = "/tmp/fastblock.toml";
@@ -31,8 +32,9 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
             RequiredRdmaIsWaitedFor();
             NvmfRdmaSteps.Run(_guest, Config);
         }
-        catch
+        catch (Exception failure)
         {
+            output.WriteLine(failure.ToString()); // the next line throws if the guest has ended
             output.WriteLine(_guest.Try("tail -n 20 /tmp/*.log").Output);
             throw;
         }

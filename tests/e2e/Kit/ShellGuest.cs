@@ -21,6 +21,7 @@ internal abstract class ShellGuest : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fbg").FullName;
     private readonly byte[] _received = new byte[65536];
+    private readonly Stopwatch _age = Stopwatch.StartNew();
     private Process _process;
     private Socket _socket;
     private string _text = "";
@@ -99,7 +100,8 @@ internal abstract class ShellGuest : IDisposable
     protected void Send(string command)
     {
         Assert.DoesNotContain('\n', command);
-        _ = _socket.Send(Encoding.UTF8.GetBytes(command + "\n"));
+        _ = _socket.Send(Encoding.UTF8.GetBytes(command + "\n"), SocketFlags.None, out SocketError error);
+        if (error is not SocketError.Success) { FailAsEnded(); }
     }
 
     [MemberNotNull(nameof(_process), nameof(_socket))]
@@ -132,6 +134,9 @@ internal abstract class ShellGuest : IDisposable
         return text.Length > 0 ? text : File.ReadAllText(Console);
     }
 
+    private void FailAsEnded() => Assert.Fail($"the guest has ended after {_age.Elapsed.TotalSeconds:F0} s\n"
+        + (File.Exists(Console) ? File.ReadAllText(Console) : ""));
+
     private bool TryConnect()
     {
         try
@@ -152,7 +157,7 @@ internal abstract class ShellGuest : IDisposable
         while ((at = _text.IndexOf(end, StringComparison.Ordinal)) < 0)
         {
             int count = _socket.Receive(_received);
-            Assert.True(count > 0, $"the guest has ended\n{(File.Exists(Console) ? File.ReadAllText(Console) : "")}");
+            if (count == 0) { FailAsEnded(); }
             _text += Encoding.UTF8.GetString(_received, 0, count);
         }
         string before = _text[..at];
