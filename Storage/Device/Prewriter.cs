@@ -23,7 +23,7 @@ internal sealed class Prewriter(Reactor reactor, IBlockDevice device)
     public bool MayStart => !IsRunning && reactor.NowNanos >= _restsUntilNanos && device.GainsByPrewrites;
 
     /// <summary>Prewrites a range. The caller keeps all other requests away from it until the task ends.</summary>
-    /// <returns>False if the range may still lack storage. That is no error: a prewrite is only a hint.</returns>
+    /// <returns>False if the range may still lack storage. After an I/O error, the next write fails, too.</returns>
     public async ReactorTask<bool> RunAsync(long offsetBytes, int lengthBytes)
     {
         Invariant.Require(MayStart && lengthBytes <= PieceBytes);

@@ -126,6 +126,11 @@ internal sealed unsafe class UringDevice : IBlockDevice
         if (request.Kind is IoKind.Discard) { status = OutcomeOfDiscard(status); }
         // A pulled disk must not count as a full one: that would make every leader refuse the writes of its clients.
         if (status is Errno.NoSpace && _file.HasShrunk) { status = Errno.Io; }
+        if (request.Kind is IoKind.Prewrite && status is not (Errno.None or Errno.NoSpace or Errno.QuotaExceeded))
+        {
+            _file.HasFailedSync = true;
+        }
+        if (_file.HasFailedSync && request.Kind is IoKind.Write or IoKind.Flush) { status = Errno.Io; }
         if (InFlight < _queueDepth && _waiting.TryPopFront(out IoRequest? next)) { Start(next); }
         if (request.Kind is IoKind.Write && _withoutRoom.Takes(request, status)) { return; }
         if (_flushes is not null && request.Durable && status is Errno.None) { _flushes.Add(request); }
@@ -253,6 +258,7 @@ internal sealed unsafe class UringDevice : IBlockDevice
                     sqe->Length = Libc.FALLOC_FL_PUNCH_HOLE | Libc.FALLOC_FL_KEEP_SIZE;
                     break;
                 case IoKind.Prewrite:
+                    sqe->Fd = device._file.PrewriteFd;
                     sqe->Opcode = UringOp.Write;
                     sqe->Offset = (ulong)(_request.OffsetBytes + _doneBytes);
                     if (_request.Durable) { sqe->OpFlags = Libc.RWF_DSYNC; }

@@ -52,7 +52,11 @@ internal sealed unsafe class UringFile : IDeviceFile
     public bool HasWriteCache { get; private init; }
 
     /// <inheritdoc cref="IBlockDevice.GainsByPrewrites"/>
-    public bool GainsByPrewrites { get; private init; }
+    public bool GainsByPrewrites => PrewriteFd >= 0;
+
+    /// <summary>The file, opened a second time; -1 = it takes no prewrites. Linux reports a failed write-back once to
+    /// each open file, and the sync of a prewrite must not take that report from a flush.</summary>
+    internal int PrewriteFd { get; private init; }
 
     public string Kind => IsDirect ? "O_DIRECT" : "the page cache: this file system has no O_DIRECT";
 
@@ -69,6 +73,14 @@ internal sealed unsafe class UringFile : IDeviceFile
     }
 
     private bool _isWithoutRoom;
+
+    /// <summary>True once a prewrite has had an I/O error. The disk may have lost other writes from its cache
+    /// during that sync, so no later write or flush may succeed.</summary>
+    internal bool HasFailedSync
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>True if a block device is smaller than it was. The kernel gives a disk that was pulled the size 0, and
     /// answers writes to it with "no space".</summary>
@@ -147,7 +159,8 @@ internal sealed unsafe class UringFile : IDeviceFile
                 && status.Sectors * Units.SectorBytes >= size,
             IsInMemory = isInMemory,
             HasWriteCache = !isDirect || !(isBlockDevice ? WritesThrough(fd) : isInMemory),
-            GainsByPrewrites = !isBlockDevice && isDirect && FileRoom.OverwritesInPlace(fd),
+            PrewriteFd = !isBlockDevice && isDirect && !isReadOnly && FileRoom.OverwritesInPlace(fd)
+                ? Libc.open($"/proc/self/fd/{fd}", Libc.O_RDWR | Libc.O_DIRECT | Libc.O_CLOEXEC, 0) : -1,
         };
         whyNot = "";
         return Errno.None;
@@ -191,6 +204,7 @@ internal sealed unsafe class UringFile : IDeviceFile
     {
         if (_fd < 0) { return; }
         Cache?.Dispose();
+        if (GainsByPrewrites) { _ = Libc.close(PrewriteFd); }
         _ = Libc.close(_fd);
         _fd = -1;
     }

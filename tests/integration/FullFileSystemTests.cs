@@ -109,9 +109,29 @@ public sealed class FullFileSystemTests : IDisposable
 
         Fill(Path.Combine(Mount, "ballast"));
         Assert.False(Prewrite(2 * Piece));
-        Assert.Equal(0, device.WithoutRoom);
+        Assert.Equal((0, Errno.None), (device.WithoutRoom, rig.Run(device.FlushAsync())));
 
         bool Prewrite(long at) => rig.Run(new Prewriter(rig.Reactor, device).RunAsync(at, Piece));
+    }
+
+    [Needs("mount", "umount", "mkfs.ext4", "chattr")]
+    public void After_a_prewrite_has_had_an_error_no_write_or_flush_of_any_shard_succeeds()
+    {
+        MakeFileSystem(32);
+        using UringRig rig = new();
+        string path = Path.Combine(Mount, "device");
+        Assert.Equal(Errno.None, UringFile.TryCreate(path, DeviceBytes));
+        Assert.Equal(Errno.None, UringFile.TryOpen(path, out UringFile? file, out _));
+        using UringFile opened = file!;
+        UringDevice one = new(rig.Reactor, opened), other = new(rig.Reactor, opened);
+        Shell.RunOrSkip("chattr", "+i", path);
+        Assert.False(rig.Run(new Prewriter(rig.Reactor, one).RunAsync(0, Prewriter.PieceBytes)));
+        _ = Shell.Run("chattr", "-i", path).Ok();
+
+        using AlignedMemory block = new(Units.BlockBytes);
+        Assert.Equal(Errno.Io, rig.Run(other.FlushAsync()));
+        Assert.Equal(Errno.Io, rig.Run(block.Request(IoKind.Write, 0, 0, Units.BlockBytes).RunAsync(other)));
+        Assert.Equal(Errno.None, rig.Run(block.Request(IoKind.Read, 0, 0, Units.BlockBytes).RunAsync(other)));
     }
 
     [Needs("mount", "umount")]

@@ -82,7 +82,7 @@ public sealed class PrewriteTests
     }
 
     [Fact]
-    public void A_failed_prewrite_fails_no_write_and_its_units_do_not_count_as_stored()
+    public void The_units_of_a_failed_prewrite_do_not_count_as_stored()
     {
         using LoggedObjectWorld world = New(6);
         int failed = 0;
