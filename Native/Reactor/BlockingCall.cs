@@ -8,21 +8,19 @@ namespace Fastblock.Native.Reactor;
 /// and brings the result back.</summary>
 internal abstract class BlockingCall(Reactor reactor) : IRunnable
 {
-    private const int SmallStackBytes = 256 * 1024;
-
     [ThreadStatic]
     private static bool _isFree;
 
     public void Start() => ThreadPool.UnsafeQueueUserWorkItem(static call => call.Work(), this, preferLocal: false);
 
-    /// <summary>Starts an optional call on a small thread of its own. The thread pool takes several large stacks, and
-    /// ends the process if a limit on memory or tasks refuses one.</summary>
+    /// <summary>Starts an optional call on a thread of its own. The thread pool ends the process if a limit on
+    /// memory or tasks refuses it a thread.</summary>
     /// <returns>False if no thread could be started.</returns>
     public bool TryStartAlone()
     {
         try
         {
-            new Thread(Work, SmallStackBytes) { IsBackground = true }.UnsafeStart();
+            new Thread(Work) { IsBackground = true }.UnsafeStart();
             return true;
         }
         catch (OutOfMemoryException)

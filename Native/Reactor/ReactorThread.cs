@@ -9,6 +9,9 @@ namespace Fastblock.Native.Reactor;
 /// (which only its owner can do properly).</summary>
 internal sealed class ReactorThread
 {
+    /// <summary>Larger than the default of fastblock.csproj: completions nest, and keep buffers on the stack.</summary>
+    private const int StackBytes = 8 * (int)Units.MiB;
+
     private readonly Reactor _reactor;
     private readonly Thread _thread;
     private readonly int? _core;
@@ -19,7 +22,7 @@ internal sealed class ReactorThread
     {
         _reactor = reactor;
         _core = core;
-        _thread = new Thread(Run) { Name = name, IsBackground = true };
+        _thread = new Thread(Run, StackBytes) { Name = name, IsBackground = true };
     }
 
     public Reactor Reactor => _reactor;
