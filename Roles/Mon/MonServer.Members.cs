@@ -286,7 +286,9 @@ internal sealed partial class MonServer
     {
         ControlReply reply =
             await _dialer.AskMonAsync(mon.Address, JoinRequest(), _reactor.NowNanos + Units.NanosPerSecond);
-        if (reply.Text != NodeKeys.Dismissal(Id.Value) || !_leadership.IsRunning || _hasToldSecondMap) { return; }
+        if (reply.Text != NodeKeys.Dismissal(Id.Value)) { return; }
+        _facts.MonsGoneAlone[mon.Id.Value] = _reactor.NowNanos;
+        if (!_leadership.IsRunning || _hasToldSecondMap) { return; }
         _hasToldSecondMap = true;
         _log.Error($"mon.{mon.Id.Value} has gone on alone, so the cluster has two maps: stop one of the two sides");
     }

@@ -24,6 +24,11 @@ internal sealed class HealthCode
         + "clients go on; one that is lost for good is removed ('fastblock mon rm', or 'fastblock host rm'); "
         + "replace it with 'fastblock mon add', or join a host with a new token");
 
+    public static readonly HealthCode MonSplitBrain = new("MON_SPLIT_BRAIN", HealthLevel.HealthErr,
+        "{0} [monitor has|monitors have] gone on alone, so the cluster has two maps",
+        "run 'fastblock status' with --mon for each side, and keep the side that shows the OSDs up; back the other "
+        + "side up, and stop it; 'fastblock mon rm' would only hide the second map");
+
     public static readonly HealthCode MonStoreOld = new("MON_STORE_OLD", HealthLevel.HealthErr,
         "the monitors' store is older than the cluster, and nothing is served from it",
         "'fastblock mon recover' takes the newest map over from the OSDs; running clients continue meanwhile");

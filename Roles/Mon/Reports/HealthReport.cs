@@ -30,7 +30,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
     public async ReactorTask<HealthResult> MakeAsync(MapView view, long nowNanos)
     {
         HealthResult result = new();
-        CheckMons(result);
+        CheckMons(result, nowNanos);
         CheckOsds(result);
         OutlierHealth outliers = new(facts, upkeep, _conditions);
         foreach ((HealthCode code, List<string> details) in await outliers.FindAsync(view, nowNanos))
@@ -71,9 +71,10 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         return result;
     }
 
-    private void CheckMons(HealthResult result)
+    private void CheckMons(HealthResult result, long nowNanos)
     {
-        List<string> away = [], members = [], changing = [];
+        const long AloneNanos = 30 * Units.NanosPerSecond; // outlasts some lost probes
+        List<string> away = [], alone = [], members = [], changing = [];
         foreach (MonStatus mon in facts.Mons)
         {
             string text = $"mon.{mon.Id} at {mon.Address}";
@@ -84,7 +85,12 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             }
             members.Add(text);
             if (!mon.InQuorum) { away.Add(text); }
+            if (facts.MonsGoneAlone.TryGetValue(mon.Id, out long at) && nowNanos - at < AloneNanos)
+            {
+                alone.Add(text);
+            }
         }
+        AddItem(result, HealthCode.MonSplitBrain, alone);
         AddItem(result, HealthCode.MonDown, away, members.Count);
         AddItem(result, HealthCode.MonEven, members.Count % 2 == 0 ? members : []);
         AddItem(result, HealthCode.MonChanging, changing);

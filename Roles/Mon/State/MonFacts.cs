@@ -47,6 +47,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Makes <see cref="Mons"/> when a decision reads it, which few do; set by the server.</summary>
     public Func<IReadOnlyList<MonStatus>> ListMons { get; set; } = () => [];
 
+    /// <summary>Time at which each member, by id, last answered that it has removed this monitor.</summary>
+    public Dictionary<uint, long> MonsGoneAlone { get; } = [];
+
     /// <summary>Returns the id of this monitor, and the secret half of its key if it has one.</summary>
     public Func<(uint Id, byte[] Secret)> Self { get; init; } = () => (0, []);
 

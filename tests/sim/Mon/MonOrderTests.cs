@@ -108,8 +108,9 @@ public sealed class MonOrderTests
     {
         AuthMode mode = requiresKeys ? AuthMode.AuthRequired : AuthMode.AuthOptional;
         using MonWorld world = Make(1, mons: 3);
-        Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { AuthMode = new() { Mode = mode, Force = true } },
-            asker: MonKeysTests.NewClient(world, "admin", (ulong)AuthRight.Admin)).Status);
+        (SimSeat Seat, MonClient Client) admin = MonKeysTests.NewClient(world, "admin", (ulong)AuthRight.Admin);
+        Assert.Equal(ControlStatus.StatusOk,
+            world.Ask(new() { AuthMode = new() { Mode = mode, Force = true } }, asker: admin).Status);
         world.Sim.RunFor(2 * Second);
         List<MonNode> removed = world.Mons[1..];
         removed.ForEach(mon => mon.CutPower());
@@ -120,6 +121,20 @@ public sealed class MonOrderTests
             .Any(line => line.Contains("two maps", StringComparison.Ordinal)), "their leader warns");
         world.Sim.RunFor(5 * Second);
         Assert.Equal(2, world.Mons.Count(mon => mon.IsLeader));
+
+        // Clients with the survivor's map would show the other side that its store is old.
+        world.Seat.Do(world.Client.Stop);
+        admin.Seat.Do(admin.Client.Stop);
+        admin = world.NewClient("other side", admin.Seat.Transport.Keys, mons: removed);
+        Assert.True(HealthShowsIt());
+        world.Mons[0].CutPower();
+        world.Sim.RunFor(10 * Second);
+        Assert.True(HealthShowsIt());
+        world.Sim.RunFor(30 * Second);
+        Assert.False(HealthShowsIt());
+
+        bool HealthShowsIt() => world.Ask(new() { Health = new() }, asker: admin).HealthResult.Items
+            .Any(item => item.Code == "MON_SPLIT_BRAIN");
     }
 
     [Theory]

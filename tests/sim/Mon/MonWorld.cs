@@ -50,13 +50,14 @@ internal sealed class MonWorld : IDisposable
 
     /// <summary>One more client, on a machine of its own.</summary>
     /// <param name="keys">Null = it has no key.</param>
-    public (SimSeat Seat, MonClient Client) NewClient(string name, IKeyRing? keys, int attemptMillis = 3000)
+    public (SimSeat Seat, MonClient Client) NewClient(string name, IKeyRing? keys, int attemptMillis = 3000,
+        List<MonNode>? mons = null)
     {
         SimSeat seat = Sim.AddHost(name).Start().Seats[0];
         seat.Transport.Keys = keys;
         MonClient client = new(seat.Reactor, seat.Transport, new MonClientOptions
         {
-            Mons = [.. Mons.Select(mon => mon.Address)],
+            Mons = [.. (mons ?? Mons).Select(mon => mon.Address)],
             Instance = new Guid(Sim.Prng.Below(int.MaxValue), 1, 2, 3, 4, 5, 6, 7, 8, 9, 10),
             Cluster = Cluster,
             AttemptNanos = attemptMillis * Units.NanosPerMilli,
