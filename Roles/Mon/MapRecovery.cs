@@ -375,7 +375,9 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         ulong raised = Math.Max(guard.KnownEpoch, Math.Max(_store.Revision, newest.Epoch)) + EpochMargin;
         ulong era = reactor.Prng.Next() | 1;
-        List<(string Key, byte[]? Value)> records = newest.RecordsFor(_store, raised);
+        LeaderTime now = new(reactor.NowNanos, reactor.Clock.WallMillis);
+        List<(string Key, byte[]? Value)> records =
+            newest.RecordsFor(_store, raised, snapshot => facts.Locks.IsLocked(snapshot, now));
         ulong generation = newest.NewestGeneration(_store.Map) + GenerationMargin;
         // First, because the records have to be newer than those that replicas followed.
         Enqueue(() => new MonChanges(_store) { RaiseTo = Sabotage.Is(SabotageKind.EpochNotRaised) ? 0 : raised },

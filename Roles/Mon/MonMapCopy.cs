@@ -148,11 +148,13 @@ internal sealed class MonMapCopy(uint? osd)
 
     /// <summary>Returns the records to put, and with null those to delete.</summary>
     /// <param name="revision">The raised revision of the store.</param>
-    public List<(string Key, byte[]? Value)> RecordsFor(MonStore store, ulong revision)
+    /// <param name="isLocked">Tells whether a snapshot of the store is locked now.</param>
+    public List<(string Key, byte[]? Value)> RecordsFor(MonStore store, ulong revision,
+        Predicate<SnapshotRecord> isLocked)
     {
         RecoveredSnapshots.Complete(_records, _map, store.Map, revision);
         List<(string, byte[]?)> records = [];
-        PurgeDropped(store.Map, records);
+        PurgeDropped(store.Map, records, isLocked);
         foreach ((string key, byte[] value) in _records)
         {
             records.Add((key, key == MapKeys.Cluster ? ClusterFor(store.Map.Cluster!).ToBytes() : value));
@@ -194,13 +196,15 @@ internal sealed class MonMapCopy(uint? osd)
     }
 
     /// <summary>Keeps the images that only the store has as removed ones, so that the PGs free their room. The highest
-    /// ids come first: this store has made those, while the lost monitors have freed the others. An image that has had
-    /// a lock keeps its data and keys.</summary>
-    private void PurgeDropped(ClusterMap store, List<(string, byte[]?)> records)
+    /// ids come first: this store has made those, while the lost monitors have freed the others. An image that has
+    /// a lock keeps its data and keys, and so do its ancestors.</summary>
+    private void PurgeDropped(ClusterMap store, List<(string, byte[]?)> records, Predicate<SnapshotRecord> isLocked)
     {
+        HashSet<ulong> spared = [.. store.Images.Where(one => store.Snapshots.Of(one.Id).Exists(isLocked))
+            .SelectMany(one => one.Ancestors.Select(older => older.Image).Append(one.Id.Value))]; // looked up only
         foreach (ImageInfo image in store.Images.Reverse()
             .Where(one => !_map.TryGetImage(one.Id, out _) && _map.TryGetPool(one.Pool, out _)
-                && !store.Snapshots.Of(one.Id).Exists(snapshot => snapshot.LockedUntilUptimeMs != 0))
+                && !spared.Contains(one.Id.Value))
             .Take(MonLimits.ImagesFreeing - _map.Freeing.Count))
         {
             _records[MapKeys.Image(image.Id)] = (image.EndWriters() with

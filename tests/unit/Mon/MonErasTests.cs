@@ -88,7 +88,7 @@ public sealed class MonErasTests
         }
         Assert.True(copy.TryAdd(page));
         MonChanges changes = new(old.Store);
-        foreach ((string key, byte[]? value) in copy.RecordsFor(old.Store, revision: 1000))
+        foreach ((string key, byte[]? value) in copy.RecordsFor(old.Store, revision: 1000, isLocked: _ => false))
         {
             if (value is null) { changes.Delete(key); } else { changes.Put(key, value); }
         }

@@ -109,7 +109,8 @@ public sealed class LabelTests : SnapFixture
         MonMapCopy copy = MonMapCopy.Of(Mon.Store);
         (ulong snapshot, ulong image) = (Take(Moment("v", A)), Ok(Make(Wish())).ImageCreateResult.Id);
         Ok(Label(A));
-        Assert.Equal([StoreKeys.Labels(A, snapshot), StoreKeys.Labels(image, 0)], copy.RecordsFor(Mon.Store, 1000)
+        Assert.Equal([StoreKeys.Labels(A, snapshot), StoreKeys.Labels(image, 0)],
+            copy.RecordsFor(Mon.Store, 1000, isLocked: _ => false)
             .Select(one => one.Key).Where(key => key.StartsWith("user/", StringComparison.Ordinal)));
     }
 

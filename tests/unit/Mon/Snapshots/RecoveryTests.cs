@@ -184,14 +184,34 @@ public sealed class RecoveryTests : SnapFixture
         Assert.Equal((0, 0), (Of(made).Live.Length, Mon.Map.Snapshots.Count));
     }
 
-    [Fact]
-    public void A_dropped_image_with_a_lock_keeps_its_room()
+    [Theory]
+    [InlineData(Day - 1, 0)]
+    [InlineData(Day, 1)]
+    public void A_dropped_image_with_a_lock_keeps_its_room_unless_that_has_expired(long passed, int freed)
     {
         MonMapCopy copy = Copy(hasRecords: true);
         ulong made = Ok(Mon.CreateImage("made")).ImageCreateResult.Id;
         _ = Take("s", made);
         AllowLocks(Day);
         Ok(Lock("s", Day, made));
+        Pass(passed);
+        Recover(copy);
+        Assert.Equal(freed, Mon.Map.Freeing.Count);
+    }
+
+    [Fact]
+    public void The_dropped_parent_of_a_locked_clone_keeps_its_data()
+    {
+        MonMapCopy copy = Copy(hasRecords: true);
+        ulong parent = Ok(Mon.CreateImage("parent")).ImageCreateResult.Id;
+        ulong based = Take("base", parent);
+        ulong clone = Ok(Mon.Do(new()
+        {
+            ImageCreateShared = new() { Pool = "vol", Name = "x", Parent = new() { Image = parent, Snapshot = based } },
+        })).ImageCreateResult.Id;
+        _ = Take("s", clone);
+        AllowLocks(Day);
+        Ok(Lock("s", Day, clone));
         Recover(copy);
         Assert.Empty(Mon.Map.Freeing);
     }
@@ -212,7 +232,8 @@ public sealed class RecoveryTests : SnapFixture
     private void Recover(MonMapCopy copy)
     {
         MonChanges changes = new(Mon.Store) { RaiseTo = 1000 };
-        foreach ((string key, byte[]? value) in copy.RecordsFor(Mon.Store, changes.RaiseTo))
+        foreach ((string key, byte[]? value) in
+            copy.RecordsFor(Mon.Store, changes.RaiseTo, snapshot => Mon.Facts.Locks.IsLocked(snapshot, Now)))
         {
             if (value is null) { changes.Delete(key); } else { changes.Put(key, value); }
         }
