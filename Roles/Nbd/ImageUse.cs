@@ -12,7 +12,7 @@ namespace Fastblock.Roles.Nbd;
 /// <summary>An image as one process sees it over all its connections (docs/design/front-ends.md, "NBD").
 /// <code>
 /// Reading --first change--> Taking --the image is free, and as the process has read it--> Writing
-///                              +-----otherwise--> Refused: reads go on, and every change fails
+///    ^-------a timeout---------+-----otherwise--> Refused: reads go on, and every change fails
 /// </code></summary>
 internal sealed class ImageUse(ExportContext context, ServedImage image, string name, NbdPeer peer)
     : IImage, IImageFaultListener
@@ -108,18 +108,31 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         catch (OperatorException refusal)
         {
             context.Log.Warn($"process {peer.Pid} cannot write to the image {name}: {refusal.Message}");
+            NoteUnusedGrant();
             await GiveBackAsync();
             _refusal = context.IsStopping ? Errno.ShutDown
                 : refusal.Code is ExitCode.WrongState or ExitCode.Permission ? Errno.ReadOnly : Errno.Io;
-            _stage = Stage.Refused;
+            _stage = refusal.Code is ExitCode.Timeout or ExitCode.NoConnection ? Stage.Reading : Stage.Refused;
         }
         foreach (ImageIo io in _held)
         {
             io.SubmittedNanos = began;
             if (io.IsChange && io.IsTooLate(context.Reactor.NowNanos)) { Fail(io, Errno.Canceled); }
+            else if (io.IsChange && _stage != Stage.Writing) { Fail(io, _refusal); }
             else { Submit(io); }
         }
         _held.Clear();
+    }
+
+    /// <summary>The grant of a failed attempt has changed no data, so it must not count as another writer.</summary>
+    private void NoteUnusedGrant()
+    {
+        if (_writer is { Generation: > 0 and ulong granted } && Seen is { } read
+            && _writer.Info is { Owned: true } owned && owned.OwnerGeneration == granted
+            && owned.ClosedGeneration == read.ClosedGeneration)
+        {
+            Seen = read with { OwnerGeneration = granted, IsOfUnusedGrant = true };
+        }
     }
 
     private async ReactorTask TakeAsync(long deadline)
@@ -140,6 +153,10 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
                 + $"'fastblock image fence {spec}'; then start the program again");
         }
         if (Seen is not null && Seen.OwnerGeneration != before.OwnerGeneration) { throw Outdated(); }
+        if (Seen is { IsOfUnusedGrant: true } && before.ClosedGeneration <= Seen.OwnerGeneration)
+        {
+            Seen = Seen with { ClosedGeneration = before.ClosedGeneration };
+        }
         image.Writer = _writer = context.NewClient(image.Reader.Limiter);
         await context.OpenAsync(_writer, spec, ImageOpenMode.Write, deadline);
         // Commands may have come between the checks and the grant.

@@ -297,19 +297,30 @@ public sealed class NbdAllTests
         Assert.Equal((REP_ERR_POLICY, ""), _bench.Ask(_bench.Connect(), OPT_LIST, []));
     }
 
-    /// <summary>A known fault. A copy must not go on behind a gap, and --timeout promises an answer.</summary>
-    [Fact]
-    public void After_a_first_write_that_has_timed_out_all_writes_of_its_process_fail()
+    [Theory]
+    [InlineData("never", None)]
+    [InlineData("before the grant", EPERM)]
+    [InlineData("after the timeout", EPERM)]
+    public void A_first_write_that_has_timed_out_can_be_repeated_unless_another_client_wrote(string when, uint error)
     {
+        _bench.Change(image => image with { OwnerGeneration = 4, ClosedGeneration = 4 });
         FakeStream stream = _bench.Open();
+        Assert.Equal(None, _bench.Run(stream, CMD_READ));
+        Cluster.LastGeneration = 5;
         Cluster.Script = (_, _, _) => DataStatus.Again;
         AllBench.Begin(stream, CMD_WRITE);
         _bench.Pump();
+        ulong closed = when == "before the grant" ? 5UL : 4;
+        _bench.Change(image => image with { Owned = true, OwnerGeneration = 6, ClosedGeneration = closed });
         _bench.Skip(60 * Units.NanosPerSecond);
         Cluster.Script = null;
         _bench.Pump(500);
-        Assert.NotEqual(None, new NbdReplies().Parse(stream.Sent).Errors[1]);
-        Assert.NotEqual(None, _bench.Run(stream, CMD_WRITE));
+        Assert.Equal((EIO, false), (new NbdReplies().Parse(stream.Sent).Errors[1], Cluster.IsOwnerAlive));
+        if (when == "after the timeout") { Cluster.LastGeneration++; }
+        _bench.Change(image =>
+            image with { Owned = false, OwnerGeneration = Cluster.LastGeneration, ClosedGeneration = 0 });
+        Assert.Equal(error, _bench.Run(stream, CMD_WRITE, fill: 9));
+        Assert.Equal(error == None ? 9 : 0, Cluster.Data[0]);
         _bench.Stop();
     }
 
