@@ -16,7 +16,7 @@ internal static class Tier
     public const string Trait = "Tier", Full = "full";
 
     /// <summary>A class that takes longer is left to the full tier.</summary>
-    public const int SlowSeconds = 10;
+    public const int SlowSeconds = 4;
 
     private const int QuickSeeds = 2;
     private const string Root = "Fastblock.Tests.";
