@@ -280,7 +280,7 @@ internal sealed partial class MonServer
         }
     }
 
-    /// <summary>Only warns: after a mistaken 'mon alone', this group has the better store, and serves the OSDs.
+    /// <summary>Does not exit: after a mistaken 'mon alone', this group has the better store, and serves the OSDs.
     /// </summary>
     private async ReactorTask AskAbsentAsync(MonInfo mon)
     {

@@ -54,4 +54,23 @@ internal static class RequestChecks
         wrong = $"the device belongs to cluster {theirs}, this is cluster {ours}";
         return false;
     }
+
+    /// <summary>Refuses a change on the side of a split brain that has no OSD. It would be lost with that side.
+    /// </summary>
+    public static MonVerdict? WhyNotThisSide(MonFacts facts, long nowNanos)
+    {
+        if (facts.MonsGoneAlone.Count == 0 || facts.OsdReports.HasAny) { return null; }
+        foreach (MonInfo mon in facts.Map.Cluster!.Mons)
+        {
+            if (!facts.HasGoneAlone(mon.Id.Value, nowNanos)) { continue; }
+            if (nowNanos - facts.SinceNanos < facts.Options.OsdDownAfterNanos)
+            {
+                return MonVerdict.Refuse(ControlStatus.StatusAgain, "the cluster has two maps; waiting for an OSD");
+            }
+            return MonVerdict.Refuse(ControlStatus.StatusWrongState, $"mon.{mon.Id.Value} has gone on alone, and no "
+                + $"OSD uses these monitors: repeat the command with --mon {mon.Address}, and see MON_SPLIT_BRAIN in "
+                + "docs/reference/health.md");
+        }
+        return null;
+    }
 }

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Reports;
@@ -138,6 +139,11 @@ internal sealed class RequestDispatcher
         }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
         if (_guard.WhyNot(verdict.Changes, rights) is { } beyond) { return beyond; }
+        if (verdict.Changes is { IsEmpty: false } && caller.Role is not (PeerRole.Osd or PeerRole.Mon)
+            && RequestChecks.WhyNotThisSide(_facts, nowNanos) is { } split)
+        {
+            return split;
+        }
         if (verdict.Changes is { IsEmpty: false } && client != Guid.Empty)
         {
             verdict.Changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,

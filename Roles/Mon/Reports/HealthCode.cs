@@ -27,7 +27,8 @@ internal sealed class HealthCode
     public static readonly HealthCode MonSplitBrain = new("MON_SPLIT_BRAIN", HealthLevel.HealthErr,
         "{0} [monitor has|monitors have] gone on alone, so the cluster has two maps",
         "run 'fastblock status' with --mon for each side, and keep the side that shows the OSDs up; back the other "
-        + "side up, and stop it; 'fastblock mon rm' would only hide the second map");
+        + "side up, repeat the changes that only it has ('fastblock events'), stop it, and erase its monitors' "
+        + "devices; do not follow the advice of MON_DOWN, which would only hide the second map");
 
     public static readonly HealthCode MonStoreOld = new("MON_STORE_OLD", HealthLevel.HealthErr,
         "the monitors' store is older than the cluster, and nothing is served from it",
@@ -120,7 +121,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode HostInTwoRacks = new("HOST_IN_TWO_RACKS", HealthLevel.HealthWarn,
         "{0} host[|s] [has|have] OSDs in different racks",
-        "a machine stands in one rack: 'fastblock osd move ID... --rack NAME'");
+        "a machine stands in one rack: find its OSDs with 'fastblock osd ls', and give them the right one with "
+            + "'fastblock osd move' and --rack");
 
     public static readonly HealthCode OsdOnOtherHost = new("OSD_ON_OTHER_HOST", HealthLevel.HealthWarn,
         "{0} OSD[|s] run[s|] on another machine than the one that [it|they] count[s|] for",
@@ -356,6 +358,8 @@ internal sealed class HealthCode
     public string AdviceFor(string detail) => detail.Split(' ', ':', ',') switch
     {
         [{ } gateway, ..] when this == GatewayDown => Fill(Advice, "NAME", gateway),
+        [['o', 's', 'd', '.', .. { } id], .., { } machine] when this == OsdOnOtherHost =>
+            Fill(Advice, "ID --host NAME", $"{id} --host {machine}"),
         [['o', 's', 'd', '.', .. { } id], ..] => Fill(Fill(Advice, "@N", $"@{id}"), " ID", $" {id}"),
         ["pg", { } pg, ..] => Fill(Advice, "recover PG", $"recover {pg}"),
         ["pool", { } pool, ..] => Fill(Advice, " POOL", $" {pool}"),

@@ -73,7 +73,6 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
 
     private void CheckMons(HealthResult result, long nowNanos)
     {
-        const long AloneNanos = 30 * Units.NanosPerSecond; // outlasts some lost probes
         List<string> away = [], alone = [], members = [], changing = [];
         foreach (MonStatus mon in facts.Mons)
         {
@@ -85,10 +84,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             }
             members.Add(text);
             if (!mon.InQuorum) { away.Add(text); }
-            if (facts.MonsGoneAlone.TryGetValue(mon.Id, out long at) && nowNanos - at < AloneNanos)
-            {
-                alone.Add(text);
-            }
+            if (facts.HasGoneAlone(mon.Id, nowNanos)) { alone.Add(text); }
         }
         AddItem(result, HealthCode.MonSplitBrain, alone);
         AddItem(result, HealthCode.MonDown, away, members.Count);

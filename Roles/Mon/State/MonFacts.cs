@@ -90,6 +90,10 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     public TenantPart PartOf(string keyName) =>
         TenantPart.OfKey(Map, Map.HasTenants && Map.Clients.TryGet(keyName, out ClientInfo? key) ? key : null);
 
+    /// <summary>True if the member keeps a second map. The answer outlasts some lost probes.</summary>
+    public bool HasGoneAlone(uint mon, long nowNanos) =>
+        MonsGoneAlone.TryGetValue(mon, out long at) && nowNanos - at < 30 * Units.NanosPerSecond;
+
     /// <summary>Marks <see cref="Mons"/> as out of date.</summary>
     public void ForgetMons() => _mons = null;
 

@@ -127,11 +127,13 @@ public sealed class MonOrderTests
         admin.Seat.Do(admin.Client.Stop);
         admin = world.NewClient("other side", admin.Seat.Transport.Keys, mons: removed);
         Assert.True(HealthShowsIt());
+        Assert.Contains("gone on alone", world.Ask(MonWorld.NewOsdRequest(2), asker: admin).Text);
         world.Mons[0].CutPower();
         world.Sim.RunFor(10 * Second);
         Assert.True(HealthShowsIt());
         world.Sim.RunFor(30 * Second);
         Assert.False(HealthShowsIt());
+        Assert.DoesNotContain("gone on alone", world.Ask(MonWorld.NewOsdRequest(2), asker: admin).Text);
 
         bool HealthShowsIt() => world.Ask(new() { Health = new() }, asker: admin).HealthResult.Items
             .Any(item => item.Code == "MON_SPLIT_BRAIN");

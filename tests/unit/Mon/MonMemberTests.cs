@@ -77,6 +77,22 @@ public sealed class MonMemberTests
     }
 
     [Fact]
+    public void A_side_of_a_split_brain_takes_changes_only_if_an_osd_uses_it()
+    {
+        Assert.Equal(ControlStatus.StatusOk, AddOsd(0));
+        _mon.Facts.Reset(_mon.Now);
+        _mon.Facts.MonsGoneAlone[1] = _mon.Now;
+        Assert.Equal(ControlStatus.StatusAgain, AddOsd(1));
+        _mon.Now += _mon.Options.OsdDownAfterNanos;
+        Assert.Equal(ControlStatus.StatusWrongState, AddOsd(1));
+        Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { OsdBoot = MonFixture.BootOf(0) }).Status);
+        _mon.ReportAll();
+        Assert.Equal(ControlStatus.StatusOk, AddOsd(1));
+
+        ControlStatus AddOsd(uint id) => _mon.Do(new() { OsdNew = MonFixture.NewOsd(id, $"h{id}") }).Status;
+    }
+
+    [Fact]
     public void A_new_monitor_gets_an_id_and_counts_for_nothing_until_it_votes()
     {
         MonAddResult added = Add(3).MonAddResult;

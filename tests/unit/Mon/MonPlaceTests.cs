@@ -56,7 +56,8 @@ public sealed class MonPlaceTests
         Add(0, "a.example", "", "a.example");
         Assert.False(_mon.HasHealth("OSD_ON_OTHER_HOST"));
         Boot(0, "b.example");
-        Assert.True(_mon.HasHealth("OSD_ON_OTHER_HOST"));
+        Assert.Contains("osd move 0 --host b.example'",
+            Assert.Single(_mon.Health().Items, item => item.Code == "OSD_ON_OTHER_HOST").Advice);
         Move(0, "b.example", null);
         Assert.False(_mon.HasHealth("OSD_ON_OTHER_HOST"));
     }
