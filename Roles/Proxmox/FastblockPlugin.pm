@@ -300,22 +300,27 @@ sub refuse_other_nodes ($storeid, $spec, $image) {
         . "there. If that node is dead, run 'fastblock image detach $spec --host $other->{host}'\n";
 }
 
-# Returns the number of a guest of another node that has a volume as a disk, and is not migrating.
-sub guest_on ($host, $storeid, $volname) {
-    my $node = node_of($host) // return;
+# Returns the current configurations of a node's guests that have a volume as a disk, by their numbers.
+sub users_on ($node, $storeid, $volname) {
     my $volid = volid_pattern($storeid, parts_of($volname)->{name});
     my $texts = configurations($node);
-    for my $guest (sort keys %$texts) {
-        my $text = $texts->{$guest} =~ s/^\[.*//msr;    # without its snapshots
-        next if $text =~ /^lock: *migrate$/m;
-        return $guest if $text =~ /^(?!unused)\w+: (?:.*[\ ,=])? $volid (?:,|$)/mx;
-    }
-    return;
+    s/^\[.*//ms for values %$texts;    # without their snapshots
+    return $texts->%{ grep { $texts->{$_} =~ /^(?!unused)\w+: (?:.*[\ ,=])? $volid (?:,|$)/mx } keys %$texts };
+}
+
+# Returns the number of a guest of another node that has a volume as a disk. A migrating one counts only if another
+# guest of this node has the disk, too: Proxmox does not say for which of the two it activates it.
+sub guest_on ($host, $storeid, $volname) {
+    my $node = node_of($host) // return;
+    my %there = users_on($node, $storeid, $volname);
+    my %here = users_on(PVE::INotify::nodename(), $storeid, $volname);
+    delete @here{ keys %there };    # a guest may just have moved
+    return first { %here || $there{$_} !~ /^lock: *migrate$/m } sort keys %there;
 }
 
 sub refuse_second_guest ($spec, $guest, $host) {
-    die "fastblock: $spec is a disk of guest $guest on node $host, which would lose it. To share it, "
-        . "stop its guests, and run 'fastblock image set $spec --writers 16'\n";
+    die "fastblock: $spec is a disk of guest $guest on node $host, which would lose it. Detach it from the guests "
+        . "of this node. To share it, stop its guests, and run 'fastblock image set $spec --writers 16'\n";
 }
 
 # Of two guests that have mapped a disk at the same time, the one with the newer attachment unmaps it and dies.

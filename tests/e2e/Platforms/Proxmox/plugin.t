@@ -211,6 +211,8 @@ sub two_guests () {
     pve(deactivate_volumes => [$volid]);    # as a second guest of the same node
     ok(put($disk, 'first'), 'the first guest keeps its disk');
     guest(131, 'a', 'lock: migrate', "scsi1: $volid,size=1M");
+    guest(133, 'b', "scsi0: $volid");
+    on(b => sub { refuses(qr/guest 131 on node a/, activate_volumes => [$volid]) });
     guest(133, 'a', "scsi0: ${volid}1", "unused0: $volid", '[old]', "scsi1: $volid");
     is(on(b => sub { get(open_volume($volid)) }), 'first', 'its own migration is let through');
     close $disk;
