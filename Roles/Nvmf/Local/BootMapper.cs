@@ -47,7 +47,7 @@ internal sealed class BootMapper(FrontEndProcess process, Mapper mapper, HostCal
         {
             try
             {
-                _ = await mapper.AddAsync(await calls.FindAsync(entry), BootList.WishOf(entry), IsWanted);
+                _ = await mapper.AddAsync(await calls.FindAsync(entry), BootList.WishOf(entry), IsWanted, _ => false);
                 break;
             }
             catch (OperatorException failure)

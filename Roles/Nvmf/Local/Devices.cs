@@ -95,7 +95,8 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
     }
 
     /// <summary>Waits until a device serves, with its link and the image's size.</summary>
-    public async ReactorTask<DeviceMapRow> AwaitReadyAsync(MappedVolume volume)
+    /// <param name="mayWait">Tells whether the caller still waits at a time beyond the usual limit.</param>
+    public async ReactorTask<DeviceMapRow> AwaitReadyAsync(MappedVolume volume, Func<long, bool> mayWait)
     {
         long deadline = _reactor.NowNanos + ReadyNanos;
         for (int looks = 0; ; looks++)
@@ -107,7 +108,7 @@ internal sealed class Devices(FrontEndProcess process, MapServeOptions options, 
                 await LinkAsync(checksAll: true);
                 return row;
             }
-            if (_reactor.NowNanos >= deadline)
+            if (_reactor.NowNanos >= deadline && !mayWait(_reactor.NowNanos))
             {
                 throw new OperatorException(ExitCode.Timeout, $"its device stays, but is not ready: {row.Reason}");
             }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Nvmf.Local.Kernel;
@@ -20,9 +21,16 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
     /// <summary>Calls that may be under way.</summary>
     private const int MaxCalls = 1024;
 
+    private const long PauseNanos = 250 * Units.NanosPerMilli;
+
     private static readonly string[] Methods =
         ["map_add", "map_remove", "map_list", "map_host", "map_boot", "map_shutdown", "rpc_get_methods"];
 
+    private readonly Reactor _reactor = process.Session.Reactor;
+
+    /// <summary>Calls that may use all of their caller's time. A shutdown ends that, and so does the opposite request
+    /// for their image, which they must not undo.</summary>
+    private readonly Dictionary<RpcParameters, (string Verb, string Image)> _patient = [];
     private int _calls;
 
     public async ReactorTask<Action<Utf8JsonWriter>?> CallAsync(string method, RpcParameters parameters)
@@ -50,15 +58,51 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
         json.WriteEndArray();
     };
 
-    private static OperatorException About(string doing, OperatorException failure) =>
-        new(failure.Code, $"{doing}: {failure.Message}") { Reason = failure.Reason };
+    /// <summary>Repeats work that the cluster has not answered, while the caller has time for another attempt. Short
+    /// attempts let a forced unmap have its turn in between.</summary>
+    /// <param name="work">Gets a test of whether it may still wait at a time.</param>
+    private async ReactorTask RepeatAsync(string verb, string image, RpcParameters call,
+        Func<Func<long, bool>, ReactorTask> work)
+    {
+        long deadline = _reactor.NowNanos + (call.TimeoutNanos ?? 0);
+        foreach ((RpcParameters earlier, (string Verb, string Image) asked) in _patient)
+        {
+            if (asked.Image == image && asked.Verb != verb) { _ = _patient.Remove(earlier); }
+        }
+        _patient[call] = (verb, image);
+        try
+        {
+            for (long began = _reactor.NowNanos; ; began = _reactor.NowNanos)
+            {
+                try
+                {
+                    await work(MayWait);
+                    return;
+                }
+                catch (OperatorException late) when (late.Code is ExitCode.Timeout or ExitCode.NoConnection)
+                {
+                    await _reactor.Delay(PauseNanos);
+                    if (!MayWait(_reactor.NowNanos + (_reactor.NowNanos - began))) { throw; }
+                }
+            }
+        }
+        catch (OperatorException last)
+        {
+            throw new OperatorException(last.Code, $"cannot {verb} {image}: {last.Message}") { Reason = last.Reason };
+        }
+        finally { _ = _patient.Remove(call); }
+
+        bool MayWait(long at) => at < deadline && _patient.ContainsKey(call) && call.IsAwaited && !process.IsEnding;
+    }
 
     private async ReactorTask<Action<Utf8JsonWriter>> AddAsync(RpcParameters parameters)
     {
         DeviceMapRequest request = DeviceMapRequest.Read(parameters);
         parameters.End();
-        try { return (await mapper.AddAsync(request, () => parameters.IsAwaited)).WriteTo; }
-        catch (OperatorException failure) { throw About($"cannot map {request.Image}", failure); }
+        DeviceMapRow? row = null;
+        await RepeatAsync("map", request.Image, parameters,
+            async mayWait => row = await mapper.AddAsync(request, () => parameters.IsAwaited, mayWait));
+        return row!.WriteTo;
     }
 
     private async ReactorTask<Action<Utf8JsonWriter>> RemoveAsync(RpcParameters parameters)
@@ -66,8 +110,7 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
         (string image, bool force) = (parameters.RequiredText("image"), parameters.Flag("force"));
         string? cluster = parameters.Text("cluster");
         parameters.End();
-        try { await mapper.RemoveAsync(image, force, cluster); }
-        catch (OperatorException failure) { throw About($"cannot unmap {image}", failure); }
+        await RepeatAsync("unmap", image, parameters, _ => mapper.RemoveAsync(image, force, cluster));
         return Done;
     }
 
@@ -113,7 +156,11 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
     /// <param name="only">Subsystem of the only device to end; null = all.</param>
     private async ReactorTask ShutDownAsync(string? only)
     {
-        if (only is null) { boot.Stop(); }
+        if (only is null)
+        {
+            boot.Stop();
+            _patient.Clear();
+        }
         List<MappedVolume> volumes = [.. devices.Target.Volumes.Where(one => only is null || one.Entry.Nqn == only)];
         volumes.ForEach(one => one.End("'fastblock map shutdown' has ended it"));
         // After a reconnect, writes wait for a sign of the kernel. It gives none while it deletes a controller.

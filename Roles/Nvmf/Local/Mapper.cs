@@ -31,17 +31,21 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
     public HashSet<NamespaceInfo> Strays { get; } = [];
 
     /// <param name="isWanted">False once the caller has gone. It may have asked for an unmap since.</param>
-    public async ReactorTask<DeviceMapRow> AddAsync(DeviceMapRequest request, Func<bool> isWanted)
+    /// <param name="mayWait">Tells whether the caller still waits for a slow device at a time.</param>
+    public async ReactorTask<DeviceMapRow> AddAsync(DeviceMapRequest request, Func<bool> isWanted,
+        Func<long, bool> mayWait)
     {
         ImageSpec spec = Check(request);
         HostCalls.RequireCluster(request.Cluster, mon.Map.Cluster?.Uuid);
         DeviceEntry found = Target.Find(request.Image) is { IsOpen: true } known && !await TryCatchUpAsync()
             ? known.Entry : await calls.FindAsync(spec);
-        return await AddAsync(found, spec.Snapshot is null ? request : request with { ReadOnly = true }, isWanted);
+        if (spec.Snapshot is not null) { request = request with { ReadOnly = true }; }
+        return await AddAsync(found, request, isWanted, mayWait);
     }
 
-    /// <inheritdoc cref="AddAsync(DeviceMapRequest, Func{bool})"/>
-    public async ReactorTask<DeviceMapRow> AddAsync(DeviceEntry found, DeviceMapRequest request, Func<bool> isWanted)
+    /// <inheritdoc cref="AddAsync(DeviceMapRequest, Func{bool}, Func{long, bool})"/>
+    public async ReactorTask<DeviceMapRow> AddAsync(DeviceEntry found, DeviceMapRequest request, Func<bool> isWanted,
+        Func<long, bool> mayWait)
     {
         HostCalls.RequireCluster(request.Cluster, found.Cluster);
         await FreeNameAsync(found);
@@ -59,7 +63,7 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
         else { await ConfirmAsync(volume, found, request); }
         try
         {
-            DeviceMapRow row = await devices.AwaitReadyAsync(volume);
+            DeviceMapRow row = await devices.AwaitReadyAsync(volume, mayWait);
             if (request.AtBoot || atBoot.Has(found.Volume))
             {
                 await devices.TolerateAsync(atBoot.PutAsync(volume.Entry), mayFail: !request.AtBoot);

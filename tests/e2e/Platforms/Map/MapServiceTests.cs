@@ -1,6 +1,8 @@
 using System;
 using System.IO;
 using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Csi.Proto;
 using Fastblock.Roles.Shared.Access.KeyFiles;
@@ -198,6 +200,24 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
     }
 
     [Fact]
+    public async Task A_map_and_an_unmap_wait_for_the_monitors_as_long_as_their_callers()
+    {
+        DeviceMapRequest comes = Create("comes"), goes = Create("goes"), undone = Create("undone");
+        using MapMachine a = new(_cluster, "a");
+        _ = a.Map(goes);
+        await While("mon.0", () =>
+        {
+            Task both = Task.WhenAll(Task.Run(() => a.Client.Add(comes)), Task.Run(() => a.Client.Remove(goes.Image)));
+            Task<ErrorCode> third = Task.Run(() => a.Refusal(undone));
+            // Without the unmaps, the first two calls would run out of time before the third one ends.
+            while (!third.IsCompleted) { a.Client.Remove(undone.Image, force: true); }
+            Thread.Sleep(TimeSpan.FromSeconds(5)); // the outage is longer than one attempt
+            return Task.WhenAll(both, third);
+        });
+        Assert.Equal((1, 0, 0), (Attachments(comes), Attachments(goes), Attachments(undone)));
+    }
+
+    [Fact]
     public void Without_monitors_the_service_starts_holds_writes_and_unmaps_by_force()
     {
         DeviceMapRequest image = Create("waits"), forced = Create("forced");
@@ -331,7 +351,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         _cluster.Cli("image", "info", image.Image, "--json").Json().GetProperty("attachments").GetArrayLength();
 
     /// <summary>Runs work while a server stands still.</summary>
-    private HostIo While(string frozen, Func<HostIo> work)
+    private T While<T>(string frozen, Func<T> work)
     {
         _cluster.Signal(frozen, SIGSTOP);
         try { return work(); }
