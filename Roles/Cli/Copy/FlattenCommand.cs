@@ -37,6 +37,10 @@ internal static class FlattenCommand
         long bytes = before.FlattenedAt == 0 ? await FlattenAsync(run, spec, before) : 0;
         int older = (await run.Step().MapAsync()).TryGetImage(before.Id, out ImageInfo? now)
             ? now.Snapshots.Live.Count(id => now.AncestorsOf(id).Length > 0) : 0;
+        if (before.AncestorsOf(0) is [{ } parent, ..] && new PoolId(parent.Pool) != before.Pool)
+        {
+            run.TellWhatStays("its parent");
+        }
         CommandOutput.PrintObject(run.Json, json =>
         {
             json.WriteString("flattened", spec.ToString());

@@ -131,11 +131,7 @@ internal static class ImportCommands
         });
         await source.RequireStillAsync();
         await target.MarkAsync(null);
-        if (from.Pool != to.Pool && !run.Json)
-        {
-            Console.Error.WriteLine("fastblock: only the data were copied: snapshots, schedules, labels, limits and "
-                + $"rights stay with {from.Live}; see docs/operate/move.md");
-        }
+        if (from.Pool != to.Pool) { run.TellWhatStays($"{from.Live}"); }
         return new CopyResult($"{from}", $"{to}", source.SizeBytes, bytes, done).Print(run.Json, "copied to");
     }
 

@@ -22,7 +22,7 @@ public sealed class TenantLifeTests
             fastblock auth add alice --manage alice --read vol
             fastblock image cp vol/vm@move alice/copy --key alice.key 2>&1 | grep 'stay with vol/vm'
             fastblock image clone vol/vm@move alice/vm --key alice.key
-            fastblock image flatten alice/vm --key alice.key
+            fastblock image flatten alice/vm --key alice.key 2>&1 | grep 'stay with its parent'
             fastblock snap create alice/vm@s --key alice.key
             fastblock image export alice/vm@s - --key alice.key | cmp - vm.raw
             fastblock subsystem create alice.db --allow any --key alice.key

@@ -137,10 +137,12 @@ public sealed class ForeignDiskTests : IDisposable
         Run("""
             to vmdk s.vmdk; qemu-img create -f vmdk -b $PWD/s.vmdk -F vmdk child.vmdk; to vpc d.vhd; to vdi d.vdi
             to vmdk flat.vmdk -o subformat=monolithicFlat; to vmdk split.vmdk -o subformat=twoGbMaxExtentSparse
+            to vmdk parts.vmdk -o subformat=twoGbMaxExtentFlat
             """);
         Refused("child.vmdk", "parent");
         Refused("flat.vmdk", "names other files");
         Refused("split-s001.vmdk", "several files");
+        Refused("parts-f001.vmdk", "several files");
         byte[] vmdk = BytesOf("s.vmdk"), vhd = BytesOf("d.vhd"), vdi = BytesOf("d.vdi");
         vmdk.AsSpan(12, 8).Clear(); // the capacity
         FormatBench.Refused("several files", () => Read("vmdk", vmdk));

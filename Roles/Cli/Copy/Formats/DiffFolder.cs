@@ -98,7 +98,8 @@ internal sealed class DiffFolder(string path) : IDisposable
         Refusal((_diffs.Find(one => HasNameFor(one, next) && !Follows(one, next)) is { } like
             ? $"{next.File.Name} does not follow {like.File.Name}, since {DiffSeal.WhyApart(like.Seal, next.Seal)}"
             : $"{next.File.Name} begins at snapshot '{next.Header.From}', and the diff that ends there is missing")
-            + ": bring the right diff back, or name an earlier snapshot with --to");
+            + ": bring the right diff back"
+            + (_diffs.Exists(one => one.Header.From.Length == 0) ? ", or name an earlier snapshot with --to" : ""));
 
     /// <summary>Chooses among diffs only if all lead to the same disk. The one that begins earliest needs the fewest
     /// others.</summary>

@@ -68,6 +68,11 @@ internal static class DiskFormats
                 : throw found.Refusal(file);
         }
         if (kind.Format == Vhd) { return VhdFile.Open(file) ?? throw Mismatch(file, Vhd, found); }
+        if (kind.Format == Vmdk && found?.Format != Vmdk && IsFlatPart(file.Name))
+        {
+            throw file.Refusal("is one of several files of a VMDK: if you trust them, join them with "
+                + "'qemu-img convert -O qcow2'");
+        }
         if (found?.Format != kind.Format) { throw Mismatch(file, kind.Format!, found); }
         if (kind.Format == Ova)
         {
@@ -82,6 +87,10 @@ internal static class DiskFormats
             _ => new QemuReader(new QemuDisk(file, Vdi)),
         };
     }
+
+    /// <summary>True for a name such as disk-f001.vmdk. Such a part has no header.</summary>
+    private static bool IsFlatPart(string name) => name.AsSpan(name.LastIndexOf('-') + 1)
+        is ['f', >= '0' and <= '9', >= '0' and <= '9', >= '0' and <= '9', '.', ..];
 
     private static FileSignature? SignatureOf(InputFile file) =>
         file.Peek().IsEmpty ? throw file.Refusal("is empty") : FileSignature.OfHead(file);

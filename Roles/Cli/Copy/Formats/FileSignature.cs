@@ -19,7 +19,7 @@ internal sealed record FileSignature(string Name, string Advice, string? Format 
         Zstd = Packed("zst", ["zstd", "-dcq", "--memory=512MB"]),
         Delta = new("a snapshot of VMware, which needs its parent", "consolidate the snapshots first"),
         Descriptor = new("a VMDK descriptor, which only names other files",
-            $"import the file that ends with -flat.vmdk, or {Convert}");
+            $"import the file that ends with -flat.vmdk if it has one, or {Convert}");
 
     private static readonly (int At, string Magic, FileSignature Kind)[] Heads =
     [

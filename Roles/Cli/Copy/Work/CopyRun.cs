@@ -69,6 +69,14 @@ internal sealed class CopyRun
         CommonOptions.ConfigOf(parsed), parsed.GetValue(CommonOptions.Json), CommonOptions.TimeoutOf(parsed),
         session => new CopyRun(session, parsed).RunAsync(body), BufferClasses);
 
+    /// <summary>Reminds a person who has copied data into another pool of what did not move.</summary>
+    public void TellWhatStays(string source)
+    {
+        if (Json) { return; }
+        Console.Error.WriteLine("fastblock: only the data were copied: snapshots, schedules, labels, limits and "
+            + $"rights stay with {source}; see docs/operate/move.md");
+    }
+
     /// <summary>Returns the session with a new time limit.</summary>
     public ClusterSession Step()
     {
