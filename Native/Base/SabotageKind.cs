@@ -789,4 +789,10 @@ internal enum SabotageKind
 
     /// <summary>Units can be allocated while they are being prewritten.</summary>
     UnitRacesPrewrite,
+
+    /// <summary>A PG serves a snapshot without its stamp although a writer of the map has yet to reach it.</summary>
+    UnopenedWriterIgnored,
+
+    /// <summary>A scrub takes blocks with equal plain CRCs for equal.</summary>
+    ScrubTrustsPlainCrcs,
 }

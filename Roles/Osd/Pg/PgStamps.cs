@@ -5,6 +5,7 @@ using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Raft.Host;
+using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 
@@ -33,9 +34,24 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
             return DataStatus.Ok;
         }
         if (!group.IsLeader) { return DataStatus.NotLeader; }
-        if (!pg.Admission.HasRoomFor(id)) { return DataStatus.NoSpace; }
-        if (LastLogged(id) < snapshot) { _ = TryLog(id, snapshot, waiter: null); }
-        return DataStatus.Again;
+        bool hasRoom = pg.Admission.HasRoomFor(id);
+        if (hasRoom && LastLogged(id) < snapshot) { _ = TryLog(id, snapshot, waiter: null); }
+        return HaveWritersEnded(id, group.Applied.Value) ? DataStatus.Ok
+            : hasRoom ? DataStatus.Again : DataStatus.NoSpace;
+    }
+
+    /// <summary>True if this PG refuses every writer that the map has ever named. Later writers begin after the map's
+    /// snapshots, so those cannot change, and their reads need not wait for a commit.</summary>
+    private bool HaveWritersEnded(ImageId id, ulong applied)
+    {
+        ImageSession? session = pg.Sessions.Find(id);
+        if (session is not null && (session.IsOpen || session.FellowCount > 0 || session.AsOf > applied))
+        {
+            return false;
+        }
+        return shard.Map.TryGetImage(id, out ImageInfo? image)
+            && ((session?.OwnerGeneration ?? 0) >= image.OwnerGeneration
+                || Sabotage.Is(SabotageKind.UnopenedWriterIgnored));
     }
 
     private DataStatus FindSnapshot(ImageId id, ulong snapshot, Epoch asked)

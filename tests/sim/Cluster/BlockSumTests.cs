@@ -47,17 +47,50 @@ public sealed class BlockSumTests
         Assert.Equal(newest, found);
     }
 
-    /// <summary>A known limit: only a rewrite of all older data would give it sums.</summary>
+    /// <summary>A known limit: a read asks one replica.</summary>
     [Fact]
-    public void A_block_from_before_the_switch_can_have_older_contents_unnoticed()
+    public void A_block_from_before_the_switch_can_have_older_contents_until_a_scrub()
     {
         using OnePg pg = new(2, hasSums: false);
         byte[] newest = LoseWrite(pg, pg.Leader, Units.BlockBytes);
-        foreach (OsdNode osd in pg.Osds) { pg.Do(osd, shard => shard.Format.TryKeepSums()); }
-        pg.World.RunFor(Units.NanosPerSecond);
-        pg.Scrub();
+        Switch(pg);
         Assert.Equal(DataStatus.Ok, pg.Ask(9, shard => pg.Client.Read(shard, 9, blocks: 1)));
         Assert.NotEqual(newest, pg.Client.LastData);
+    }
+
+    [Theory]
+    [InlineData(true, 4096, true)]
+    [InlineData(false, 512, true)]
+    [InlineData(true, 512, false)]
+    public void A_scrub_repairs_a_lost_write_from_before_the_switch(bool isOfLeader, int pieceBytes, bool writesOnce)
+    {
+        Run();
+        _ = Defect.MustBeNoticed(SabotageKind.ScrubTrustsPlainCrcs, "older contents", Run);
+
+        void Run()
+        {
+            using OnePg pg = new(2, writesOnce ? WriteOnceMode.New : WriteOnceMode.None, hasSums: false);
+            byte[] newest = LoseWrite(pg, isOfLeader ? pg.Leader : pg.Followers[0], pieceBytes);
+            Switch(pg);
+            pg.Scrub();
+            pg.World.RunFor(Units.NanosPerSecond);
+            Assert.True(pg.Osds.All(osd => newest.SequenceEqual(StoredOn(osd))), "a replica has older contents");
+            pg.Scrub();
+            Assert.Equal(1, OnePg.ShardOf(pg.Leader).Counters.ScrubDifferences);
+            Assert.Equal(0UL, OnePg.ShardOf(pg.Leader).Scrubs.DifferentIn(OneShard.Pg));
+        }
+    }
+
+    [Fact]
+    public void Three_versions_of_a_block_from_before_the_switch_are_reported_and_stay()
+    {
+        using OnePg pg = new(2, hasSums: false);
+        _ = LoseWrite(pg, pg.Followers[0], Units.BlockBytes);
+        pg.Followers[1].Disk.Poke(OffsetOfBlock(pg.Followers[1]), SelfCheckedBlock.Of(3, 0, Units.BlockBytes));
+        Switch(pg);
+        pg.Scrub();
+        Assert.Equal(1UL, OnePg.ShardOf(pg.Leader).Scrubs.DifferentIn(OneShard.Pg));
+        Assert.Equal(3, pg.Osds.Select(osd => BlockSum.Of(StoredOn(osd))).Distinct().Count());
     }
 
     [Fact]
@@ -123,6 +156,19 @@ public sealed class BlockSumTests
         Write(pg, 2, newer);
         victim.Disk.Poke(OffsetOfBlock(victim), older);
         return newer;
+    }
+
+    private static void Switch(OnePg pg)
+    {
+        foreach (OsdNode osd in pg.Osds) { pg.Do(osd, shard => shard.Format.TryKeepSums()); }
+        pg.World.RunFor(Units.NanosPerSecond);
+    }
+
+    private static byte[] StoredOn(OsdNode osd)
+    {
+        byte[] block = new byte[Units.BlockBytes];
+        osd.Disk.Peek(OffsetOfBlock(osd), block);
+        return block;
     }
 
     private static void Write(OnePg pg, ulong sequence, byte[] block)

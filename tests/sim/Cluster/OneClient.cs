@@ -67,6 +67,9 @@ internal sealed class OneClient
 
     public void Open(OsdShard shard, ulong tag) => Send(shard, new DataRequest { Tag = tag, Op = DataOp.OpenSession });
 
+    public void Close(OsdShard shard, ulong tag) =>
+        Send(shard, new DataRequest { Tag = tag, Op = DataOp.CloseSession });
+
     /// <summary>Connects again, after a restart of the shard.</summary>
     public void Reconnect(OneShard world) => _link = new ClientLink(world.Shard!, _answers);
 
@@ -199,9 +202,10 @@ internal sealed class OneClient
         request.Epoch = Epoch ?? shard.Map.Epoch;
         request.Stamp = Stamp;
         request.Image = Image.Id;
-        request.ObjectIndex = request.Op == DataOp.OpenSession ? 0U : ObjectIndex;
+        bool isOfSession = request.Op is DataOp.OpenSession or DataOp.CloseSession;
+        request.ObjectIndex = isOfSession ? 0U : ObjectIndex;
         request.OwnerGeneration = Generation;
-        request.LowestUnfinished = request.Op == DataOp.OpenSession ? 0UL : LowestUnfinished;
+        request.LowestUnfinished = isOfSession ? 0UL : LowestUnfinished;
         shard.OnDataRequest(_link, in request, data);
     }
 }

@@ -182,6 +182,9 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
     private void LoseMajorityWithRoom()
     {
         VolumePort last = Run("a volume", Seat, () => MakeStoredAsync(Seat, _filler!.Volume.Pool));
+        VolumePort closed = Run("a volume", Seat, () => MakeStoredAsync(Seat, _filler!.Volume.Pool));
+        Close(closed);
+        TakenSnapshot unread = Run("a snapshot", Seat, () => SnapshotAsync(closed.Volume));
         Small.Host.Kill();
         Fill();
         Require(_filled == FillerSectors, "the OSDs that are up have no room");
@@ -198,7 +201,14 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
         _reads.IsBounded = !HasOlderOsd;
         dead.Host.CutPower();
         Operator.Start(async () => _ = await last.CheckLiveAsync(0, Sectors / 4));
+        bool isAudited = false;
+        Operator.Start(async () =>
+        {
+            await Operator.AuditAsync(unread);
+            isAudited = true;
+        });
         World.RunFor(World.Prng.Between(8 * Second, 20 * Second));
+        Require(isAudited || HasOlderOsd, "the first read of a closed image's snapshot waits for a commit");
         Epoch before = Seat.Mon.Map.Epoch;
         bool isRemoved = false;
         Operator.Start(async () =>
@@ -215,6 +225,7 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
         dead.Start();
         Await("the read ends", () => Operator.IsAtRest, 30 * Second, Waits);
         Remove(last);
+        Do("a removal", () => RemoveAsync(closed.Volume));
     }
 
     /// <summary>Requires that a replica without an image distrusts the maps that still have it.</summary>

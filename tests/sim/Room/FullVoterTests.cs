@@ -98,9 +98,10 @@ public sealed class FullVoterTests : IDisposable
         Assert.Equal(DataStatus.Again, _pg.Ask(tag: 12, shard => _pg.Client.MapBlock(shard, tag: 12)));
     }
 
-    /// <summary>Without the stamp on a majority, a later leader could put a late write into the snapshot.</summary>
+    /// <summary>The absent voter may have a write that belongs to the snapshot, and a later leader could commit it.
+    /// </summary>
     [Fact]
-    public void The_first_read_of_a_snapshot_waits_until_its_PG_can_commit()
+    public void The_first_read_of_an_open_images_snapshot_waits_until_its_PG_can_commit()
     {
         OsdNode full = _pg.Followers[1];
         _pg.Do(full, TakeAllRoom);

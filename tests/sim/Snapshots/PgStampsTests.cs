@@ -72,6 +72,28 @@ public sealed class PgStampsTests : IDisposable
         Assert.True(Read(20) == 1, "the snapshot has changed");
     }
 
+    /// <summary>A writer that the map names may have changes on their way, until this PG has closed its session.
+    /// </summary>
+    [Theory]
+    [InlineData(false, 1, DataStatus.Again)]
+    [InlineData(true, 1, DataStatus.Ok)]
+    [InlineData(true, 2, DataStatus.Again)]
+    public void A_snapshot_is_served_at_once_only_after_its_last_writer(bool isClosed, ulong newest, object expected)
+    {
+        _world.Do(shard => shard.Format.TryKeepSnapshots());
+        _world.Require(() => _world.Shard!.Objects.WritesOnce, "the format changes");
+        if (isClosed) { Assert.Equal(DataStatus.Ok, Ask(_client.Close)); }
+        _client.Generation = newest;
+        Show(Taken(20));
+        _client.Generation = 0;
+        Assert.Equal(expected, Ask((shard, tag) => _client.Read(shard, tag, 1), stamp: 20));
+        _world.Require(() => Applied == 20, "the stamp is logged in any case");
+    }
+
+    [Fact]
+    public void A_read_before_the_last_writer_is_noticed() => Defect.MustBeNoticed(SabotageKind.UnopenedWriterIgnored,
+        "Again", () => A_snapshot_is_served_at_once_only_after_its_last_writer(true, 2, DataStatus.Again));
+
     [Fact]
     public void A_merge_that_is_overtaken_by_a_read_of_a_snapshot_stays_out_of_it()
     {

@@ -28,6 +28,10 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     /// <summary>Maximum number of objects of one mark; the leader asks for fewer.</summary>
     private const int MaxObjects = 1000;
 
+    /// <summary>Maximum number of objects of a mark whose contents are compared. More lines might not fit a
+    /// frame.</summary>
+    private const int MaxContentObjects = MaxObjects / 2;
+
     /// <summary>Number of blocks per read.</summary>
     private const int PieceBlocks = 32;
 
@@ -148,7 +152,12 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         foreach (ObjectVersion obj in noted)
         {
             if (!IsWanted(mark)) { break; }
-            lines.Add(await LookAsync(mark, obj, reads, coversHoles));
+            (ScrubLine own, ulong contents) = await LookAsync(mark, obj, reads, coversHoles);
+            lines.Add(own);
+            if (contents != 0 && coversHoles && noted.Count <= MaxContentObjects)
+            {
+                lines.Add(new ScrubLine(obj.Object, obj.Version, contents, ScrubLine.OfContents));
+            }
             if (await histories.LookAsync(obj, reads ? () => IsWanted(mark) : null) is { } line) { lines.Add(line); }
         }
         shard.Scrubs.Leave();
@@ -160,7 +169,9 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     /// <summary>False if another mark has come, or if the replica has gone.</summary>
     private bool IsWanted(ulong mark) => _mark == mark && shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg;
 
-    private async ReactorTask<ScrubLine> LookAsync(ulong mark, ObjectVersion noted, bool reads, bool coversHoles)
+    /// <returns>The object's line, and its digest for <see cref="ContentScrub"/>; 0 = there is none.</returns>
+    private async ReactorTask<(ScrubLine Line, ulong Contents)> LookAsync(ulong mark, ObjectVersion noted, bool reads,
+        bool coversHoles)
     {
         PooledBuffer buffer = await shard.Objects.RentAsync(PieceBlocks);
         if (reads && !Sabotage.Is(SabotageKind.ScrubTrustsCache))
@@ -173,9 +184,15 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
             ? ScrubLine.DigestOf(MemoryMarshal.Cast<byte, uint>(buffer.Span(0, pg.BlocksPerObject * sizeof(uint)))) : 0;
         if (version != noted.Version && !Sabotage.Is(SabotageKind.ScrubAtDifferentIndexes)) { version = 0; }
         uint bad = status is Errno.None ? 0U : 1U;
-        if (reads && bad == 0) { (bad, _) = await ReadAsync(noted.Object, buffer, () => IsWanted(mark)); }
+        ulong contents = 0;
+        if (reads && bad == 0) { (bad, _, contents) = await ReadAsync(noted.Object, buffer, () => IsWanted(mark)); }
         buffer.Release();
-        return new ScrubLine(noted.Object, version, digest, bad);
+        if (shard.Objects.VersionOf(pg.Id, noted.Object) != noted.Version
+            || Sabotage.Is(SabotageKind.ScrubTrustsPlainCrcs))
+        {
+            contents = 0;
+        }
+        return (new ScrubLine(noted.Object, version, digest, bad), contents);
     }
 
     /// <summary>Reads every block of an object that holds data, at the allowed rate. Damaged
@@ -184,21 +201,22 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     public async ReactorTask<bool> ReadAsync(ObjectId obj)
     {
         PooledBuffer buffer = await shard.Objects.RentAsync(PieceBlocks);
-        (_, bool hasTables) =
+        (_, bool hasTables, _) =
             await ReadAsync(obj, buffer, () => shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg);
         buffer.Release();
         return hasTables;
     }
 
     /// <param name="isWanted">Checked repeatedly; false ends the read.</param>
-    /// <returns>Number of blocks that were damaged, and whether the tables were readable.</returns>
-    private async ReactorTask<(uint Bad, bool HasTables)> ReadAsync(
+    /// <returns>Number of blocks that were damaged, whether the tables were readable, and the digest of
+    /// <see cref="ContentScrub.Fold"/>; 0 if a read has failed.</returns>
+    private async ReactorTask<(uint Bad, bool HasTables, ulong Contents)> ReadAsync(
         ObjectId obj, PooledBuffer buffer, Func<bool> isWanted)
     {
         ulong[] map = new ulong[(pg.BlocksPerObject + 63) / 64];
         _ = shard.Objects.GetBlockMap(pg.Id, obj, map, withLost: false);
         AwaitedRead read = new(shard.Objects);
-        (uint bad, bool hasTables) = (0, true);
+        (uint bad, bool hasTables, bool hasFailed, ulong contents) = (0, true, false, 0);
         for (int at = 0; at < pg.BlocksPerObject && isWanted();)
         {
             if ((map[at / 64] >> (at % 64) & 1) == 0)
@@ -213,6 +231,8 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
                 count++;
             }
             Errno status = await read.RunAsync(pg.Id, obj, at, count, buffer);
+            hasFailed |= status is not Errno.None;
+            if (!hasFailed) { contents = ContentScrub.Fold(contents, read, at, buffer, shard.Objects.ZeroBlockCrc); }
             for (int i = 0; status is not Errno.None && i < count; i++)
             {
                 if (await read.RunAsync(pg.Id, obj, at + i, 1, buffer) is Errno.None) { continue; }
@@ -224,6 +244,6 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
             at += count;
             await shard.Scrubs.PaceAsync(count * Units.BlockBytes);
         }
-        return (bad, hasTables);
+        return (bad, hasTables, hasFailed ? 0 : contents);
     }
 }

@@ -67,6 +67,8 @@ internal sealed partial class ScrubDriver
             if (index == 0) { return false; }
             SortedDictionary<uint, List<ScrubLine>>? results = await CollectAsync(pg, index);
             if (results is null || pg.Splits.Depth != depth) { return false; }
+            await new ContentScrub(_shard, pg, _log).CompareAsync(results, undecided);
+            if (!IsLed(pg)) { return false; }
             List<Difference> confirmed = [];
             bool again = ranges.Compare(results, undecided, _log);
             again |= await histories.CompareAsync(results, undecided, _log);
@@ -160,7 +162,7 @@ internal sealed partial class ScrubDriver
     }
 
     /// <summary>True if this shard still leads the PG. Otherwise its results are no longer needed.</summary>
-    private bool IsLed(PgReplica pg) =>
+    public bool IsLed(PgReplica pg) =>
         !_stopping && _shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg && pg.Group is { IsLeader: true };
 
     private async ReactorTask<Errno> TakeResultAsync(PgReplica pg, OsdId osd, ulong mark,

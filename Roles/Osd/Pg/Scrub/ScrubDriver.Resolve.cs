@@ -62,7 +62,7 @@ internal sealed partial class ScrubDriver
         return [];
     }
 
-    private static string NameOf(DamagedBlock key) =>
+    public static string NameOf(DamagedBlock key) =>
         $"pg {key.Pg} image {key.Object.Image.Value} object {key.Object.Index}";
 
     private static string TextOf(List<Found> found)

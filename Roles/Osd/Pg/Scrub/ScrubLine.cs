@@ -23,6 +23,11 @@ internal readonly record struct ScrubLine(ObjectId Object, ulong Version, ulong 
     /// <summary>The same for the line of an image's lost ranges; see <see cref="LostRangeScrub"/>.</summary>
     public const uint OfLostRanges = uint.MaxValue - 1;
 
+    /// <summary>The same for the line of an object's blocks with plain CRCs; see <see cref="ContentScrub"/>.</summary>
+    public const uint OfContents = uint.MaxValue - 2;
+
+    public bool IsOfContents => BadBlocks == OfContents;
+
     public bool IsOfHistory => BadBlocks == OfHistory;
 
     public bool IsOfLostRanges => BadBlocks == OfLostRanges;
