@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -154,7 +153,7 @@ internal sealed class MonMapCopy(uint? osd)
     {
         RecoveredSnapshots.Complete(_records, _map, store.Map, revision);
         List<(string, byte[]?)> records = [];
-        PurgeDropped(store.Map, records, isLocked);
+        new DroppedImages(_map, store, isLocked).AddTo(_records, records);
         foreach ((string key, byte[] value) in _records)
         {
             records.Add((key, key == MapKeys.Cluster ? ClusterFor(store.Map.Cluster!).ToBytes() : value));
@@ -193,32 +192,6 @@ internal sealed class MonMapCopy(uint? osd)
             if (owned.Contains(key)) { records.Add((key, value)); }
         }
         if (!_map.Labels.Records.IsEmpty) { records.Add((StoreKeys.HadLabels, [1])); }
-    }
-
-    /// <summary>Keeps the images that only the store has as removed ones, so that the PGs free their room. The highest
-    /// ids come first: this store has made those, while the lost monitors have freed the others. An image that has
-    /// a lock keeps its data and keys, and so do its ancestors.</summary>
-    private void PurgeDropped(ClusterMap store, List<(string, byte[]?)> records, Predicate<SnapshotRecord> isLocked)
-    {
-        HashSet<ulong> spared = [.. store.Images.Where(one => store.Snapshots.Of(one.Id).Exists(isLocked))
-            .SelectMany(one => one.Ancestors.Select(older => older.Image).Append(one.Id.Value))]; // looked up only
-        foreach (ImageInfo image in store.Images.Reverse()
-            .Where(one => !_map.TryGetImage(one.Id, out _) && _map.TryGetPool(one.Pool, out _)
-                && !spared.Contains(one.Id.Value))
-            .Take(MonLimits.ImagesFreeing - _map.Freeing.Count))
-        {
-            _records[MapKeys.Image(image.Id)] = (image.EndWriters() with
-            {
-                State = ImageState.Purging,
-                Snapshots = image.Snapshots.WithoutRound() with { Live = [], Hidden = [] },
-                Attachments = ImageAttachments.None,
-                Ancestors = [],
-                IsRetired = false,
-                Trash = null,
-                Unfinished = null,
-            }).ToBytes();
-            if (image.Encryption is not null) { records.Add((MapKeys.ImageKey(image.Id), null)); }
-        }
     }
 
     /// <summary>False if the copy has no records of NVMe over Fabrics. OSDs of older versions do not keep

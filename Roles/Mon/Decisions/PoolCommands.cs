@@ -89,6 +89,11 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             // The image's PGs are deleted as a whole, with what is left of it.
             if (image.State is ImageState.Purging) { changes.Delete(MapKeys.Image(image.Id)); }
             else if (image.Trash is not null) { trashed++; }
+            else if (image is { IsRetired: true, Snapshots.Count: > 0 })
+            {
+                return WrongState($"'mon recover' has dropped {Map.FullName(image.Id)}, which stays until the locks "
+                    + "of its snapshots have expired");
+            }
             else if (image.IsRetired) { retired++; }
             else { ready++; }
         }

@@ -228,8 +228,12 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
                 + (now.Writers.Most > 1 ? $", for {now.Writers.Most} writers" : "")
                 + (now.Ancestors is [{ } parent, ..] ? $", as a clone of snapshot {parent.Snapshot}" : ""));
         }
-        else if (old.IsRetired && !now.IsRetired) { Say("IMAGE_FREED", "has no clones any more, and is freed"); }
-        else if (now.IsRetired && !old.IsRetired) { Say("IMAGE_REMOVED", "was removed; its data stays for clones"); }
+        else if (old.IsRetired && !now.IsRetired) { Say("IMAGE_FREED", "is not needed any more, and is freed"); }
+        else if (now.IsRetired && !old.IsRetired)
+        {
+            string until = now.Snapshots.Hidden.Length > 0 ? "clones" : "now";
+            Say("IMAGE_REMOVED", $"was removed; its data stays for {until}");
+        }
         else if (old.State != now.State) { Say("IMAGE_REMOVED", "was removed"); }
         else if (old.Trash is null && now.Trash is not null) { Say("IMAGE_TRASHED", "was moved to the trash"); }
         else if (old.Trash != now.Trash) { Say("IMAGE_RESTORED", $"is back from the trash, as {now.Name}"); }

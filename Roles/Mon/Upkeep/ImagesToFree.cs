@@ -19,8 +19,9 @@ internal sealed class ImagesToFree(MonFacts facts)
     /// <summary>The image with which the next tick continues.</summary>
     private ulong _nextImage;
 
-    /// <summary>Number of images that wait to be freed: those of the last tick, and those added since.</summary>
-    public int Count { get; private set; }
+    /// <summary>Number of images that wait to be freed: those of the last tick, and those added since. A recovery
+    /// adds many between two ticks.</summary>
+    public int Count { get => int.Max(field, Map.Freeing.Count); private set; }
 
     /// <summary>Number of PGs checked so far for images to free: for tests.</summary>
     public long Looks { get; private set; }

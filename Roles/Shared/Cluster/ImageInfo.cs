@@ -59,7 +59,8 @@ internal sealed record ImageInfo
     /// <summary>False if no PG can have data of the image. A clone is flattened without an owner.</summary>
     public bool MayHaveData => OwnerGeneration > 0 || WasCloned;
 
-    /// <summary>True if the image was removed, and stays without a name for its clones.</summary>
+    /// <summary>True if the image was removed, and stays without a name for its clones. One that 'mon recover' has
+    /// dropped may also stay for a lock, or for its turn to be freed.</summary>
     public bool IsRetired { get; init; }
 
     /// <summary>True if the image's volume was deleted, and its blocks are discarded. Its snapshots stay.</summary>

@@ -99,7 +99,7 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
             """);
         Shell.Until("the parents to be freed", () => CountRetired("--all") == 0);
         rig.Run($"qemu-img compare -f raw -F raw '{server.Uri}' r.raw");
-        Says("events", "vol/r was removed; its data stays", "vol/r2 was flattened", "vol/r has no clones any more");
+        Says("events", "vol/r was removed; its data stays", "vol/r2 was flattened", "vol/r is not needed any more");
 
         int CountRetired(string options) => Json($"image ls {options}").EnumerateArray()
             .Count(image => image.GetProperty("state").GetString() == "retired");

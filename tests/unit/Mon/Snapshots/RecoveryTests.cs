@@ -3,6 +3,7 @@ using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
@@ -187,7 +188,7 @@ public sealed class RecoveryTests : SnapFixture
     [Theory]
     [InlineData(Day - 1, 0)]
     [InlineData(Day, 1)]
-    public void A_dropped_image_with_a_lock_keeps_its_room_unless_that_has_expired(long passed, int freed)
+    public void A_dropped_image_with_a_lock_is_freed_when_that_has_expired(long passed, int freed)
     {
         MonMapCopy copy = Copy(hasRecords: true);
         ulong made = Ok(Mon.CreateImage("made")).ImageCreateResult.Id;
@@ -196,7 +197,28 @@ public sealed class RecoveryTests : SnapFixture
         Ok(Lock("s", Day, made));
         Pass(passed);
         Recover(copy);
+        Expire();
         Assert.Equal(freed, Mon.Map.Freeing.Count);
+        Assert.False(Image(made).IsNamed);
+        Pass(Day);
+        Expire();
+        Assert.Equal((ImageState.Purging, 0), (Image(made).State, Mon.Map.Snapshots.Count));
+    }
+
+    [Fact]
+    public void Dropped_images_beyond_those_that_can_be_freed_at_once_follow_later()
+    {
+        MonMapCopy copy = Copy(hasRecords: true);
+        ulong first = Ok(Mon.CreateImage("first")).ImageCreateResult.Id;
+        for (int i = 0; i < MonLimits.ImagesFreeing; i++) { Ok(Mon.CreateImage($"i{i}")); }
+        Recover(copy);
+        Expire();
+        Assert.Equal((MonLimits.ImagesFreeing, true), (Mon.Map.Freeing.Count, Image(first).IsRetired));
+        MonChanges freed = new(Mon.Store);
+        freed.Delete(MapKeys.Image(Mon.Map.Freeing.First().Id));
+        Mon.Apply(freed);
+        Expire();
+        Assert.Equal(ImageState.Purging, Image(first).State);
     }
 
     [Fact]
@@ -213,7 +235,12 @@ public sealed class RecoveryTests : SnapFixture
         AllowLocks(Day);
         Ok(Lock("s", Day, clone));
         Recover(copy);
+        Expire();
         Assert.Empty(Mon.Map.Freeing);
+        Assert.True(Of(parent).IsKept(based));
+        Pass(Day);
+        Expire();
+        Assert.Equal([parent, clone], Mon.Map.Freeing.Select(one => one.Id.Value).Order());
     }
 
     [Fact]
