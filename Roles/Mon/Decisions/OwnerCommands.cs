@@ -189,7 +189,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         {
             if ((reader.Image, reader.Snapshot) != (image.Id, 0) || reader.Instance == owner) { continue; }
             // A tenant must not hold up the owner of a template, who may write to it at any time anyway.
-            if (facts.ImageUsers.IsGuestIn(image.Pool, reader)) { continue; }
+            if (reader.IsGuest) { continue; }
             return $"is being read by {reader.Description}: stop that first";
         }
         return null;
@@ -230,6 +230,12 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         return Do(changes);
     }
 
+    /// <summary>A key that only reads the pools of several tenants counts for the first one. But it makes an operator's
+    /// backups, and so is no guest in the others.</summary>
+    private bool IsGuestIn(PoolId pool, TenantPart own, string keyName) => own.IsTenant && own.Pool != pool
+        && (!TenantPart.OfPool(Map, pool).IsTenant
+            || (Map.Clients.TryGet(keyName, out ClientInfo? key) && key.Grants.Any(grant => grant.Changes)));
+
     private MonVerdict ReaderRenew(ImageInfo image, ImageRenewRequest request, string keyName, long nowNanos)
     {
         if (!UuidBytes.TryRead(request.Instance, out Guid instance) || instance == Guid.Empty
@@ -254,7 +260,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             return Refuse(ControlStatus.StatusNotFound, $"that snapshot of {Map.FullName(image.Id)} was removed");
         }
         else if (!facts.ImageUsers.TryNoteReader(new ImageReader(image.Id, instance, request.Description, nowNanos,
-            request.Snapshot, ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Splits)), part))
+            request.Snapshot, ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Splits),
+            IsGuestIn(image.Pool, part, keyName)), part))
         {
             return Refuse(ControlStatus.StatusFailed,
                 $"the monitors remember at most {part.Of(MonLimits.Readers)} readers"

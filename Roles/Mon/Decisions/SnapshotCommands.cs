@@ -196,7 +196,8 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     public static MonVerdict? WhyNotLock(PoolInfo pool, long millis) => millis <= pool.MaxLockMillis ? null
         : WrongState($"pool {pool.Name} allows "
             + (pool.MaxLockMillis == 0 ? "no locks" : $"locks of at most {PeriodText.Format(pool.MaxLockMillis)}")
-            + $": an administrator changes that with 'fastblock pool set {pool.Name} --max-lock TIME'");
+            + $": an administrator changes that with 'fastblock pool set {pool.Name} --max-lock "
+            + $"{PeriodText.Format((long.Min(millis, ClusterLimits.MaxKeepMillis) + 999) / 1000 * 1000)}'");
 
     private MonVerdict? WhyStays(SnapshotRecord snapshot, SnapshotRemoveRequest request, ClientInfo? client,
         OpenSnapshots open, LeaderTime now)
@@ -232,7 +233,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             return WrongState($"{name} is open in {reader}: stop that first; with --force its reads fail")
                 .With(ErrorCode.InUse);
         }
-        return !open.MayBeOpen(snapshot) ? null
+        return !open.MayBeHeld(snapshot) ? null
             : Refuse(ControlStatus.StatusAgain, "the leading monitor has not heard all readers yet");
     }
 

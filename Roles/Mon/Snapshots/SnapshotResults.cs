@@ -73,7 +73,7 @@ internal sealed class SnapshotResults(MonFacts facts, MonChanges changes, Leader
             start = schedule.Group == 0 ? end - 1 : SnapshotTable.IndexAfter(all, last.Id - 1);
             if (last.Schedule != schedule.Id || retention.Keeps(last.CreatedMs)) { continue; }
             ImmutableList<SnapshotRecord> moment = all.GetRange(start, end - start);
-            if (moment.Exists(one => facts.Locks.IsLocked(one, now) || Open.MayBeOpen(one) || IsInOtherRound(one)))
+            if (moment.Exists(one => facts.Locks.IsLocked(one, now) || Open.MayBeHeld(one) || IsInOtherRound(one)))
             {
                 continue;
             }

@@ -110,7 +110,7 @@ internal sealed class ImageUsers(long ttlNanos)
     /// <returns>False if there are too many readers.</returns>
     public bool TryNoteReader(ImageReader reader, TenantPart part)
     {
-        (ImageId image, Guid instance, _, long nowNanos, ulong snapshot, _) = reader;
+        (ImageId image, Guid instance, _, long nowNanos, ulong snapshot, _, _) = reader;
         (ulong, Guid, ulong) key = (image.Value, instance, snapshot);
         if (!_seats.TryTake(key, part))
         {
@@ -120,10 +120,6 @@ internal sealed class ImageUsers(long ttlNanos)
         _readers[key] = reader;
         return true;
     }
-
-    /// <summary>True if the reader has the key of a tenant, and the pool is not that tenant's.</summary>
-    public bool IsGuestIn(PoolId pool, ImageReader reader) =>
-        _seats.TenantOf((reader.Image.Value, reader.Instance, reader.Snapshot)) is { Value: > 0 } own && own != pool;
 
     public void ForgetReader(ImageId image, Guid instance, ulong snapshot) => Remove((image.Value, instance, snapshot));
 

@@ -19,9 +19,6 @@ internal sealed class TenantSeats<TKey>(int limit) where TKey : notnull
         return true;
     }
 
-    /// <returns>0 unless a tenant has the seat.</returns>
-    public PoolId TenantOf(TKey key) => _seats.GetValueOrDefault(key);
-
     public void Free(TKey key)
     {
         if (_seats.Remove(key, out PoolId pool) && --_taken[pool] == 0) { _ = _taken.Remove(pool); }

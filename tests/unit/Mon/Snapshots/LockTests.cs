@@ -11,7 +11,7 @@ public sealed class LockTests : SnapFixture
     public LockTests()
     {
         _ = Take("s");
-        Refused(Lock("s", Day), StatusWrongState, "'fastblock pool set vol --max-lock TIME'");
+        Refused(Lock("s", Day), StatusWrongState, "'fastblock pool set vol --max-lock 1d'");
         AllowLocks(30 * Day);
         Ok(Lock("s", 7 * Day));
     }

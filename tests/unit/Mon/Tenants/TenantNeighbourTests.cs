@@ -60,6 +60,26 @@ public sealed class TenantNeighbourTests
         Assert.Equal(status, world.Mon.Do(new() { ImageProgress = mark }).Status);
     }
 
+    [Theory]
+    [InlineData("alice", "common/gold", ControlStatus.StatusOk)]
+    [InlineData("alice-read", "common/gold", ControlStatus.StatusOk)]
+    [InlineData("alice", "alice/disk", ControlStatus.StatusWrongState)]
+    [InlineData("", "common/gold", ControlStatus.StatusWrongState)]
+    [InlineData("backups", "bob/disk", ControlStatus.StatusWrongState)]
+    internal void A_tenant_keeps_no_snapshot_of_another_pool_from_its_removal(string key, string name,
+        ControlStatus status)
+    {
+        _ = Ok(_world.AddKey("backups", AuthLevel.Read, ["alice", "bob"]));
+        ImageInfo image = _world.Image(name);
+        ImageRenewRequest read = new() { Image = image.Id.Value, Instance = ProcessOf(default) };
+        (read.Snapshot, read.Features) = (image.Snapshots.Taken, (ulong)AnnouncedFeatures.OfClient);
+        _ = Ok(_world.Ask(key, new() { ImageRenew = read }));
+        ControlReply listed = _world.Ask("", new() { SnapshotList = new() { Image = image.Id.Value } });
+        Assert.True(Assert.Single(listed.SnapshotListResult.Snapshots).Open);
+        Assert.Equal(status,
+            _world.Ask("", new() { SnapshotRemove = new() { Image = image.Id.Value, Name = "v1" } }).Status);
+    }
+
     [Fact]
     public void Ids_show_how_many_images_others_have_made()
     {
