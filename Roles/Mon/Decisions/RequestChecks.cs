@@ -2,6 +2,7 @@ using System;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 
@@ -55,11 +56,17 @@ internal static class RequestChecks
         return false;
     }
 
-    /// <summary>Refuses a change on the side of a split brain that has no OSD. It would be lost with that side.
-    /// </summary>
-    public static MonVerdict? WhyNotThisSide(MonFacts facts, long nowNanos)
+    /// <summary>Refuses clients on the side of a split brain that has no OSD, except for what ends the split. A change
+    /// would be lost with that side, and its map may give a name to another image.</summary>
+    public static MonVerdict? WhyNotThisSide(MonFacts facts, ControlRequest request, Caller caller, long nowNanos)
     {
-        if (facts.MonsGoneAlone.Count == 0 || facts.OsdReports.HasAny) { return null; }
+        if (facts.MonsGoneAlone.Count == 0 || facts.OsdReports.HasAny || caller.Role is PeerRole.Osd or PeerRole.Mon
+            || RequestRules.Of(request.CommandCase).Right is CommandRight.Node
+            || request is { Status: not null } or { Health: not null } or { Events: not null }
+                or { MonBackup: not null })
+        {
+            return null;
+        }
         foreach (MonInfo mon in facts.Map.Cluster!.Mons)
         {
             if (!facts.HasGoneAlone(mon.Id.Value, nowNanos)) { continue; }

@@ -137,13 +137,9 @@ internal sealed class RequestDispatcher
         {
             return old;
         }
+        if (RequestChecks.WhyNotThisSide(_facts, request, caller, nowNanos) is { } split) { return split; }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
         if (_guard.WhyNot(verdict.Changes, rights) is { } beyond) { return beyond; }
-        if (verdict.Changes is { IsEmpty: false } && caller.Role is not (PeerRole.Osd or PeerRole.Mon)
-            && RequestChecks.WhyNotThisSide(_facts, nowNanos) is { } split)
-        {
-            return split;
-        }
         if (verdict.Changes is { IsEmpty: false } && client != Guid.Empty)
         {
             verdict.Changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,

@@ -17,7 +17,9 @@ internal static class DiskChoice
     /// <summary>Returns the disks that become OSDs, or are OSDs of this cluster already. Shows them, and those that
     /// the search passes over. A named disk that cannot be used is an error.</summary>
     /// <param name="cluster">As in <see cref="Disk.Examine"/>.</param>
-    public static List<Disk> Of(string choice, string root, Guid? cluster, TextWriter shown)
+    /// <param name="mayFindNone">True for a host that has joined before: the command then only starts its
+    /// servers.</param>
+    public static List<Disk> Of(string choice, string root, Guid? cluster, TextWriter shown, bool mayFindNone = false)
     {
         List<Disk> disks = choice == None ? [] : choice == Free ? new DiskSearch(root).List(cluster)
             : Named(choice, root, cluster);
@@ -30,7 +32,7 @@ internal static class DiskChoice
         }
         if (disks.Count > 0) { table.WriteTo(shown); }
         disks = disks.FindAll(disk => disk.WhyNot is null);
-        return disks.Count > 0 || choice == None ? disks : throw new OperatorException(ExitCode.NotFound,
+        return disks.Count > 0 || choice == None || mayFindNone ? disks : throw new OperatorException(ExitCode.NotFound,
             "this host has no free disk: name disks or files with --disks PATH,PATH, or go on with --disks none");
     }
 

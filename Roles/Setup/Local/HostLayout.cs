@@ -33,6 +33,10 @@ internal sealed record HostLayout(string Root)
     public string MetricsToken => Path.Combine(Etc, "metrics.token");
     public string State => Path.Combine(Etc, "host.state");
     public string MonStore => Path.Combine(Lib, MonDevice.FileName);
+
+    /// <summary>The store of a removed monitor, after a new one has replaced it.</summary>
+    public string OldMonStore => $"{MonStore}.old";
+
     public string Mons => Path.Combine(Lib, "mons");
 
     /// <summary>Notes of a restart that has not finished. They end with a reboot, which restarts everything.</summary>

@@ -93,6 +93,7 @@ internal sealed class HostRemoval(ThisHost host)
         all.ForEach(servers.Stop);
         // that of an init that was killed
         new DetachedServers(Files, _name).Stop(Server.Mon, ["mon", "--config", Files.Config]);
+        HostLayout.Delete(Files.OldMonStore);
         if (!keepsStore) { HostLayout.Delete(Files.MonStore); }
         else if (File.Exists(Files.MonStore)) { Notes.Add($"{Files.MonStore} is kept: it has the cluster's secrets."); }
         (servers as SystemdServers)?.UnnameGateway(_name);

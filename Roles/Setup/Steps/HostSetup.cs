@@ -51,7 +51,7 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
             _ = Network();
         }
         if (!File.Exists(Files.Config)) { Examine(); }
-        _disks = DiskChoice.Of(wishes.Disks, Files.Root, cluster, Console.Error);
+        _disks = DiskChoice.Of(wishes.Disks, Files.Root, cluster, Console.Error, mayFindNone: !isNew);
         List<string> fresh = _disks.FindAll(disk => disk.IsNew).ConvertAll(disk => disk.Path);
         int formatted = fresh.Count;
         if (formatted > 0) { ExamineDisks(fresh); }
@@ -175,6 +175,7 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
             }
             if (old is not null && old.Cluster != map.Cluster.Uuid) { throw Foreign(); }
             host.Servers.Stop(Server.Mon);
+            if (old is not null) { SetStoreAside(); }
             HostLayout.Delete(Files.MonStore);
             try
             {
@@ -187,6 +188,15 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
                 // Another host may have added the third monitor, or a request of a killed command this one.
             }
         }
+    }
+
+    /// <summary>Keeps the store of a removed monitor. After a split brain it may have changes that no other has.
+    /// </summary>
+    private void SetStoreAside()
+    {
+        DurableFile.Rename(Files.MonStore, Files.OldMonStore);
+        ClusterCalls.Tell($"the store of a removed monitor is kept as {Files.OldMonStore}. It has the cluster's "
+            + "secrets: delete it once you miss no change that this monitor has taken");
     }
 
     /// <summary>Starts the monitor, the OSDs and the front ends, and waits until the cluster has them.</summary>

@@ -83,12 +83,12 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
             if (unfinished is not null && gone.Contains(unfinished)) { NoteRenewing(unfinished = null, 0); }
         }
         stopped.ForEach(_servers.Start);
-        foreach (Server osd in running.Union(stopped).Where(server => IsUnknown(server, map)).ToArray())
+        foreach (Server server in running.Union(stopped).Where(server => IsUnknown(server, map)).ToArray())
         {
-            ClusterCalls.Tell($"{osd.Name} is passed over: the cluster does not have it. If it was removed, stop it, "
-                + $"and delete {host.Files.EnvironmentOf(osd)}");
-            _ = running.Remove(osd);
-            _ = stopped.Remove(osd);
+            ClusterCalls.Tell($"{server.Name} is passed over: the cluster does not have it. If it was removed, stop "
+                + $"it, and delete {(server.IsOsd ? host.Files.EnvironmentOf(server) : _servers.DeviceOf(server))}");
+            _ = running.Remove(server);
+            _ = stopped.Remove(server);
         }
         if (unfinished is not null && IsUnknown(unfinished, map)) { NoteRenewing(unfinished = null, 0); }
         if (unfinished is not null)
@@ -114,9 +114,11 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
             $"restart: all is done but the start of {string.Join(", ", failed.ConvertAll(server => server.Name))}");
     }
 
-    /// <summary>True for an OSD that was removed, or is newer than restored monitors. It will not come up.</summary>
-    private bool IsUnknown(Server server, ClusterMap? map) => server.IsOsd && map is not null
-        && (LabelOf(server)?.NodeId ?? server.Id) is { } id && !map.TryGetOsd(new OsdId(id), out _);
+    /// <summary>True for an OSD or monitor that was removed, or is newer than restored monitors. It will not come
+    /// up.</summary>
+    private bool IsUnknown(Server server, ClusterMap? map) => (server.IsOsd || server == Server.Mon) && map is not null
+        && (LabelOf(server)?.NodeId ?? server.Id) is { } id
+        && !(server.IsOsd ? map.TryGetOsd(new OsdId(id), out _) : map.Cluster!.Mons.Any(mon => mon.Id.Value == id));
 
     /// <returns>Null if the monitors do not answer soon: servers that do not run are started all the same.</returns>
     private ClusterMap? TryMap()

@@ -116,6 +116,22 @@ public sealed class OsdGrowthTests
         Assert.Matches("osd.0 is passed over", host.Do("restart", "--timeout", "120").Ok().Error);
     }
 
+    [Needs("ip", "nft", "nsenter")]
+    public void A_removed_monitor_is_passed_over_and_its_store_is_kept_when_it_is_replaced()
+    {
+        using NetLab net = NetLab.Create(["h1", "h2"]);
+        string folder = TestPackages.NewFolder();
+        (LabHost first, LabHost second) = (new(net, folder, "h1"), new(net, folder, "h2"));
+        _ = first.Do(["init", "--shards", "1", .. first.Wishes]).Ok();
+        Directory.Delete(Path.Combine(second.Files.Root, "sys/block/vdb"), recursive: true);
+        _ = second.Do("join", first.Do("token").Ok().Output.Trim(), "--host", "h2", "--disks", "none", "--yes").Ok();
+        _ = first.Cli("mon", "rm", "1").Ok();
+        Assert.Matches("mon is passed over", second.Do("restart", "--timeout", "120").Ok().Error);
+        _ = second.Do("join").Ok(); // as health advises: it needs no free disk
+        _ = second.Do("join", first.Do("token", "--replace", "h2").Ok().Output.Trim()).Ok();
+        Assert.True(File.Exists(second.Files.OldMonStore) && File.Exists(second.Files.MonStore));
+    }
+
     [Needs("prlimit")]
     public void Grow_gives_up_on_room_that_takes_no_writes_and_remake_outlasts_an_osd_that_does_not_start()
     {

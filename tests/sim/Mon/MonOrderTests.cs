@@ -128,6 +128,9 @@ public sealed class MonOrderTests
         admin = world.NewClient("other side", admin.Seat.Transport.Keys, mons: removed);
         Assert.True(HealthShowsIt());
         Assert.Contains("gone on alone", world.Ask(MonWorld.NewOsdRequest(2), asker: admin).Text);
+        // A command asks this before it trusts its map.
+        Assert.Contains("gone on alone", world.Ask(new() { ClusterFlags = new() }, asker: admin).Text);
+        Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { Events = new() }, asker: admin).Status);
         world.Mons[0].CutPower();
         world.Sim.RunFor(10 * Second);
         Assert.True(HealthShowsIt());
