@@ -88,6 +88,7 @@ internal static class ImportCommands
         }, target.SaveAsync);
         await target.ResizeAsync(source.SizeBytes);
         await target.MarkAsync(null);
+        if (source.Doubt() is { } doubt) { Console.Error.WriteLine($"fastblock: {doubt}"); }
         return new CopyResult(file.Name, $"{spec}", source.SizeBytes, bytes, from).Print(run.Json, "imported as");
     }
 

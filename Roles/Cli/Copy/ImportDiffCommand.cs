@@ -272,7 +272,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
         }
         if (target.Mark is null) { await TargetImage.BeginAllAsync([target], mark, [source.SizeBytes]); }
         run.Aftermath = _base is null ? NewImage.AftermathOf(spec)
-            : $"image '{spec}' is unfinished: repeat the command, or run {Rollback}";
+            : $"image '{spec}' is unfinished: remove the cause and repeat the command, or run {Rollback}";
         if (!target.Has(mark)) { await target.StartOverAsync(mark, _base, Prefix); }
         await target.ResizeAsync(source.SizeBytes);
     }

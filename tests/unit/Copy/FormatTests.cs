@@ -166,6 +166,26 @@ public sealed class FormatTests : IDisposable
         FormatBench.Same(disk[..512], _bench.Read(null, disk[..512], [], asPipe: true));
     }
 
+    [Theory]
+    [InlineData(0x80, 8, 4096, false, null)]
+    [InlineData(0x80, 8, 3584, false, "end at byte 4096, and it has only 3584")]
+    [InlineData(0x00, 8, 3584, true, "end at byte 4096, and it has only 3584")]
+    [InlineData(0x00, 8, 4100, false, "ends within a sector")]
+    [InlineData(0x4E, 8, 3584, false, null)] // a file system's boot code
+    [InlineData(0x00, 0, 3584, false, null)] // a GPT disk beyond 2 TiB
+    public void A_raw_disk_that_ends_before_its_partitions_gets_a_warning(byte status, uint endSector, int length,
+        bool asPipe, string? expected)
+    {
+        byte[] disk = new byte[length];
+        (disk[446], disk[450], disk[454], disk[510], disk[511]) = (status, 0xEE, 1, 0x55, 0xAA);
+        BitConverter.GetBytes(unchecked(endSector - 1)).CopyTo(disk, 458);
+        using InputFile file = _bench.Input(disk, asPipe);
+        RawReader reader = (RawReader)DiskFormats.Open(file, "raw");
+        FormatBench.Same(disk, _bench.Read(reader, [], from: 0)[..length]);
+        if (expected is null) { Assert.Null(reader.Doubt()); }
+        else { Assert.Contains(expected, reader.Doubt(), StringComparison.Ordinal); }
+    }
+
     public void Dispose() => _bench.Dispose();
 
     private byte[] SmallFile(string format) => _bench.Write(format, new Random(1), new byte[100 << 10],

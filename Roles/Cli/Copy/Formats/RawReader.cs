@@ -11,6 +11,7 @@ namespace Fastblock.Roles.Cli.Copy.Formats;
 internal sealed class RawReader(InputFile file, long streamBytes, bool checksTail = false) : IDiskReader
 {
     private readonly DataRanges? _ranges = file.IsPipe ? null : DataRanges.Of(file);
+    private readonly long _partitionsEnd = PartitionTable.EndBytes(file.Peek());
     private FileSignature? _tail;
 
     /// <summary>True if reading can only begin at the start, and the size is known only at the end.</summary>
@@ -18,6 +19,16 @@ internal sealed class RawReader(InputFile file, long streamBytes, bool checksTai
 
     public long SizeBytes { get; private set; } = file.IsPipe ? Math.Max(streamBytes, Units.SectorBytes)
         : DiskSize.InSectors(DiskSize.Require(file, (ulong)file.Length));
+
+    /// <summary>Returns a warning if the disk, read to its end, looks truncated; otherwise null. A refusal would keep
+    /// the export of a shrunk image from coming back.</summary>
+    public string? Doubt()
+    {
+        string? why = _partitionsEnd > SizeBytes
+            ? $"its partitions end at byte {_partitionsEnd}, and it has only {SizeBytes}"
+            : !file.IsPipe && file.Length % Units.SectorBytes != 0 ? "it ends within a sector" : null;
+        return why is null ? null : $"{file.Name} may be truncated: {why}; compare it with its published checksum";
+    }
 
     public long Begin(long from)
     {

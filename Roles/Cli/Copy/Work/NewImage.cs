@@ -80,7 +80,7 @@ internal static class NewImage
     }
 
     public static string AftermathOf(ImageSpec spec) =>
-        $"image '{spec}' is unfinished: repeat the command, or run 'fastblock image rm {spec}'";
+        $"image '{spec}' is unfinished: remove the cause and repeat the command, or run 'fastblock image rm {spec}'";
 
     private static OperatorException Exists(ImageSpec spec) =>
         new(ExitCode.Exists, $"image '{spec}' {Refused}: there is an image of that name already");
