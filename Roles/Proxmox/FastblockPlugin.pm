@@ -217,6 +217,10 @@ sub node_of ($host) {
     return defined $node && $node ne PVE::INotify::nodename() ? checked('node', $NAME, $node) : undef;
 }
 
+sub is_outsider ($host) {
+    return members()->%* && !any { lc $_ eq lc($host =~ s/\..*//sr) } keys members()->%*;
+}
+
 sub sessions ($storeid, $spec) {
     return grep { $_->{image} eq $spec } fastblock($storeid, ['session', 'ls'])->@*;
 }
@@ -300,27 +304,47 @@ sub refuse_other_nodes ($storeid, $spec, $image) {
         . "there. If that node is dead, run 'fastblock image detach $spec --host $other->{host}'\n";
 }
 
-# Returns the current configurations of a node's guests that have a volume as a disk, by their numbers.
+# Returns the current configurations of a node's guests that have a volume as a disk, by their numbers. A disk that
+# is being plugged in is pending. A template does not run.
 sub users_on ($node, $storeid, $volname) {
     my $volid = volid_pattern($storeid, parts_of($volname)->{name});
     my $texts = configurations($node);
-    s/^\[.*//ms for values %$texts;    # without their snapshots
+    s/^\[(?!(?:pve:)?PENDING\]).*//ims for values %$texts;    # without their snapshots
+    delete $texts->@{ grep { $texts->{$_} =~ /^template: *1$/m } keys %$texts };
     return $texts->%{ grep { $texts->{$_} =~ /^(?!unused)\w+: (?:.*[\ ,=])? $volid (?:,|$)/mx } keys %$texts };
 }
 
-# Returns the number of a guest of another node that has a volume as a disk. A migrating one counts only if another
-# guest of this node has the disk, too: Proxmox does not say for which of the two it activates it.
+# Returns the number of a guest of another node that has a volume as a disk. A migrating one does not count if it is
+# the only one on both nodes: Proxmox does not say for which guest it activates a disk.
 sub guest_on ($host, $storeid, $volname) {
     my $node = node_of($host) // return;
     my %there = users_on($node, $storeid, $volname);
     my %here = users_on(PVE::INotify::nodename(), $storeid, $volname);
     delete @here{ keys %there };    # a guest may just have moved
-    return first { %here || $there{$_} !~ /^lock: *migrate$/m } sort keys %there;
+    my @guests = sort keys %there;
+    my $staying = first { $there{$_} !~ /^lock: *migrate$/m } @guests;
+    return $staying // (%here || @guests > 1 ? $guests[0] : undef);
 }
 
 sub refuse_second_guest ($spec, $guest, $host) {
-    die "fastblock: $spec is a disk of guest $guest on node $host, which would lose it. Detach it from the guests "
-        . "of this node. To share it, stop its guests, and run 'fastblock image set $spec --writers 16'\n";
+    die "fastblock: $spec is a disk of guest $guest on node $host, which would lose it. Detach it from all guests "
+        . "but one. To share it with a cluster file system, stop its guests, and run 'fastblock image set $spec "
+        . "--writers 16'. If that node is dead, run 'fastblock image detach $spec --host $host'\n";
+}
+
+# Dies if a write here would take the disk from a guest of another node, or from a live host outside of the cluster.
+sub refuse_other_writers ($storeid, $spec, $volname, $image) {
+    for my $other (grep { $_->{mode} ne 'read-only' } other_attachments($storeid, $spec, $image)) {
+        my $host = $other->{host};
+        if (defined(my $guest = guest_on($host, $storeid, $volname))) {
+            refuse_second_guest($spec, $guest, $host) if try_to_end_all($storeid, $spec, $image, $other);
+        } elsif ($other->{mode} eq 'write' && $image->{owned} && is_outsider($host)) {
+            next if !any { $_->{alive} } sessions($storeid, $spec);
+            die "fastblock: host $host writes to $spec, and is no node of this cluster: run 'fastblock unmap $spec' "
+                . "there, or cut it off with 'fastblock image detach $spec --host $host'\n";
+        }
+    }
+    return;
 }
 
 # Of two guests that have mapped a disk at the same time, the one with the newer attachment unmaps it and dies.
@@ -351,10 +375,7 @@ sub way_to_write ($storeid, $spec, $volname) {
         $image = info($storeid, $spec);
         return '--shared' if !any { $_->{mode} =~ /write|incoming/ } $image->{attachments}->@*;
     }
-    for my $other (grep { $_->{mode} ne 'read-only' } $image->{attachments}->@*) {
-        my $guest = guest_on($other->{host}, $storeid, $volname) // next;
-        refuse_second_guest($spec, $guest, $other->{host}) if try_to_end_all($storeid, $spec, $image, $other);
-    }
+    refuse_other_writers($storeid, $spec, $volname, $image);
     return '--incoming';
 }
 
@@ -563,6 +584,8 @@ sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     my $spec = spec_of($scfg, $volname, $snapshot);
     my $is_source = length $snapshot || is_template($volname);
     my $way = length $snapshot ? '--read-only' : $is_source ? '--incoming' : way_to_write($storeid, $spec, $volname);
+    # A template's disk may be in a guest again.
+    refuse_other_writers($storeid, $spec, $volname, info($storeid, $spec)) if $is_source && !length $snapshot;
     my @map = ('map', $spec, '--guest', $way);
     keep_hold($spec) if !may_be_daemon() && !is_in_backup($volname);
     my $own = fastblock($storeid, \@map)->{attachment};

@@ -213,6 +213,10 @@ sub two_guests () {
     guest(131, 'a', 'lock: migrate', "scsi1: $volid,size=1M");
     guest(133, 'b', "scsi0: $volid");
     on(b => sub { refuses(qr/guest 131 on node a/, activate_volumes => [$volid]) });
+    guest(133, 'b', "scsi0: ${volid}1", '[PENDING]', "scsi1: $volid");
+    on(b => sub { refuses(qr/guest 131 on node a/, activate_volumes => [$volid]) });
+    guest(133, 'a', 'lock: migrate', "scsi0: $volid");
+    on(b => sub { refuses(qr/guest 131 on node a/, activate_volumes => [$volid]) });
     guest(133, 'a', "scsi0: ${volid}1", "unused0: $volid", '[old]', "scsi1: $volid");
     is(on(b => sub { get(open_volume($volid)) }), 'first', 'its own migration is let through');
     close $disk;
@@ -225,6 +229,23 @@ sub two_guests () {
     my @disks = map { on($_ => sub { open_volume($volid) }) } qw(a b);
     ok(put($_, 'both'), 'guests of two nodes write to a shared disk') for @disks, $disks[0];
     close $_ for @disks;
+    return pve(vdisk_free => $volid);
+}
+
+sub other_writers () {
+    my $volid = pve(vdisk_create_base => new_volume(138));
+    guest(138, 'a', "scsi0: $volid");
+    my $disk = open_volume($volid);
+    ok(put($disk, 'first'), 'a guest writes to the disk of a former template');
+    on(b => sub { refuses(qr/guest 138 on node a/, activate_volumes => [$volid]) });
+    guest(138, 'a', 'template: 1', "scsi0: $volid");
+    {
+        local $cluster->{members} = { b => { online => 1 } };
+        on(b => sub { refuses(qr/host a writes to .* no node of this cluster/, activate_volumes => [$volid]) });
+    }
+    ok(put($disk, 'kept'), 'and no refusal has cut it off');
+    is(on(b => sub { get(open_volume($volid)) }), 'kept', 'a template is read on two nodes');
+    close $disk;
     return pve(vdisk_free => $volid);
 }
 
@@ -378,7 +399,8 @@ sub without_cluster () {
 
 Rig::leave_dead_writer('vol/dead.vm-140-disk-0');    # its time runs out during the other tests
 for my $test (
-    qw(storage names_and_sizes snapshots two_nodes left_devices two_guests two_starts copies templates kills streams)
+    qw(storage names_and_sizes snapshots two_nodes left_devices two_guests other_writers two_starts),
+    qw(copies templates kills streams)
 ) {
     subtest $test => sub { on(a => main->can($test)) };
 }
