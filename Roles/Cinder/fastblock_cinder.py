@@ -40,7 +40,7 @@ IDLE_SUBSYSTEMS = 32  # further empty ones are removed: other backends may need 
 SUBSYSTEM_PREFIX = "cinder-"
 VOLUME_LABEL = "cinder.volume"
 CLONE_LABEL = "cinder.clone"  # on a snapshot that exists only while this volume is cloned from it
-KEPT_LABEL = "cinder.kept"  # the hosts that have kept a volume at a detach, for another attachment
+KEPT_LABEL = "cinder.kept"  # hosts that may have a volume without an attachment, after a detach or a failed attach
 KEPT_ROUNDS = 10  # statistics runs after which that label goes
 
 # Keys of QoS specs, and their options of 'image limit'.
@@ -357,16 +357,19 @@ class FastblockDriver(driver.VolumeDriver):
         self.validate_connector(connector)
         nqn, image = connector["nqn"], self._image(volume)
         with self._lock_hosts(volume):
-            self._check_host(volume, nqn)
+            is_new = self._check_host(volume, nqn)
             with self._lock_subsystems():
                 name = self._ensure_subsystem(nqn)
                 portals = portals_of(self._list_private(name, nqn)["gateways"])
+                if is_new:  # after a failure, Cinder neither records the host nor detaches it
+                    with only_warning("A failed attach would leave the volume to its host"):
+                        self._note_kept(volume, self._host_id(nqn), True)
                 nsid = self._add(volume, name, connector)
+            subsystem = self._list_private(name, nqn)["subsystems"][0]
+            uuids = {one["nsid"]: one["uuid"] for one in subsystem["volumes"]}
+            if nsid not in uuids:
+                raise FastblockError(f"{image} was detached while it was being attached")
             self._note_kept(volume, self._host_id(nqn), False)  # this connection may have no record
-        subsystem = self._list_private(name, nqn)["subsystems"][0]
-        uuids = {one["nsid"]: one["uuid"] for one in subsystem["volumes"]}
-        if nsid not in uuids:
-            raise FastblockError(f"{image} was detached while it was being attached")
         return {
             "driver_volume_type": "nvmeof",
             "data": {"target_nqn": subsystem["nqn"], "host_nqn": nqn, "vol_uuid": uuids[nsid], "portals": portals,
@@ -452,13 +455,15 @@ class FastblockDriver(driver.VolumeDriver):
         return [one for one in self._run("subsystem", "ls")["subsystems"]
                 if [self._subsystem(nqn) for nqn in one["hosts"]] == [one["name"].removeprefix(f"{self._pool}.")]]
 
-    def _check_host(self, volume: objects.Volume, nqn: str) -> None:
+    def _check_host(self, volume: objects.Volume, nqn: str) -> bool:
+        """Raises unless the host may have the volume. Returns True if it does not have it yet."""
         if nqn not in (self.configuration.fastblock_hosts or [nqn]):
             raise FastblockError(f"host {nqn} gets no volume: add it to 'fastblock_hosts'")
         hosts = {one["hosts"][0] for one in self._own_subsystems()
                  if any(entry["image"] == self._image(volume) for entry in one["volumes"])}
         if nqn not in hosts and len(hosts) >= HOSTS_OF_VOLUME:
             raise FastblockError(f"{len(hosts)} hosts have {self._image(volume)}, which is the limit: detach it first")
+        return nqn not in hosts
 
     def _ensure_subsystem(self, nqn: str) -> str:
         try:

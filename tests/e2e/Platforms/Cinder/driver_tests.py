@@ -237,6 +237,24 @@ class Hosts(unittest.TestCase):
             self.assertEqual(hosts, hosts_of(volume))
         self.assertEqual(["cinder.volume"], list(info(volume)["labels"]))
 
+    def test_a_host_loses_the_volume_after_a_failed_attach(self) -> None:
+        volume, host, execute = service.create(), new_host(), service.driver._execute
+
+        def lose_the_answer(*command: str) -> object:
+            result = execute(*command)
+            if command[1:3] == ("subsystem", "add"):
+                raise OSError("the answer is lost")
+            return result
+
+        with mock.patch.object(service.driver, "_execute", lose_the_answer):
+            self.assertRaises(exception.CinderException, service.driver.initialize_connection, volume, host)
+        self.assertEqual({host["nqn"]}, hosts_of(volume))
+        service.driver.get_volume_stats(refresh=True)
+        self.assertEqual(set(), hosts_of(volume))
+        service.driver.initialize_connection(volume, host)
+        service.driver.get_volume_stats(refresh=True)
+        self.assertEqual({host["nqn"]}, hosts_of(volume))
+
     def test_an_attachment_that_stays_survives_a_reset_of_its_state(self) -> None:
         volume, host = service.create(), new_host()
         attachments = [service.attach(volume, host)["attachment_id"] for _ in range(2)]
