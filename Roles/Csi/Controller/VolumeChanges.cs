@@ -4,6 +4,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Csi.Calls;
 using Fastblock.Roles.Csi.Cluster;
 using Fastblock.Roles.Csi.Proto;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Csi.Controller;
 
@@ -46,7 +47,12 @@ internal sealed class VolumeChanges(ClusterLink cluster, Catalog catalog, BusyNa
         KnownVolume volume = catalog.Volume(call.Volume);
         ImageResizeRequest request = new() { Pool = volume.Spec.Pool, Name = volume.Spec.Image, Id = volume.Id };
         request.SizeBytes = VolumeClass.SizeIn(call.Size, volume.Image.SizeBytes, hasContents: true);
-        cluster.Ask($"expanding {volume.Spec}", () => cluster.Images.ResizeAsync(request));
+        try { cluster.Ask($"expanding {volume.Spec}", () => cluster.Images.ResizeAsync(request)); }
+        catch (OperatorException error) when (error.Reason is ErrorCode.QuotaExceeded)
+        {
+            // After any other code, the resizer repeats this size even if the claim is lowered.
+            throw Refusal.OutOfRange(error.Message);
+        }
         // Also for a block volume: the node waits until its kernel shows the size.
         return new ExpandAnswer { SizeBytes = request.SizeBytes, NeedsNode = true };
     }

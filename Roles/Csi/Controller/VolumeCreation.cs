@@ -32,7 +32,8 @@ internal sealed class VolumeCreation(ClusterLink cluster, Catalog catalog, BusyN
         finally { RemoveHelper(wish); }
         KnownVolume volume = old ?? catalog.Volume($"{wish.Spec}");
         try { wish.Class.Limit(cluster, wish.Spec); }
-        catch (OperatorException error) when (old is null && error.Code is ExitCode.Usage or ExitCode.Permission)
+        catch (OperatorException error) when ((old is null || IsUnused(old))
+            && error.Code is ExitCode.Usage or ExitCode.Permission or ExitCode.WrongState)
         {
             removal.Remove(volume); // after such an answer, the caller never deletes the volume
             throw;
@@ -41,6 +42,10 @@ internal sealed class VolumeCreation(ClusterLink cluster, Catalog catalog, BusyN
         Volume made = new() { Id = $"{wish.Spec}", SizeBytes = volume.Image.SizeBytes, Source = call.Source };
         return new VolumeAnswer { Volume = made };
     }
+
+    /// <summary>True for a volume that a killed call may have left.</summary>
+    private static bool IsUnused(KnownVolume volume) =>
+        volume.Image is { OwnerGeneration: 0, Attachments.All: [], Snapshots.Live: [] };
 
     private void Make(Wish wish)
     {

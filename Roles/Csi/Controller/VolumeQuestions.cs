@@ -37,10 +37,20 @@ internal sealed class VolumeQuestions(ClusterLink cluster, Catalog catalog)
             long quota = pool.MaxProvisionedBytes > 0 ? pool.MaxProvisionedBytes - pool.ProvisionedBytes
                 : long.MaxValue;
             long room = Math.Min(pool.AvailableBytes, quota);
-            if ((name ?? pool.Name) != pool.Name || room <= answer.AvailableBytes) { continue; }
+            if ((name ?? pool.Name) != pool.Name || room <= answer.AvailableBytes || !TakesImages(pool)) { continue; }
             // Volumes are thin, so one may be larger than the room.
             (answer.AvailableBytes, answer.LargestVolume.Value) = (room, Math.Min(quota, ClusterLimits.MaxImageBytes));
         }
         return answer;
+    }
+
+    /// <summary>False for a tenant's pool that has as many images as its part allows.</summary>
+    private bool TakesImages(PoolUsage usage)
+    {
+        bool isTenant = false;
+        cluster.Look(map => isTenant = map.TryGetPool(usage.Name, out PoolInfo? pool) && pool.IsTenant);
+        return !isTenant
+            || !cluster.Ask("the room is unknown", new ControlRequest { PoolParts = new() { Name = usage.Name } })
+                .PoolPartsResult.Tables.Any(part => part.Table is "images" or "sessions" && part.Used >= part.Limit);
     }
 }

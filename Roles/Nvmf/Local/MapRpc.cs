@@ -101,8 +101,10 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
         parameters.End();
         DeviceMapRow? row = null;
         await RepeatAsync("map", request.Image, parameters,
-            async mayWait => row = await mapper.AddAsync(request, () => parameters.IsAwaited, mayWait));
+            async mayWait => row = await mapper.AddAsync(request, IsWanted, mayWait));
         return row!.WriteTo;
+
+        bool IsWanted() => parameters.IsAwaited && _patient.ContainsKey(parameters);
     }
 
     private async ReactorTask<Action<Utf8JsonWriter>> RemoveAsync(RpcParameters parameters)
@@ -160,6 +162,7 @@ internal sealed class MapRpc(FrontEndProcess process, string host, Devices devic
         {
             boot.Stop();
             _patient.Clear();
+            mapper.OnShutdown();
         }
         List<MappedVolume> volumes = [.. devices.Target.Volumes.Where(one => only is null || one.Entry.Nqn == only)];
         volumes.ForEach(one => one.End("'fastblock map shutdown' has ended it"));

@@ -25,12 +25,17 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
     /// <summary>Wait for a fresh map in calls that also work without one.</summary>
     private const long GlanceNanos = 2 * Units.NanosPerSecond;
 
+    private int _shutdowns;
+
     private LocalTarget Target => devices.Target;
 
     /// <summary>Volumes that may have an attachment of this service, but no device.</summary>
     public HashSet<NamespaceInfo> Strays { get; } = [];
 
-    /// <param name="isWanted">False once the caller has gone. It may have asked for an unmap since.</param>
+    /// <summary>Ends the maps under way. A shutdown sees only the devices that exist.</summary>
+    public void OnShutdown() => _shutdowns++;
+
+    /// <param name="isWanted">False once the caller has gone, or an unmap or a shutdown has come.</param>
     /// <param name="mayWait">Tells whether the caller still waits for a slow device at a time.</param>
     public async ReactorTask<DeviceMapRow> AddAsync(DeviceMapRequest request, Func<bool> isWanted,
         Func<long, bool> mayWait)
@@ -51,6 +56,7 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
         await FreeNameAsync(found);
         using IDisposable turn = await devices.Turns.TakeAsync(found.Volume);
         if (!isWanted()) { throw new OperatorException(ExitCode.Timeout, "the request was given up"); }
+        int shutdowns = _shutdowns;
         MappedVolume? volume = Target.Find(found.Volume);
         if (volume is not null && (volume.HasEnded || (await devices.LookAsync([volume]))[0] is null))
         {
@@ -63,6 +69,10 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
         else { await ConfirmAsync(volume, found, request); }
         try
         {
+            if (shutdowns != _shutdowns)
+            {
+                throw new OperatorException(ExitCode.WrongState, "'fastblock map shutdown' has ended it");
+            }
             DeviceMapRow row = await devices.AwaitReadyAsync(volume, mayWait);
             if (request.AtBoot || atBoot.Has(found.Volume))
             {

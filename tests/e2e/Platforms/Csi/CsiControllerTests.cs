@@ -205,7 +205,7 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
         string volume = csi.Create(Claim("a").With("pool", "small"));
         Assert.Equal(2 * Bytes, csi.Expand(volume, (2 * Bytes) - 1));
         Assert.Equal(2 * Bytes, csi.Expand(volume, Bytes));
-        Refused(ResourceExhausted, () => csi.Expand(volume, 4 * Bytes));
+        Refused(OutOfRange, () => csi.Expand(volume, 4 * Bytes));
         Refused(OutOfRange, () => csi.Expand(volume, long.MaxValue));
         Refused(ResourceExhausted, () => csi.Create(Claim("b", bytes: 2 * Bytes).With("pool", "small")));
         Refused(InvalidArgument, () => csi.Create(Claim("b").With("pool", "none")));
@@ -217,6 +217,28 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
         (modify.Attributes["iops"], modify.Attributes["pool"]) = ("1", "small");
         csi.Refuses(InvalidArgument, "ControllerModifyVolume", modify);
         Assert.Contains("4321", $"{rig.Cli("image", "limit", volume)}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_tenants_refused_claim_leaves_no_image_and_its_used_up_part_offers_no_room()
+    {
+        rig.Cli("pool", "create", "alice", "--replicas", "1", "--pgs", "64", "--failure-domain", "osd");
+        rig.Cli("pool", "set", "alice", "--tenant", "0.5%", "--max-used", "64M");
+        rig.Cli("pool", "limit", "alice", "--iops", "5000");
+        using CsiDriver csi = new(rig.Cluster, "--controller");
+        Refused(FailedPrecondition, () => csi.Create(Claim("fast").With("pool", "alice").With("iops", "9000")));
+        csi.Create(Claim("left").With("pool", "alice")); // as by a call that was killed before the limits
+        Refused(FailedPrecondition, () => csi.Create(Claim("left").With("pool", "alice").With("iops", "9000")));
+        Assert.Equal(0, rig.Cli("image", "ls", "alice").GetArrayLength());
+
+        CapacityCall room = new() { Parameters = { ["pool"] = "alice" } };
+        Shell.Until("room", () => csi.Call<CapacityAnswer>("GetCapacity", room).AvailableBytes > 0);
+        Refused(ResourceExhausted, () =>
+        {
+            for (int i = 0; i <= 500; i++) { csi.Create(Claim($"c{i}").With("pool", "alice")); }
+        });
+        Assert.Equal(0, csi.Call<CapacityAnswer>("GetCapacity", room).AvailableBytes);
+        rig.Cli("pool", "rm", "alice", "--all", "--yes");
     }
 
     [Fact]

@@ -218,6 +218,22 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
     }
 
     [Fact]
+    public async Task A_map_that_waits_for_the_monitors_does_not_undo_a_later_unmap()
+    {
+        DeviceMapRequest image = Create("overtaken");
+        using MapMachine a = new(_cluster, "a");
+        Task<ErrorCode> map = While("mon.0", () =>
+        {
+            Task<ErrorCode> begun = Task.Run(() => a.Refusal(image));
+            // Each waits 2 s for the monitors, so the map has arrived before the last one.
+            for (int i = 0; i < 3; i++) { a.Client.Remove(image.Image, force: true); }
+            return begun;
+        });
+        _ = await map;
+        Assert.Equal(0, Attachments(image));
+    }
+
+    [Fact]
     public void Without_monitors_the_service_starts_holds_writes_and_unmaps_by_force()
     {
         DeviceMapRequest image = Create("waits"), forced = Create("forced");
