@@ -23,8 +23,11 @@ internal static class DfCommand
         ControlReply reply = await session.AskAsync(new ControlRequest { Df = new DfRequest() }, "df");
         if (reply.DfResult.Osds.Count == 0 && (await session.MapAsync()).Osds.Count > 0)
         {
-            Console.Error.WriteLine("fastblock: this key sees only pools to which it has a right as a whole, and no "
-                + $"totals: {session.Mon.Advice("--may see-status")}. That is no right for a tenant");
+            if (session.Mon.Tenant is null)
+            {
+                Console.Error.WriteLine("fastblock: this key sees only pools to which it has a right as a whole, and "
+                    + $"no totals: {session.Mon.Advice("--may see-status")}");
+            }
             CommandOutput.Print(session.Json, json => WriteJson(json, reply.DfResult),
                 output => WritePools(output, reply.DfResult));
             return ExitCode.Ok;

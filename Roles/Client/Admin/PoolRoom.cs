@@ -41,14 +41,16 @@ internal sealed class PoolRoom(MonCalls calls, Reactor reactor, string pool, str
         {
             throw new OperatorException(ExitCode.WrongState, $"{refused}: {SizeText.Format(growthBytes)} more exceed "
                 + $"the quota of pool {pool}: its images have {SizeText.Format(usage.ProvisionedBytes)} of "
-                + $"{SizeText.Format(usage.MaxProvisionedBytes)}; remove some, or raise it with 'fastblock pool set "
-                + $"{pool} --max-provisioned SIZE'")
+                + $"{SizeText.Format(usage.MaxProvisionedBytes)}; remove some, or an administrator raises it with "
+                + $"'fastblock pool set {pool} --max-provisioned "
+                + $"{SizeText.FormatAtLeast(usage.ProvisionedBytes + growthBytes)}'")
             { Reason = ErrorCode.QuotaExceeded };
         }
         if (bytes <= AvailableOf(usage)) { return; }
+        bool isQuotaShort = usage.MaxUsedBytes > 0 && bytes > usage.MaxUsedBytes - usage.StoredBytes;
         throw new OperatorException(ExitCode.WrongState, $"{refused}: that needs about {SizeText.Format(bytes)}, and "
             + $"pool '{pool}' has {SizeText.Format(usage.AvailableBytes)} left: remove snapshots or images "
-            + $"('fastblock image du {pool}'), {(usage.MaxUsedBytes > 0 ? "raise its quota, " : "")}or add OSDs{Advice}")
+            + $"('fastblock image du {pool}'), or {(isQuotaShort ? "raise its quota" : "add OSDs")}{Advice}")
         { Reason = ErrorCode.NoSpace };
     }
 

@@ -161,7 +161,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             Stats.WaitsForRoom++;
             if (BeginsToLackRoom())
             {
-                _options.Log?.Warn($"{Name}: writes wait for room, since the pool is full: see 'fastblock health'");
+                _options.Log?.Warn($"{Name}: writes wait for room, since the pool is full: see 'fastblock df'");
             }
         }
         else if (Parent is null) { op.Pg.Unpark(op, Errno.Io); }
@@ -218,7 +218,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         else if (status != Errno.None) { io.Fail(status); }
         if (status == Errno.NoSpace && _options.LogsNoSpace && BeginsToLackRoom())
         {
-            _options.Log?.Warn($"{Name}: writes fail with ENOSPC, since the pool is full: see 'fastblock health'");
+            _options.Log?.Warn($"{Name}: writes fail with ENOSPC, since the pool is full: see 'fastblock df'");
         }
         // A stalled I/O is continued by ServeStalled. It may have ended there and belong to its owner again.
         bool waits = io.Progress.IsStalled;

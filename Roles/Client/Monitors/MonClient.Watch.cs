@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -16,6 +17,8 @@ namespace Fastblock.Roles.Client.Monitors;
 /// revision that it reports.</summary>
 internal sealed partial class MonClient
 {
+    private const string SeeIt = "see it";
+
     private readonly MapDelta _delta = new();
 
     /// <summary>Parts received of a change that is not a full map.</summary>
@@ -40,16 +43,25 @@ internal sealed partial class MonClient
     /// <summary>Pools in which the view hides no image.</summary>
     private List<uint> WholePools { get; set; } = [];
 
+    /// <summary>The pool of the tenant whose key this seems to be. A client does not know its rights, but hardly any
+    /// other key has a limited view with one such pool.</summary>
+    public PoolInfo? Tenant =>
+        MapKeys.HidesImages(View) && Map.Pools.Where(pool => pool.IsTenant).ToList() is [{ } own] ? own : null;
+
     /// <summary>Returns the end of a refusal: the command that gives the right, and the key file.</summary>
     /// <param name="option">The missing right, as in "--read vol/golden".</param>
-    public string Advice(string option) =>
-        RightsAdvice.Grant(_transport.Keys?.Own?.Certificate.Name, option) + _options.Keys?.Blame;
+    public string Advice(string option) => ((Tenant is { } own ? RightsAdvice.ForTenant(own.Name, option) : null)
+        ?? RightsAdvice.Grant(_transport.Keys?.Own?.Certificate.Name, option)) + _options.Keys?.Blame;
 
-    /// <summary>Returns the end of an error about something that the map lacks; empty if the key sees all images. The
-    /// text does not tell whether the thing exists.</summary>
+    /// <summary>Returns the end of an error about something that the map lacks; empty if the key sees all images of
+    /// that pool. The text does not tell whether the thing exists.</summary>
     /// <inheritdoc cref="Advice"/>
-    public string Unseen(string option, string doing = "see it") =>
-        MapKeys.HidesImages(View) ? $"; or this key may not {doing}: {Advice(option)}" : "";
+    public string Unseen(string option, string doing = SeeIt)
+    {
+        bool isMissing = doing == SeeIt && option.Split(' ', '/') is [_, { } pool, ..]
+            && CodeOfMissing(pool) is ErrorCode.NoImage;
+        return MapKeys.HidesImages(View) && !isMissing ? $"; or this key may not {doing}: {Advice(option)}" : "";
+    }
 
     /// <summary>Returns the code for a pool, or an image in it, that the map lacks. If the key may only be unable to
     /// see it, the code does not say that it is gone.</summary>

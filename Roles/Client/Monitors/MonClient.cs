@@ -149,9 +149,10 @@ internal sealed partial class MonClient : IControlChannelOwner
             {
                 case ControlStatus.StatusTimeout:
                     reached = true;
-                    channel.Close(Errno.TimedOut);
-                    // The deadline has cut this attempt short. The answer before it says what the monitor waits for.
+                    // The deadline has cut this attempt short. The answer before it says what the monitor waits for,
+                    // and other requests still need the channel.
                     if (wasPutOff && attemptEnd == deadline) { return ControlCodec.Reply(reply.Status, why); }
+                    channel.Close(Errno.TimedOut);
                     break;
                 case ControlStatus.StatusNoConnection:
                     break;

@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
@@ -214,6 +213,5 @@ internal sealed class CommandAccess(MonFacts facts)
     /// <returns>Null unless the right would lead a tenant out of its pool. No refusal advises that.</returns>
     private string? ForTenant(ClientInfo client, string option) =>
         Map.TryGetPool(TenantPart.OfKey(Map, client).Pool, out PoolInfo? pool)
-        && !$"{option}/".Contains($" {pool.Name}/", StringComparison.Ordinal)
-            ? $"it is a tenant's key, and works with the images and clones of pool {pool.Name}" : null;
+            ? RightsAdvice.ForTenant(pool.Name, option) : null;
 }

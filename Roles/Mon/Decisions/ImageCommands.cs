@@ -142,8 +142,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     }
 
     public string FreedBehind(ImageInfo image, string what) =>
-        $"what {what} is freed in the background by {Map.CountPgs(image.Pool)} PGs; 'fastblock status' shows how far "
-            + "they are";
+        $"what {what} is freed in the background by {Map.CountPgs(image.Pool)} PGs"
+            + (TenantPart.OfPool(Map, image.Pool).IsTenant ? "" : "; 'fastblock status' shows how far they are");
 
     public MonVerdict Rename(ImageRenameRequest request)
     {

@@ -45,7 +45,8 @@ internal sealed class QuotaCommands(MonFacts facts, FullPools full)
         && bytes > pool.MaxProvisionedBytes - map.ProvisionedBytesOf(id)
             ? MonVerdict.WrongState($"{SizeText.Format(bytes)} more exceed the quota of pool {pool.Name}: its images "
                 + $"have {SizeText.Format(map.ProvisionedBytesOf(id))} of {SizeText.Format(pool.MaxProvisionedBytes)}; "
-                + $"remove some, or raise it with 'fastblock pool set {pool.Name} --max-provisioned SIZE'")
+                + $"remove some, or an administrator raises it with 'fastblock pool set {pool.Name} --max-provisioned "
+                + $"{SizeText.FormatAtLeast(map.ProvisionedBytesOf(id) + bytes)}'")
                 .With(ErrorCode.QuotaExceeded) : null;
 
     /// <summary>Every version with snapshots knows quotas. Removing one is always possible.</summary>

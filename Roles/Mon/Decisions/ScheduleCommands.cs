@@ -92,7 +92,8 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
         && (asked.EveryMs == 0 || one.EveryMs == asked.EveryMs);
 
     private static MonVerdict NoSuchSchedule() =>
-        Refuse(ControlStatus.StatusNotFound, "there is no such schedule: 'fastblock snap schedule ls' lists them");
+        Refuse(ControlStatus.StatusNotFound, "there is no such schedule. For that of a pool or group, name the pool or "
+            + "group: 'fastblock snap schedule ls' lists them");
 
     /// <returns>The pools in which a schedule takes snapshots; null if its target does not exist.</returns>
     private List<PoolInfo>? PoolsOf(ScheduleRecord schedule)

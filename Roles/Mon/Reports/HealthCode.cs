@@ -135,8 +135,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode OsdDeviceReplaced = new("OSD_DEVICE_REPLACED", HealthLevel.HealthErr,
         "{0} OSD[|s] came with a device that is not [its own|theirs]",
-        "an emptied device does not become an old OSD again: make it a new one with 'fastblock join --disks PATH' "
-            + "or 'fastblock osd mkfs'");
+        "an emptied device does not become an old OSD again: to make it a new one, give it to the option --disks of "
+            + "'fastblock join' on its host, or to 'fastblock osd mkfs'");
 
     public static readonly HealthCode OsdRestored = new("OSD_RESTORED", HealthLevel.HealthWarn,
         "{0} OSD[|s] [was|were] started on an old copy of [its|their] device",

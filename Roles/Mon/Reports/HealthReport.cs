@@ -64,6 +64,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         CheckMetrics(result);
         CheckRdma(result);
         await CheckVersionsAsync(result, view, nowNanos);
+        await RoomAdvice.FillAsync(result, Map, upkeep.FullPools, view);
         foreach (HealthItem item in result.Items)
         {
             if (item.Level > result.Level) { result.Level = item.Level; }

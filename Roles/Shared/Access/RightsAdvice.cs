@@ -12,6 +12,13 @@ internal static class RightsAdvice
             : Grant(client, "--may admin"))
         + "; if the last such key is lost, run 'fastblock auth recover' on a machine with a monitor";
 
+    /// <summary>Advice for a tenant's key that asks for something outside of its pool.</summary>
+    /// <param name="option">The missing right, as in "--write vol/golden".</param>
+    /// <returns>Null if that right lies within the pool.</returns>
+    public static string? ForTenant(string pool, string option) =>
+        $"{option}/".Contains($" {pool}/", System.StringComparison.Ordinal) ? null
+            : $"a tenant's key works only with the images and clones of its pool, {pool}";
+
     /// <summary>Names the command that gives a client one more right.</summary>
     /// <param name="client">Null = it has no key.</param>
     /// <param name="option">As in "--read vol/golden".</param>

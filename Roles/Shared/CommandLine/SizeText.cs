@@ -77,6 +77,13 @@ internal static class SizeText
         return $"{number} {Suffixes[power]}iB";
     }
 
+    /// <summary>Returns a size for a recommended command, rounded up to whole MiB, or GiB from 10 GiB on.</summary>
+    public static string FormatAtLeast(long bytes)
+    {
+        long unit = bytes < 10 * Units.GiB ? Units.MiB : Units.GiB;
+        return FormatExact(long.Min(((bytes - 1) / unit) + 1, long.MaxValue / unit) * unit);
+    }
+
     /// <summary>Returns the exact text that <see cref="TryParse"/> reads back, for
     /// configuration files: "64M", "4100".</summary>
     public static string FormatExact(long bytes)

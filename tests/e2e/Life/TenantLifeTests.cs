@@ -34,6 +34,12 @@ public sealed class TenantLifeTests
         rig.Try("fastblock subsystem create db --key alice.key").Refused(8, "begin with 'alice.'");
         rig.Try("fastblock subsystem create alice.b --key alice.key").Refused(5, "fastblock pool parts alice");
         rig.Try("fastblock pg scrub 1.0 --key alice.key").Refused(8, "a tenant's key");
+        foreach (string command in (string[])["df", "trash rm alice/typo", "image info bob/db"])
+        {
+            Assert.DoesNotContain("auth rights", rig.Try($"fastblock {command} --key alice.key 2>&1").Output,
+                StringComparison.Ordinal);
+        }
+        rig.Try("fastblock image info bob/db --key alice.key").Refused(3, "a tenant's key works only");
         rig.Try("fastblock pool rm alice --all --yes --key alice.key").Refused(8, "no administrator");
         Assert.Equal(2, rig.Try("fastblock pool rm alice --all < /dev/null").Code);
         rig.Run("fastblock image info alice/vm; fastblock pool rm alice --all --yes");

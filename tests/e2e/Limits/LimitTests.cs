@@ -59,7 +59,7 @@ public sealed class LimitTests : IDisposable
     {
         Cli("image create vol/vm --size 1M").Ok();
         Cli("pool set vol --max-provisioned 1M").Ok();
-        Cli("image create vol/more --size 1M").Refused((int)ExitCode.WrongState, "quota");
+        Cli("image create vol/more --size 1M").Refused((int)ExitCode.WrongState, "vol --max-provisioned 130M'");
         Cli("config set vhost when_full wait").Ok();
         using VhostProcess vhost = new(_cluster, "--core-mask", "0x3");
         vhost.Disk("create", "vm", "vol/vm").Ok();

@@ -64,6 +64,16 @@ public sealed class HealthTextTests
     }
 
     [Fact]
+    public void A_pool_at_its_quota_is_advised_a_larger_one()
+    {
+        MonChanges changes = new(_mon.Store);
+        changes.Put(_mon.Map.Pools.Single() with { MaxUsedBytes = 100 * Units.GiB, IsFull = true });
+        _mon.Apply(changes);
+        Assert.Contains("'fastblock pool set vol --max-used 150G'", Item("POOL_QUOTA").Advice,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_old_copy_has_not_lost_the_pgs_that_it_never_had()
     {
         OsdHeartbeatRequest beat = _mon.HeartbeatOf(0);
@@ -95,6 +105,7 @@ public sealed class HealthTextTests
         _ = Ok(_mon.Do(new() { OsdHeartbeat = beat }));
         Assert.Collection(Item("OSD_FULL").Details, line => Assert.Matches("shard 1 has 1 MiB left.* of 4 MiB", line),
             line => Assert.Matches("^osd.2: counts as down, but runs", line));
+        Assert.Contains("'fastblock image du vol'", Item("OSD_FULL").Advice, StringComparison.Ordinal);
         shard.RecordBytes = 101;
         _ = Ok(_mon.Do(new() { OsdHeartbeat = beat }));
         Assert.Matches("third of the log of shard 1", Item("OSD_FULL").Details[0]);
