@@ -54,7 +54,8 @@ internal sealed class ExportContext(OsdLinks links, Log log, long timeoutNanos)
     {
         Errno status = await Authority.WaitForMapAsync(deadline);
         if (status == Errno.None) { return; }
-        throw new OperatorException(OperatorException.CodeOf(status), Authority.Refusal is { Length: > 0 } words ? words
+        throw new OperatorException(OperatorException.CodeOf(status), status == Errno.Stale ? Authority.WhyNoMap
+            : Authority.Refusal is { Length: > 0 } words ? words
             : "the monitors did not send their map in time: see 'fastblock health'");
     }
 }

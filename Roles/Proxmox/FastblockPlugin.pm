@@ -225,6 +225,8 @@ sub sessions ($storeid, $spec) {
     return grep { $_->{image} eq $spec } fastblock($storeid, ['session', 'ls'])->@*;
 }
 
+sub machine_of ($session) { return ($session->{owner} =~ / on (\S+), pid /)[0] }
+
 sub other_attachments ($storeid, $spec, $image) {
     my @attachments = $image->{attachments}->@* or return;
     my $own = (device($storeid, $spec) // {})->{attachment} // 0;
@@ -339,7 +341,8 @@ sub refuse_other_writers ($storeid, $spec, $volname, $image) {
         if (defined(my $guest = guest_on($host, $storeid, $volname))) {
             refuse_second_guest($spec, $guest, $host) if try_to_end_all($storeid, $spec, $image, $other);
         } elsif ($other->{mode} eq 'write' && $image->{owned} && is_outsider($host)) {
-            next if !any { $_->{alive} } sessions($storeid, $spec);
+            # A node's map service may have another name than its machine.
+            next if !any { $_->{alive} && is_outsider(machine_of($_) // $host) } sessions($storeid, $spec);
             die "fastblock: host $host writes to $spec, and is no node of this cluster: run 'fastblock unmap $spec' "
                 . "there, or cut it off with 'fastblock image detach $spec --host $host'\n";
         }
@@ -583,9 +586,7 @@ sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = undef, 
 sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     my $spec = spec_of($scfg, $volname, $snapshot);
     my $is_source = length $snapshot || is_template($volname);
-    my $way = length $snapshot ? '--read-only' : $is_source ? '--incoming' : way_to_write($storeid, $spec, $volname);
-    # A template's disk may be in a guest again.
-    refuse_other_writers($storeid, $spec, $volname, info($storeid, $spec)) if $is_source && !length $snapshot;
+    my $way = length $snapshot ? '--read-only' : way_to_write($storeid, $spec, $volname);
     my @map = ('map', $spec, '--guest', $way);
     keep_hold($spec) if !may_be_daemon() && !is_in_backup($volname);
     my $own = fastblock($storeid, \@map)->{attachment};
@@ -632,7 +633,7 @@ sub volume_snapshot_delete ($class, $scfg, $storeid, $volname, $snapshot, @) {
     unmap($storeid, $spec);
     return if fastblock($storeid, ['snap', 'rm', $spec], allow => ['no_snapshot', 'no_image', 'in_use']);
     for my $session (sessions($storeid, $spec)) {
-        my ($host) = $session->{owner} =~ / on (\S+), pid / or next;
+        my $host = machine_of($session) // next;
         my $node = node_of($host) // next;
         unmap_on($node, $storeid, $spec) if members()->{$node}{online};
     }

@@ -223,9 +223,7 @@ internal sealed partial class ImageClient
             Errno.None => new ImageOpenResult(Errno.None, ""),
             Errno.NotPermitted => new ImageOpenResult(Errno.NotPermitted,
                 WhyNoMonitor("the monitors refuse to talk to us (another version?)")),
-            Errno.Stale => new ImageOpenResult(Errno.Stale,
-                "the monitors serve nothing, because their store is older than the cluster: 'fastblock health' says "
-                    + "what to do"),
+            Errno.Stale => new ImageOpenResult(Errno.Stale, _authority.WhyNoMap),
             Errno status => new ImageOpenResult(status,
                 WhyNoMonitor("no monitor answered in time: is the cluster running?")),
         };

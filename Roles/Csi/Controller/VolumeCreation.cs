@@ -43,9 +43,10 @@ internal sealed class VolumeCreation(ClusterLink cluster, Catalog catalog, BusyN
         return new VolumeAnswer { Volume = made };
     }
 
-    /// <summary>True for a volume that a killed call may have left.</summary>
+    /// <summary>True for a volume that a killed call may have left, and that has no data. A clone may be the last
+    /// copy of its source.</summary>
     private static bool IsUnused(KnownVolume volume) =>
-        volume.Image is { OwnerGeneration: 0, Attachments.All: [], Snapshots.Live: [] };
+        volume.Image is { MayHaveData: false, Attachments.All: [], Snapshots.Live: [] };
 
     private void Make(Wish wish)
     {

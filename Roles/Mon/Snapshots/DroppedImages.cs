@@ -62,7 +62,8 @@ internal sealed class DroppedImages(ClusterMap copy, MonStore store, Predicate<S
         records[MapKeys.Image(image.Id)] = image.ToBytes();
         foreach (SnapshotRecord snapshot in store.Map.Snapshots.Of(image.Id))
         {
-            records[MapKeys.Snapshot(snapshot.Image, snapshot.Id)] = snapshot.ToByteArray();
+            SnapshotRecord alone = new(snapshot) { Group = 0, Members = 0, Schedule = 0 };
+            records[MapKeys.Snapshot(alone.Image, alone.Id)] = alone.ToByteArray();
         }
         // A lock ends only while the uptime is counted.
         if (store.TryGet(MapKeys.Uptime, out StoreValue uptime)) { _ = records.TryAdd(MapKeys.Uptime, uptime.Bytes); }

@@ -67,12 +67,13 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
         bool isNew = volume is null && !atBoot.Has(found.Volume);
         if (volume is null) { volume = await CreateAsync(found, request); }
         else { await ConfirmAsync(volume, found, request); }
+        if (shutdowns != _shutdowns && !volume.HasEnded)
+        {
+            await DropInTurnAsync(volume);
+            throw new OperatorException(ExitCode.WrongState, "'fastblock map shutdown' has ended it");
+        }
         try
         {
-            if (shutdowns != _shutdowns)
-            {
-                throw new OperatorException(ExitCode.WrongState, "'fastblock map shutdown' has ended it");
-            }
             DeviceMapRow row = await devices.AwaitReadyAsync(volume, mayWait);
             if (request.AtBoot || atBoot.Has(found.Volume))
             {
@@ -112,8 +113,13 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
     /// <summary>Removes a device for a shutdown. An image of the boot list stays attached.</summary>
     public async ReactorTask DropAsync(MappedVolume volume)
     {
+        using IDisposable turn = await devices.Turns.TakeAsync(volume.Entry.Volume);
+        await DropInTurnAsync(volume);
+    }
+
+    private async ReactorTask DropInTurnAsync(MappedVolume volume)
+    {
         NamespaceInfo id = volume.Entry.Volume;
-        using IDisposable turn = await devices.Turns.TakeAsync(id);
         if (Target.Find(id) != volume) { return; }
         _ = Strays.Add(id);
         await devices.RemoveAsync(volume, force: true);

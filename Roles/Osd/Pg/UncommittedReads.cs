@@ -36,7 +36,7 @@ internal static class UncommittedReads
     private static bool Changes(in PgOpHeader op, ReadOp read) => op.Kind switch
     {
         PgOpKind.Split => true,
-        // A snapshot is served only after its stamp is applied.
+        // Neither changes a block. PgStamps decides whether a snapshot may be served.
         PgOpKind.ScrubMark or PgOpKind.Stamp => false,
         _ when op.ImageId != read.Target.Image => false,
         PgOpKind.Write or PgOpKind.Discard or PgOpKind.WriteZeroes or PgOpKind.Rewrite

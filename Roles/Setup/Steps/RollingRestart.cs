@@ -86,7 +86,8 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         foreach (Server server in running.Union(stopped).Where(server => IsUnknown(server, map)).ToArray())
         {
             ClusterCalls.Tell($"{server.Name} is passed over: the cluster does not have it. If it was removed, stop "
-                + $"it, and delete {(server.IsOsd ? host.Files.EnvironmentOf(server) : _servers.DeviceOf(server))}");
+                + (server.IsOsd ? $"it, and delete {host.Files.EnvironmentOf(server)}"
+                    : $"it, and rename {_servers.DeviceOf(server)}, which may have changes of a split brain"));
             _ = running.Remove(server);
             _ = stopped.Remove(server);
         }

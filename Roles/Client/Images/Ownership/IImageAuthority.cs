@@ -27,6 +27,9 @@ internal interface IImageAuthority
     /// <summary>Why no monitor is connected, in words; empty = one is, or nothing is known.</summary>
     string Refusal => "";
 
+    /// <inheritdoc cref="Monitors.MonClient.WhyNoMap"/>
+    string WhyNoMap => "";
+
     /// <inheritdoc cref="Monitors.MonClient.RefusedSinceNanos"/>
     long? RefusedSinceNanos => null;
 

@@ -53,6 +53,8 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     public string Refusal => _mons.IsConnected ? "" : _mons.NoConnectionText();
 
+    public string WhyNoMap => _mons.WhyNoMap;
+
     public long? RefusedSinceNanos => _mons.RefusedSinceNanos;
 
     public string Advice(string option) => _mons.Advice(option);

@@ -32,7 +32,9 @@ internal sealed class ContentScrub(PgShard shard, PgReplica pg, Log log)
     /// <summary>Leader: takes the lines of contents out of the results of a mark. Where they differ, it finds the
     /// blocks, and logs those once more as the majority has them.</summary>
     /// <param name="undecided">Gets the objects that still differ.</param>
-    public async ReactorTask CompareAsync(SortedDictionary<uint, List<ScrubLine>> results, List<DamagedBlock> undecided)
+    /// <returns>False if a replica could not be read: the range has to be scrubbed again.</returns>
+    public async ReactorTask<bool> TryCompareAsync(SortedDictionary<uint, List<ScrubLine>> results,
+        List<DamagedBlock> undecided)
     {
         SortedDictionary<DamagedBlock, List<ScrubLine>> objects = [];
         foreach (List<ScrubLine> lines in results.Values)
@@ -49,21 +51,22 @@ internal sealed class ContentScrub(PgShard shard, PgReplica pg, Log log)
         foreach ((DamagedBlock key, List<ScrubLine> lines) in objects)
         {
             if (lines.Count < voters.Count || lines.Exists(one => one.Version != lines[0].Version)) { continue; }
-            if (lines.Exists(one => one.Digest != lines[0].Digest) && !await TryAlignAsync(key, voters))
+            if (lines.Exists(one => one.Digest != lines[0].Digest) && !await TryAlignAsync(key, voters, undecided))
             {
-                undecided.Add(key);
+                return false;
             }
         }
+        return true;
     }
 
-    /// <returns>False if a block differs, and stays so.</returns>
-    private async ReactorTask<bool> TryAlignAsync(DamagedBlock key, List<OsdId> voters)
+    /// <inheritdoc cref="TryCompareAsync"/>
+    private async ReactorTask<bool> TryAlignAsync(DamagedBlock key, List<OsdId> voters, List<DamagedBlock> undecided)
     {
         (int differing, int aligned) = (0, 0);
         string name = ScrubDriver.NameOf(key);
         for (int block = 0; block < pg.BlocksPerObject; block++)
         {
-            if (await ReadAsync(key.Object, block, voters) is not { } copies) { break; }
+            if (await ReadAsync(key.Object, block, voters) is not { } copies) { return false; }
             // Other checksums show a write since the mark, or a difference that the object's own line finds.
             if (copies.Exists(one => one.Stored != copies[0].Stored)) { continue; }
             if (copies.TrueForAll(one => one.Sum == copies[0].Sum)) { continue; }
@@ -82,13 +85,16 @@ internal sealed class ContentScrub(PgShard shard, PgReplica pg, Log log)
                 aligned++;
             }
         }
-        if (aligned == 0 || aligned < differing) { return differing == 0; }
-        shard.OnRepaired(pg.Id, differences: 1);
-        log.Info($"{name}: the replicas are brought in line: {aligned} blocks as most have them");
+        if (aligned < differing) { undecided.Add(key); }
+        else if (aligned > 0)
+        {
+            shard.OnRepaired(pg.Id, differences: 1);
+            log.Info($"{name}: the replicas are brought in line: {aligned} blocks as most have them");
+        }
         return true;
     }
 
-    /// <returns>Null if a replica cannot say. The next pass compares the object again.</returns>
+    /// <returns>Null if a replica cannot say.</returns>
     private async ReactorTask<List<Copy>?> ReadAsync(ObjectId obj, int block, List<OsdId> voters)
     {
         await shard.Scrubs.PaceAsync(Units.BlockBytes);

@@ -67,8 +67,10 @@ internal sealed partial class ScrubDriver
             if (index == 0) { return false; }
             SortedDictionary<uint, List<ScrubLine>>? results = await CollectAsync(pg, index);
             if (results is null || pg.Splits.Depth != depth) { return false; }
-            await new ContentScrub(_shard, pg, _log).CompareAsync(results, undecided);
-            if (!IsLed(pg)) { return false; }
+            if (!await new ContentScrub(_shard, pg, _log).TryCompareAsync(results, undecided) || !IsLed(pg))
+            {
+                return false;
+            }
             List<Difference> confirmed = [];
             bool again = ranges.Compare(results, undecided, _log);
             again |= await histories.CompareAsync(results, undecided, _log);

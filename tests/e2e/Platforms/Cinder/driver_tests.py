@@ -411,7 +411,7 @@ class Failures(unittest.TestCase):
         source, one, two = service.create(), service.record(), service.record()
         for clone in one, two:
             self.assertTrue(is_killed(2, service.driver.create_cloned_volume, clone, source))
-        self.assertTrue(is_killed(4, service.driver.initialize_connection, source, new_host()))
+        self.assertTrue(is_killed(6, service.driver.initialize_connection, source, new_host()))
         service.driver.delete_volume(one)
         self.assertEqual((1, 1), (info(source)["snapshots"], len(hosts_of(source))))
         service.driver.delete_volume(source)
