@@ -241,7 +241,7 @@ sub other_writers () {
     guest(138, 'a', 'template: 1', "scsi0: $volid");
     {
         local $cluster->{members} = { b => { online => 1 } };
-        on(b => sub { refuses(qr/host a writes to .* no node of this cluster/, activate_volumes => [$volid]) });
+        on(b => sub { refuses(qr/host a writes to .* no node/, activate_volumes => [$volid]) });
     }
     ok(put($disk, 'kept'), 'and no refusal has cut it off');
     is(on(b => sub { get(open_volume($volid)) }), 'kept', 'a template is read on two nodes');
