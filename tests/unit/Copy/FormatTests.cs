@@ -1,12 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.IO.Compression;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Cli.Copy.Formats;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Copy;
@@ -184,6 +186,17 @@ public sealed class FormatTests : IDisposable
         FormatBench.Same(disk, _bench.Read(reader, [], from: 0)[..length]);
         if (expected is null) { Assert.Null(reader.Doubt()); }
         else { Assert.Contains(expected, reader.Doubt(), StringComparison.Ordinal); }
+    }
+
+    [Needs("gzip")]
+    public void A_packed_raw_disk_that_ends_within_a_sector_gets_a_warning()
+    {
+        using MemoryStream packed = new();
+        using (GZipStream packer = new(packed, CompressionLevel.Fastest)) { packer.Write(new byte[1000]); }
+        using InputFile file = _bench.Input(packed.ToArray());
+        RawReader reader = (RawReader)DiskFormats.Open(file, "raw.gz");
+        Assert.Equal(1024, _bench.Read(reader, [], from: 0).Length);
+        Assert.Contains("ends within a sector", reader.Doubt(), StringComparison.Ordinal);
     }
 
     public void Dispose() => _bench.Dispose();

@@ -24,9 +24,10 @@ internal sealed class RawReader(InputFile file, long streamBytes, bool checksTai
     /// the export of a shrunk image from coming back.</summary>
     public string? Doubt()
     {
-        string? why = _partitionsEnd > SizeBytes
-            ? $"its partitions end at byte {_partitionsEnd}, and it has only {SizeBytes}"
-            : !file.IsPipe && file.Length % Units.SectorBytes != 0 ? "it ends within a sector" : null;
+        long length = file.IsPipe ? file.Position : file.Length;
+        string? why = _partitionsEnd > length
+            ? $"its partitions end at byte {_partitionsEnd}, and it has only {length}"
+            : length % Units.SectorBytes != 0 ? "it ends within a sector" : null;
         return why is null ? null : $"{file.Name} may be truncated: {why}; compare it with its published checksum";
     }
 
