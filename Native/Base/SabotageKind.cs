@@ -795,4 +795,7 @@ internal enum SabotageKind
 
     /// <summary>A scrub takes blocks with equal plain CRCs for equal.</summary>
     ScrubTrustsPlainCrcs,
+
+    /// <summary>A monitor that lags replaces a watcher's newer map if it knows other rights of that watcher.</summary>
+    LaggingMonitorSendsMap,
 }

@@ -41,8 +41,7 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         ref readonly Hello peer = ref session.Connection.PeerHello;
         WatchScope scope = new(request, view, peer.Role is PeerRole.Client ? peer.Features
             : AnnouncedFeatures.OfClient);
-        // what was seen with other rights has gaps, or too much
-        session.Tag = new Watcher(session, id, request.View == view.Number ? request.FromRevision : 0, scope)
+        session.Tag = new Watcher(session, id, request.FromRevision, scope, hasScope: request.View == view.Number)
         {
             Awaited = peer.Role is PeerRole.Osd && !leadership.IsReady ? known : null,
         };

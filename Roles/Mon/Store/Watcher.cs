@@ -17,12 +17,17 @@ internal sealed class Watcher
     private int _part;
     private ulong _revision;
 
+    /// <summary>The revision with which the watcher came. A monitor that lags sends it no older map, in which its
+    /// images might be missing.</summary>
+    private readonly ulong _leastRevision;
+
     /// <param name="fromRevision">Revision that the watcher has; 0 = none.</param>
-    public Watcher(ControlSession session, ulong id, ulong fromRevision, WatchScope scope)
+    /// <param name="hasScope">False if it has that revision with other rights, and so with gaps or too much.</param>
+    public Watcher(ControlSession session, ulong id, ulong fromRevision, WatchScope scope, bool hasScope = true)
     {
         _session = session;
         _id = id;
-        _revision = fromRevision;
+        (_revision, _leastRevision) = (hasScope ? fromRevision : 0, fromRevision);
         _scope = scope;
     }
 
@@ -45,8 +50,10 @@ internal sealed class Watcher
     /// <summary>Time at which the watcher was last sent anything.</summary>
     public long SentNanos { get; private set; }
 
-    /// <summary>True if the watcher has everything up to that revision.</summary>
-    public bool IsCurrent(ulong revision) => _change is null && _revision != 0 && _revision >= revision;
+    /// <summary>True if the watcher has everything up to that revision, or a newer map.</summary>
+    public bool IsCurrent(ulong revision) => _change is null
+        && ((_revision != 0 && _revision >= revision)
+            || (revision < _leastRevision && !Sabotage.Is(SabotageKind.LaggingMonitorSendsMap)));
 
     /// <summary>True if the next thing to send is the whole map.</summary>
     public bool NeedsWhole(MapEncoder maps) => _change is null && maps.NeedsWhole(_revision, _scope);

@@ -107,7 +107,8 @@ internal static class FixedSeeds
         ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257],
         ["stalls"] = [101004, 101091, 60], // a shortage begins long after the stall; PGs stall in turn (two seeds)
         ["tight"] = [72], // a lost request keeps the window of sequences closed
-        ["clones"] = [137], // a lost request keeps a small table of requests full
+        // a lost request keeps a small table of requests full; a client comes to a monitor that lags
+        ["clones"] = [137, 260],
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
         // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim
