@@ -44,7 +44,7 @@ internal sealed class EmptiedOsdScenario(SimWorld world) : ClusterScenario(world
         TakeAway(keeper);
         World.RunFor(Millis(1, 500));
         BringBack(stale);
-        emptied.Start();
+        if (!emptied.Host.IsRunning) { emptied.Start(); } // a splitter starts the members that it has struck
         World.RunFor(Millis(5000, 8000));
         BringBack(keeper);
     }
