@@ -36,7 +36,6 @@ internal sealed unsafe partial class ObjectStore
                 aus -= units[slot] == Onode.Unmapped || (emptied >> slot & 1) != 0 ? 0 : 1;
             }
             needsTables = WritesOnce ? onode->Mapped + onode->PromisedSlots == 0 : SpaceReservations.NeedsPage(onode);
-            _overlay.Prefetch(number, firstBlock);
         }
         int kept = stamp == 0 ? 0 : History.Keeper.PagesOfWrite(key, stamp, firstBlock, blocks);
         return new RoomCost(aus, needsTables, kept);

@@ -77,8 +77,7 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
         Held = new HeldPages(geometry, run => Writer!.Drop(run)); // the writer is made below
         long objects = Math.Min(options.DataBytes / options.ObjectBytes, 1 << 20);
         _onodes = new OnodeTable(options.SlotsPerObject, options.BlocksPerObject, (int)Math.Max(objects, 64));
-        long blocksInLog = Math.Min(options.LogBytes / Units.BlockBytes, 1 << 21);
-        _overlay = new OverlayTable(_onodes, options.SegmentBytes, (int)blocksInLog, in geometry, Held);
+        _overlay = new OverlayTable(_onodes, options.SegmentBytes, in geometry, Held);
         _reservations = new SpaceReservations(_onodes, _overlay, _blobs, options);
         Budget = new PageBudget(_blobs, _reservations, _onodes, Held, options);
         Room = new UnitAccount(_blobs, _reservations, Held, options);
@@ -303,8 +302,8 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
         Flushes.Dispose();
         Repair.Dispose();
         History.Dispose();
-        _onodes.Dispose();
         _overlay.Dispose();
+        _onodes.Dispose();
         Held.Dispose();
         Scattered.Dispose();
         _blobs.Dispose();

@@ -2,7 +2,6 @@ using System;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
 using Fastblock.Native.Linux;
 
 namespace Fastblock.Storage.Tables;
@@ -53,12 +52,6 @@ internal sealed unsafe class UnmanagedMap<TKey, TValue> : IDisposable
     {
         Cell* cell = Find(key);
         return cell->Used ? &cell->Value : null;
-    }
-
-    /// <summary>Begins to fetch the key's cell into the processor's cache.</summary>
-    public void Prefetch(TKey key)
-    {
-        if (Sse.IsSupported) { Sse.Prefetch0(_cells + HomeOf(key)); }
     }
 
     public bool Contains(TKey key) => Find(key)->Used;

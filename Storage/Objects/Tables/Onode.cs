@@ -40,6 +40,9 @@ internal unsafe struct Onode : ISortedNode<ObjectKey, Onode>
     /// <summary>Place page. The object has one while it has a scattered slot.</summary>
     public TablePage Places;
 
+    /// <summary>Null until the object has two overlay entries, and again when it has none.</summary>
+    public OverlayIndex* Overlay;
+
     /// <summary>First overlay entry, or none.</summary>
     public uint OverlayHead;
 

@@ -7,33 +7,32 @@ using Fastblock.Storage.Tables;
 
 namespace Fastblock.Storage.Objects.Tables;
 
-/// <summary>The overlay: (object, block) -> (place of the payload, CRC), for blocks that are not home yet. Found by key
-/// in O(1), listed by object (whole-object moves, discards) and by bucket: a stretch of the log, or a unit of the data
+/// <summary>The overlay: (object, block) -> (place of the payload, CRC), for blocks that are not home yet. Found by
+/// each object's index, listed by object (moves, discards) and by bucket: a stretch of the log, or a unit of the data
 /// region (what pins the oldest segment). A slot has one entry for all its blocks, or one for each. Bounded by the
 /// number of blocks that the log holds or refers to.</summary>
 internal sealed unsafe class OverlayTable : IDisposable
 {
     /// <summary>Added to the number of a slot, to make the key of an entry for all its blocks.</summary>
-    private const int SlotKeys = 1 << 16;
+    private const int SlotKeys = 1 << 15;
 
     private readonly OnodeTable _onodes;
     private readonly ChunkedSlab _slab = new(sizeof(OverlayEntry));
     private readonly ChunkedSlab _slotCrcs = new(BlobGeometry.MaxPagesPerAu * sizeof(uint));
-    private readonly UnmanagedMap<BlockKey, uint> _byKey;
     private readonly uint* _bucketHead; // heads of the log's buckets; those of units are in _held
     private readonly uint _bucketBlocks;
     private readonly HeldPages _held;
     private readonly BlobGeometry _data;
     private readonly uint _dataFrom; // the data region's first block on the device
+    private long _indexBytes;
 
     /// <param name="bucketBytes">Length of a bucket of the log, ideally its segment size.</param>
-    /// <param name="expected">Number of entries to hold without growing.</param>
     /// <param name="data">The data region, which lies after the log.</param>
     /// <param name="held">Pages of the data region that writes went to.</param>
-    public OverlayTable(OnodeTable onodes, long bucketBytes, int expected, in BlobGeometry data, HeldPages held)
+    public OverlayTable(OnodeTable onodes, long bucketBytes, in BlobGeometry data, HeldPages held)
     {
         (_onodes, _held, _data) = (onodes, held, data);
-        _byKey = new UnmanagedMap<BlockKey, uint>(expected / 2 * 3); // at most half full: see BlockKey
+        Invariant.Require(onodes.Blocks <= SlotKeys);
         Invariant.Require((data.OffsetBytes + data.SizeBytes) / Units.BlockBytes < uint.MaxValue);
         _dataFrom = (uint)(data.OffsetBytes / Units.BlockBytes);
         _bucketBlocks = (uint)(bucketBytes / Units.BlockBytes);
@@ -46,8 +45,8 @@ internal sealed unsafe class OverlayTable : IDisposable
     /// <summary>Number of blocks that are not home.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Memory of the table in bytes. It grows to what a full log needs, and never shrinks.</summary>
-    public long MemoryBytes => _slab.MemoryBytes + _slotCrcs.MemoryBytes + _byKey.MemoryBytes;
+    /// <summary>Memory of the table in bytes. That of entries grows to what a full log needs, and stays.</summary>
+    public long MemoryBytes => _slab.MemoryBytes + _slotCrcs.MemoryBytes + _indexBytes;
 
     public OverlayEntry* this[uint entry] => (OverlayEntry*)_slab.At(entry);
 
@@ -55,8 +54,8 @@ internal sealed unsafe class OverlayTable : IDisposable
     public uint Find(uint onode, int block)
     {
         Onode* owner = _onodes[onode];
-        uint entry = FindSlot(owner, onode, block);
-        return entry != ChunkedSlab.None || !HasSingles(owner) ? entry : Find(Key(onode, block));
+        uint entry = FindSlot(owner, block);
+        return entry != ChunkedSlab.None || !HasSingles(owner) ? entry : Find(owner, (ushort)block);
     }
 
     /// <summary>Device offset / 4096 of one of an entry's blocks.</summary>
@@ -87,8 +86,8 @@ internal sealed unsafe class OverlayTable : IDisposable
         Onode* owner = _onodes[onode];
         if (owner->OverlayCount == 0) { return; }
         int end = firstBlock + blocks;
-        if (_data.PlaceInAu((uint)firstBlock) != 0) { Split(FindSlot(owner, onode, firstBlock)); }
-        if (_data.PlaceInAu((uint)end) != 0) { Split(FindSlot(owner, onode, end)); }
+        if (_data.PlaceInAu((uint)firstBlock) != 0) { Split(FindSlot(owner, firstBlock)); }
+        if (_data.PlaceInAu((uint)end) != 0) { Split(FindSlot(owner, end)); }
         if (blocks <= Math.Max(owner->OverlayCount, _data.PagesPerAu))
         {
             for (int block = firstBlock; block < end; block++)
@@ -130,7 +129,7 @@ internal sealed unsafe class OverlayTable : IDisposable
     /// <returns>The entry, or <see cref="ChunkedSlab.None"/> if the block has none.</returns>
     public uint Cover(uint onode, int block)
     {
-        Split(FindSlot(_onodes[onode], onode, block));
+        Split(FindSlot(_onodes[onode], block));
         uint entry = Find(onode, block);
         if (entry != ChunkedSlab.None) { UnlinkFromObject(this[entry]); }
         return entry;
@@ -188,23 +187,36 @@ internal sealed unsafe class OverlayTable : IDisposable
         }
     }
 
+    /// <summary>Must be called before the onodes are freed.</summary>
     public void Dispose()
     {
         _slab.Dispose();
         _slotCrcs.Dispose();
-        _byKey.Dispose();
+        for (uint onode = 0; onode < _onodes.End && _indexBytes > 0; onode++) { FreeIndex(_onodes[onode]); }
         NativeMemory.Free(_bucketHead);
     }
 
     private bool HasSingles(Onode* onode) => onode->OverlayCount > onode->OverlaySlots * _data.PagesPerAu;
 
-    /// <summary>Prepares for a <see cref="Set"/> of the block, which would wait for memory otherwise.</summary>
-    public void Prefetch(uint onode, int block) => _byKey.Prefetch(Key(onode, block));
+    private uint Find(Onode* owner, ushort key) => owner->Overlay is not null ? OverlayIndex.Find(owner->Overlay, key)
+        : KeyOf(this[owner->OverlayHead]) == key ? owner->OverlayHead : ChunkedSlab.None;
 
-    private uint Find(BlockKey key) => _byKey.TryGet(key, out uint entry) ? entry : ChunkedSlab.None;
+    private uint FindSlot(Onode* owner, int block) =>
+        owner->OverlaySlots == 0 ? ChunkedSlab.None : Find(owner, SlotKey(block));
 
-    private uint FindSlot(Onode* owner, uint onode, int block) =>
-        owner->OverlaySlots == 0 ? ChunkedSlab.None : Find(SlotKey(onode, block));
+    private void AddToIndex(Onode* owner, uint entry)
+    {
+        _indexBytes -= OverlayIndex.BytesOf(owner->Overlay);
+        owner->Overlay = OverlayIndex.Add(owner->Overlay, KeyOf(this[entry]), entry);
+        _indexBytes += OverlayIndex.BytesOf(owner->Overlay);
+    }
+
+    private void FreeIndex(Onode* owner)
+    {
+        _indexBytes -= OverlayIndex.BytesOf(owner->Overlay);
+        NativeMemory.Free(owner->Overlay);
+        owner->Overlay = null;
+    }
 
     /// <summary>Adds an entry for blocks that have none.</summary>
     private void Add(uint onode, int block, uint logBlock, ReadOnlySpan<uint> crcs)
@@ -220,7 +232,11 @@ internal sealed unsafe class OverlayTable : IDisposable
             crcs.CopyTo(new Span<uint>(_slotCrcs.At(entry->Crc), crcs.Length));
             owner->OverlaySlots++;
         }
-        _byKey.Set(KeyOf(entry), number);
+        if (owner->OverlayCount > 0)
+        {
+            if (owner->Overlay is null) { AddToIndex(owner, owner->OverlayHead); }
+            AddToIndex(owner, number);
+        }
 
         entry->PrevOfObject = ChunkedSlab.None;
         entry->NextOfObject = owner->OverlayHead;
@@ -280,7 +296,8 @@ internal sealed unsafe class OverlayTable : IDisposable
             _slotCrcs.Free(entry->Crc);
             owner->OverlaySlots--;
         }
-        _ = _byKey.Remove(KeyOf(entry));
+        if (owner->OverlayCount > 0) { OverlayIndex.Remove(owner->Overlay, KeyOf(entry)); }
+        else if (owner->Overlay is not null) { FreeIndex(owner); }
     }
 
     /// <summary>Head of the list of the bucket that a block of the device lies in.</summary>
@@ -293,18 +310,7 @@ internal sealed unsafe class OverlayTable : IDisposable
         ? Math.Min(_dataFrom, (block / _bucketBlocks * _bucketBlocks) + _bucketBlocks)
         : _dataFrom + _data.FirstPageOf(_data.AuOfPage(block - _dataFrom) + 1);
 
-    private BlockKey KeyOf(OverlayEntry* entry) =>
-        entry->Blocks == 1 ? Key(entry->Onode, entry->Block) : SlotKey(entry->Onode, entry->Block);
+    private ushort KeyOf(OverlayEntry* entry) => entry->Blocks == 1 ? entry->Block : SlotKey(entry->Block);
 
-    private BlockKey SlotKey(uint onode, int block) => Key(onode, SlotKeys + (int)_data.AuOfPage((uint)block));
-
-    private static BlockKey Key(uint onode, int block) => new(((ulong)onode << 32) | (uint)block);
-
-    /// <summary>Neighbouring blocks of an object are neighbours in the table, too: a large write finds
-    /// eight in two or three cache lines. Groups of eight make long chains in a nearly full table, so
-    /// this one is at most half full.</summary>
-    private readonly record struct BlockKey(ulong Value) : IHashKey<BlockKey>
-    {
-        public ulong Hash() => (Mix.Bits(Value >> 3) & ~7UL) | (Value & 7);
-    }
+    private ushort SlotKey(int block) => (ushort)(SlotKeys + _data.AuOfPage((uint)block));
 }
