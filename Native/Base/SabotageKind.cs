@@ -798,4 +798,10 @@ internal enum SabotageKind
 
     /// <summary>A monitor that lags replaces a watcher's newer map if it knows other rights of that watcher.</summary>
     LaggingMonitorSendsMap,
+
+    /// <summary>A channel sends more than its window.</summary>
+    WindowIgnored,
+
+    /// <summary>New bytes of a channel pass those that wait.</summary>
+    BacklogOvertaken,
 }

@@ -4,6 +4,10 @@ namespace Fastblock.Native.IoUring;
 /// newest feature turns out to be broken.</summary>
 internal sealed record UringOptions
 {
+    /// <summary>Options of a ring that passes from one thread to another.</summary>
+    public static UringOptions Movable { get; } =
+        new() { Without = UringSetup.SingleIssuer, WithoutRegisteredRing = true };
+
     /// <summary>Entries of the submission queue. An iteration submits as many in one call, and
     /// further ones in more calls.</summary>
     public uint SqEntries { get; init; } = 512;

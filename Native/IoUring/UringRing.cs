@@ -65,6 +65,9 @@ internal sealed unsafe class UringRing : IDisposable
     /// <summary>The flags that this kernel granted.</summary>
     public UringSetup Setup { get; }
 
+    /// <summary>Readable while the ring has completions.</summary>
+    public int Fd => _fd;
+
     public bool IsEnabled { get; private set; }
 
     /// <summary>True if completions can wait in the kernel although the shared ring looks empty.</summary>
@@ -126,6 +129,13 @@ internal sealed unsafe class UringRing : IDisposable
             return UringSyscalls.ErrnoOf(
                 UringSyscalls.Register(_fd, UringSyscalls.REGISTER_BUFFERS, first, (uint)buffers.Length));
         }
+    }
+
+    /// <summary>Sets how many threads the kernel may start for the calling thread's blocking disk requests.</summary>
+    public Errno LimitWorkers(uint workers)
+    {
+        uint* limits = stackalloc uint[2] { workers, 0 };
+        return UringSyscalls.ErrnoOf(UringSyscalls.Register(_fd, UringSyscalls.REGISTER_IOWQ_MAX_WORKERS, limits, 2));
     }
 
     /// <summary>Returns the next free entry, zeroed; null = full until the next <see cref="Enter"/>.</summary>

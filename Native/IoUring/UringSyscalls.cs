@@ -17,6 +17,7 @@ internal static unsafe class UringSyscalls
 
     public const uint REGISTER_BUFFERS = 0;
     public const uint REGISTER_ENABLE_RINGS = 12;
+    public const uint REGISTER_IOWQ_MAX_WORKERS = 19;
     public const uint REGISTER_RING_FDS = 20;
 
     public const uint FEAT_SINGLE_MMAP = 1;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Native.Reactor;
 
 namespace Fastblock.Native.Rdma;
 

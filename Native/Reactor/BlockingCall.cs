@@ -11,7 +11,11 @@ internal abstract class BlockingCall(Reactor reactor) : IRunnable
     [ThreadStatic]
     private static bool _isFree;
 
-    public void Start() => ThreadPool.UnsafeQueueUserWorkItem(static call => call.Work(), this, preferLocal: false);
+    public void Start()
+    {
+        _ = Interlocked.Increment(ref reactor.BlockingCalls);
+        _ = ThreadPool.UnsafeQueueUserWorkItem(static call => call.Work(), this, preferLocal: false);
+    }
 
     /// <summary>Starts an optional call on a thread of its own. The thread pool ends the process if a limit on
     /// memory or tasks refuses it a thread.</summary>
@@ -21,6 +25,7 @@ internal abstract class BlockingCall(Reactor reactor) : IRunnable
         try
         {
             new Thread(Work) { IsBackground = true }.UnsafeStart();
+            _ = Interlocked.Increment(ref reactor.BlockingCalls);
             return true;
         }
         catch (OutOfMemoryException)
@@ -41,5 +46,6 @@ internal abstract class BlockingCall(Reactor reactor) : IRunnable
         _isFree = true;
         Block();
         reactor.Post(this);
+        _ = Interlocked.Decrement(ref reactor.BlockingCalls);
     }
 }

@@ -143,6 +143,8 @@ internal sealed unsafe class BufferPool : IBufferOwner, IDisposable
         }
     }
 
+    public bool Owns(PooledBuffer buffer) => buffer.Pointer >= _region && buffer.Pointer < _region + RegionBytes;
+
     /// <summary>Adds a callback for when no buffer is free: caches give back what they can.</summary>
     public void AddReclaimer(Action reclaim) => _reclaimers.Add(reclaim);
 

@@ -15,4 +15,7 @@ internal enum HookStage
 
     /// <summary>Receives. Nothing waits for them, and they may wait for work that the loop still has to run.</summary>
     Receive,
+
+    /// <summary>Submissions of the other reactors on this thread.</summary>
+    Guests,
 }

@@ -22,6 +22,8 @@ internal sealed class Reactor
     private long _spinNanos;
     private bool _sleeping;
     private bool _stop;
+    private bool _isMoving;
+    private int _blockingCalls;
 
     /// <param name="index">Number of the core (or simulated node); for names only.</param>
     /// <param name="source">Disk and network events.</param>
@@ -78,6 +80,14 @@ internal sealed class Reactor
         set => Volatile.Write(ref _spinNanos, value);
     }
 
+    internal bool IsStopped => Volatile.Read(ref _stop);
+
+    /// <summary>Number of <see cref="BlockingCall"/>s that other threads are making; changed atomically.</summary>
+    internal ref int BlockingCalls => ref _blockingCalls;
+
+    /// <summary>Advances <see cref="NowNanos"/> for an event that another reactor of this thread delivers.</summary>
+    public void CatchUp(long nowNanos) => NowNanos = long.Max(NowNanos, nowNanos);
+
     /// <summary>Arms a timer, or moves one that is armed. A time in the past fires in the next timer phase.</summary>
     public void Arm(TimerEntry timer, long dueNanos) => _timers.Arm(timer, dueNanos);
 
@@ -132,6 +142,14 @@ internal sealed class Reactor
     /// <returns>True if something was done or is to be done at once: call again before waiting.</returns>
     public bool RunOnce()
     {
+        bool worked = Work();
+        Source.Submit();
+        return worked;
+    }
+
+    /// <summary>Runs one iteration without its submission.</summary>
+    internal bool Work()
+    {
         NowNanos = Clock.NowNanos;
         bool worked = Source.Poll();
         foreach (IPoller poller in _pollers) { worked |= poller.Poll(); }
@@ -139,7 +157,6 @@ internal sealed class Reactor
         worked |= _mailbox.RunAll();
         worked |= RunQueued();
         foreach ((_, IIterationHook hook) in _hooks) { hook.OnIterationEnd(); }
-        Source.Submit();
         return worked || !_runQueue.IsEmpty;
     }
 
@@ -148,7 +165,7 @@ internal sealed class Reactor
     public void Run()
     {
         SpinPolicy policy = new(Clock.NowNanos);
-        while (!Volatile.Read(ref _stop))
+        while (!IsStopped && !Volatile.Read(ref _isMoving))
         {
             if (RunOnce())
             {
@@ -173,6 +190,23 @@ internal sealed class Reactor
     {
         Volatile.Write(ref _stop, true);
         WakeIfSleeping();
+    }
+
+    /// <summary>Ends <see cref="Run"/> after the current iteration, to go on in a <see cref="SharedThread"/>; from any
+    /// thread.</summary>
+    public void LeaveThread()
+    {
+        Volatile.Write(ref _isMoving, true);
+        Source.Wake();
+    }
+
+    /// <summary>Prepares for the sleep of a <see cref="SharedThread"/>, as <see cref="Sleep"/> does.</summary>
+    /// <returns>False if there is work.</returns>
+    internal bool TryRest()
+    {
+        Volatile.Write(ref _sleeping, true);
+        Interlocked.MemoryBarrier();
+        return !HasWork && !IsStopped;
     }
 
     private bool HavePollersRested()

@@ -31,6 +31,9 @@ internal sealed class ReactorThread
     /// thread then runs unbound.</summary>
     public Errno PinResult { get; private set; }
 
+    /// <summary>Runs on the thread after its loop, before the ring is closed.</summary>
+    public Action? AfterLoop { get; init; }
+
     public void Start() => _thread.Start();
 
     /// <summary>Asks the loop to end and waits for it.</summary>
@@ -45,6 +48,7 @@ internal sealed class ReactorThread
     {
         if (_core is { } core) { PinResult = CoreSet.PinThisThread(core); }
         _reactor.Run();
+        AfterLoop?.Invoke();
         (_reactor.Source as IDisposable)?.Dispose();
     }
 }

@@ -2,6 +2,7 @@ using System;
 using System.Diagnostics.CodeAnalysis;
 using System.IO;
 using System.Runtime.InteropServices;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.IoUring;
 using Fastblock.Native.Linux;
@@ -20,6 +21,7 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
     private readonly IClock _clock;
     private readonly WakeRead _wakeRead;
     private readonly int _wakeFd;
+    private readonly Lock _waking = new(); // a late post must not write to a descriptor that was reused
     private UringOperation?[] _slots = new UringOperation?[256];
     private uint[] _generations = new uint[256];
     private readonly RingQueue<int> _freeSlots = new(256);
@@ -44,7 +46,7 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
     public long MovedBytes { get; private set; }
 
     /// <summary>Number of system calls that have entered the ring.</summary>
-    public long Entries { get; private set; }
+    public long Entries { get; internal set; }
 
     /// <summary>Number of sends on stream sockets, counted by those who start them.</summary>
     public long Sends { get; set; }
@@ -62,6 +64,8 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
     /// Requests in flight may or may not be done, and never complete here, so the reactor's owner must end the process.
     /// Null = an IOException does.</summary>
     public Action<string>? OnCompletionsLost { get; set; }
+
+    internal UringRing Ring => _ring;
 
     /// <summary>Creates a ring, and registers the pool's memory with it if the limits allow.</summary>
     /// <param name="buffers">The reactor's pool; null = nothing to register.</param>
@@ -146,16 +150,23 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
     public void Wake()
     {
         ulong one = 1;
-        _ = Libc.write(_wakeFd, &one, sizeof(ulong));
+        lock (_waking)
+        {
+            if (!_closed) { _ = Libc.write(_wakeFd, &one, sizeof(ulong)); }
+        }
     }
 
     /// <summary>Cancels all requests in flight, waits for them, and closes the ring; on the
     /// owner's thread. No handler runs.</summary>
-    public void Dispose()
+    public void Dispose() => Close(_clock.NowNanos + (2 * Units.NanosPerSecond));
+
+    /// <inheritdoc cref="Dispose"/>
+    /// <param name="endNanos">End of the wait for a device that hangs.</param>
+    public void Close(long endNanos)
     {
         if (_closed) { return; }
-        _closed = true;
-        if (_ring.IsEnabled) { CancelAll(); }
+        lock (_waking) { _closed = true; }
+        if (_ring.IsEnabled) { CancelAll(endNanos); }
         else { InFlight = 0; } // the kernel has seen none of them
         _ring.Dispose();
         _ = Libc.close(_wakeFd);
@@ -206,7 +217,7 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
         operation.Slot = -1;
         InFlight--;
         if (cqe.Result > 0) { MovedBytes += cqe.Result; }
-        if (!_closed) { operation.OnCompletion(cqe.Result); }
+        if (_closed) { operation.OnDropped(cqe.Result); } else { operation.OnCompletion(cqe.Result); }
     }
 
     private UringSqe* NextSqe()
@@ -283,15 +294,14 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
         HasRegisteredBuffers = true;
     }
 
-    private void CancelAll()
+    private void CancelAll(long endNanos)
     {
         CancelEverything cancel = new();
         UringSqe* sqe = Begin(cancel);
         sqe->Opcode = UringOp.AsyncCancel;
         sqe->Fd = -1;
         sqe->OpFlags = UringSyscalls.ASYNC_CANCEL_ALL | UringSyscalls.ASYNC_CANCEL_ANY;
-        long end = _clock.NowNanos + 2 * Units.NanosPerSecond; // a disk may take its time, but not for ever
-        while (InFlight > 0 && _clock.NowNanos < end)
+        while (InFlight > 0 && _clock.NowNanos < endNanos)
         {
             if (_backlogCount > 0) { DrainBacklog(); }
             if (_ring.Enter(1, 20 * Units.NanosPerMilli) is Errno.Exists) { return; } // not the owner: closing suffices

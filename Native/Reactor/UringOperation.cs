@@ -12,4 +12,7 @@ internal abstract class UringOperation
     /// <summary>Handles the outcome, inside the reactor's loop. The operation may be started again from here.</summary>
     /// <param name="result">Return value of the system call; -errno for failure.</param>
     protected internal abstract void OnCompletion(int result);
+
+    /// <summary>Takes the outcome instead of <see cref="OnCompletion"/> while the ring is being closed.</summary>
+    protected internal virtual void OnDropped(int result) { }
 }

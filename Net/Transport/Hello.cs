@@ -43,6 +43,12 @@ internal readonly record struct Hello
     /// <summary>True if the connection carries no I/O, so that it stays on TCP.</summary>
     public bool IsControl { get; init; }
 
+    /// <summary>True if the connecting side would follow a <see cref="TrunkOffer"/>; the transport adds it.</summary>
+    public bool TakesTrunk { get; init; }
+
+    /// <summary>Null = the connection stays on its socket. The accepting transport adds it.</summary>
+    public TrunkOffer? Trunk { get; init; }
+
     /// <summary>Boot id of the sender's machine; the transport adds it. Guid.Empty = not known, as from a
     /// build that does not send it.</summary>
     public Guid Machine { get; init; }

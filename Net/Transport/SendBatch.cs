@@ -39,6 +39,23 @@ internal sealed unsafe class SendBatch : IDisposable
 
     public bool IsEmpty => Bytes == 0;
 
+    public static long BytesOf(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<PayloadPart> parts)
+    {
+        long bytes = (long)first.Length + second.Length;
+        foreach (ref readonly PayloadPart part in parts) { bytes += part.Length; }
+        return bytes;
+    }
+
+    /// <summary>True if a buffer of the pool is still to be sent.</summary>
+    public bool Holds(BufferPool pool) => Array.Exists(_pieces, piece => piece.Buffer is { } held && pool.Owns(held));
+
+    public void Add(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<PayloadPart> parts)
+    {
+        Add(first);
+        Add(second);
+        foreach (ref readonly PayloadPart part in parts) { Add(in part); }
+    }
+
     public void Add(ReadOnlySpan<byte> bytes)
     {
         if (!bytes.IsEmpty) { bytes.CopyTo(Reserve(bytes.Length)); }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
@@ -34,6 +35,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     private readonly List<SeatAcceptor> _acceptors = [];
     private readonly MonWitness _witness = new();
     private IReadOnlyList<ShardContext> _seats;
+    private OsdShard? _opening;
     private OsdHeartbeat? _heartbeat;
     private MonClient? _mons;
     private GateReporter? _gates;
@@ -86,6 +88,9 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     /// <summary>Settings of the process; null = there is none, and this OSD reports none.</summary>
     public ConfigReload? Settings { get; init; }
 
+    /// <summary>True if the reactors move to shared threads when their shards begin to serve.</summary>
+    public bool SharesThreads { get; init; }
+
     /// <summary>Called once when all shards are open; set by the creator of this server.</summary>
     public Action? OnStarted { get; set; }
 
@@ -116,20 +121,24 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         }
         for (int i = 0; i < _seats.Count; i++)
         {
-            OsdShard shard = new(i, _seats[i], _options, Identity, this, _log);
+            OsdShard shard = _opening = new(i, _seats[i], _options, Identity, this, _log);
             string? wrong = await ReactorCall.RunAsync(Reactor, shard.Reactor, () => shard.StartAsync(label));
             if (wrong is not null) { return wrong; }
+            _opening = null;
             _shards.Add(shard);
             _witness.Add(shard, shard.Copies);
         }
         Spare = new SpareRoom(_seats[0].Device, label, _shards[0].Layout.LogBytes);
         uint line = _witness.HighestLine();
         if (_ownKey is not null) { await _ownKey.MakeAsync(); }
-        foreach (OsdShard shard in _shards)
+        _shards[0].RecallMap(); // with the keys, by which all shards judge their peers
+        // Listening may block, so this reactor must get there in the iteration in which it leaves its own thread.
+        foreach (OsdShard shard in _shards.OrderBy(shard => SharesThreads && shard.Reactor == Reactor))
         {
             _ = await ReactorCall.RunAsync(Reactor, shard.Reactor, () =>
             {
-                shard.RecallMap();
+                if (SharesThreads) { shard.Reactor.LeaveThread(); }
+                if (shard.Index > 0) { shard.RecallMap(); }
                 shard.Copies.OnCopy(line);
                 shard.Serve();
                 return null;
@@ -303,6 +312,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     public void Dispose()
     {
         foreach (OsdShard shard in _shards) { shard.Dispose(); }
+        if (SharesThreads) { _opening?.Dispose(); } // the process outlives a failed start
     }
 
     private static async ReactorTask<string?> RetireShardAsync(OsdShard shard, long timeoutNanos)

@@ -314,7 +314,8 @@ internal sealed class VstartCluster : IDisposable
                 Name = PoolName,
                 Replicas = (uint)_settings.Replicas,
                 PgCount = (uint)_settings.Pgs,
-                FailureDomain = FailureDomainKind.FailureDomainOsd, // all OSDs are on this one host
+                FailureDomain = _settings.OsdsPerHost > 1 && _settings.Hosts >= _settings.Replicas
+                    ? FailureDomainKind.FailureDomainHost : FailureDomainKind.FailureDomainOsd,
             },
         });
         if (poolIsNew) { Say($"pool {PoolName} made: {_settings.Replicas} replicas, {_settings.Pgs} PGs"); }

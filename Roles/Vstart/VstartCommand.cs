@@ -14,6 +14,8 @@ internal static class VstartCommand
     {
         Option<string> directory = DirectoryOption();
         Option<int?> osds = Number("--osds", $"OSDs (default {VstartOptions.OsdsDefault}).");
+        Option<int?> perHost = Number("--osds-per-host",
+            "So many OSDs at a time share a process, and count as one host (default 1).");
         Option<int?> mons = Number("--mons", "Monitors: 1 or 3 (default 1).");
         Option<int?> replicas = Number("--replicas",
             "Replicas of pool vol: 1, 3 or 5 (default 3, or 1 with fewer than 3 OSDs).");
@@ -56,7 +58,7 @@ internal static class VstartCommand
             + "data and starts whatever is missing. Needs no root, no configuration.",
             "fastblock vstart", "fastblock vstart --osds 5 --mons 3 --size 20G --dir /data/fb",
             "fastblock vstart --device mem --detach --json", "fastblock vstart stop --dir fastblock-data");
-        foreach (Option option in (Option[])[directory, osds, mons, replicas, pgs, shards, size, device,
+        foreach (Option option in (Option[])[directory, osds, perHost, mons, replicas, pgs, shards, size, device,
             nbdPort, nvmf, noBench, detach])
         {
             vstart.Options.Add(option);
@@ -68,6 +70,7 @@ internal static class VstartCommand
             {
                 Directory = parsed.GetRequiredValue(directory),
                 Osds = parsed.GetValue(osds),
+                OsdsPerHost = parsed.GetValue(perHost),
                 Mons = parsed.GetValue(mons),
                 Replicas = parsed.GetValue(replicas),
                 Pgs = parsed.GetValue(pgs),
@@ -139,6 +142,7 @@ internal static class VstartCommand
         string? whyNot = options switch
         {
             { Osds: < 1 or > 64 } => $"--osds {options.Osds}: must be 1 to 64",
+            { OsdsPerHost: < 1 or > 64 } => $"--osds-per-host {options.OsdsPerHost}: must be 1 to 64",
             { Mons: not (null or 1 or 3) } => $"--mons {options.Mons}: must be 1 or 3",
             { Replicas: not (null or 1 or 3 or 5) } => $"--replicas {options.Replicas}: must be 1, 3 or 5",
             { Shards: < 1 or > 64 } => $"--shards {options.Shards}: must be 1 to 64",

@@ -15,6 +15,7 @@ internal sealed record VstartOptions
 
     public required string Directory { get; init; }
     public int? Osds { get; init; }
+    public int? OsdsPerHost { get; init; }
     public int? Mons { get; init; }
     public int? Replicas { get; init; }
     public int? Pgs { get; init; }

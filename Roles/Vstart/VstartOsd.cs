@@ -31,9 +31,12 @@ internal sealed class VstartOsd(VstartDirectory directory, int index) : IOsdRunn
     public static string[] ArgumentsOf(VstartDirectory directory, VstartSettings settings, int index, string device)
     {
         _ = LabelPeek.TryRead(device, out LabelResult read);
-        ulong mask = MaskOf(index, read.Label?.Shards ?? settings.Shards, settings.Osds);
+        int host = index / settings.OsdsPerHost;
+        ulong mask = MaskOf(host, read.Label?.Shards ?? settings.Shards, settings.Hosts);
+        string[] shared = settings.OsdsPerHost == 1 ? []
+            : ["--host", $"host{host}", "--shared-dir", Path.Combine(directory.Root, $"host{host}")];
         return ["osd", "--device", device, "--core-mask", $"0x{mask:x}", "--config", directory.Config,
-            .. VstartKeys.Options(settings, directory)];
+            .. VstartKeys.Options(settings, directory), .. shared];
     }
 
     public void Start(OsdInfo osd)

@@ -73,6 +73,7 @@ internal static class VstartPlan
         VstartSettings settings = before with
         {
             Osds = osds,
+            OsdsPerHost = options.OsdsPerHost ?? before.OsdsPerHost,
             Replicas = options.Replicas
                 ?? (before.Replicas is > 0 and int replicas && replicas <= osds ? replicas : replicasDefault),
             Pgs = options.Pgs ?? before.Pgs,
@@ -111,6 +112,8 @@ internal static class VstartPlan
         string? whyNot = options.Mons is int mons && mons != settings.MonAddresses.Count
             ? $"it has {settings.MonAddresses.Count} monitors, not {mons}"
             : options.Osds < settings.Osds ? $"it has {settings.Osds} OSDs; they cannot become fewer"
+            : options.OsdsPerHost is int each && each != settings.OsdsPerHost
+                ? $"it has {settings.OsdsPerHost} OSDs for each host, not {each}"
             : options.Replicas is int replicas && replicas != settings.Replicas
                 ? $"pool {VstartCluster.PoolName} has {settings.Replicas} replicas, not {replicas}"
             : options.Shards is int shards && shards != settings.Shards

@@ -11,6 +11,7 @@ namespace Fastblock.Roles.Vstart;
 internal sealed record VstartSettings
 {
     public int Osds { get; init; } = VstartOptions.OsdsDefault;
+    public int OsdsPerHost { get; init; } = 1;
     public int Replicas { get; init; } = VstartOptions.ReplicasDefault;
     public int Pgs { get; init; } = VstartOptions.PgsDefault;
     public int Shards { get; init; } = 1;
@@ -31,6 +32,9 @@ internal sealed record VstartSettings
     /// <summary>Port on which each server serves /metrics.</summary>
     public SortedDictionary<string, int> MetricsPorts { get; init; } = new(StringComparer.Ordinal);
 
+    /// <summary>Number of processes that run OSDs.</summary>
+    public int Hosts => (Osds + OsdsPerHost - 1) / OsdsPerHost;
+
     public void Save(string path)
     {
         List<string> quoted = [];
@@ -40,6 +44,7 @@ internal sealed record VstartSettings
         VstartDirectory.Write(path, $"""
             # Written by 'fastblock vstart' when it made this cluster.
             osds = {Osds}
+            osds_per_host = {OsdsPerHost}
             replicas = {Replicas}
             pgs = {Pgs}
             shards = {Shards}
@@ -75,6 +80,7 @@ internal sealed record VstartSettings
         return new VstartSettings
         {
             Osds = (int)Number("osds", 1, 64),
+            OsdsPerHost = document.TryGet("osds_per_host", out _) ? (int)Number("osds_per_host", 1, 64) : 1,
             Replicas = (int)Number("replicas", 1, 5),
             Pgs = (int)Number("pgs", 1, 16384),
             Shards = (int)Number("shards", 1, 64),

@@ -30,6 +30,7 @@ internal sealed class IoOperation : IoRequest
         device.Submit(this);
         Errno status = await _done;
         _done.Reset();
+        Meter = null; // the pool may outlive the OSD
         _nextFree = _pool;
         _pool = this;
         return status;

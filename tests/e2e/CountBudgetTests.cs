@@ -51,6 +51,17 @@ public sealed class CountBudgetTests(ITestOutputHelper output) : IDisposable
             most: [0.4, 0.6, 1.05, 0.01, 0.01]);
     }
 
+    [Fact]
+    public void Twelve_osds_in_three_processes_send_no_more_than_three_osds()
+    {
+        using VstartCluster cluster = VstartCluster.Start(
+            "--osds", "12", "--osds-per-host", "4", "--pgs", "64", "--device", "mem", "--size", "256M");
+        cluster.Cli("image", "create", "vol/load", "--size", "256M").Ok();
+        cluster.UntilClean();
+        Check(cluster, ["--rw", "randwrite", "--qd", "1"], least: [4], most: [6.5]);
+        Check(cluster, ["--rw", "randwrite", "--qd", "128"], least: [], most: [0.5, 0.9]);
+    }
+
     /// <param name="least">Lower bounds of the first <see cref="Counts"/>, which show that these are counted.</param>
     private void Check(VstartCluster cluster, string[] load, double[] least, double[] most)
     {
@@ -59,7 +70,7 @@ public sealed class CountBudgetTests(ITestOutputHelper output) : IDisposable
         {
             JsonElement found = cluster.Cli(["bench", "rw", "vol/load", .. load, "--time", "1", "--json"]).Json()
                 .GetProperty("kernel_per_op");
-            double[] each = [.. Counts.Select(name => found.GetProperty(name).GetDouble())];
+            double[] each = [.. Counts[..most.Length].Select(name => found.GetProperty(name).GetDouble())];
             runs.Add(string.Join(", ", each));
             output.WriteLine($"{string.Join(' ', load)}: {runs[^1]}");
             if (each.Index().All(one => one.Item <= most[one.Index] && one.Item >= least.ElementAtOrDefault(one.Index)))

@@ -22,10 +22,11 @@ internal sealed class TransportRig : IHelloGate, IConnectionAcceptor, IDisposabl
 {
     public TransportRig(
         TcpTransportOptions? options = null, (int Bytes, int Count)[]? classes = null, IPAddress? address = null,
-        Protection protection = Protection.None)
+        Protection protection = Protection.None, bool offersTrunks = false)
     {
         Rig = new UringRig(classes: classes ?? [(4096, 64), (65536, 16), (1 << 20, 8)]);
-        Server = new TcpTransport(Rig.Reactor, options) { Acceptor = this };
+        Trunks = offersTrunks ? new TcpTrunks(Rig.Reactor, options ?? new TcpTransportOptions()) : null;
+        Server = new TcpTransport(Rig.Reactor, options, Trunks) { Acceptor = this };
         Client = new TcpTransport(Rig.Reactor, options);
         Assert.Equal(Errno.None,
             Server.Listen(new NetAddress(address ?? IPAddress.Loopback, 0), this, out NetAddress bound));
@@ -43,6 +44,8 @@ internal sealed class TransportRig : IHelloGate, IConnectionAcceptor, IDisposabl
     public ListedKeys ClientKeys { get; } = new("vm1");
 
     public UringRig Rig { get; }
+    public TcpTrunks? Trunks { get; }
+
     public TcpTransport Server { get; }
     public TcpTransport Client { get; }
     public NetAddress Address { get; }
@@ -70,11 +73,11 @@ internal sealed class TransportRig : IHelloGate, IConnectionAcceptor, IDisposabl
         new() { Role = PeerRole.Osd, NodeId = 7, Cluster = new Guid("0f0e0d0c-0b0a-0908-0706-050403020100") };
 
     /// <summary>A connection of the client that is up, and the server's end of it.</summary>
-    public (Peer Client, Peer Server) Pair()
+    public (Peer Client, Peer Server) Pair(Hello? hello = null)
     {
         Peer client = new();
         int before = Accepted.Count;
-        client.Connection = Client.Connect(Address, ClientHello, client);
+        client.Connection = Client.Connect(Address, hello ?? ClientHello, client);
         Rig.Until(() => client.IsUp && Accepted.Count > before);
         return (client, Accepted[^1]);
     }
@@ -100,6 +103,7 @@ internal sealed class TransportRig : IHelloGate, IConnectionAcceptor, IDisposabl
         Rig.Source.Dispose();
         Server.Dispose();
         Client.Dispose();
+        Trunks?.Dispose();
         Rig.Dispose();
     }
 

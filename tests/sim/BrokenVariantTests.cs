@@ -22,6 +22,12 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("protocol", System.Enum.Parse<SabotageKind>(kind), 1, last), kind);
 
     [Theory]
+    [InlineData(nameof(SabotageKind.WindowIgnored))]
+    [InlineData(nameof(SabotageKind.BacklogOvertaken))]
+    public void The_trunks_scenario_notices(string kind) =>
+        Expect(FixedSeeds.FindBug("trunks", System.Enum.Parse<SabotageKind>(kind), 1, 20), kind);
+
+    [Theory]
     [InlineData(nameof(SabotageKind.CreditsIgnored), 40)]
     [InlineData(nameof(SabotageKind.DirectPartNotAwaited), 40)]
     public void The_lanes_scenario_notices(string kind, ulong last) =>

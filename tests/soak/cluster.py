@@ -20,10 +20,13 @@ BINARY = os.environ.get("FASTBLOCK_BINARY") or os.path.join(HERE, "..", "..", "o
 class Cluster:
     """Monitors mon.0.., OSDs osd.0.. and whatever else is started with start()."""
 
-    def __init__(self, mons, osds, size, extra=(), memory=False, network=True, settings="", shards=2):
-        """With memory the OSDs keep everything in memory; without network all of them are on loopback; settings are more TOML."""
+    def __init__(self, mons, osds, size, extra=(), memory=False, network=True, settings="", shards=2, shared=False):
+        """With memory the OSDs keep everything in memory; without network all of them are on loopback; settings are more TOML.
+
+        With shared, each OSD is a host, and has a mate in its process."""
         self.mons = [f"mon.{i}" for i in range(mons)]
         self.osds = [f"osd.{i}" for i in range(osds)]
+        self.mates: dict[str, str] = {f"osd.{osds + i}": osd for i, osd in enumerate(self.osds) if shared}
         self.nodes = self.mons + self.osds + list(extra)
         self.folder = tempfile.mkdtemp(prefix="fbsoak")
         self.commands = {}
@@ -49,18 +52,27 @@ class Cluster:
             self.cli("mon", "mkfs", "--device", self.path(mon + ".img"), "--id", str(i), "--mons", addresses,
                      "--cluster", cluster, "--shards", str(self.shards))
             self.start(mon, "mon", "--device", self.path(mon + ".img"), "--metrics", f"{self.address(mon)}:0")
-        for count, osd in enumerate(self.osds):
+        for count, osd in enumerate([*self.osds, *self.mates]):
             self.add_osd(osd, size)
             if self.memory:  # they get their numbers when they start
                 self.until(lambda: self.status().get("osds_up") == count + 1, f"{osd} to be up")
-        self.until(lambda: self.status().get("osds_up") == len(self.osds), "all OSDs to be up")
+        self.until(lambda: self.status().get("osds_up") == len(self.osds) + len(self.mates), "all OSDs to be up")
 
     def add_osd(self, name, size):
         device = f"mem:{size}" if self.memory else self.path(name + ".img")
         if not self.memory:
             self.cli("osd", "mkfs", "--device", device, "--size", size)
-        address = self.address(name) if name in self.nodes else "127.0.0.1"
-        self.start(name, "osd", "--device", device, "--public-address", f"{address}:0", "--metrics", f"{address}:0")
+        node = self.mates.get(name, name)
+        address = self.address(node) if node in self.nodes else "127.0.0.1"
+        sharing = ["--host", node.replace(".", ""), "--shared-dir", self.path(node + ".shared")] if self.mates else []
+        self.start(name, "osd", "--device", device, "--public-address", f"{address}:0", "--metrics", f"{address}:0",
+                   *sharing)
+
+    def pid(self, name: str) -> int:
+        """The process that does a server's work."""
+        with open(self.path(name + ".log")) as log:
+            shared = re.findall(r"runs in the shared process (\d+)", log.read())
+        return int(shared[-1] if shared else self.processes[name].pid)
 
     def metric(self, name, metric, label=""):
         """The sum over a server's shards, of those rows that have the label."""
@@ -96,7 +108,7 @@ class Cluster:
 
     def start(self, name, *arguments):
         """A server; its command is kept for restart()."""
-        self.commands[name] = [*self.enter(name), BINARY, *arguments, "--config", self.config]
+        self.commands[name] = [*self.enter(self.mates.get(name, name)), BINARY, *arguments, "--config", self.config]
         self.restart(name)
 
     def restart(self, name: str) -> None:
@@ -126,7 +138,7 @@ class Cluster:
 
     def is_whole(self):
         status = self.status()
-        return status.get("osds_up") == len(self.osds) and status["pgs_clean"] == status["pgs"] > 0
+        return status.get("osds_up") == len(self.osds) + len(self.mates) and status["pgs_clean"] == status["pgs"] > 0
 
     def until(self, reached, what, seconds=120):
         end = time.monotonic() + seconds

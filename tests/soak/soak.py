@@ -14,6 +14,7 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 
 from cluster import Cluster
 
@@ -91,14 +92,15 @@ class Samples:
         if now < self.next:
             return
         self.next = now + SAMPLE_SECONDS
-        for name, process in self.cluster.processes.items():
+        for name in self.cluster.nodes:
+            pid = self.cluster.pid(name)
             try:
-                with open(f"/proc/{process.pid}/status") as status:
+                with open(f"/proc/{pid}/status") as status:
                     rss = next(int(line.split()[1]) for line in status if line.startswith("VmRSS"))
-                descriptors = len(os.listdir(f"/proc/{process.pid}/fd"))
+                descriptors = len(os.listdir(f"/proc/{pid}/fd"))
             except (FileNotFoundError, StopIteration):
                 continue
-            self.rows.setdefault((name, process.pid), []).append((now, rss, descriptors))
+            self.rows.setdefault((name, pid), []).append((now, rss, descriptors))
 
     def report(self, warmup):
         """Prints a line per process; returns what grew of those that lived for longer than the warm-up, in seconds, each from its own start."""
@@ -131,6 +133,8 @@ class Harm:
         self.random = random.Random(seed)
         self.counts = {}
         self.kinds = [self.kill, self.kill, self.all_monitors_away, self.stop, self.kill_export]
+        if cluster.mates:
+            self.kinds += [self.kill_shared, self.stop_mate]
         if cluster.lab:
             self.kinds += [self.isolate, self.mute_or_deaf, self.part_two]
 
@@ -144,6 +148,22 @@ class Harm:
         self.cluster.kill(victim)
         wait(self.random.uniform(0, 6))
         self.cluster.restart(victim)
+
+    def kill_shared(self, wait: Callable[[float], None]) -> None:
+        pair = self.random.choice(list(self.cluster.mates.items())[1:])
+        os.kill(self.cluster.pid(pair[0]), signal.SIGKILL)
+        wait(self.random.uniform(0, 6))
+        for osd in pair:  # they have gone on alone
+            self.cluster.kill(osd)
+            self.cluster.restart(osd)
+
+    def stop_mate(self, wait: Callable[[float], None]) -> None:
+        """What the mate of osd.0 leaves behind shows as a leak of osd.0."""
+        mate = next(iter(self.cluster.mates))
+        self.cluster.stop(mate)
+        del self.cluster.processes[mate]
+        wait(self.random.uniform(0, 6))
+        self.cluster.restart(mate)
 
     def all_monitors_away(self, wait):
         """Nobody answers for the monitors: all are killed but mon.0, whose memory is watched and which stands still. The first time,
@@ -176,9 +196,9 @@ class Harm:
 
     def stop(self, wait):
         victim = self.random.choice(self.cluster.mons + self.cluster.osds)
-        self.cluster.signal(victim, signal.SIGSTOP)
+        os.kill(self.cluster.pid(victim), signal.SIGSTOP)
         wait(self.random.uniform(0.2, 6))
-        self.cluster.signal(victim, signal.SIGCONT)
+        os.kill(self.cluster.pid(victim), signal.SIGCONT)
 
     def kill_export(self, wait):
         self.loads[1].kill_export()
@@ -205,7 +225,7 @@ class Harm:
 
 def run(cluster, options):
     began = time.monotonic()
-    cluster.cli("pool", "create", "vol", "--replicas", "3", "--pgs", "32", "--failure-domain", "osd")
+    cluster.cli("pool", "create", "vol", "--replicas", "3", "--pgs", "32", "--failure-domain", "host" if cluster.mates else "osd")
     cluster.until(cluster.is_whole, "all PGs to be clean")
     loads = [Load(cluster, name, options.rate) for name in ("nbd.0", "nbd.1")]
     samples = Samples(cluster)
@@ -251,10 +271,11 @@ def main():
     parser.add_argument("--warmup", type=float, default=10, help="minutes of a process after which it may not grow any more")
     parser.add_argument("--rate", type=int, default=200, help="writes per second and export")
     parser.add_argument("--seed", type=int, default=int(time.time()))
+    parser.add_argument("--shared", action="store_true", help="eight OSDs in four shared processes")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that everything is removed
     print(f"seed {options.seed}")
-    cluster = Cluster(mons=3, osds=4, size="1G", extra=["nbd.0", "nbd.1"])
+    cluster = Cluster(mons=3, osds=4, size="1G", extra=["nbd.0", "nbd.1"], shared=options.shared)
     failure = "it was interrupted"
     try:
         if not cluster.lab:

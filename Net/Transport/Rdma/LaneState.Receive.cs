@@ -19,7 +19,7 @@ internal sealed unsafe partial class LaneState
     private const long CalmNanos = 100 * Units.NanosPerMilli;
 
     private readonly RingQueue<Arrival> _arrivals = new();
-    private ILaneReader? _reader;
+    private IStreamReader? _reader;
     private byte* _staging;
     private int _stagingBytes, _stagedFrom, _stagedBytes;
     private PooledBuffer? _into;
@@ -47,7 +47,7 @@ internal sealed unsafe partial class LaneState
 
     /// <summary>Begins to offer bytes, in the next run phase. Until then messages wait.</summary>
     /// <param name="stagingBytes">Maximum number of bytes that the reader waits for before it consumes any.</param>
-    public void Begin(ILaneReader reader, int stagingBytes, long nowNanos)
+    public void Begin(IStreamReader reader, int stagingBytes, long nowNanos)
     {
         _reader = reader;
         _stagingBytes = stagingBytes;

@@ -30,13 +30,9 @@ internal sealed partial class LaneState(ILaneWire wire) : IFrameStream, IDisposa
 
     public Errno TrySend(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<PayloadPart> parts)
     {
-        long bytes = (long)first.Length + second.Length;
-        foreach (ref readonly PayloadPart part in parts) { bytes += part.Length; }
-        Errno status = HasRoomFor(bytes);
+        Errno status = HasRoomFor(SendBatch.BytesOf(first, second, parts));
         if (status is not Errno.None) { return status; }
-        _gathering.Add(first);
-        _gathering.Add(second);
-        foreach (ref readonly PayloadPart part in parts) { _gathering.Add(in part); }
+        _gathering.Add(first, second, parts);
         wire.SendLater();
         return Errno.None;
     }

@@ -16,9 +16,9 @@ internal sealed unsafe class TlsContexts
     /// <inheritdoc cref="Sign"/>
     public static ReadOnlySpan<byte> Seal => "fastblock-seal"u8;
 
-    /// <summary>Number of contexts that are kept. A process has one key, and another one for a moment when it
-    /// changes.</summary>
-    private const int Kept = 8;
+    /// <summary>Number of contexts that are kept. Each OSD of a shared process has one key, and another one for a
+    /// moment when it changes.</summary>
+    private const int Kept = 128;
 
     private readonly List<(OwnKey Own, bool Seals, nint Context)> _contexts = [];
 

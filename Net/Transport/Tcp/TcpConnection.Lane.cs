@@ -8,16 +8,16 @@ namespace Fastblock.Net.Transport.Tcp;
 
 /// <content>RDMA. Each direction moves from the socket to a lane once. The socket stays open and silent, and the end of
 /// either is the end of both.</content>
-internal sealed partial class TcpConnection : ILaneOwner, ILaneReader
+internal sealed partial class TcpConnection : ILaneOwner
 {
     private LaneSwitch? _switch;
     private LaneState? _inLane, _outLane;
     private int _stuckTicks;
     private bool _isCounted;
 
-    private IFrameStream In => (IFrameStream?)_inLane ?? _stream;
+    private IFrameStream In => _channel ?? (IFrameStream?)_inLane ?? _stream;
 
-    private IFrameStream Out => (IFrameStream?)_outLane ?? _stream;
+    private IFrameStream Out => _channel ?? (IFrameStream?)_outLane ?? _stream;
 
     private bool IsOnLane => _inLane is not null;
 
@@ -50,9 +50,9 @@ internal sealed partial class TcpConnection : ILaneOwner, ILaneReader
         else { Close(reason); }
     }
 
-    int ILaneReader.OnReceived(IFrameStream stream, ReadOnlySpan<byte> bytes) => _reader.Read(stream, bytes);
+    int IStreamReader.OnReceived(IFrameStream stream, ReadOnlySpan<byte> bytes) => _reader.Read(stream, bytes);
 
-    void ILaneReader.OnFilled(IFrameStream stream) => _reader.OnFilled(stream);
+    void IStreamReader.OnFilled(IFrameStream stream) => _reader.OnFilled(stream);
 
     /// <summary>Refuses a peer if one side requires RDMA and the other does not use it.</summary>
     private bool RefusesForRdma()

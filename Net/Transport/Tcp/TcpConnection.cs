@@ -4,6 +4,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Rdma;
 using Fastblock.Net.Transport.Secure;
+using Fastblock.Net.Transport.Trunks;
 
 namespace Fastblock.Net.Transport.Tcp;
 
@@ -13,16 +14,20 @@ namespace Fastblock.Net.Transport.Tcp;
 ///                            with a key: --connected--> Proving --handshake done, hello sent--> Greeting
 /// accepting side:  (GreetingPeer) --hello received and let in--> Up (own hello sent first) --> Closed
 /// </code>
-/// Where RDMA is required, both sides are in AwaitingLane before they are up.</summary>
-internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHandler, IFrameSink, IHandshakeOwner
+/// Where RDMA is required, both sides are in AwaitingLane before they are up. A side that has offered a trunk is in
+/// AwaitingTrunk. Once there is a channel, the socket's end means nothing.</summary>
+internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHandler, IFrameSink, IHandshakeOwner,
+    IChannelOwner
 {
-    private enum Stage : byte { Connecting, Proving, Greeting, AwaitingLane, Up, Leaving, Closed }
+    private enum Stage : byte { Connecting, Proving, Greeting, AwaitingLane, AwaitingTrunk, Up, Leaving, Closed }
 
     private readonly TcpTransport _transport;
     private readonly FrameReader _reader;
     private readonly Hello _ownHello;
     private IConnectionHandler? _handler;
     private TcpStream _stream = null!;
+    private Channel? _channel;
+    private TrunkOffer? _offer;
     private Hello _peerHello;
     private Stage _stage;
     private IKeyRing? _keys;       // of this process, when the connection was begun
@@ -48,7 +53,9 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
 
     public ref readonly Hello PeerHello => ref _peerHello;
 
-    public bool IsUp => _stage is Stage.Up && _stream.IsOpen;
+    public bool IsUp => _stage is Stage.Up && IsOpen;
+
+    private bool IsOpen => _channel?.IsOpen ?? _stream.IsOpen;
 
     public bool IsOutdated => _dialled is not null && KeyRules.IsOutdated(_transport.Keys, _dialled, _key, this);
 
@@ -78,6 +85,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     public void Close(Errno reason)
     {
         _stream.Close(reason);
+        _channel?.Close(reason);
         _switch?.Stop(reason);
     }
 
@@ -100,8 +108,26 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         _admission = admission;
         _reader.Seal = admission?.Receives;
         if (RefusesForRdma()) { return; }
+        if (_transport.Channels.MayOffer(in _ownHello, in _peerHello))
+        {
+            OfferTrunk();
+            return;
+        }
         SendHello();
         OnGreeted(connects: false);
+    }
+
+    void IChannelOwner.OnOpened()
+    {
+        _stream.Close(Errno.ShutDown); // unless it has become the trunk
+        GoUp();
+    }
+
+    void IChannelOwner.OnClosed(Errno reason)
+    {
+        if (_offer is not null) { _ = _transport.Channels.Trunks.Claim(_offer.Ticket); }
+        _transport.Channels.Remove(_channel!, _peerHello.Role);
+        OnEnded(reason);
     }
 
     void IStreamHandler.OnConnected(TcpStream stream)
@@ -122,6 +148,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     int IStreamHandler.OnReceived(TcpStream stream, ReadOnlySpan<byte> bytes)
     {
         if (_stage is Stage.Proving) { return TakeRecords(bytes); }
+        if (_stage is Stage.AwaitingTrunk) { return TakeChunks(bytes); }
         if (IsOnLane) { Close(Errno.Protocol); }
         int consumed = _reader.Read(stream, bytes);
         if (IsOnLane) { stream.Resume(); } // to see the end of the connection
@@ -131,6 +158,11 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
     void IStreamHandler.OnFilled(TcpStream stream) => _reader.OnFilled(stream);
 
     void IStreamHandler.OnClosed(TcpStream stream, Errno reason)
+    {
+        if (_channel is null) { OnEnded(reason); }
+    }
+
+    private void OnEnded(Errno reason)
     {
         if (_admission is not null && reason is Errno.BadMessage)
         {
@@ -147,7 +179,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
         _reader.Clear();
         _handshake?.Leave();
         _admission?.Dispose();
-        _handler?.OnClosed(this, reason, _detail);
+        if (!_transport.HasEnded) { _handler?.OnClosed(this, reason, _detail); }
     }
 
     bool IFrameSink.Allows(FrameType type, int bodyBytes, int payloadBytes) => _stage switch
@@ -212,7 +244,7 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
 
     /// <summary>Tries again to get a buffer: some may have come back.</summary>
     /// <returns>False if there still is none for this connection.</returns>
-    internal bool TryFeed() => _reader.WantedBytes == 0 || !_stream.IsOpen || _reader.TryResume(In);
+    internal bool TryFeed() => _reader.WantedBytes == 0 || !IsOpen || _reader.TryResume(In);
 
     /// <summary>Ends a connection that is not up in time. Afterwards handles the keep-alive. It counts ticks instead of
     /// reading the clock, so that a pause of this process is not taken for the peer's death.</summary>
@@ -288,7 +320,35 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
             Identity = _admission?.Identity,
             IsEncrypted = _admission is { Sends.IsSealed: true },
         };
-        if (!RefusesForRdma()) { OnGreeted(connects: true); }
+        if (RefusesForRdma()) { return; }
+        if (_peerHello.Trunk is not { } offer) { OnGreeted(connects: true); }
+        else if (!_ownHello.TakesTrunk || !_stream.CanDetach) { Close(Errno.Protocol); }
+        else { _transport.Channels.Trunks.Follow(offer, _stream, _channel = NewChannel()); }
+    }
+
+    private Channel NewChannel() => _transport.Channels.Add(this, _peerHello.Role);
+
+    private void OfferTrunk()
+    {
+        Channel channel = NewChannel();
+        _offer = _transport.Channels.Trunks.Offer(channel);
+        SendHello();
+        (_channel, _stage) = (channel, Stage.AwaitingTrunk);
+        _transport.Reactor.Arm(this, _transport.Reactor.NowNanos + _transport.Options.HelloTimeoutNanos);
+    }
+
+    /// <summary>Gives the socket away: the peer begins a trunk on it.</summary>
+    private int TakeChunks(ReadOnlySpan<byte> bytes)
+    {
+        if (_stream.CanDetach)
+        {
+            _transport.Channels.Trunks.Accept(_stream, bytes);
+            return bytes.Length;
+        }
+        // The kernel has not told yet that the hello is sent.
+        _stream.Pause();
+        _stream.Resume();
+        return 0;
     }
 
     private void OnGreeted(bool connects)
@@ -370,8 +430,9 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
 
     private void SendHello()
     {
-        Span<byte> body = stackalloc byte[HelloCodec.SizeBytes];
-        HelloCodec.Write(body, in _ownHello);
+        Hello hello = _ownHello with { Trunk = _offer };
+        Span<byte> body = stackalloc byte[HelloCodec.BytesOf(in hello)];
+        HelloCodec.Write(body, in hello);
         _ = SendFrame(FrameType.Hello, body, default, 0); // the first frame finds an empty queue
     }
 

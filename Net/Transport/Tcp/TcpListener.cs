@@ -113,6 +113,14 @@ internal sealed unsafe class TcpListener : UringOperation
         else { _streams.Reactor.Arm(_retry, _streams.Reactor.NowNanos + RetryNanos); }
     }
 
+    protected internal override void OnDropped(int result)
+    {
+        if (result >= 0) { _ = Libc.close(result); }
+    }
+
+    /// <summary>Lets the kernel refuse all further connections.</summary>
+    internal void Refuse() => _ = Libc.shutdown(_fd, Libc.SHUT_RDWR);
+
     /// <summary>Closes the socket after the ring is gone.</summary>
     internal void Abandon()
     {

@@ -31,13 +31,9 @@ internal sealed unsafe partial class TcpStream
     /// <inheritdoc cref="TrySend(ReadOnlySpan{byte})"/>
     public Errno TrySend(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<PayloadPart> parts)
     {
-        long bytes = (long)first.Length + second.Length;
-        foreach (ref readonly PayloadPart part in parts) { bytes += part.Length; }
-        Errno status = HasRoomFor(bytes);
+        Errno status = HasRoomFor(SendBatch.BytesOf(first, second, parts));
         if (status is not Errno.None) { return status; }
-        _gathering.Add(first);
-        _gathering.Add(second);
-        foreach (ref readonly PayloadPart part in parts) { _gathering.Add(in part); }
+        _gathering.Add(first, second, parts);
         MarkDirty();
         return Errno.None;
     }
@@ -56,6 +52,10 @@ internal sealed unsafe partial class TcpStream
         MarkDirty();
         return _gathering.Reserve(bytes);
     }
+
+    /// <summary>True if a buffer of the pool is still to be sent or filled.</summary>
+    internal bool Holds(BufferPool pool) =>
+        _gathering.Holds(pool) || _sending.Holds(pool) || (_into is not null && pool.Owns(_into));
 
     /// <summary>Starts the send at the batch point.</summary>
     internal void StartSend()

@@ -105,6 +105,20 @@ internal sealed unsafe class TcpStreams : IIterationHook, IDisposable
         WideStaging.Dispose();
     }
 
+    /// <summary>Ends all sockets, and tells their handlers at once: the reactor runs no more.</summary>
+    internal void Abort()
+    {
+        foreach (TcpListener listener in _listeners) { listener.Refuse(); }
+        foreach (TcpStream stream in _all.ToArray())
+        {
+            stream.Close(Errno.ShutDown);
+            ((IRunnable)stream).Run();
+        }
+    }
+
+    /// <summary>Lists the streams that have yet to send or fill a buffer of the pool.</summary>
+    internal List<TcpStream> Holding(BufferPool pool) => _all.FindAll(stream => stream.Holds(pool));
+
     internal void AddReceiver(TcpStream stream) => _receives.Add(stream);
 
     internal void AddDirty(TcpStream stream) => _dirty.PushBack(stream);

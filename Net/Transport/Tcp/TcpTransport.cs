@@ -17,16 +17,19 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
     private readonly RingQueue<TcpConnection> _starved = new();
     private readonly RingQueue<TcpConnection> _starvedClients = new();
     private readonly List<GreetingPeer> _greeting = []; // the oldest first
+    private readonly List<ConnectionMove> _arriving = []; // locked
     private int _connections;
 
     /// <param name="reactor">A reactor whose event source is an io_uring, and whose pool has
     /// buffers for the largest payload.</param>
-    public TcpTransport(Reactor reactor, TcpTransportOptions? options = null)
+    /// <param name="trunks">Those of the reactor's <see cref="SharedThread"/>, if it has one.</param>
+    public TcpTransport(Reactor reactor, TcpTransportOptions? options = null, TcpTrunks? trunks = null)
     {
         Invariant.Require(reactor.Buffers.LargestBytes >= NetLimits.MaxPayloadBytes);
         Reactor = reactor;
         Options = options ?? new TcpTransportOptions();
         LongBodies = new LongBodies(Options.MaxArrivingBytes);
+        Channels = new TransportChannels(reactor, Options, trunks);
         // Before the streams' hook: connections that it resumes can still send in this iteration.
         reactor.AddIterationHook(this, HookStage.Network);
         _streams = new TcpStreams(reactor, Options.Streams);
@@ -53,13 +56,18 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
 
     internal LongBodies LongBodies { get; }
 
+    internal TransportChannels Channels { get; }
+
+    /// <summary>True after <see cref="TryLeave"/>. No handler is called any more.</summary>
+    internal bool HasEnded { get; private set; }
+
     /// <summary>Says how connections use RDMA; once, before the first of them.</summary>
     /// <param name="log">Gets a line for each peer and cause where it does not work.</param>
     public void UseRdma(RdmaOptions options, Log log) => Rdma = new RdmaLanes(Reactor, options, log);
 
     public IConnection Connect(NetAddress address, in Hello hello, IConnectionHandler handler)
     {
-        TcpConnection connection = new(this, in hello, handler);
+        TcpConnection connection = new(this, hello with { TakesTrunk = TransportChannels.Suits(in hello) }, handler);
         _connections++;
         connection.BeginConnecting(_streams.Connect(StreamAddress.OfInternet(address), connection), address);
         return connection;
@@ -88,17 +96,40 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
         Feed(_starvedClients);
     }
 
+    /// <summary>Ends all connections as the end of a process would, after the reactor has stopped on a shared thread.
+    /// </summary>
+    /// <inheritdoc cref="TransportChannels.TryLeave"/>
+    public bool TryLeave()
+    {
+        if (!HasEnded)
+        {
+            HasEnded = true;
+            _streams.Abort();
+        }
+        return Channels.TryLeave();
+    }
+
     /// <summary>Frees everything. Must be called after the reactor's event source was disposed.</summary>
     public void Dispose()
     {
         Rdma?.Dispose();
+        Channels.Dispose();
         _streams.Dispose();
+        lock (_arriving)
+        {
+            _arriving.ForEach(move => move.Drop());
+            _arriving.Clear();
+        }
     }
 
     /// <summary>Gives this transport a greeted connection; from any thread.</summary>
     /// <param name="admission">Keys of the connection; null = a plain one.</param>
-    internal void TakeOver(int fd, in Hello peer, in Hello own, byte[] received, Admission? admission) =>
-        Reactor.Post(new ConnectionMove(this, fd, peer, own, received, admission));
+    internal void TakeOver(int fd, in Hello peer, in Hello own, byte[] received, Admission? admission)
+    {
+        ConnectionMove move = new(this, fd, peer, own, received, admission);
+        lock (_arriving) { _arriving.Add(move); }
+        Reactor.Post(move);
+    }
 
     /// <summary>Notes why a peer was not let in.</summary>
     internal void LogRefusal(NetAddress? from, string reason) =>
@@ -160,13 +191,6 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
 
     private void Adopt(int fd, in Hello peer, in Hello own, ReadOnlySpan<byte> received, Admission? admission)
     {
-        if (received.Length > Options.Streams.StagingBytes)
-        {
-            // only a peer that did not wait for the hello sends that much, and this reactor stages less
-            _ = Libc.close(fd);
-            admission?.Dispose();
-            return;
-        }
         TcpConnection connection = new(this, in own, handler: null);
         _connections++;
         connection.BeginAccepted(_streams.Adopt(fd, connection, received), in peer, admission);
@@ -180,6 +204,18 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
     private sealed class ConnectionMove(TcpTransport target, int fd, Hello peer, Hello own, byte[] received,
         Admission? admission) : IRunnable
     {
-        public void Run() => target.Adopt(fd, in peer, in own, received, admission);
+        public void Run()
+        {
+            lock (target._arriving) { _ = target._arriving.Remove(this); }
+            // only a peer that did not wait for the hello sends that much, and this reactor stages less
+            if (received.Length > target.Options.Streams.StagingBytes) { Drop(); }
+            else { target.Adopt(fd, in peer, in own, received, admission); }
+        }
+
+        public void Drop()
+        {
+            _ = Libc.close(fd);
+            admission?.Dispose();
+        }
     }
 }

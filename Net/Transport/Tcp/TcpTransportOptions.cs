@@ -43,6 +43,10 @@ internal sealed record TcpTransportOptions
     /// taken.</summary>
     public int MaxGreetingOfAddress { get; init; } = 16;
 
+    /// <summary>Number of channels with clients, and of those with servers, from which accepted connections keep
+    /// their sockets. This bounds the memory of backlogs.</summary>
+    public int MaxChannels { get; init; } = 64;
+
     /// <summary>Maximum number of connections; further ones are closed when accepted.</summary>
     public int MaxConnections { get; init; } = 64 * 1024;
 }

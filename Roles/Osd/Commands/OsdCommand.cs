@@ -10,6 +10,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Osd.Settings;
+using Fastblock.Roles.Osd.Sharing;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -36,6 +37,18 @@ internal static class OsdCommand
     {
         Description = "Cores that run reactors, as a bit mask: 0x3 = cores 0 and 1. 0 = one reactor anywhere.",
         HelpName = "MASK",
+    };
+
+    private static readonly Option<string?> SharedOption = new("--shared-dir")
+    {
+        Description = "Run in one process with the OSDs that name the same folder and cores; wins over [osd] "
+            + "shared_dir.",
+        HelpName = "DIR",
+    };
+
+    private static readonly Option<bool> AloneOption = new("--alone")
+    {
+        Description = "Run in a process of its own, whatever --shared-dir or [osd] shared_dir says.",
     };
 
     private static readonly Option<string?> PublicOption = new("--public-address")
@@ -80,12 +93,13 @@ internal static class OsdCommand
             "Run an OSD, or make, list, take out and remove OSDs. Each holds replicas of PGs on one device.",
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd --device /dev/nvme1n1 --core-mask 0x3 --public-address 10.0.0.11:7400");
-        foreach (Option option in (Option[])[DeviceOption, CoreMaskOption, PublicOption, ClusterOption,
-            MetricsOption, HostOption, NewMonitorsOption, GrowOption, DeviceFile.NoIommuOption])
+        foreach (Option option in (Option[])[DeviceOption, CoreMaskOption, SharedOption, AloneOption, PublicOption,
+            ClusterOption, MetricsOption, HostOption, NewMonitorsOption, GrowOption, DeviceFile.NoIommuOption])
         {
             osd.Options.Add(option);
         }
         osd.Subcommands.Add(OsdMkfsCommand.Create());
+        osd.Subcommands.Add(OsdSharedCommand.Create((parsed, hosted) => RunOnce(parsed, hosted) is OsdEnd.Grow));
         return osd.Does(Run);
     }
 
@@ -93,15 +107,17 @@ internal static class OsdCommand
     {
         _ = IoFlusher.TrySet(); // this host may map images
         IoFlusher.RestartWithoutCapability();
-        if (!RunOnce(parsed)) { return ExitCode.Ok; }
+        OsdEnd end = RunOnce(parsed, hosted: null);
+        if (end is OsdEnd.Exit) { return ExitCode.Ok; }
+        string next = (end is OsdEnd.Grow ? GrowOption : AloneOption).Name;
         // The process stays, so a restart needs nothing of the program that has started the OSD.
         List<string> arguments = OwnProgram.ReadArguments();
         Remove(arguments, NewMonitorsOption);
         Remove(arguments, GrowOption);
         ServiceManager.SetWatchdog(isOn: false);
         OwnProgram.CloseFilesAtStart();
-        OwnProgram.StartAnew([.. arguments, GrowOption.Name]);
-        throw new IOException($"{OwnExecutable.Path} cannot be started again: start the OSD with {GrowOption.Name}");
+        OwnProgram.StartAnew([.. arguments, next]);
+        throw new IOException($"{OwnExecutable.Path} cannot be started again: start the OSD with {next}");
     }
 
     /// <summary>Removes a switch from a command line, with its value if it has one.</summary>
@@ -113,8 +129,8 @@ internal static class OsdCommand
         }
     }
 
-    /// <returns>True if the OSD has stopped in order to grow.</returns>
-    private static bool RunOnce(ParseResult parsed)
+    /// <param name="hosted">Null unless this is a shared process.</param>
+    private static OsdEnd RunOnce(ParseResult parsed, HostedOsd? hosted)
     {
         using ConfigReload reload = new(parsed, "osd");
         FastblockConfig config = reload.AtStart;
@@ -125,8 +141,15 @@ internal static class OsdCommand
             throw new OperatorException(ExitCode.Usage,
                 "no device: give --device PATH, or set device in section [osd]");
         }
-        ulong mask = parsed.GetValue(CoreMaskOption) is string text ? CoreMask.Parse(text) : osd.CoreMask;
+        ulong mask = hosted?.Cores.Mask
+            ?? (parsed.GetValue(CoreMaskOption) is string text ? CoreMask.Parse(text) : osd.CoreMask);
         CoreMask.Require(mask);
+        if (hosted is null && !parsed.GetValue(AloneOption)
+            && (parsed.GetValue(SharedOption) ?? osd.SharedDir) is { Length: > 0 } folder
+            && OsdSharedCommand.TryRun(parsed, config, folder, mask, device) is { } end)
+        {
+            return end;
+        }
         string publicText = parsed.GetValue(PublicOption) ?? osd.PublicAddress;
         string clusterText = parsed.GetValue(ClusterOption)
             ?? (osd.ClusterAddress.Length > 0 ? osd.ClusterAddress : publicText);
@@ -145,7 +168,8 @@ internal static class OsdCommand
             Disk = DiskFacts.Of(device, out string deviceClass),
             DeviceClass = deviceClass,
             Secrets = KernelSecrets.Instance,
-            Memory = (MemoryLimit.Own.PlannedBytes, MemoryLimit.Own.IsOfMachine),
+            // Under a common limit, the monitors must add the OSDs up.
+            Memory = (MemoryLimit.Own.PlannedBytes, MemoryLimit.Own.IsOfMachine || hosted is not null),
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, osd.MetricsKeys),
             TakesNewMonitors = parsed.GetValue(NewMonitorsOption),
             Grows = parsed.GetValue(GrowOption),
@@ -168,8 +192,11 @@ internal static class OsdCommand
             CoreMask = mask,
             Poll = osd.Poll,
             SpinNanos = osd.SpinMicros * Units.NanosPerMicro,
+            Shared = hosted?.Cores,
         });
-        return Serve(process, options, opened, format, metrics, reload, parsed) is ExitCode.Ok && process.IsRestarting;
+        hosted?.Attach(process, reload);
+        return Serve(process, options, opened, format, metrics, reload, parsed, hosted) is ExitCode.Ok
+            && process.IsRestarting ? OsdEnd.Grow : OsdEnd.Exit;
     }
 
     /// <summary>Registers a device in memory. It is new at every start, and gets an id like a device that was prepared
@@ -187,9 +214,9 @@ internal static class OsdCommand
     }
 
     private static ExitCode Serve(ServerProcess process, OsdOptions options, OsdDevice device,
-        OsdMkfs.Registered? format, string metrics, ConfigReload reload, ParseResult parsed)
+        OsdMkfs.Registered? format, string metrics, ConfigReload reload, ParseResult parsed, HostedOsd? hosted)
     {
-        Log log = new("osd", new BootClock(), new StderrLogOutput(), reload.AtStart.Log.Level);
+        Log log = new("osd", new BootClock(), hosted?.Output ?? new StderrLogOutput(), reload.AtStart.Log.Level);
         foreach (ReactorContext seat in process.Seats)
         {
             seat.Transport.Log = log;
@@ -203,6 +230,7 @@ internal static class OsdCommand
             OnFailed = process.Fail,
             OnRefused = process.Refuse,
             Settings = reload,
+            SharesThreads = hosted is not null,
         };
         server.ProcessRequests = request => request.OsdGrow is { } grow
             ? Grow(grow, server.Spare!.Describe(), log, process, parsed) : Answer(request, log, process, reload);
@@ -221,13 +249,14 @@ internal static class OsdCommand
         using MetricsServer? endpoint = OsdMetrics.TryServe(server, registry, metrics,
             reload.AtStart.Osd.MetricsKeys, log);
         target = endpoint?.Target;
+        process.OnEnded = () => endpoint?.Dispose();
         return process.Run(() => StartAsync(process, server, device, format),
             () =>
             {
                 log.Info(
                     $"osd.{server.Identity!.Id.Value} serves {server.Shards.Count} shards at {server.PublicAddress}");
                 log.Info($"device by {device.Kind}; io_uring with {process.RingFeatures}");
-                if (options.Grows) { ServiceManager.SetWatchdog(isOn: true); }
+                if (options.Grows || parsed.GetValue(AloneOption)) { ServiceManager.SetWatchdog(isOn: true); }
                 process.LogReduced(log);
                 if (options.ClockMayStop)
                 {

@@ -34,10 +34,12 @@ internal sealed class OsdDevice : IDisposable
 
     public long SizeBytes => _file?.SizeBytes ?? _memoryBytes;
 
+    public static bool IsInMemory(string path) => path.StartsWith(MemoryPrefix, StringComparison.Ordinal);
+
     /// <summary>Opens and locks an existing device; <c>mem:SIZE</c> creates one in memory.</summary>
     public static OsdDevice Open(string path, DeviceAccess access)
     {
-        if (path.StartsWith(MemoryPrefix, StringComparison.Ordinal))
+        if (IsInMemory(path))
         {
             long bytes = SizeText.Parse(path[MemoryPrefix.Length..], "--device mem:SIZE");
             return new OsdDevice(null, Math.Max(Units.BlockBytes, bytes / Units.BlockBytes * Units.BlockBytes));

@@ -42,6 +42,7 @@ internal sealed record LocalServer(string Pid, string Role, string Device, List<
             at += Array.IndexOf(CommonWithValue, words[at]) >= 0 ? 2 : 1;
         }
         if (at < words.Length && words[at..] is ["map", "serve", ..]) { return "fastblock\0map\0serve"; }
+        if (at < words.Length && words[at..] is ["osd", "shared", ..]) { return "fastblock\0osd\0shared"; }
         if (at >= words.Length || words[at] is not ("osd" or "mon" or "vhost" or "nvmf" or "nbd")) { return ""; }
         bool hasSubcommand = words[at] != "nbd" && at + 1 < words.Length && !words[at + 1].StartsWith('-');
         if (hasSubcommand) { return ""; }

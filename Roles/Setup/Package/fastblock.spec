@@ -54,7 +54,8 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     # Mapped devices would wait for their server for ever.
     [ ! -d /run/fastblock-map ] || fastblock map shutdown || :
-    systemctl stop fastblock-vhost.service fastblock-nvmf.service 'fastblock-osd@*.service' fastblock-mon.service \
+    systemctl stop fastblock-vhost.service fastblock-nvmf.service 'fastblock-osd@*.service' \
+        fastblock-osd-shared.socket fastblock-mon.service \
         fastblock-connect.service fastblock-map.service || :
 fi
 

@@ -4,6 +4,7 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Fastblock.Native.Base;
+using Fastblock.Native.IoUring;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
@@ -13,7 +14,7 @@ namespace Fastblock.Roles.Shared.Hosting;
 
 /// <summary>Process of every server role in production. It has pinned reactor threads, each with its ring
 /// and its TCP transport, and a main thread that waits for a signal. SIGTERM and SIGINT end it cleanly; a
-/// second signal ends it at once.
+/// second signal ends it at once. A server on <see cref="SharedCores"/> leaves signals and the service manager alone.
 /// </summary>
 internal sealed class ServerProcess : IDisposable
 {
@@ -25,21 +26,31 @@ internal sealed class ServerProcess : IDisposable
     private readonly List<ReactorContext> _seats = [];
     private readonly ManualResetEventSlim _end = new();
     private readonly long _poolBytes, _usualPoolBytes;
+    private readonly SharedCores? _shared;
     private string? _failure;
     private string? _refusal;
     private ExitCode _refusalCode = ExitCode.Permission;
 
     public ServerProcess(ServerProcessOptions options)
     {
+        _shared = options.Shared;
+        _shared?.Process.SetPoll(options.Poll);
+        _shared?.Process.SetSpin(options.SpinNanos);
         int index = 0, reactors = Math.Max(1, BitOperations.PopCount(options.CoreMask));
         _usualPoolBytes = PoolSizes.BytesOf(options.Buffers);
-        options = options with { Buffers = PoolSizes.Fit(options.Buffers, reactors, MemoryLimit.Own) };
+        int pools = reactors * (_shared?.Servers ?? 1);
+        options = options with { Buffers = PoolSizes.Fit(options.Buffers, pools, MemoryLimit.Own) };
         _poolBytes = PoolSizes.BytesOf(options.Buffers);
-        PoolSizes.Require(options.Name, PoolSizes.BaseBytes + (reactors * _poolBytes), MemoryLimit.Own);
+        PoolSizes.Require(options.Name, PoolSizes.BaseBytes + (pools * _poolBytes), MemoryLimit.Own);
         for (ulong mask = options.CoreMask == 0 ? 1 : options.CoreMask; mask != 0; mask &= mask - 1)
         {
             int? core = options.CoreMask == 0 ? null : BitOperations.TrailingZeroCount(mask);
-            AddReactor(options, index++, core);
+            try { AddReactor(options, index++, core); }
+            catch
+            {
+                Dispose();
+                throw;
+            }
         }
     }
 
@@ -55,9 +66,28 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>True after <see cref="RequestRestart"/>. A service manager is then told of no end.</summary>
     public bool IsRestarting { get; private set; }
 
+    /// <summary>Called before the wait for the reactors, which lasts as long as a device hangs.</summary>
+    public Action? OnEnded { get; set; }
+
+    /// <summary>True once the server runs.</summary>
+    public bool HasStarted { get; private set; }
+
+    /// <summary>True once the server has begun to end, for whatever reason.</summary>
+    public bool IsEnding => _end.IsSet;
+
     /// <summary>Frees the resources of the process. Call it after <see cref="Run"/>,
     /// when the threads have ended.</summary>
-    public void Dispose() => _end.Dispose();
+    public void Dispose()
+    {
+        _end.Dispose();
+        if (_shared is null) { return; } // a hung device may still write to the buffers
+        foreach (ReactorContext seat in _seats)
+        {
+            ((UringEventSource)seat.Reactor.Source).Dispose();
+            seat.Transport.Dispose();
+            seat.Reactor.Buffers.Dispose();
+        }
+    }
 
     /// <inheritdoc cref="PoolSizes.LogReduced"/>
     public void LogReduced(Log log) => PoolSizes.LogReduced(log, "buffers", _poolBytes, _usualPoolBytes);
@@ -66,12 +96,14 @@ internal sealed class ServerProcess : IDisposable
     public void SetPoll(WaitStrategy strategy)
     {
         foreach (ReactorContext seat in _seats) { seat.Reactor.Strategy = strategy; }
+        _shared?.Process.SetPoll(strategy);
     }
 
     /// <summary>Changes how long adaptive reactors spin; from any thread.</summary>
     public void SetSpin(long nanos)
     {
         foreach (ReactorContext seat in _seats) { seat.Reactor.SpinNanos = nanos; }
+        _shared?.Process.SetSpin(nanos);
     }
 
     /// <summary>Ends the process with an error; from any thread.</summary>
@@ -111,7 +143,7 @@ internal sealed class ServerProcess : IDisposable
     /// the memory that they use.</remarks>
     public ExitCode Run(Func<ReactorTask<string?>> start, Action started, Func<ReactorTask> stop)
     {
-        using EndSignals signals = new(OnSignal);
+        using EndSignals? signals = _shared is null ? new(OnSignal) : null;
         try
         {
             foreach (ReactorThread thread in _threads) { thread.Start(); }
@@ -122,6 +154,9 @@ internal sealed class ServerProcess : IDisposable
         }
         finally
         {
+            if (_shared is not null) { _end.Set(); }
+            foreach (ReactorThread thread in _threads) { thread.Reactor.RequestStop(); }
+            OnEnded?.Invoke();
             foreach (ReactorThread thread in _threads) { thread.Stop(); }
         }
         if (_refusal is not null) { throw new OperatorException(_refusalCode, _refusal); }
@@ -137,7 +172,10 @@ internal sealed class ServerProcess : IDisposable
     private void ServeUntilEnd(Action started, Func<ReactorTask> stop)
     {
         started();
-        ServiceManager? manager = ServiceManager.Ready(_seats.ConvertAll(seat => seat.Reactor), Health);
+        HasStarted = true;
+        if (_shared is not null) { _seats.ForEach(seat => seat.Reactor.LeaveThread()); } // those without work, too
+        ServiceManager? manager = _shared is not null ? null
+            : ServiceManager.Ready(_seats.ConvertAll(seat => seat.Reactor), Health);
         _end.Wait();
         if (IsRestarting) { manager?.HandOver(); }
         else { manager?.Dispose(); }
@@ -162,17 +200,25 @@ internal sealed class ServerProcess : IDisposable
     {
         BootClock clock = new();
         BufferPool buffers = new(options.Buffers);
-        Errno error = UringEventSource.TryCreate(clock, buffers, options.Uring, out UringEventSource? source,
-            out string whyNot);
-        if (error != Errno.None) { throw OperatorException.FromErrno(error, whyNot); }
-        source!.OnCompletionsLost = Fail;
+        Errno error = UringEventSource.TryCreate(clock, buffers, _shared is null ? options.Uring : UringOptions.Movable,
+            out UringEventSource? source, out string whyNot);
+        if (error != Errno.None)
+        {
+            buffers.Dispose();
+            throw OperatorException.FromErrno(error, whyNot);
+        }
+        source!.OnCompletionsLost = (_shared?.Process ?? this).Fail;
         RingFeatures = $"{source.Features}{(source.HasRegisteredBuffers ? ", registered buffers" : "")}";
         // The seed need not be secret, only different: elections and back-offs must not run in step.
         ulong seed = unchecked((ulong)clock.NowNanos ^ ((ulong)Environment.ProcessId << 32) ^ (ulong)index);
         Reactor reactor = new(index, clock, new Prng(seed), source, buffers,
             new ReactorOptions { Strategy = options.Poll, SpinNanos = options.SpinNanos });
-        _seats.Add(new ReactorContext(reactor, new TcpTransport(reactor, TcpTransportOptions.OfServers)));
-        _threads.Add(new ReactorThread(reactor, core, $"{options.Name}-{index}"));
+        ReactorContext seat = new(reactor,
+            new TcpTransport(reactor, TcpTransportOptions.OfServers, _shared?.TrunksOf(index)));
+        _seats.Add(seat);
+        // A start is not bound to the core on which other servers work.
+        _threads.Add(_shared is null ? new ReactorThread(reactor, core, $"{options.Name}-{index}")
+            : new ReactorThread(reactor, null, $"start-{index}") { AfterLoop = () => _shared.Run(seat) });
     }
 
     /// <summary>Runs work on the first reactor. With an infinite timeout, the end of

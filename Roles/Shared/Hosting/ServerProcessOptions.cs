@@ -27,5 +27,9 @@ internal sealed record ServerProcessOptions
         ((int)(512 * Units.KiB), 24),
     ];
 
+    /// <summary>Cores to which the reactors move at <see cref="Reactor.LeaveThread"/>; null = the server has the
+    /// process to itself.</summary>
+    public SharedCores? Shared { get; init; }
+
     public UringOptions Uring { get; init; } = new();
 }

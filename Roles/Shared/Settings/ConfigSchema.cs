@@ -66,6 +66,10 @@ internal static class ConfigSchema
             "Cores that run reactors, one bit each; shards are dealt out to them. 0 = one reactor that the kernel "
                 + "may place.",
             c => c.Osd.CoreMask, (c, v) => c with { Osd = c.Osd with { CoreMask = v } }),
+        ConfigKey.Text("osd", "shared_dir",
+            "OSDs that name the same folder and cores run in one process, and share its threads and sockets; empty = "
+                + "each has its own.",
+            c => c.Osd.SharedDir, (c, v) => c with { Osd = c.Osd with { SharedDir = v } }),
         ConfigKey.Choice("osd",
             "poll", "How a reactor waits: adaptive (spin, then sleep), busy (never sleep) or sleep (never spin).",
             c => c.Osd.Poll, (c, v) => c with { Osd = c.Osd with { Poll = v } }),

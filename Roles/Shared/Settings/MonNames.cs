@@ -25,8 +25,10 @@ internal sealed class MonNames
     /// <summary>Minimum time between two look-ups of a name.</summary>
     private const int AgainMillis = 5_000;
 
+    /// <summary>The servers of one process use the same draft of the file.</summary>
+    private static readonly Lock Writing = new();
+
     private readonly object _lock = new();
-    private readonly Lock _writing = new();
     private readonly Func<string, IPAddress[]> _resolve;
     private readonly List<Name> _names = [];
     private readonly int _againMillis;
@@ -112,7 +114,7 @@ internal sealed class MonNames
     {
         try
         {
-            lock (_writing) { MonsFile.Write(_file, Volatile.Read(ref _noted).Split(',')); }
+            lock (Writing) { MonsFile.Write(_file, Volatile.Read(ref _noted).Split(',')); }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or OperatorException)
         {

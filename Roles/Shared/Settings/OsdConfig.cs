@@ -17,6 +17,9 @@ internal sealed record OsdConfig
     /// <summary>Cores that run reactors, as bits; 0 = one reactor that the kernel may place.</summary>
     public ulong CoreMask { get; init; }
 
+    /// <summary>Folder in which OSDs find their shared process; empty = each has its own.</summary>
+    public string SharedDir { get; init; } = "";
+
     public WaitStrategy Poll { get; init; } = WaitStrategy.Adaptive;
 
     /// <summary>Time for which an adaptive reactor spins after its last work.</summary>

@@ -12,7 +12,8 @@ namespace Fastblock.Tests.E2e.Packages;
 public sealed class PackageTests
 {
     private static readonly string[] Units =
-        ["fastblock-mon.service", "fastblock-osd@3.service", "fastblock-vhost.service", "fastblock-nvmf.service"];
+        ["fastblock-mon.service", "fastblock-osd@3.service", "fastblock-vhost.service", "fastblock-nvmf.service",
+            "fastblock-osd-shared@0.service"];
 
     [Needs("lintian", "dpkg-deb", "readelf")]
     public void Lintian_has_no_error_and_no_warning() => Assert.Equal("",
@@ -30,7 +31,7 @@ public sealed class PackageTests
             PackageFiles.Installed(""), root).Ok();
         CommandResult verified = Shell.Run("systemd-analyze",
             ["verify", $"--root={root}", "--man=no", .. Units, "fastblock-connect.service", "fastblock-map.service",
-                "fastblock-mapped.service", "fastblock-map-guard.service"]).Ok();
+                "fastblock-mapped.service", "fastblock-map-guard.service", "fastblock-osd-shared.socket"]).Ok();
         Assert.Equal("", verified.Output + verified.Error);
         _ = Shell.Run("systemd-analyze", ["security", "--offline=true", $"--root={root}", "--threshold=30", .. Units])
             .Ok();

@@ -16,6 +16,7 @@ using Fastblock.Tests.Sim.Room;
 using Fastblock.Tests.Sim.Shards;
 using Fastblock.Tests.Sim.Shares;
 using Fastblock.Tests.Sim.Snapshots;
+using Fastblock.Tests.Sim.Trunks;
 using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Harness;
@@ -76,6 +77,7 @@ internal static class FixedSeeds
         ["keys"] = new Entry(8, world => new KeysScenario(world)),
         ["gateways"] = new Entry(8, world => new GatewayScenario(world)),
         ["lanes"] = new Entry(40, world => new LaneScenario(world)),
+        ["trunks"] = new Entry(20, world => new TrunkScenario(world)),
         ["monitors"] = new Entry(12, world => new MonitorScenario(world)),
         ["snapshots"] = WithSnapshots(20, SnapshotTrouble.Moves),
         ["fullsnapshots"] = WithSnapshots(6, SnapshotTrouble.FullDevices),
@@ -116,7 +118,8 @@ internal static class FixedSeeds
         ["links"] = [19], // other images leave a crowded table while one request is stuck
         ["shards"] = [128], // the first OSD with other shards comes after one was lost
         ["splits"] = [3291], // a fence ends two fills that one write waits for
-        ["hardsplits"] = [779], // new peers get the grants of a slow, small OSD
+        // new peers get the grants of a slow, small OSD; the splitter starts an emptied OSD early
+        ["hardsplits"] = [779, 700025],
     };
 
     private static readonly ConcurrentDictionary<(string Name, ulong Seed), Lazy<SimResult>> Results = new();

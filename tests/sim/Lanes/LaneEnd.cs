@@ -2,10 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
-using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Rdma;
-using Fastblock.Net.Transport.Tcp;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
 
@@ -13,38 +11,28 @@ namespace Fastblock.Tests.Sim.Lanes;
 
 /// <summary>One end of a simulated lane: the product's <see cref="LaneState"/>, frame writer and frame reader, over two
 /// queue pairs with delays of their own. Bytes of a direct part move only when it arrives.</summary>
-internal sealed unsafe class LaneEnd : ILaneWire, ILaneReader, IFrameSink, IDisposable
+internal sealed unsafe class LaneEnd : FrameEnd, ILaneWire
 {
-    private const int StagingBytes = 65536;
-
-    /// <summary>Each frame is a window of this.</summary>
-    private static readonly byte[] Noise = MakeNoise();
-
     private readonly SimWorld _world;
     private readonly Prng _prng;
-    private readonly BufferPool _sendPool = new([(4096, 64), (131072, 12), (524288, 3)], poison: true);
-    private readonly BufferPool _receivePool = new([(4096, 4), (524288, 2)], poison: true);
-    private readonly FrameReader _reader;
     private readonly Dictionary<int, nint> _slots = [];
     private readonly Queue<PayloadPart> _posted = [];
-    private readonly Queue<(int At, int Body, int Payload)> _expected = [];
     private readonly byte[] _message = new byte[LaneLimits.MessageBytes];
     private readonly long[] _lastArrival = new long[2];
-    private readonly long _longestDelay, _longestHold;
+    private readonly long _longestDelay;
     private readonly int _lendable;
     private int _freeSends, _lent, _lastSlot;
     private bool _isRegistered, _isDirty;
 
-    public LaneEnd(SimWorld world)
+    public LaneEnd(SimWorld world) : base(world)
     {
         _world = world;
-        _prng = world.Prng.Fork();
+        _prng = Prng;
         State = new LaneState(this);
-        _reader = new FrameReader(_receivePool, new LongBodies(1 << 20), StagingBytes, this);
         _freeSends = 1 + _prng.Below(100);
         _lendable = _prng.Below(80);
         _longestDelay = 1L << (10 + _prng.Below(10));
-        _longestHold = 1L << (10 + _prng.Below(14));
+        LongestHoldNanos = 1L << (10 + _prng.Below(14));
         world.Schedule(Delay(), () => IfOpen(() => State.Begin(this, StagingBytes, world.Now)));
         world.Schedule(Delay() * 20, () =>
         {
@@ -57,53 +45,20 @@ internal sealed unsafe class LaneEnd : ILaneWire, ILaneReader, IFrameSink, IDisp
 
     public LaneEnd Peer { get; set; } = null!;
 
-    public long Frames { get; private set; }
-
     /// <summary>True if the peer's frames have all arrived, and all buffers are back.</summary>
-    public bool IsAtRest => _expected.Count == 0 && HoldsNothing;
+    public bool IsAtRest => HasAll && HoldsNothing;
 
-    public bool HoldsNothing => _sendPool.Outstanding == 0 && _receivePool.Outstanding == 0 && _slots.Count == 0
-        && (State.IsOpen || _lent == 0);
+    public bool HoldsNothing => HoldsNoBuffer && _slots.Count == 0 && (State.IsOpen || _lent == 0);
 
-    /// <summary>Sends a frame of any size, if there are buffers for it.</summary>
-    public void SendOne()
-    {
-        int at = _prng.Below(4096), bodyBytes = Size(_prng.Chance(50_000) ? 200_000 : 300);
-        List<PayloadPart> parts = [];
-        int payloadBytes = 0;
-        for (int count = _prng.Below(6); count > 0; count--)
-        {
-            int length = Math.Min(NetLimits.MaxPayloadBytes - payloadBytes, _prng.Below(4) switch
-            {
-                0 => LaneLimits.DirectBytes - 1 + _prng.Below(3),
-                1 => Size(300_000),
-                _ => Size(4096),
-            });
-            if (length == 0 || _sendPool.TryRent(length) is not { } buffer) { break; }
-            int offset = _prng.Below(buffer.Capacity - length + 1);
-            Noise.AsSpan(at + payloadBytes, length).CopyTo(buffer.Span(offset, length));
-            parts.Add(new PayloadPart(buffer, offset, length));
-            payloadBytes += length;
-        }
-        if (FrameWriter.TrySend(State, null, FrameType.Control, Noise.AsSpan(at, bodyBytes), [.. parts], payloadBytes)
-            is Errno.None)
-        {
-            Peer._expected.Enqueue((at, bodyBytes, payloadBytes));
-        }
-        foreach (PayloadPart part in parts) { part.Buffer.Release(); }
-    }
+    protected override IFrameStream Stream => State;
+
+    public void SendOne() => SendTo(Peer);
 
     /// <summary>Loses the connection. The card goes on with what it has for a while.</summary>
     public void Lose()
     {
         State.Clear();
-        _reader.Clear();
-    }
-
-    public void Dispose()
-    {
-        _sendPool.Dispose();
-        _receivePool.Dispose();
+        ClearReader();
     }
 
     Span<byte> ILaneWire.TryBeginMessage() => _freeSends == 0 ? default : _message;
@@ -172,49 +127,10 @@ internal sealed unsafe class LaneEnd : ILaneWire, ILaneReader, IFrameSink, IDisp
 
     void ILaneWire.End(Errno reason) => throw new SimFailure($"a lane has ended by itself: {reason}");
 
-    int ILaneReader.OnReceived(IFrameStream stream, ReadOnlySpan<byte> bytes) => _reader.Read(stream, bytes);
-
-    void ILaneReader.OnFilled(IFrameStream stream) => _reader.OnFilled(stream);
-
-    bool IFrameSink.Allows(FrameType type, int bodyBytes, int payloadBytes) => true;
-
-    void IFrameSink.OnStarved() { }
-
-    void IFrameSink.OnFrame(in Frame frame)
-    {
-        Require(_expected.TryDequeue(out (int At, int Body, int Payload) sent)
-            && frame.Body.SequenceEqual(Noise.AsSpan(sent.At, sent.Body)) && frame.PayloadBytes == sent.Payload
-            && (frame.Payload is null || frame.Payload.Span(0, sent.Payload).SequenceEqual(Noise.AsSpan(sent.At,
-                sent.Payload))), "a frame is not the one that was sent");
-        Frames++;
-        if (frame.Payload is not { } payload) { return; }
-        payload.Retain();
-        _world.Schedule(_prng.Between(0, _longestHold), () =>
-        {
-            payload.Release();
-            if (_reader.WantedBytes > 0) { _ = _reader.TryResume(State); }
-        });
-    }
-
-    private static byte[] MakeNoise()
-    {
-        Prng prng = new(1);
-        byte[] noise = new byte[NetLimits.MaxPayloadBytes + 4096];
-        foreach (ref ulong word in MemoryMarshal.Cast<byte, ulong>(noise.AsSpan())) { word = prng.Next(); }
-        return noise;
-    }
-
-    private static void Require(bool holds, string message)
-    {
-        if (!holds) { throw new SimFailure(message); }
-    }
-
     private void IfOpen(Action action)
     {
         if (State.IsOpen) { action(); }
     }
-
-    private int Size(int most) => _prng.Below(most + 1);
 
     private long Delay() => _prng.Between(1, _longestDelay);
 

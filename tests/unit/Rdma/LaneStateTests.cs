@@ -11,7 +11,7 @@ namespace Fastblock.Tests.Unit.Rdma;
 
 /// <summary>Goal: a peer that breaks a rule of the lane loses it, and keeps nothing. Method: messages made by hand. The
 /// reader takes the first byte as the header of a payload of 64 KiB.</summary>
-public sealed unsafe class LaneStateTests : ILaneWire, ILaneReader, IDisposable
+public sealed unsafe class LaneStateTests : ILaneWire, IStreamReader, IDisposable
 {
     private const int PayloadBytes = 65536;
 
@@ -105,7 +105,7 @@ public sealed unsafe class LaneStateTests : ILaneWire, ILaneReader, IDisposable
 
     void ILaneWire.End(Errno reason) => _end = reason;
 
-    int ILaneReader.OnReceived(IFrameStream stream, ReadOnlySpan<byte> bytes)
+    int IStreamReader.OnReceived(IFrameStream stream, ReadOnlySpan<byte> bytes)
     {
         PooledBuffer buffer = _pool.TryRent(PayloadBytes)!;
         stream.ReceiveInto(buffer, 0, PayloadBytes);
@@ -113,7 +113,7 @@ public sealed unsafe class LaneStateTests : ILaneWire, ILaneReader, IDisposable
         return 1;
     }
 
-    void ILaneReader.OnFilled(IFrameStream stream) => _filled++;
+    void IStreamReader.OnFilled(IFrameStream stream) => _filled++;
 
     private void Arrive(byte[] message)
     {

@@ -44,10 +44,13 @@ public sealed class TidyTests
         ("Native/Reactor/ReactorThread.cs", "is the thread of a reactor"),
         ("Net/Transport/Secure/HandshakeWorker.cs", "is the thread for handshakes"),
         ("Net/Transport/Tcp/TcpListener.cs", "waits for a port, while a server starts"),
+        ("Net/Transport/Tcp/TcpTrunks.cs", "draws tickets for real sockets"),
         ("Roles/Client/Encryption/ImageKeyring.cs", "has the threads that search for keys"),
         ("Roles/Client/Encryption/KeyProgram.cs", "waits for a program, on such a thread"),
         ("Roles/Client/Sessions/ClusterSession.cs", "one command in production"),
         ("Roles/Client/Sessions/ClientReactor.cs", "one command in production"),
+        ("Roles/Osd/Sharing/SharedProcess.cs", "is the process around OSDs"),
+        ("Roles/Osd/Sharing/StandIn.cs", "is a process without a reactor"),
     ];
 
     [Fact]

@@ -1,9 +1,9 @@
 using System;
 
-namespace Fastblock.Net.Transport.Rdma;
+namespace Fastblock.Net.Transport;
 
-/// <summary>Takes the bytes of a lane.</summary>
-internal interface ILaneReader
+/// <summary>Takes the bytes of a lane or a channel.</summary>
+internal interface IStreamReader
 {
     /// <summary>Receives bytes, valid during the call only. Those that are not consumed are offered again, together
     /// with new ones.</summary>

@@ -1,10 +1,9 @@
 using System;
 using Fastblock.Native.Linux;
-using Fastblock.Native.Reactor;
 
-namespace Fastblock.Native.Rdma;
+namespace Fastblock.Native.Reactor;
 
-/// <summary>Tells when the descriptor of a library can be read. It has a copy of the descriptor, so the library may
+/// <summary>Tells when a descriptor can be read. It has a copy of the descriptor, so the owner may
 /// close its own at any time.</summary>
 internal sealed unsafe class ReadableWatch : EventOperation
 {
@@ -17,7 +16,7 @@ internal sealed unsafe class ReadableWatch : EventOperation
 
     /// <summary>Makes the descriptor non-blocking, too. From any thread.</summary>
     /// <returns>Null if the process has no descriptor left.</returns>
-    public static ReadableWatch? TryCreate(Reactor.Reactor reactor, int fd, Action onReadable)
+    public static ReadableWatch? TryCreate(Reactor reactor, int fd, Action onReadable)
     {
         _ = Libc.fcntl(fd, F_SETFL, (void*)Libc.O_NONBLOCK);
         int copy = Libc.fcntl(fd, F_DUPFD_CLOEXEC, null);

@@ -1,0 +1,180 @@
+using System;
+using System.Diagnostics;
+using System.Globalization;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Integration;
+using Fastblock.Tests.Unit.Config;
+using Xunit;
+
+namespace Fastblock.Tests.E2e;
+
+/// <summary>Goal: an OSD in a shared process starts, fails and ends alone. Method: three processes with two OSDs each,
+/// under a verifying load.</summary>
+public sealed class SharedProcessTests : IDisposable
+{
+    private readonly VstartCluster _cluster =
+        VstartCluster.Start("--osds", "6", "--osds-per-host", "2", "--shards", "2", "--size", "512M");
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Needs("fio")]
+    public void An_osd_stops_and_grows_beside_its_neighbour_and_leaves_nothing_behind()
+    {
+        Assert.Equal(3, Enumerable.Range(0, 6).Select(osd => ProcessOf($"osd.{osd}")).Distinct().Count());
+        ProcessId shared = ProcessOf("osd.0"), neighbour = _cluster.ProcessOf("osd.0");
+        using FioLoad load = FioLoad.Start(_cluster.NbdUri, 64, 300);
+        int files = FilesOf(shared);
+        foreach (int signal in (int[])[ChildProcess.SIGTERM, ChildProcess.SIGKILL])
+        {
+            Stop("osd.1", signal);
+            _cluster.StartMissing();
+            _cluster.UntilClean();
+        }
+        using (FileStream device = File.OpenWrite(DeviceOf("osd.1"))) { device.SetLength(Units.GiB); }
+        Assert.True(_cluster.Cli("osd", "grow", "1", "--json").Json().GetProperty("grown").GetBoolean());
+        _cluster.Signal("osd.1", 1);
+        Shell.Until("the reload", () => LogOf("osd.1").Contains("was read again", StringComparison.Ordinal));
+        Assert.DoesNotContain("was read again", LogOf("osd.0"), StringComparison.Ordinal);
+
+        CommandResult twice = Shell.Run(Binary.Path, CommandOf("osd.1")[1..]);
+        Assert.Equal(5, twice.Code);
+        Assert.Contains("is in use", twice.Error, StringComparison.Ordinal);
+
+        Assert.Equal((shared, neighbour), (ProcessOf("osd.1"), _cluster.ProcessOf("osd.0")));
+        Shell.Until("the rings and devices of ended OSDs to be closed", () => FilesOf(shared) <= files);
+        _ = load.Finish(_cluster);
+        _cluster.Stop();
+        Shell.Until("the process to end with its last OSD", () => !ChildProcess.IsAlive(shared));
+    }
+
+    [Needs("fio")]
+    public void Osds_come_back_after_a_crash_and_move_to_a_new_executable_one_by_one()
+    {
+        using FioLoad load = FioLoad.Start(_cluster.NbdUri, 64, 300);
+        Restart("osd.2", () => Assert.True(ChildProcess.TrySignal(ProcessOf("osd.2"), ChildProcess.SIGKILL)));
+        Assert.Matches("the shared process [0-9]+ has died", LogOf("osd.2"));
+        Shell.Until("its neighbour to run alone, too", () => CommandOf("osd.3")[^1] == "--alone");
+
+        ProcessId old = ProcessOf("osd.0");
+        string newer = Path.Combine(_cluster.Root, "fastblock");
+        File.Copy(Binary.Path, newer);
+        foreach (string osd in (string[])["osd.0", "osd.1"])
+        {
+            string[] command = CommandOf(osd);
+            Assert.True(ChildProcess.IsAlive(old));
+            Stop(osd);
+            Restart(osd, () => _cluster.Run(osd, [newer, .. command[1..]]));
+        }
+        Assert.Equal(ProcessOf("osd.0"), ProcessOf("osd.1"));
+        Shell.Until("the old process to end", () => !ChildProcess.IsAlive(old));
+
+        // A folder that others can enter is not used.
+        string[] last = CommandOf("osd.5");
+        Stop("osd.5");
+        _ = Shell.Run("chmod", "770", Path.Combine(_cluster.Root, "host2")).Ok();
+        Restart("osd.5", () => _cluster.Run("osd.5", last));
+        Assert.Matches("a process of its own: .* mode 0700", LogOf("osd.5"));
+        _ = load.Finish(_cluster);
+    }
+
+    [Needs("python3", "losetup", "umount")]
+    public void A_hung_disk_does_not_hold_up_its_neighbour()
+    {
+        Shell.RequireMounts();
+        Shell.RunOrSkip("test", "-w", "/dev/fuse");
+        using TempDirectory mount = new();
+        string device = DeviceOf("osd.1");
+        string slow = mount.File(Path.GetFileName(device));
+        using Process server = Shell.Start("python3",
+            RepositoryFiles.PathOf("tests", "soak", "slowfs.py"), Path.GetDirectoryName(device)!, mount.File(""));
+        try
+        {
+            Shell.Until("the mount", () => File.Exists(slow));
+            MoveToDisk("osd.1", slow);
+            Assert.NotEqual(ProcessOf("osd.0"), ProcessOf("osd.1")); // a file shares no thread with a disk
+            MoveToDisk("osd.0", DeviceOf("osd.0"));
+            Assert.Equal(ProcessOf("osd.0"), ProcessOf("osd.1"));
+            _ = _cluster.Cli("image", "create", "vol/load", "--size", "128M").Ok();
+
+            File.WriteAllText(device + ".delay", "-1");
+            RequireWritesAtNeighbour();
+            Stop("osd.1");
+            Assert.Contains("its device hangs", LogOf("osd.1"), StringComparison.Ordinal);
+            _ = Assert.Throws<AggregateException>(() => _cluster.Metric("osd.1", "fastblock_osd_pgs"));
+            RequireWritesAtNeighbour();
+            MoveToDisk("osd.0", Path.Combine(_cluster.Root, "osd.0.img"));
+            Assert.NotEqual(ProcessOf("osd.0").Pid, ProcessOf("osd.1").Pid);
+
+            File.WriteAllText(device + ".delay", "0");
+            Shell.Until("the disk to be closed", () => Shell.Run("losetup", "--associated", slow).Output.Length == 0);
+            Restart("osd.1", _cluster.StartMissing);
+            _ = _cluster.Cli("fsck", "--compare", "--timeout", "120").Ok();
+        }
+        finally
+        {
+            _ = Shell.Run("umount", "--lazy", mount.File(""));
+            server.Kill();
+        }
+    }
+
+    /// <summary>Counts descriptors, except those that come and go.</summary>
+    private static int FilesOf(ProcessId process) => Regex.Count(
+        Shell.Run("ls", "-l", $"/proc/{process.Pid}/fd").Output, @"io_uring|eventfd|\.img");
+
+    private void MoveToDisk(string osd, string file)
+    {
+        string[] command = CommandOf(osd);
+        Stop(osd);
+        Shell.RunOrSkip("losetup", "--find");
+        string loop = Shell.Run("losetup", "--find", "--show", file).Ok().Output.Trim();
+        command[Array.IndexOf(command, "--device") + 1] = loop;
+        Restart(osd, () => _cluster.Run(osd, command));
+        _ = Shell.Run("losetup", "--detach", loop).Ok(); // takes effect at its last close
+    }
+
+    private void RequireWritesAtNeighbour()
+    {
+        const string Written = "fastblock_osd_device_written_bytes_total";
+        double enough = _cluster.Metric("osd.0", Written) + (16 * Units.MiB);
+        Shell.Until("osd.0 to write", () =>
+        {
+            _ = _cluster.Cli("bench", "rw", "vol/load", "--rw", "randwrite", "--bs", "64k", "--qd", "64", "--time", "1",
+                "--verify").Ok();
+            return _cluster.Metric("osd.0", Written) > enough;
+        });
+    }
+
+    private void Stop(string osd, int signal = ChildProcess.SIGTERM)
+    {
+        _cluster.Signal(osd, signal);
+        Shell.Until($"{osd} to end", () => !_cluster.IsRunning(osd));
+    }
+
+    private void Restart(string osd, Action start)
+    {
+        int before = LogOf(osd).Length;
+        start();
+        Shell.Until($"{osd} to serve",
+            () => LogOf(osd)[before..].Contains(" serves ", StringComparison.Ordinal), _cluster.Logs);
+        if (_cluster.Servers().All(_cluster.IsRunning)) { _cluster.UntilClean(); }
+    }
+
+    private string LogOf(string osd) => File.ReadAllText(Path.Combine(_cluster.Root, "logs", $"{osd}.log"));
+
+    private string[] CommandOf(string osd) =>
+        File.ReadAllText($"/proc/{_cluster.ProcessOf(osd).Pid}/cmdline").TrimEnd('\0').Split('\0');
+
+    private string DeviceOf(string osd) => CommandOf(osd).SkipWhile(word => word != "--device").ElementAt(1);
+
+    private ProcessId ProcessOf(string osd)
+    {
+        int pid = int.Parse(Regex.Matches(LogOf(osd), "(?<=runs in the shared process )[0-9]+")[^1].Value,
+            CultureInfo.InvariantCulture);
+        return new ProcessId(pid, ChildProcess.StartTimeOf(pid));
+    }
+}
