@@ -804,4 +804,7 @@ internal enum SabotageKind
 
     /// <summary>New bytes of a channel pass those that wait.</summary>
     BacklogOvertaken,
+
+    /// <summary>Emptied slots count as taken again when a move ends without freeing them.</summary>
+    EmptiedSlotsRecounted,
 }

@@ -332,7 +332,8 @@ internal sealed unsafe partial class ObjectStore
         onode->Flags &= ~(OnodeFlags.Busy | OnodeFlags.Removed | OnodeFlags.Discarded);
         onode->Flags |= OnodeFlags.LoosePromises;
         if (onode->Pending > 0) { DropEmptySlots(number, 0, _onodes.Slots - 1); }
-        else { Settle(number); } // drops empty slots, too
+        if (onode->History is not null) { History.Keeper.RedeemEmptied(onode); }
+        Settle(number); // without pending writes, it drops empty slots, too
     }
 
     /// <summary>Frees the patches of holes, and the pages of slots in [first, last] that hold no block. Does nothing

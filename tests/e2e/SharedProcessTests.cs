@@ -133,8 +133,8 @@ public sealed class SharedProcessTests : IDisposable
         Shell.RunOrSkip("losetup", "--find");
         string loop = Shell.Run("losetup", "--find", "--show", file).Ok().Output.Trim();
         command[Array.IndexOf(command, "--device") + 1] = loop;
-        Restart(osd, () => _cluster.Run(osd, command));
-        _ = Shell.Run("losetup", "--detach", loop).Ok(); // takes effect at its last close
+        try { Restart(osd, () => _cluster.Run(osd, command)); }
+        finally { _ = Shell.Run("losetup", "--detach", loop); } // takes effect at its last close
     }
 
     private void RequireWritesAtNeighbour()

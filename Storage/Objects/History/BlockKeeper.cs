@@ -160,9 +160,27 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
         SetEmptied(onode, 0);
     }
 
+    /// <summary>Ends the credit of the emptied slots that a move has cleared. No pending write relies on them, so they
+    /// keep no promise. Slots that were emptied during the move keep their credit until the next one.</summary>
+    public void RedeemEmptied(Onode* onode)
+    {
+        (int size, ulong stay) = (store.Options.BlocksPerAu, 0);
+        ulong left = Sabotage.Is(SabotageKind.EmptiedSlotsRecounted) ? 0 : onode->History->EmptiedSlots;
+        for (; left != 0; left &= left - 1)
+        {
+            int slot = BitOperations.TrailingZeroCount(left);
+            if (store.Onodes.CountPresent(onode, slot * size, size) > 0) { stay |= 1UL << slot; }
+            else if (OnodeTable.Units(onode)[slot] == Onode.Promised)
+            {
+                store.Reservations.SetSlot(onode, slot, Onode.Unmapped);
+            }
+        }
+        SetEmptied(onode, onode->HidesBlocks ? stay : 0);
+    }
+
     /// <summary>Sets the slots that count as free already, since the next move frees them. The blocks of a trimmed
     /// image would otherwise count twice, and could fill the shard.</summary>
-    public void SetEmptied(Onode* onode, ulong slots)
+    private void SetEmptied(Onode* onode, ulong slots)
     {
         int change = BitOperations.PopCount(slots) - BitOperations.PopCount(onode->History->EmptiedSlots);
         store.Budget.Emptied += change * store.Options.BlocksPerAu;
@@ -191,7 +209,9 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
         (int size, ulong slots) = (store.Options.BlocksPerAu, onode->History->EmptiedSlots);
         for (int slot = (firstBlock + size - 1) / size; slot < (firstBlock + blocks) / size; slot++)
         {
-            if (store.Onodes.CountPresent(onode, slot * size, size) > 0) { slots |= 1UL << slot; }
+            // A running move may be bringing the slot's blocks home.
+            bool isHeld = onode->Is(OnodeFlags.Busy) && OnodeTable.Units(onode)[slot] != Onode.Unmapped;
+            if (isHeld || store.Onodes.CountPresent(onode, slot * size, size) > 0) { slots |= 1UL << slot; }
         }
         SetEmptied(onode, slots);
     }

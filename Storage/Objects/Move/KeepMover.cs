@@ -175,7 +175,6 @@ internal sealed class KeepMover(ObjectStore store) : IDisposable
     public unsafe void Settle(Onode* onode, ReadOnlySpan<BlockMove> moves)
     {
         ObjectHistory* history = onode->History;
-        store.History.Keeper.SetEmptied(onode, 0);
         if (history->Count == history->Noted || onode->Is(OnodeFlags.Removed)) { return; }
         Span<uint> sources = stackalloc uint[store.Onodes.Blocks];
         sources.Fill(BlockMove.Zeros);

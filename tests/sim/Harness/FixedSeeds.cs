@@ -113,8 +113,9 @@ internal static class FixedSeeds
         ["clones"] = [137, 260],
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
-        // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim
-        ["fullsnapshots"] = [103, 106, 148],
+        // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim;
+        // a trim comes during a move
+        ["fullsnapshots"] = [103, 106, 148, 700063],
         ["links"] = [19], // other images leave a crowded table while one request is stuck
         ["shards"] = [128], // the first OSD with other shards comes after one was lost
         ["splits"] = [3291], // a fence ends two fills that one write waits for

@@ -56,6 +56,47 @@ public sealed class HistoryTests
         Assert.Equal(free, world.Store.Budget.Free);
     }
 
+    /// <summary>Other writes may have taken that space meanwhile.</summary>
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void A_move_does_not_take_back_the_slots_that_a_discard_has_freed(bool isDuringMove, bool isHome)
+    {
+        Run();
+        _ = Defect.MustBeNoticed(SabotageKind.EmptiedSlotsRecounted, "InRange", Run);
+
+        void Run()
+        {
+            using HistoryWorld world = New(3, dataBytes: 4096 * 1024);
+            for (int block = 0; block < Blocks; block += 8) { _ = world.Shard.Write(0, 0, block, 8); }
+            if (isHome) { world.MoveHome(); }
+            _ = world.Take();
+            _ = world.Shard.Write(0, 0, 0, 1);
+            world.Shard.Settle();
+            long least = world.Store.Budget.Free - 8; // tables
+            world.Shard.Discard(0, 0, 16, Blocks - 16);
+            world.Shard.Iterate(200);
+            if (!isDuringMove)
+            {
+                world.Shard.Settle();
+                world.Store.Reserve(default, Obj(0), 0, 1);
+            }
+            ReactorTask<Errno> move = world.Shard.Mover!.MoveHomeAsync(default(PgId));
+            world.Shard.CommitAll();
+            world.Shard.RunUntil(() =>
+            {
+                Assert.InRange(world.Store.Budget.Free, least, long.MaxValue);
+                return move.IsCompleted;
+            });
+            Assert.Equal(Errno.None, move.TakeResult());
+            if (!isDuringMove) { world.Store.Release(default, Obj(0)); }
+            world.Check();
+            world.Live.Clear();
+            world.CheckTrimmed();
+        }
+    }
+
     [Fact]
     public void A_removal_works_with_only_the_reserve_free()
     {
