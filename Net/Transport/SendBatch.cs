@@ -39,6 +39,9 @@ internal sealed unsafe class SendBatch : IDisposable
 
     public bool IsEmpty => Bytes == 0;
 
+    /// <summary>Memory that <see cref="CopyOut"/> has taken. It is freed when the batch is empty.</summary>
+    public int CopiedBytes { get; private set; }
+
     public static long BytesOf(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<PayloadPart> parts)
     {
         long bytes = (long)first.Length + second.Length;
@@ -147,6 +150,21 @@ internal sealed unsafe class SendBatch : IDisposable
         if (Bytes == 0) { Reset(); }
     }
 
+    /// <summary>Replaces the retained buffers with copies. The kernel must not be sending them.</summary>
+    public void CopyOut()
+    {
+        foreach (ref Piece piece in _pieces.AsSpan(_next.._count))
+        {
+            if (piece.Buffer is null) { continue; }
+            byte* copy = (byte*)NativeMemory.Alloc((nuint)piece.Length);
+            NativeMemory.Copy(piece.Start, copy, (nuint)piece.Length);
+            _fullChunks.Add((nint)copy);
+            CopiedBytes += piece.Length;
+            piece.Buffer.Release();
+            piece = piece with { Buffer = null, Start = copy };
+        }
+    }
+
     /// <summary>Drops all pieces.</summary>
     public void Clear()
     {
@@ -172,6 +190,7 @@ internal sealed unsafe class SendBatch : IDisposable
 
     private void Reset()
     {
+        CopiedBytes = 0;
         _count = 0;
         _next = 0;
         _nextSent = 0;

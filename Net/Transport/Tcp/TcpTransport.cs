@@ -30,6 +30,7 @@ internal sealed class TcpTransport : ITransport, IIterationHook, IDisposable
         Options = options ?? new TcpTransportOptions();
         LongBodies = new LongBodies(Options.MaxArrivingBytes);
         Channels = new TransportChannels(reactor, Options, trunks);
+        if (trunks is not null) { reactor.Buffers.AddReclaimer(Channels.Reclaim); }
         // Before the streams' hook: connections that it resumes can still send in this iteration.
         reactor.AddIterationHook(this, HookStage.Network);
         _streams = new TcpStreams(reactor, Options.Streams);

@@ -14,6 +14,9 @@ internal sealed class TransportChannels(Reactor reactor, TcpTransportOptions opt
     /// <summary>Time that trunks have to send the buffers of a transport that has ended.</summary>
     private const long LeaveNanos = Units.NanosPerSecond;
 
+    /// <summary>Copied bytes of all channels from which stalled ones keep their buffers.</summary>
+    private const long MaxCopiedBytes = 64 * Units.MiB;
+
     private readonly List<Channel> _ofClients = [], _ofServers = [];
     private TcpTrunks? _own;
     private long? _leftNanos;
@@ -35,6 +38,20 @@ internal sealed class TransportChannels(Reactor reactor, TcpTransportOptions opt
     }
 
     public void Remove(Channel channel, PeerRole peer) => _ = ListOf(peer).Remove(channel);
+
+    /// <summary>Called when the pool is empty. A stopped client must not keep the buffers that others need.</summary>
+    public void Reclaim()
+    {
+        long copied = 0;
+        foreach (Channel channel in _ofClients) { copied += channel.CopiedBytes; }
+        foreach (Channel channel in _ofClients)
+        {
+            if (copied >= MaxCopiedBytes) { return; }
+            copied -= channel.CopiedBytes;
+            channel.YieldBuffers();
+            copied += channel.CopiedBytes;
+        }
+    }
 
     /// <summary>Ends all channels of a reactor that runs no more.</summary>
     /// <returns>False while a shared trunk holds its buffers. A trunk that takes too long is closed.</returns>

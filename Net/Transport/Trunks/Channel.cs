@@ -20,6 +20,9 @@ internal sealed class Channel(Reactor reactor, IChannelOwner owner) : IFrameStre
     /// <summary>Bytes that are added at a time to the start of a frame, so that its payload is copied once.</summary>
     private const int TopUpBytes = 1024;
 
+    /// <summary>Time without a turn after which a channel gives its buffers up on demand.</summary>
+    private const long StalledNanos = 50 * Units.NanosPerMilli;
+
     private readonly Backlog _backlog = new();
     private SendBatch _gathering = new();
     private SendBatch _sending = new();
@@ -28,6 +31,7 @@ internal sealed class Channel(Reactor reactor, IChannelOwner owner) : IFrameStre
     private int _credit = WindowBytes, _peerCredit = WindowBytes, _consumed;
     private PooledBuffer? _into;
     private int _intoOffset, _intoLeft;
+    private long _sentNanos;
     private Errno _reason;
     private bool _isWaiting, _isDisposed;
 
@@ -41,6 +45,9 @@ internal sealed class Channel(Reactor reactor, IChannelOwner owner) : IFrameStre
 
     public int QueuedBytes => _gathering.Bytes + _sending.Bytes;
 
+    /// <inheritdoc cref="SendBatch.CopiedBytes"/>
+    public int CopiedBytes => _gathering.CopiedBytes + _sending.CopiedBytes;
+
     public Errno HasRoomFor(long bytes) => !IsOpen || _trunk is null ? Errno.NotConnected
         : QueuedBytes > 0 && QueuedBytes + bytes > NetLimits.MaxSendQueueBytes ? Errno.Again : Errno.None;
 
@@ -48,6 +55,7 @@ internal sealed class Channel(Reactor reactor, IChannelOwner owner) : IFrameStre
     {
         Errno status = HasRoomFor(SendBatch.BytesOf(first, second, parts));
         if (status is not Errno.None) { return status; }
+        if (QueuedBytes == 0) { _sentNanos = reactor.NowNanos; }
         _gathering.Add(first, second, parts);
         AwaitTurn();
         return Errno.None;
@@ -58,6 +66,15 @@ internal sealed class Channel(Reactor reactor, IChannelOwner owner) : IFrameStre
         Span<byte> reserved = _gathering.Reserve(bytes);
         AwaitTurn();
         return reserved;
+    }
+
+    /// <summary>Copies what the peer does not take out of the pool, as the kernel would for a socket.</summary>
+    public void YieldBuffers()
+    {
+        if (reactor.NowNanos - _sentNanos < StalledNanos) { return; }
+        _sentNanos = reactor.NowNanos;
+        _sending.CopyOut();
+        _gathering.CopyOut();
     }
 
     public void Pause() => IsPaused = true;
@@ -117,6 +134,7 @@ internal sealed class Channel(Reactor reactor, IChannelOwner owner) : IFrameStre
     {
         _isWaiting = false;
         if (!IsOpen) { return; }
+        _sentNanos = reactor.NowNanos;
         int left = Math.Min(ChunkBytes, Math.Min(QueuedBytes, _credit));
         if (!Sabotage.Is(SabotageKind.WindowIgnored)) { _credit -= left; }
         new ChunkHead(ChunkKind.Data, Id, left).Write(wire.Reserve(ChunkHead.SizeBytes));

@@ -36,6 +36,11 @@ internal sealed class TrunkScenario(SimWorld world) : Scenario(world)
             for (int burst = 0; burst < 60; burst++) { Burst(); }
             Until("a hung end holds up no other", end => end == hung || end.HasAll || end.Reason is not null);
             Require(_all.FindAll(end => end.Reason is null).Count >= 2 * _open.Count, "a channel has ended by itself");
+            Until("the peer of a hung end gets its buffers back", end =>
+            {
+                end.Channel.YieldBuffers();
+                return end == hung || end.HoldsNoBuffer;
+            });
             hung.LongestHoldNanos = 0;
             World.RunFor(HangNanos);
             Until("all frames and ends arrive", end => IsUsed(end) ? end.HasAll : end.Reason is not null);
