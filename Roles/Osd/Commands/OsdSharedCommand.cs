@@ -71,9 +71,13 @@ internal static class OsdSharedCommand
         }
         OsdEnd end = standIn.Run([.. arguments]);
         if (end is not OsdEnd.RunAlone) { return end; }
-        log.Warn($"the shared process {standIn.Pid} has died: see {standIn.LogPlace}");
-        return OsdDevice.IsInMemory(device)
-            ? throw new OperatorException(ExitCode.Failed, "the device was in the memory of that process") : end;
+        if (OsdDevice.IsInMemory(device))
+        {
+            throw new OperatorException(ExitCode.Failed,
+                $"the shared process {standIn.Pid} has died with the device in its memory: see {standIn.LogPlace}");
+        }
+        log.Warn($"the shared process {standIn.Pid} has died, so this OSD goes on alone: see {standIn.LogPlace}");
+        return end;
     }
 
     private static ParseResult Parse(Command root, string[] arguments)

@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Linq;
 using System.Net.Sockets;
 using System.Text;
 using Fastblock.Native.Base;
@@ -27,6 +28,10 @@ internal sealed class SharedFolder : IDisposable
     public SharedFolder(SharedPlace place)
     {
         Place = place;
+        if (!place.Folder.StartsWith('/') || place.Folder.Any(char.IsControl) || File.Exists(place.Folder))
+        {
+            throw new OperatorException(ExitCode.Usage, $"'{place.Folder}' is not the absolute path of a folder");
+        }
         _ = Directory.CreateDirectory(place.Folder, Private);
         _fd = Libc.open(place.Folder, Libc.O_PATH | Libc.O_CLOEXEC, 0);
         if (Libc.fstat(_fd, out FileStatus status) != 0 || status.Owner != Libc.geteuid()

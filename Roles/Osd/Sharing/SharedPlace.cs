@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.IO;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -12,7 +11,7 @@ namespace Fastblock.Roles.Osd.Sharing;
 internal sealed record SharedPlace(ulong Mask, ulong FileSystem, string Folder)
 {
     public static SharedPlace Of(ulong mask, string device, string folder) => new(mask,
-        Libc.stat(device, out FileStatus file) == 0 && file.IsRegularFile ? file.Device : 0, Path.GetFullPath(folder));
+        Libc.stat(device, out FileStatus file) == 0 && file.IsRegularFile ? file.Device : 0, folder);
 
     public static SharedPlace Parse(string? text) =>
         text?.Split(':', 3) is [string mask, string number, { Length: > 0 } folder]

@@ -118,7 +118,7 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
             }
             else if (clock.Elapsed >= nextStart)
             {
-                nextStart = clock.Elapsed + StartAgainTime;
+                nextStart = (2 * clock.Elapsed) + StartAgainTime;
                 if (starter.Length > 0) { Ask(starter, folder); } else { Spawn(folder); }
             }
         }

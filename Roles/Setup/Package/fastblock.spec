@@ -60,7 +60,12 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
 fi
 
 %postun
-if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+    # udev may have started the OSDs again when their disks were closed.
+    systemctl stop 'fastblock-osd*' || :
+    systemctl daemon-reload || :
+    systemctl reset-failed 'fastblock-osd*' || :
+fi
 
 %files
 %defattr(-,root,root,-)

@@ -16,9 +16,9 @@ public sealed class FiguresTests
     /// <summary>The README's words for a figure, and the first cell of the row that has it.</summary>
     private static readonly (string Words, string Row)[] Headlines =
     [
-        ("random writes in memory, depth 128", "memory, write, depth 128"),
-        ("random reads in memory, depth 128", "memory, read, depth 128"),
-        ("a write in memory, depth 1, median", "memory, write, depth 1, p50"),
+        ("random writes on files, depth 128", "settled files, write, depth 128"),
+        ("random reads on files, depth 128", "settled files, read, depth 128"),
+        ("random writes on files, depth 1", "settled files, write, depth 1"),
         ("longest write on files while an OSD is killed", "OSD killed, 1,024 PGs per OSD"),
     ];
 
