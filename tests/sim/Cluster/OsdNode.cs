@@ -9,6 +9,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Osd;
 using Fastblock.Roles.Osd.Pg;
+using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
@@ -217,8 +218,10 @@ internal sealed class OsdNode : ISimNode
                 if (pg.Group is not { IsRecovering: false } group) { continue; }
                 var objects = new List<ObjectChecksum>();
                 ulong applied = group.Applied.Value;
-                var bad = new BadBlocks(shard.Objects);
+                var bad = new BadBlocks(shard.Objects, pg);
                 Errno status = await audit.ChecksumAsync(pg.Id, objects, bad);
+                // Like a recovering replica, it counts as missing until it has caught up.
+                if (status is Errno.BadMessage && bad.AreHalfMoved) { continue; }
                 if (status != Errno.None)
                 {
                     throw new SimFailure($"{Host.Name} pg {pg.Id}: reading failed: {status}{bad.Text}");
@@ -233,13 +236,20 @@ internal sealed class OsdNode : ISimNode
     }
 
     /// <summary>Says where blocks lie that cannot be read.</summary>
-    private sealed class BadBlocks(ObjectStore store) : IObjectDamageSink
+    private sealed class BadBlocks(ObjectStore store, PgReplica pg) : IObjectDamageSink
     {
         public string Text { get; private set; } = "";
 
-        public void OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block) =>
+        /// <summary>True if an entry from before the start has yet to replace each of them.</summary>
+        public bool AreHalfMoved { get; private set; }
+
+        public void OnDamage(PgId group, ObjectId obj, ObjectDamage damage, int block)
+        {
+            AreHalfMoved = (AreHalfMoved || Text.Length == 0) && damage is ObjectDamage.BadBlock
+                && HalfMovedBlocks.AwaitingReplay(pg, obj).Has(block);
             Text +=
                 $"; image {obj.Image.Value} object {obj.Index} block {block}: {store.Locator.Locate(group, obj, block)}";
+        }
     }
 
     private async ReactorTask StartAsync(SimProcess process)

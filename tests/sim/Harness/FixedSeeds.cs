@@ -108,6 +108,7 @@ internal static class FixedSeeds
         // the recovered map does not name a PG's leader (three seeds), or any of its replicas
         ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257],
         ["stalls"] = [101004, 101091, 60], // a shortage begins long after the stall; PGs stall in turn (two seeds)
+        ["switch"] = [701011], // a replica with half-moved blocks is connected late
         ["tight"] = [72], // a lost request keeps the window of sequences closed
         // a lost request keeps a small table of requests full; a client comes to a monitor that lags
         ["clones"] = [137, 260],

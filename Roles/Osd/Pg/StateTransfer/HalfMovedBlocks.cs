@@ -13,10 +13,14 @@ internal static class HalfMovedBlocks
 {
     /// <summary>Returns the blocks of an object that a new leader's entries from before its start have yet to replace.
     /// </summary>
-    public static BlockSet CandidatesIn(PgReplica pg, ObjectId obj)
+    public static BlockSet CandidatesIn(PgReplica pg, ObjectId obj) =>
+        pg.Group is { IsLeader: true, IsReady: false } ? AwaitingReplay(pg, obj) : default;
+
+    /// <summary>The same for any replica.</summary>
+    public static BlockSet AwaitingReplay(PgReplica pg, ObjectId obj)
     {
         BlockSet blocks = default;
-        if (pg.IsRemoved || pg.Group is not { IsLeader: true, IsReady: false } group) { return blocks; }
+        if (pg.IsRemoved || pg.Group is not { } group) { return blocks; }
         for (LogIndex at = LogIndex.Min(pg.LastIndexAtStart, group.LastIndex); at > group.Applied; at = at.Previous)
         {
             EntryView entry = group.ViewUnapplied(at);
