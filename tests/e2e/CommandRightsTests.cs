@@ -174,6 +174,7 @@ public sealed class CommandRightsTests
         ("inspect", Offline),
         ("fsck", Offline),
         ("csi", Offline), ("csi manifests", Offline), ("csi probe", Offline), ("map serve", Offline),
+        ("osd shared", Offline),
         // they use the key of the service
         ("map", Offline), ("map boot", Offline), ("map ls", Offline), ("map shutdown", Offline), ("unmap", Offline),
         ("init", Offline), ("join", Offline), ("leave", Offline), ("restart", Offline), // they use the key of the host
