@@ -56,6 +56,7 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
         Assert.Equal(0, rig.Repeat("image import f.raw.zst vol/f3"));
         rig.Same("vol/f3", "f.raw");
         rig.Try("fastblock image export vol/f3 out.vmdk").Refused(2, "what its name says");
+        rig.Try("fastblock image export vol/f3 out.raw --rate 0").Refused(2, "at least 1M");
     }
 
     [Needs("qemu-img", "qemu-nbd", "qemu-io")]

@@ -70,12 +70,13 @@ internal static class CopyOptions
     }
 
     /// <returns>Bytes a second; 0 = no limit.</returns>
-    public static long RateOf(ParseResult parsed) => parsed.GetValue(Rate) is not { } text || text == "0" ? 0
+    public static long RateOf(ParseResult parsed) => parsed.GetValue(Rate) is not { } text ? 0
         : SizeText.Parse(text, Rate.Name) is >= Units.MiB and long rate ? rate
-        : throw new OperatorException(ExitCode.Usage, $"--rate {text}: must be at least 1M, or 0 for no limit");
+        : throw new OperatorException(ExitCode.Usage, $"--rate {text}: must be at least 1M");
 
     /// <summary>Returns the rate for a plan or a mirror; 0 = no limit, null = it stays as it is.</summary>
-    public static long? StoredRateOf(ParseResult parsed) => parsed.GetValue(Rate) is null ? null : RateOf(parsed);
+    public static long? StoredRateOf(ParseResult parsed) =>
+        parsed.GetValue(Rate) switch { null => null, "0" => 0, _ => RateOf(parsed) };
 
     public static string? FromSnapOf(ParseResult parsed) =>
         parsed.GetValue(FromSnap) is { } name ? ImageSpec.ParseSnapshotName(name) : null;
