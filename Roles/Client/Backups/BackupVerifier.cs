@@ -29,7 +29,7 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
     /// <summary>Gets each damaged file, perhaps several times.</summary>
     public Action<DamageException>? OnDamage { get; init; }
 
-    /// <summary>Time after which a zone ends early, but not before its first layer; null = never.</summary>
+    /// <summary>Time after which a zone ends early, but not without progress; null = never.</summary>
     public long? DeadlineNanos { get; set; }
 
     public bool IsTimeUp => repo.Reactor.NowNanos > DeadlineNanos;
@@ -62,29 +62,35 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
     }
 
     /// <param name="inspect">Gets the sound frames; null = nobody does.</param>
-    /// <param name="fromTurn">Older layers are done.</param>
-    /// <returns>0 if the zone is done, otherwise the turn with which to go on.</returns>
-    public async ReactorTask<ulong> CheckAsync(ulong member, long number, ulong fromTurn = 0,
+    /// <returns>Null if the zone is done, otherwise where to go on.</returns>
+    public async ReactorTask<ZonePlace?> CheckAsync(ulong member, long number, ZonePlace from = default,
         Func<LayerRef, List<FetchedFrame>, ReactorTask>? inspect = null)
     {
         ImageZone zone = new(repo.Options, number, Members[member]);
         await LoadAsync(member, number / repo.Options.ZonesPerTable);
         // Known damage is forgotten only by a pass that reads the whole zone.
         List<CatalogEntry> suspects = [.. _backups.Select(backup => backup.Entry)
-            .Where(entry => fromTurn == 0 && DamagedRanges.Touch(entry, member, zone.Offset, zone.End))];
+            .Where(entry => from == default && DamagedRanges.Touch(entry, member, zone.Offset, zone.End))];
         suspects.ForEach(entry => DamagedRanges.Remove(entry, member, zone.Offset, zone.End));
         _withoutTable.ForEach(entry => DamagedRanges.Add(entry, member, zone.Offset, zone.End));
         ulong? done = null;
         foreach ((LayerRef layer, List<CatalogEntry> users) in (_layers.GetValueOrDefault(number) ?? [])
-            .Where(one => TurnOf(one.Key) >= fromTurn).OrderBy(one => TurnOf(one.Key)))
+            .Where(one => TurnOf(one.Key) >= from.Turn).OrderBy(one => TurnOf(one.Key)))
         {
-            if (suspects.Count == 0 && TurnOf(layer) > done && IsTimeUp) { return TurnOf(layer); }
-            done = TurnOf(layer);
-            if (await FindDamageAsync(layer, inspect) is not { } hull) { continue; }
-            (long offset, int bytes) = zone.RangeOf(hull);
-            if (bytes > 0) { users.ForEach(entry => DamagedRanges.Add(entry, member, offset, offset + bytes)); }
+            ulong turn = TurnOf(layer);
+            bool mayEnd = suspects.Count == 0 && turn != done;
+            if (mayEnd && done is not null && IsTimeUp) { return new ZonePlace(turn, 0); }
+            FrameSlice slice =
+                new(repo.Options, done is null && turn == from.Turn ? from.Block : 0, () => mayEnd && IsTimeUp);
+            done = turn;
+            if (await FindDamageAsync(layer, slice, inspect) is { } hull
+                && zone.RangeOf(hull) is (long offset, > 0 and int bytes))
+            {
+                users.ForEach(entry => DamagedRanges.Add(entry, member, offset, offset + bytes));
+            }
+            if (slice.NextBlock is { } block) { return new ZonePlace(turn, block); }
         }
-        return 0;
+        return null;
     }
 
     private static ulong TurnOf(LayerRef layer) => layer.Packs[0].File.Turn;
@@ -107,7 +113,7 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
     }
 
     /// <returns>The range from the first damaged block to the last; null = the layer is sound.</returns>
-    private async ReactorTask<BlockRun?> FindDamageAsync(LayerRef layer,
+    private async ReactorTask<BlockRun?> FindDamageAsync(LayerRef layer, FrameSlice slice,
         Func<LayerRef, List<FetchedFrame>, ReactorTask>? inspect)
     {
         ZoneLayer index;
@@ -118,7 +124,7 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
             return new BlockRun(0, repo.Options.ZoneBlocks);
         }
         BlockRun? hull = null;
-        await _fetcher.FetchAsync(layer, index.Frames, frames =>
+        await _fetcher.FetchAsync(layer, slice.Of(index.Frames, frame => frame.Runs), frames =>
         {
             foreach (FetchedFrame lost in frames.Where(one => one.Damage is not null))
             {

@@ -16,37 +16,42 @@ internal sealed class SnapshotComparer(SavedImage backup, ImagePort snapshot, Wo
 {
     private const int FramesAtOnce = 4;
 
+    /// <summary>The turn that stands for the blocks in no layer, which come last.</summary>
+    private const ulong Unlayered = ulong.MaxValue;
+
     private readonly BlockRuns _stored = new(snapshot, 0, snapshot.Image.SizeBytes);
 
     public bool Differs { get; private set; } = backup.SizeBytes != snapshot.Image.SizeBytes;
 
     /// <summary>Verifies a zone of all backups, and compares that of this one.</summary>
     /// <returns>As <see cref="BackupVerifier.CheckAsync"/>.</returns>
-    public async ReactorTask<ulong> CheckAsync(BackupVerifier verifier, long number, ulong fromTurn)
+    public async ReactorTask<ZonePlace?> CheckAsync(BackupVerifier verifier, long number, ZonePlace from)
     {
         ImageZone zone = new(backup.Repo.Options, number, backup.SizeBytes);
         BlockSet? stored = Differs ? null : await zone.BlocksAsync(_stored);
         if (Differs || (stored is null && backup.TableOf(number) is null))
         {
-            return await verifier.CheckAsync(backup.Record.Member, number, fromTurn);
+            return await verifier.CheckAsync(backup.Record.Member, number, from);
         }
         (ZonePort port, ZoneView view) = (new(backup.Repo.Reactor, snapshot, zone), await backup.ViewAsync(number));
-        ulong next = await verifier.CheckAsync(backup.Record.Member, number, fromTurn, (layer, frames) =>
+        ZonePlace? next = await verifier.CheckAsync(backup.Record.Member, number, from, (layer, frames) =>
             view.Layers.Find(one => one.Layer.Ref.Equals(layer)).Visible is { } visible
                 ? Pipeline.RunAsync(frames, FramesAtOnce, frame => CompareAsync(port, frame.Plain,
                     [.. frame.Frame.PartsIn(visible)]))
                 : ReactorTask.Completed);
-        if (stored is null || next != 0) { return next; }
+        if (stored is null || next is not null) { return next; }
 
         // Stored blocks that the backup lacks must be zeros.
         byte[] zeros = new byte[backup.Repo.Options.FrameBlocks * Units.BlockBytes];
-        await Pipeline.RunAsync(stored.Without(view.Data).Without(view.Unknown).Groups(backup.Repo.Options.FrameBlocks),
+        BlockSet lacked = stored.Without(view.Data).Without(view.Unknown);
+        FrameSlice slice = new(backup.Repo.Options, from.Turn == Unlayered ? from.Block : 0, () => verifier.IsTimeUp);
+        await Pipeline.RunAsync(slice.Of(lacked.Groups(backup.Repo.Options.FrameBlocks), runs => runs),
             FramesAtOnce, async runs =>
             {
                 await meter.PayAsync(runs.Sum(run => run.Bytes));
                 await CompareAsync(port, zeros, Array.ConvertAll(runs, run => (run, 0)));
             });
-        return 0;
+        return slice.NextBlock is { } block ? new ZonePlace(Unlayered, block) : null;
     }
 
     private async ReactorTask CompareAsync(ZonePort port, ReadOnlyMemory<byte> plain, (BlockRun Run, int Place)[] parts)

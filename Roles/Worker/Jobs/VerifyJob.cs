@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
+using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Worker.Jobs;
 
@@ -38,28 +39,32 @@ internal sealed class VerifyJob(Job job, Repository repo, OwnFolder folder)
             job.Order.Rules?.EveryMs / 2 ?? long.MaxValue);
         foreach ((ulong member, long sizeBytes) in _verifier.Members.Where(one => one.Key >= cursor.Member))
         {
-            if (cursor.Member != member) { (cursor.Member, cursor.Zone, cursor.Turn) = (member, 0, 0); }
+            if (cursor.Member != member) { (cursor.Zone, cursor.Turn, cursor.Block) = (0, 0, 0); }
+            cursor.Member = member;
             SnapshotComparer? comparer = await ComparerOfAsync(member);
             for (; cursor.Zone < repo.Options.ZonesOf(sizeBytes); cursor.Zone++)
             {
                 if (_verifier.IsTimeUp) { return false; }
                 // The time counts from the first zone on, so that each slice advances.
                 _verifier.DeadlineNanos ??= repo.Reactor.NowNanos + (millis * Units.NanosPerMilli);
-                cursor.Turn = await (comparer?.CheckAsync(_verifier, cursor.Zone, cursor.Turn)
-                    ?? _verifier.CheckAsync(member, cursor.Zone, cursor.Turn));
+                ZonePlace from = new(cursor.Turn, cursor.Block);
+                ZonePlace? next = await (comparer?.CheckAsync(_verifier, cursor.Zone, from)
+                    ?? _verifier.CheckAsync(member, cursor.Zone, from));
+                (cursor.Turn, cursor.Block) = next ?? default;
                 _differs |= comparer is { Differs: true };
-                if (cursor.Turn != 0) { return false; }
+                if (next is not null) { return false; }
             }
         }
         return true;
     }
 
-    /// <returns>Null if the cluster has no snapshot of that member's newest backup.</returns>
+    /// <returns>Null if the cluster has no snapshot of that member's newest backup, or only in the trash.</returns>
     private async ReactorTask<SnapshotComparer?> ComparerOfAsync(ulong member)
     {
         ulong image = job.Series.Base?.Images.FirstOrDefault(id => MemberIds.Of(job.Series, job.Cluster, id) == member)
             ?? 0;
         return SavedImage.Of(repo, folder.Name, _verifier.ManifestOf(folder.Newest), member) is { } saved
+            && job.Context.Mon.Map.TryGetImage(new ImageId(image), out ImageInfo? info) && info.IsNamed
             && await job.Images.SnapshotAsync(job.Series.Base, image) is { } snapshot
             ? new SnapshotComparer(saved, (await job.Images.ReadAsync(snapshot.Record)).Port, job.Meter) : null;
     }

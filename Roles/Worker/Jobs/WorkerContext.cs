@@ -38,7 +38,7 @@ internal sealed record WorkerContext(MonClient Mon, OsdLinks Links, Log Log, Fun
 
     public long CheckpointNanos { get; init; } = 60 * Units.NanosPerSecond;
 
-    /// <summary>Time after which a verification makes way for other jobs, at the end of a layer.</summary>
+    /// <summary>Time after which a verification makes way for other jobs.</summary>
     public long SliceNanos { get; init; } = 300 * Units.NanosPerSecond;
 
     /// <summary>Difference of clocks from which no backup expires.</summary>

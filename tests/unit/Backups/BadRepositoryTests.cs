@@ -8,6 +8,7 @@ using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Worker.Jobs;
 using Fastblock.Roles.Worker.Writing;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
@@ -68,7 +69,34 @@ public sealed class BadRepositoryTests
         Assert.Equal(0, Slice(0)); // known damage must not vanish between two slices
         Assert.Single(bench.Catalog.Backups[^1].Damaged);
 
-        long Slice(ulong turn) => (long)bench.Run(verifier.CheckAsync(SeriesBench.Member, 1, turn));
+        long Slice(ulong turn) =>
+            (long)(bench.Run(verifier.CheckAsync(SeriesBench.Member, 1, new ZonePlace(turn, 0)))?.Turn ?? 0);
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(31)]
+    [InlineData(32)]
+    [InlineData(160)]
+    [InlineData(255)]
+    public void A_verification_compares_each_block_although_it_pauses_within_layers_and_zeros(int wrongBlock)
+    {
+        SeriesBench bench = new(isEncrypted: false, zoneBlocks: 256, frameBlocks: 4);
+        bench.Image.Resize(Units.MiB);
+        bench.Image.Write(0, Units.MiB).Clear();
+        bench.Write(0, Units.MiB / 2);
+        bench.BackUp();
+        if (wrongBlock >= 0) { bench.Write(wrongBlock * Units.BlockBytes, Units.BlockBytes); }
+        (WorkMeter meter, int slices, bool differs) = (new(bench.Repo.Reactor), 0, false);
+        for (ZonePlace? next = default(ZonePlace); next is { } from; slices++)
+        {
+            BackupVerifier verifier = new(bench.Repo, bench.Folder, meter) { DeadlineNanos = 0 };
+            bench.Run(verifier.OpenAsync(bench.Catalog.Backups));
+            SnapshotComparer comparer = new(bench.Open(bench.Catalog.Backups[0]), new(bench.Image), meter);
+            next = bench.Run(comparer.CheckAsync(verifier, 0, from));
+            differs |= comparer.Differs;
+        }
+        Assert.Equal((7, Units.MiB, wrongBlock >= 0), (slices, meter.DoneBytes, differs));
     }
 
     [Fact]

@@ -92,6 +92,14 @@ public sealed class AccessFileTests : IDisposable
         Refused(words, () => S3Credentials.Read(Saved(text), new RepoAccess()));
 
     [Fact]
+    public void The_limit_of_a_prefix_counts_bytes()
+    {
+        string part = new('\u00e4', 100);
+        Assert.Equal($"{part}/{part}", RepoFile.Read(Saved($"{Whole}prefix = '{part}/{part}'")).Prefix);
+        Refused("too long", () => RepoFile.Read(Saved($"{Whole}prefix = '{part}/{part}/{part}'")));
+    }
+
+    [Fact]
     public void Only_a_small_file_is_read()
     {
         Refused("does not exist", () => RepoFile.Read(_folder.File("none")));
