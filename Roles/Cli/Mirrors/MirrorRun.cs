@@ -47,8 +47,7 @@ internal sealed class MirrorRun(CopyRun run, ImageSpec spec)
         return Prefer(all.FindAll(one => one.Name == Name), one => one.Record.Image != 0) switch
         {
             [{ } only] => only,
-            [] => throw new OperatorException(ExitCode.NotFound, all is [{ } group, ..]
-                ? $"'{Name}' goes with its group: name '{group.Name}'"
+            [] => throw new OperatorException(ExitCode.NotFound, all is [{ } group, ..] ? AdviceForMember(group)
                 : $"there is no mirror '{Name}': 'fastblock mirror ls' lists them"),
             { } several => throw new OperatorException(ExitCode.Usage,
                 $"'{Name}' is in the repositories {string.Join(", ", several.Select(one => one.Repo))}: give --repo"),
@@ -90,4 +89,9 @@ internal sealed class MirrorRun(CopyRun run, ImageSpec spec)
         json.WriteString("name", Name);
         fields(json);
     }, text);
+
+    private string AdviceForMember(SeriesStatus group) => Map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? image)
+        && MirrorRules.FormerMember(group.Record, image.Id.Value) is not null
+            ? $"'{Name}' has left the group '{group.Name}': 'fastblock mirror rm {Name}' frees it"
+            : $"'{Name}' goes with its group: name '{group.Name}'";
 }

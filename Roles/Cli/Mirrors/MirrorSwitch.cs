@@ -49,10 +49,15 @@ internal static class MirrorSwitch
         long point = before is null || MirrorRules.IsUntouched(before)
             || before.Members.Any(member => MirrorRules.HasOwnState(before, member)) ? 0 : before.State.ProtectedMs;
         bool isForced = before is not null && !MirrorRules.IsHeir(before, mirror.Map.Cluster!);
-        if ((await mirror.Admin.FindAsync(series.Record.Id)).Rules is null)
+        if ((await mirror.Admin.FindAsync(series.Record.Id)).Rules is not { } rules)
         {
             Console.Error.WriteLine($"fastblock: '{mirror.Name}' has no backup plan, so no other site can follow it: "
                 + "see 'fastblock backup plan add'");
+        }
+        else if (before?.State.Rules is { } former && !former.Equals(rules))
+        {
+            Console.Error.WriteLine($"fastblock: the plan of '{mirror.Name}' at this site differs from the former "
+                + "primary's: see 'fastblock backup plan ls'");
         }
         mirror.Print(before is null ? $"'{mirror.Name}' is the primary already"
             : !isForced ? $"'{mirror.Name}' promoted; no write was lost"

@@ -82,7 +82,7 @@ internal sealed class MirrorAdmin(MonCalls calls, MirrorImages images)
     /// <summary>Makes the standbys ordinary images that equal the base, and forgets the series.</summary>
     public async ReactorTask RemoveAsync(ulong series)
     {
-        if ((await FindAsync(series)).Record is { Role: SeriesRole.Standby, Base: null })
+        if (MirrorRules.HasNoState((await FindAsync(series)).Record))
         {
             _ = await AskAsync(new() { Change = MirrorChange.Remove, Series = series }, "removed");
         }

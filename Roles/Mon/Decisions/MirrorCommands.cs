@@ -37,8 +37,7 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
             MirrorChange.Rejoin => WhyNotFollow() ?? WhyNotSettings() ?? Rejoin(series),
             MirrorChange.Stop => Stop(series),
             MirrorChange.Promote => WhyNotRolledBack(series) ?? Restart(End.Promote(series, now.WallMillis)),
-            MirrorChange.Remove when series is { Role: SeriesRole.Standby, Base: null } =>
-                End.Remove(series, isRolledBack: false),
+            MirrorChange.Remove when MirrorRules.HasNoState(series) => End.Remove(series, isRolledBack: false),
             MirrorChange.Remove => WhyNotRolledBack(series) ?? End.Remove(series, isRolledBack: true),
             MirrorChange.Hurry => Hurry(series),
             MirrorChange.Rate => WhyNotSettings() ?? SetRate(series),

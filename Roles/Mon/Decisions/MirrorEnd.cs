@@ -114,11 +114,15 @@ internal sealed class MirrorEnd(MonFacts facts, MonChanges changes)
         changes.Put(image with { StandbyOf = 0 });
     }
 
-    /// <summary>Takes over the primary's plan if that is possible. A promotion must not fail for it, so the command
-    /// only warns.</summary>
+    /// <summary>Takes over the primary's plan if that is possible, and the volume has none of its own. A promotion must
+    /// not fail for it, so the command only warns.</summary>
     private void AddPlan(SeriesRecord series, long wallMillis)
     {
-        if (series.State.Rules is not { } rules || _targets.PlanOf(series) is not null) { return; }
+        if (series.State.Rules is not { } rules) { return; }
+        if (_targets.PlanOf(series) is { } known && (known is not { Image: 0, Group: 0 } || known.Rules.Equals(rules)))
+        {
+            return;
+        }
         if (new PlanCommands(facts, _targets).WhyWrong(rules) is not null) { return; } // they are from a file
         if (facts.Store.Backups.Plans.Count >= BackupLimits.Plans) { return; }
         changes.Put(new PlanRecord

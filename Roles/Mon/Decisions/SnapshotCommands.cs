@@ -232,6 +232,18 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             + $": an administrator changes that with 'fastblock pool set {pool.Name} --max-lock "
             + $"{PeriodText.Format((long.Min(millis, ClusterLimits.MaxKeepMillis) + 999) / 1000 * 1000)}'");
 
+    /// <param name="isForced">Frees the snapshot of a rejoin, whose space the first cycle may need.</param>
+    /// <returns>What has to happen before the snapshot can go; null = nothing.</returns>
+    private string? WhyMirrorNeeds(SnapshotRecord snapshot, bool isForced)
+    {
+        if (!Map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image) || !image.IsStandby) { return null; }
+        SeriesRecord? series = facts.Store.Backups.Series.GetValueOrDefault(image.StandbyOf);
+        return image.StandbyOf == snapshot.HeldBy || SeriesWriter.Names(series, snapshot) ? "'fastblock mirror rm'"
+            : !isForced && series is not null
+                && series.Members.Any(one => one.LastSnapshot == snapshot.Id && MirrorRules.HasOwnState(series, one))
+                ? "the rejoin has copied a backup, unless an administrator gives --force" : null;
+    }
+
     private MonVerdict? WhyStays(SnapshotRecord snapshot, SnapshotRemoveRequest request, ClientInfo? client,
         OpenSnapshots open, LeaderTime now)
     {
@@ -250,10 +262,9 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             return WrongState($"{name} is a volume of a subsystem: first 'fastblock subsystem remove "
                 + $"{ShellText.Quote(Nqns.Shorten(Map.Cluster!.Uuid, nqn))} {name}'").With(ErrorCode.InUse);
         }
-        if (Map.TryGetImage(image, out ImageInfo? of) && of.IsStandby && (of.StandbyOf == snapshot.HeldBy
-            || SeriesWriter.Names(facts.Store.Backups.Series.GetValueOrDefault(of.StandbyOf), snapshot)))
+        if (WhyMirrorNeeds(snapshot, request.Force && client is not { IsAdmin: false }) is { } need)
         {
-            return WrongState($"{name} is the consistent state of a standby, and stays until 'fastblock mirror rm'");
+            return WrongState($"{name} is the consistent state of a standby, and stays until {need}");
         }
         if (snapshot.HeldBy != 0 && client is { IsAdmin: false })
         {

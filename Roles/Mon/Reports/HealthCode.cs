@@ -111,8 +111,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode ClientCutOff = new("CLIENT_CUT_OFF", HealthLevel.HealthWarn,
         "{0} client[|s] [does|do] not reach all OSDs",
-        "other replicas pass their requests on, which is slower; look into firewall, routes and MTU between the client "
-            + "and these OSDs: run 'fastblock doctor' on the client's host");
+        "their I/O takes a slower way through other replicas, or waits if they reach none; look into firewall, routes "
+            + "and MTU between the client and these OSDs: run 'fastblock doctor' on the client's host");
 
     public static readonly HealthCode OwnerCutOff = new("OWNER_CUT_OFF", HealthLevel.HealthWarn,
         "{0} image[|s] [has|have] an owner that reaches OSDs, but no monitor",
@@ -315,8 +315,8 @@ internal sealed class HealthCode
             + "'fastblock mirror promote --force'");
 
     public static readonly HealthCode MirrorSplit = new("MIRROR_SPLIT", HealthLevel.HealthWarn,
-        "{0} mirrored volume[|s] [has|have] two primaries",
-        "their contents diverge: choose one site, stop the guests at the other, and run 'fastblock mirror rejoin' "
+        "{0} mirrored volume[|s] [has|have] diverged between sites",
+        "choose the primary that stays, stop the guests at the other site, and run 'fastblock mirror rejoin' "
             + "there, which keeps its state as a snapshot");
 
     public static readonly HealthCode GatewayDown = new("GATEWAY_DOWN", HealthLevel.HealthWarn,

@@ -32,6 +32,10 @@ internal static class MirrorRules
     public static bool IsAtBase(SeriesRecord series) => series is { Role: SeriesRole.Standby, Base: not null }
         && !series.Members.Any(member => HasOwnState(series, member));
 
+    /// <summary>True for a standby that has no complete state to go back to.</summary>
+    public static bool HasNoState(SeriesRecord series) => series is { Role: SeriesRole.Standby, Base: null }
+        && !series.Members.Any(member => HasOwnState(series, member));
+
     /// <returns>Null unless the image is a standby from before the last applied backup, which lacks it.</returns>
     public static MirrorMember? FormerMember(SeriesRecord series, ulong image) =>
         IsAtBase(series) && !series.Base.Images.Contains(image)

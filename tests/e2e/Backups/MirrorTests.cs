@@ -97,6 +97,7 @@ public sealed class MirrorTests
         a.Run("fastblock group remove vol/db vol/y; fastblock backup now vol/db --group");
         Shell.Until("the image to leave", () => b.Try("fastblock image rm vol/y").Error
             .Contains("'fastblock mirror rm vol/y' frees it", StringComparison.Ordinal));
+        b.Try("fastblock mirror promote vol/y").Refused(3, "has left the group");
         b.Run("fastblock mirror rm vol/y");
         b.Run("fastblock snap rollback vol/y@$(fastblock snap ls vol/y | grep -o 'backup-[0-9.-]*' | tail -1)");
         Assert.Equal(a.Run("fastblock image export vol/y - | sha256sum"),

@@ -254,5 +254,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: "critical", job: "fastblock" }
             exp_annotations:
-              summary: "A mirrored volume has two primaries"
+              summary: "A mirrored volume has diverged between sites"
               description: "Choose one site, and run 'fastblock mirror rejoin' at the other."

@@ -42,14 +42,21 @@ internal sealed class Disasters(RepoScenario scenario, Site site)
         Work();
     }
 
-    /// <summary>Starts the monitor on an old copy of its device, and runs 'mon recover'.</summary>
+    /// <summary>Restores the monitor between some backups.</summary>
     public void RestoreMonitor()
+    {
+        RestoreMonitor(Work);
+        Work();
+    }
+
+    /// <summary>Starts the monitor on an old copy of its device, and runs 'mon recover'.</summary>
+    public void RestoreMonitor(Action meanwhile)
     {
         MonNode mon = site.Mons[0];
         mon.Host.CutPower();
         (byte[]?[] copy, ulong revision) = (mon.Host.Disks[0].Copy(), site.Watch.Revision);
         mon.Start();
-        Work();
+        meanwhile();
         mon.Host.CutPower();
         mon.Host.Disks[0].PutBack(copy);
         Rewind(revision);
@@ -57,7 +64,6 @@ internal sealed class Disasters(RepoScenario scenario, Site site)
         scenario.Until("the old store is noticed", () => mon.Server is { IsStoreOld: true } ? null : "it serves");
         site.RestartAdmin();
         site.Insist(new() { MonRecover = new() });
-        Work();
     }
 
     /// <summary>Starts all machines on old copies. Only the repository shows that turns are repeated.</summary>

@@ -33,6 +33,31 @@ public sealed class WorkerStoryTests
     public void Two_primaries_that_rejoin_each_other_are_told_to_promote_one() =>
         SitesStory.Tell("noprimary", world => new CrossedRejoins(world));
 
+    [Fact]
+    public void Monitors_that_have_forgotten_a_promotion_do_not_announce_a_standby() =>
+        SitesStory.Tell("forgotten", world => new ForgottenPromotion(world));
+
+    private sealed class ForgottenPromotion(SimWorld world) : SitesStory(world)
+    {
+        public override void Run()
+        {
+            Build();
+            Until("a standby", () => Standby.Base is null ? "it has no base" : null);
+            Site site = Sites[1];
+            new Disasters(this, site).RestoreMonitor(meanwhile: () =>
+            {
+                WasForced = true;
+                site.Admin.Do(() => Sides[1].PromoteAsync(force: true));
+                Until("the split", () => Primary.State.Split.Length > 0 ? null : "it is unseen");
+                Sides[1].Guest.Settle();
+            });
+            Until("the advice", () =>
+                Standby.Trouble.Contains("mirror rm --force", StringComparison.Ordinal) ? null : Standby.Trouble);
+            _ = BackUp();
+            Assert.NotEmpty(Primary.State.Split);
+        }
+    }
+
     private sealed class WrongClock(SimWorld world) : SitesStory(world)
     {
         public override void Run()

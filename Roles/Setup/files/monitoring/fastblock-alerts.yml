@@ -112,5 +112,5 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "A mirrored volume has two primaries"
+          summary: "A mirrored volume has diverged between sites"
           description: "Choose one site, and run 'fastblock mirror rejoin' at the other."

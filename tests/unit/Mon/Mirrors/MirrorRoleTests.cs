@@ -154,9 +154,38 @@ public sealed class MirrorRoleTests : MirrorFixture
         (ulong backup, ulong split) = (Protect(), Take("split"));
         Ok(Seize(A, Command, turn: 0));
         Ok(Mirror(MirrorChange.Rejoin, edit: one => one.Members[0].LastSnapshot = split));
+        Refused(Remove("split"), StatusWrongState, "until the rejoin has copied");
         if (!isThere) { Ok(Remove("split", force: true)); }
         Ok(Mirror(MirrorChange.Stop, force: true));
         Assert.Equal(isThere ? split : backup, MirrorRules.CompleteSnapshot(Series, Series.Members[0]));
+    }
+
+    [Fact]
+    public void The_end_of_a_rejoined_mirror_without_a_base_goes_back_to_the_snapshot_of_the_rejoin()
+    {
+        _ = Protect();
+        Store(changes => changes.Put(new SeriesRecord(Series) { Base = null }));
+        ulong split = Take("split");
+        Ok(Seize(A, Command, turn: 0));
+        Ok(Mirror(MirrorChange.Rejoin, edit: one => one.Members[0].LastSnapshot = split));
+        Refused(Mirror(MirrorChange.Remove), StatusWrongState, "is a standby");
+        End(MirrorChange.Remove, force: true);
+        Assert.True(Image(A) is { IsStandby: false, Unfinished: null });
+    }
+
+    [Theory]
+    [InlineData(Minute, 1)]
+    [InlineData(Hour, 2)]
+    public void A_promoted_image_keeps_its_period_beside_the_plan_of_its_pool(long ofPool, int plans)
+    {
+        JobOrder job = BeginCycle(1);
+        ulong image = Member(1), snapshot = TakeOwned(job, image);
+        Ok(Done(job, snapshot, state => state.Rules = Rules(Minute)));
+        Ok(Mirror(MirrorChange.Stop, force: true));
+        Ok(Seize(image, Command, Series.Turn));
+        Ok(Plan(image: 0, rules: Rules(ofPool)));
+        Ok(Mirror(MirrorChange.Promote));
+        Assert.Equal((Rules(Minute), plans), (Listed("vol/m1")[0].Rules, Table.Plans.Count));
     }
 
     [Fact]
