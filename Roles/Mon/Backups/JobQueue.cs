@@ -10,7 +10,7 @@ using Fastblock.Roles.Mon.Store;
 
 namespace Fastblock.Roles.Mon.Backups;
 
-/// <summary>The coming jobs of all series, in the order in which they are due. Each repository has three lanes, so a
+/// <summary>The coming jobs of all series, in the order in which they are due. Each class has three lanes, so a
 /// poll never passes jobs that it may not take. An entry is only a hint: it is computed again before a grant, when its
 /// series changes, and by each sweep.</summary>
 internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
@@ -23,13 +23,13 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
 
     private readonly JobTimes _times = new(facts, targets);
     private readonly SeriesViews _views = new(facts, targets);
-    private readonly Dictionary<(ulong Repo, Lane Lane), SortedSet<Entry>> _lanes = []; // looked up only
+    private readonly Dictionary<(JobClass Class, Lane Lane), SortedSet<Entry>> _lanes = []; // its order is not used
     private readonly SortedDictionary<ulong, List<Entry>> _entries = [];
 
     private enum Lane { Short, Long, Tidy }
 
     /// <param name="DueMillis">By the monotonic clock.</param>
-    private sealed record Entry(long DueMillis, ulong Series, JobKind Kind, ulong Repo, Lane Lane);
+    private sealed record Entry(long DueMillis, ulong Series, JobKind Kind, JobClass Class, Lane Lane);
 
     /// <summary>The series that have entries. Some may be gone.</summary>
     public IEnumerable<ulong> Series => _entries.Keys;
@@ -43,6 +43,12 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
     public bool IsLong(SeriesRecord series, JobKind kind) =>
         kind is JobKind.Verify || (kind is not JobKind.Tidy && !_views.IsUsable(series.Base))
         || (kind is JobKind.Backup && (series.State.NeedsRepair || IsRefreshDue(series)));
+
+    public JobClass ClassOf(SeriesRecord series) => new(series.Repo,
+        targets.ImagesOf(series) is [ulong first, ..] ? targets.FindImage(first)?.Pool.Value ?? 0 : 0,
+        IsOfPoolPlan: series.Role is not SeriesRole.Standby && targets.PlanOf(series) is { Image: 0, Group: 0 },
+        IsAwaited: series.Trouble.Length == 0 && (series.Role is SeriesRole.Demoting
+            || series.Waiting.Any(held => held.Asked) || facts.JobPauses.IsCycleAwaited(series)));
 
     /// <summary>Computes the jobs of some series that have changed.</summary>
     public async ReactorTask FollowAsync(LeaderTime now)
@@ -67,21 +73,24 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
             long due = MillisOf(now) + wait;
             if (wait <= 0) { due = Math.Min(due, old?.Find(one => one.Kind == kind)?.DueMillis ?? due); }
             Lane lane = kind is JobKind.Tidy ? Lane.Tidy : IsLong(series, kind) ? Lane.Long : Lane.Short;
-            Add(new Entry(due, id, kind, series.Repo, lane));
+            Add(new Entry(due, id, kind, ClassOf(series), lane));
         }
     }
 
-    /// <summary>Takes the most overdue series out, with the job whose turn it is.</summary>
+    /// <summary>Takes out the most overdue series of the class that has the fewest jobs on the worker, with the job
+    /// whose turn it is.</summary>
     /// <param name="overdueNanos">Time for which the job must have been due.</param>
     /// <returns>Null if no job of these repositories is due.</returns>
-    public async ReactorTask<(SeriesRecord Series, JobKind Kind)?> TakeAsync(List<ulong> repos, bool mayBeLong,
+    public async ReactorTask<(SeriesRecord Series, JobKind Kind)?> TakeAsync(List<ulong> repos, SeenWorker worker,
         long overdueNanos, LeaderTime now)
     {
         long latest = MillisOf(now) - (overdueNanos / Units.NanosPerMilli);
-        Predicate<Entry> fits = one => one.DueMillis <= latest && (mayBeLong || one.Lane is not Lane.Long);
+        Predicate<Entry> fits = one => one.DueMillis <= latest && repos.Contains(one.Class.Repo)
+            && worker.Admits(one.Class, one.Lane is Lane.Long);
         for (int i = 0; i < BackupLimits.Looks; i++)
         {
-            if (repos.Select(repo => FirstOf(repo, fits)).Min(ByTime!) is not { } first) { break; }
+            if (facts.Steps.IsDue(4 + _lanes.Count)) { await facts.Steps.RestAsync(); }
+            if (FirstOf(worker, fits) is not { } first) { break; }
             Update(first.Series, now);
             if (_entries.GetValueOrDefault(first.Series)?.FindAll(fits) is [_, ..] due)
             {
@@ -90,7 +99,6 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
                 int last = Array.IndexOf(Kinds, series.Job);
                 return (series, (due.Find(one => Array.IndexOf(Kinds, one.Kind) > last) ?? due[0]).Kind);
             }
-            if (facts.Steps.IsDue(4 + repos.Count)) { await facts.Steps.RestAsync(); }
         }
         return null;
     }
@@ -101,21 +109,24 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
 
     private static long MillisOf(LeaderTime now) => now.Nanos / Units.NanosPerMilli;
 
-    /// <summary>A failing repository may be full, so every second job of it makes room if one can.</summary>
-    private Entry? FirstOf(ulong repo, Predicate<Entry> fits)
+    /// <summary>Chooses among the heads of all lanes. A failing repository may be full, so every second job of it makes
+    /// room if one can.</summary>
+    private Entry? FirstOf(SeenWorker worker, Predicate<Entry> fits)
     {
-        return First(Lane.Tidy) is { } tidy && facts.JobPauses.FailureOf(repo) is { Series.Job: not JobKind.Tidy }
-            ? tidy : new[] { First(Lane.Short), First(Lane.Long), First(Lane.Tidy) }.Min(ByTime!);
-
-        Entry? First(Lane lane) => _lanes.GetValueOrDefault((repo, lane))?.Min is { } one && fits(one) ? one : null;
+        List<Entry> heads = [.. _lanes.Values.Select(lane => lane.Min!).Where(fits.Invoke)];
+        HashSet<ulong> tidied = [.. heads.Where(one => one.Lane is Lane.Tidy).Select(one => one.Class.Repo)
+            .Where(repo => facts.JobPauses.FailureOf(repo) is { Series.Job: not JobKind.Tidy })];
+        return heads.Where(one => one.Lane is Lane.Tidy || !tidied.Contains(one.Class.Repo))
+            .OrderBy(one => worker.CountOf(one.Class)).ThenBy(one => one.Class.IsAwaited ? 0 : 1)
+            .ThenBy(one => one, ByTime).FirstOrDefault();
     }
 
     private void Add(Entry entry)
     {
         if (!_entries.TryGetValue(entry.Series, out List<Entry>? own)) { _entries[entry.Series] = own = []; }
-        if (!_lanes.TryGetValue((entry.Repo, entry.Lane), out SortedSet<Entry>? lane))
+        if (!_lanes.TryGetValue((entry.Class, entry.Lane), out SortedSet<Entry>? lane))
         {
-            _lanes[(entry.Repo, entry.Lane)] = lane = new SortedSet<Entry>(ByTime);
+            _lanes[(entry.Class, entry.Lane)] = lane = new SortedSet<Entry>(ByTime);
         }
         own.Add(entry);
         _ = lane.Add(entry);
@@ -126,8 +137,8 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
         if (!_entries.Remove(series, out List<Entry>? old)) { return null; }
         foreach (Entry entry in old)
         {
-            SortedSet<Entry> lane = _lanes[(entry.Repo, entry.Lane)];
-            if (lane.Remove(entry) && lane.Count == 0) { _ = _lanes.Remove((entry.Repo, entry.Lane)); }
+            SortedSet<Entry> lane = _lanes[(entry.Class, entry.Lane)];
+            if (lane.Remove(entry) && lane.Count == 0) { _ = _lanes.Remove((entry.Class, entry.Lane)); }
         }
         return old;
     }

@@ -37,7 +37,7 @@ internal sealed class JobTimes(MonFacts facts, SeriesTargets targets)
         if (series.Role is SeriesRole.Demoting || series.Waiting.Any(held => held.Asked)) { return 0; }
         if (targets.RulesOf(series) is not { EveryMs: var every }) { return null; }
         if (series.Waiting.Count > 0) { return 0; }
-        if (targets.WhyUnfinished(series) is not null) { return null; }
+        if ((targets.WhyUnfinished(series) ?? targets.WhyNoRoom(series)) is not null) { return null; }
         if (series.State.Manifest.Length == 0 || series.State.NeedsRepair) { return 0; }
         // Once in a period, or a manager could push the older backups out of the retention.
         if (Math.Abs(wallMillis - series.KeysMs) >= every && targets.HasNewKeys(series)) { return 0; }

@@ -51,7 +51,7 @@ internal sealed class Lateness(MonFacts facts, SeriesTargets targets)
         }
         if (TroubleOf(repo) is { } failure) { return $"repository {repo.Name} fails: {failure}"; }
         if (series.Trouble.Length > 0) { return series.Trouble; }
-        if (targets.WhyUnfinished(series) is { } unfinished) { return unfinished; }
+        if ((targets.WhyUnfinished(series) ?? targets.WhyNoRoom(series)) is { } paused) { return paused; }
         if (facts.JobPauses.SilencesOf(series) is > 1 and int times)
         {
             return $"its worker has stopped answering during the job, {times} times in a row: see the workers' logs";

@@ -13,7 +13,10 @@ internal sealed class SeriesTargets(MonFacts facts)
 {
     /// <summary>The members of groups that have a plan; looked up only.</summary>
     private readonly HashSet<(ulong Repo, ulong Image)> _grouped = [];
-    private (BackupTable?, ulong) _groupedAsOf;
+    private (BackupTable?, ulong) _groupedAsOf, _fullAsOf;
+
+    /// <summary>Why each pool is full, or null; looked up only.</summary>
+    private readonly Dictionary<PoolId, string?> _full = [];
 
     private ClusterMap Map => facts.Map;
     private BackupTable Table => facts.Store.Backups;
@@ -77,9 +80,28 @@ internal sealed class SeriesTargets(MonFacts facts)
         && ImagesOf(series).Select(FindImage).FirstOrDefault(one => one?.Unfinished is not null) is { } image
             ? UnfinishedText.Of(Map, image) : null;
 
+    /// <summary>A new snapshot in a full pool stops the overwrites that still work. So a plan takes one only to
+    /// replace its base, whose space then returns.</summary>
+    /// <returns>The reason why a plan must take none; null if it may.</returns>
+    public string? WhyNoRoom(SeriesRecord series) => series.Role is SeriesRole.Primary
+        && ImagesOf(series).Select(WhyFull).FirstOrDefault(why => why is not null) is { } full
+        && series.Base?.Images.All(id => Map.Snapshots.Find(new ImageId(id), series.Base.Id) is not null) is not true
+            ? $"{full}; a snapshot would stop overwrites, too, so free some space first" : null;
+
     /// <summary>True if the key slots of an image have changed since the base was taken.</summary>
     public bool HasNewKeys(SeriesRecord series) => series.Base is { } held && held.Images.Any(id =>
         facts.Store.TryGet(MapKeys.ImageKey(new ImageId(id)), out StoreValue keys) && keys.Revision > held.Id);
+
+    private string? WhyFull(ulong id)
+    {
+        if (FindImage(id) is not { } image || !Map.TryGetPool(image.Pool, out PoolInfo? pool)) { return null; }
+        if (_fullAsOf != (Table, facts.Store.Revision))
+        {
+            _fullAsOf = (Table, facts.Store.Revision);
+            _full.Clear();
+        }
+        return _full.TryGetValue(pool.Id, out string? why) ? why : _full[pool.Id] = FullPool.WhyFull(Map, pool);
+    }
 
     private bool Exists(ulong image, ulong group) =>
         group != 0 ? Map.Snapshots.Groups.ContainsKey(group) : FindImage(image) is not null;

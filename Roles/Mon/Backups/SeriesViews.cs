@@ -48,7 +48,9 @@ internal sealed class SeriesViews(MonFacts facts, SeriesTargets targets)
     {
         SeriesRecord copy = series.Clone();
         copy.Waiting.Clear();
-        copy.Waiting.AddRange(series.Waiting.Where(IsUsable));
+        // A single image rests while it is in the trash, but a group goes on without its former member.
+        copy.Waiting.AddRange(series.Waiting.Where(held => IsUsable(held)
+            && (series.Group == 0 || held.Images.All(id => targets.FindImage(id) is { IsNamed: true }))));
         return copy;
     }
 

@@ -68,7 +68,7 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
         progress.LeftSeconds = listed.LeftSeconds;
     }
 
-    private RunningJob JobOf(SeriesRecord series) => new(series.Job, series.Repo,
+    private RunningJob JobOf(SeriesRecord series) => new(series.Job, queue.ClassOf(series),
         series.Job is JobKind.Mirror or JobKind.Tidy ? 0 : targets.PlanOf(series)?.Id ?? 0,
         queue.IsLong(series, series.Job), new JobProgress { Series = series.Id, Turn = series.Turn });
 
@@ -77,7 +77,7 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
         long handicap = facts.Workers.HandicapOf(worker, now.Nanos);
         return queue.TakeAsync([.. Table.Repos.Values
                 .Where(repo => worker.Serves(repo) && TakesJob(repo, now.Nanos, handicap)).Select(repo => repo.Id)],
-            mayBeLong: worker.Jobs.Values.Count(job => job.IsLong) < Math.Max(1, worker.MaxJobs / 2), handicap, now);
+            worker, handicap, now);
     }
 
     /// <summary>A failing repository gets one job at a time, with pauses. Older jobs that still run do not count,
@@ -85,7 +85,7 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
     private bool TakesJob(RepoRecord repo, long nowNanos, long handicapNanos) =>
         facts.JobPauses.FailureOf(repo.Id) is not { } failure
         || (nowNanos - failure.Nanos >= facts.Options.Backups.FirstPauseNanos + handicapNanos
-            && !AllJobs(nowNanos).Any(job => job.Repo == repo.Id && job.Progress.Turn >= failure.Series.Turn));
+            && !AllJobs(nowNanos).Any(job => job.Class.Repo == repo.Id && job.Progress.Turn >= failure.Series.Turn));
 
     private JobOrder Grant(SeenWorker worker, SeriesRecord old, JobKind kind, MonChanges changes, LeaderTime now)
     {

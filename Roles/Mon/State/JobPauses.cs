@@ -15,6 +15,7 @@ internal sealed class JobPauses(MonFacts facts)
 {
     private readonly SortedDictionary<ulong, Pauses> _series = [];
     private readonly SortedDictionary<ulong, (ulong Series, long Nanos)> _failures = []; // the last, by repository
+    private readonly SortedSet<ulong> _hurried = []; // until their next cycle
 
     /// <param name="Version">Of the repository. New credentials end all pauses.</param>
     private sealed record Pauses(ulong Version)
@@ -33,14 +34,20 @@ internal sealed class JobPauses(MonFacts facts)
     {
         _series.Clear();
         _failures.Clear();
+        _hurried.Clear();
     }
 
     /// <summary>Ends the pauses of a series. The next cycle of a mirror is due at once, even if one runs.</summary>
     public void Hurry(ulong series)
     {
         _ = _series.Remove(series);
+        _ = _hurried.Add(series);
         Table.Touch(series);
     }
+
+    /// <summary>True if a command has asked for the next cycle of a standby.</summary>
+    public bool IsCycleAwaited(SeriesRecord series) =>
+        series.Role is SeriesRole.Standby && _hurried.Contains(series.Id);
 
     /// <returns>The time before which no such job is granted; null = there is none.</returns>
     public long? EndOf(SeriesRecord series, JobKind kind) =>
@@ -49,7 +56,11 @@ internal sealed class JobPauses(MonFacts facts)
     /// <returns>The time at which the last cycle was granted; null = the next is due.</returns>
     public long? CycleOf(SeriesRecord series) => Find(series)?.CycleNanos;
 
-    public void NoteCycle(SeriesRecord series, long nowNanos) => Of(series).CycleNanos = nowNanos;
+    public void NoteCycle(SeriesRecord series, long nowNanos)
+    {
+        Of(series).CycleNanos = nowNanos;
+        _ = _hurried.Remove(series.Id);
+    }
 
     /// <summary>Begins a pause for the kind of the newest job, twice as long as the one before.</summary>
     public void Lengthen(SeriesRecord series, long nowNanos)
@@ -95,10 +106,12 @@ internal sealed class JobPauses(MonFacts facts)
     /// <summary>Forgets the series that are gone.</summary>
     public async ReactorTask PruneAsync()
     {
-        foreach (ulong id in _series.Keys.ToList())
+        foreach (ulong id in _series.Keys.Concat(_hurried).ToList())
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            if (!Table.Series.ContainsKey(id)) { _ = _series.Remove(id); }
+            if (Table.Series.ContainsKey(id)) { continue; }
+            _ = _series.Remove(id);
+            _ = _hurried.Remove(id);
         }
     }
 

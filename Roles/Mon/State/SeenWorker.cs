@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Net.Proto;
 
 namespace Fastblock.Roles.Mon.State;
@@ -16,4 +17,15 @@ internal sealed record SeenWorker(Guid Instance, string Host, int MaxJobs, long 
 
     public bool Serves(RepoRecord repo) =>
         repo.Host.Length == 0 || repo.Host.Equals(Host, StringComparison.OrdinalIgnoreCase);
+
+    public int CountOf(JobClass of) => Jobs.Values.Count(job => job.Class == of);
+
+    /// <summary>True if a free place may go to such a job. Long jobs get half of the places. A class leaves a quarter
+    /// of all places, and of that half, to the others.</summary>
+    public bool Admits(JobClass of, bool isLong)
+    {
+        int half = Math.Max(1, MaxJobs / 2);
+        return CountOf(of) < MaxJobs - (MaxJobs / 4) && (!isLong || (Jobs.Values.Count(job => job.IsLong) < half
+            && Jobs.Values.Count(job => job.IsLong && job.Class == of) < half - (half / 4)));
+    }
 }

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon;
@@ -102,6 +103,43 @@ public sealed class HeldSnapshotTests : SeriesFixture
         Store(changes => changes.Put(Image(A) with { IsEmptied = true }));
         Tend();
         Assert.Equal((0, ""), (Poll().Jobs.Count, NamesOf()));
+    }
+
+    [Fact]
+    public void A_group_gives_up_a_waiting_snapshot_whose_former_member_is_in_the_trash()
+    {
+        Ok(Plan(0, NewGroup(A, B)));
+        _ = Take(Asked());
+        Ok(ChangeGroup(GroupChange.Remove, A));
+        Ok(Trash(TrashChange.Move));
+        Tend();
+        _ = Back(Next());
+        Assert.Equal([B], Series.Base.Images);
+    }
+
+    [Fact]
+    public void In_a_full_pool_a_plan_takes_a_snapshot_only_to_replace_its_base()
+    {
+        _ = Protect();
+        SetFull(true);
+        Tend(Hour);
+        _ = Back(Next());
+        Tend(Hour);
+        JobOrder granted = Next();
+        Ok(Remove(NamesOf(), force: true));
+        Refused(Mon.Do(SnapshotOf(granted)), StatusWrongState, "is full");
+        Tend(2 * Hour);
+        Assert.Empty(Poll().Jobs);
+        Assert.Contains("pool vol is full", Listed()[0].Late, StringComparison.Ordinal);
+
+        Assert.Equal(Take(Asked()), Back(Next()));
+        Ok(Remove(NamesOf(), force: true));
+        SetFull(false);
+        Tend(Hour);
+        _ = Back(Next());
+
+        void SetFull(bool isFull) =>
+            Store(changes => changes.Put(Mon.Map.Pools.Single() with { MaxUsedBytes = Units.GiB, IsFull = isFull }));
     }
 
     [Fact]

@@ -313,8 +313,8 @@ public sealed class JobGrantTests : SeriesFixture
         Ok(Plan(image: 0));
         Assert.Equal(10_000, Table.Series.Count);
         long looks = Mon.Upkeep.Backups.Queue.Looks;
-        JobOrder[] jobs = [.. Poll().Jobs];
-        Assert.Empty(Poll(running: jobs).Jobs);
+        JobOrder[] jobs = [.. Poll(most: 10).Jobs];
+        Assert.Empty(Poll(most: 10, running: jobs).Jobs);
         Assert.InRange(Mon.Upkeep.Backups.Queue.Looks - looks, 4, 8);
         Assert.True(Mon.Do(new() { SeriesList = new() }).SeriesListResult.More);
     }
