@@ -59,6 +59,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", SetLastError = true)]
     public static partial int sched_getscheduler(int thread);
 
+    [LibraryImport("libc")]
+    public static partial int getsid(int pid);
+
     /// <param name="priority">A struct sched_param, which has only this field.</param>
     [LibraryImport("libc", SetLastError = true)]
     public static partial int sched_setscheduler(int thread, int policy, in int priority);

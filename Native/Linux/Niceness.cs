@@ -1,5 +1,8 @@
+using System;
 using System.Globalization;
 using System.IO;
+using System.Threading;
+using Fastblock.Native.Base;
 
 namespace Fastblock.Native.Linux;
 
@@ -19,6 +22,28 @@ internal static class Niceness
             if (nice > 0 && Libc.sched_getscheduler(thread) == SCHED_OTHER)
             {
                 _ = Libc.sched_setscheduler(thread, SCHED_BATCH, 0);
+            }
+        }
+        if (nice > 0 && Libc.getsid(0) == Environment.ProcessId) { SetForSession(nice); }
+    }
+
+    /// <summary>With autogroups, Linux shares the CPU equally between sessions. The nice values of threads then count
+    /// only within their session, and a daemon has its own.</summary>
+    private static void SetForSession(int nice)
+    {
+        // Without privileges, the whole machine may make one such change in 100 ms.
+        const int Attempts = 8, PauseMillis = 120;
+        for (int i = 0; i < Attempts; i++)
+        {
+            try
+            {
+                File.WriteAllText("/proc/self/autogroup", nice.ToString(CultureInfo.InvariantCulture));
+                return;
+            }
+            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+            {
+                if (error.HResult != (int)Errno.Again) { return; } // such as a kernel without autogroups
+                Thread.Sleep(PauseMillis);
             }
         }
     }

@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Backups.Stores;
@@ -26,8 +27,10 @@ internal static class WorkerService
             Host = HostClients.HostOfWorker(session.Keys.Key?.File.Name ?? "") ?? HostName.Full,
             Description = ClientDescription.Of(WorkerCommand.Role),
             MaxJobs = session.Config.Worker.Jobs,
+            BusyHost = new BusyHostPace(session.Reactor, session.Config.Worker.BusyMibPerSecond * Units.MiB,
+                Environment.ProcessorCount, SpareCpu.ReadSeconds),
         };
-        Register(process.Metrics, context.Counters);
+        Register(process.Metrics, context.Counters, context.BusyHost);
         process.Start(session.Config.Worker.MetricsKeys);
         process.Follow();
         process.WatchRefusals();
@@ -42,7 +45,7 @@ internal static class WorkerService
         return ExitCode.Ok;
     }
 
-    private static void Register(MetricsRegistry metrics, JobCounters jobs)
+    private static void Register(MetricsRegistry metrics, JobCounters jobs, BusyHostPace busyHost)
     {
         metrics.AddGauge("fastblock_worker_running_jobs", "Jobs that run now.", () => jobs.Running);
         metrics.AddCounter("fastblock_worker_done_jobs", "Jobs that have succeeded.", () => jobs.Done);
@@ -51,5 +54,7 @@ internal static class WorkerService
             () => jobs.UploadedBytes);
         metrics.AddCounter("fastblock_worker_downloaded_bytes", "Bytes that ended jobs have read from repositories.",
             () => jobs.DownloadedBytes);
+        metrics.AddCounter("fastblock_worker_paced_bytes", "Bytes that were copied slowly, since the host was busy.",
+            () => busyHost.PacedBytes);
     }
 }

@@ -35,6 +35,21 @@ public sealed class DamageTests
             Log(cluster, osd), StringComparison.Ordinal);
     }
 
+    [Needs("nbdcopy", "qemu-io")]
+    public void A_backup_names_the_block_that_no_replica_has_and_works_once_that_is_overwritten()
+    {
+        const int Offset = (5 << 20) + (17 * Units.BlockBytes);
+        using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "2", "--osds", "1");
+        Rot(cluster, "osd.0", Prepare(cluster, Offset));
+        cluster.Cli("repo", "add", "safe", $"{cluster.Root}/safe", "--out", $"{cluster.Root}/safe.repo").Ok();
+        cluster.Cli("backup", "now", Image).Refused(1, $"at byte {Offset}: the stored data is damaged");
+        using (NbdServerProcess server = NbdServerProcess.Start(cluster, Image))
+        {
+            Shell.Run("qemu-io", "-f", "raw", "-c", $"write {Offset} 4k", server.Uri).Ok();
+        }
+        cluster.Cli("backup", "now", Image).Ok();
+    }
+
     [Needs("nbdcopy")]
     public void A_scrub_finds_and_repairs_what_nobody_reads()
     {

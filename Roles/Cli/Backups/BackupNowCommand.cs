@@ -55,8 +55,10 @@ internal static class BackupNowCommand
             $"the backup of '{spec}' is not complete, and stays queued");
         if ((series.Record.Base?.Id ?? 0) < id)
         {
-            throw new OperatorException(ExitCode.WrongState,
-                $"{refused}: its snapshot was removed, or a recovery may have changed it; repeat the command");
+            throw series.Record is { TroubleKind: JobKind.Backup, Trouble: [_, ..] trouble }
+                ? new OperatorException(ExitCode.Failed, $"{refused}: {trouble}")
+                : new OperatorException(ExitCode.WrongState,
+                    $"{refused}: its snapshot was removed, or a recovery may have changed it; repeat the command");
         }
         CommandOutput.PrintObject(session.Json, json => BackupStatusCommand.WriteFields(json, series),
             $"backup '{spec}@{series.Record.State.Backup}' is complete in {series.Repo}: "

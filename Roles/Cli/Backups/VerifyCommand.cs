@@ -61,6 +61,7 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
         return _faults.Count == 0 ? ExitCode.Ok : throw new OperatorException(ExitCode.Failed,
             $"{repo.Store.Location} has damage: " + (cluster is null
                 ? "give --repo the repository's name instead of its file, so that the cluster learns of it"
+                : _damaged == 0 ? "the backups that 'fastblock backup ls' shows are sound: restore them by their names"
                 : "'fastblock backup restore --skip-damaged' saves the rest of a damaged backup"));
     }
 

@@ -25,7 +25,8 @@ internal sealed class MirrorRehearsal(MirrorRun mirror, string prefix)
     {
         for (int attempt = 1; ; attempt++)
         {
-            if ((await mirror.FindAsync()).Record is not { Role: SeriesRole.Standby, Base: { } held } series)
+            if ((await mirror.FindAsync()).Record is not { Base: { } held } series
+                || (series.Role is not SeriesRole.Standby && !IsGoingBackToBase(series)))
             {
                 throw new OperatorException(ExitCode.WrongState, $"'{mirror.Name}' is no standby with a complete "
                     + "backup: see 'fastblock mirror ls'");
@@ -42,6 +43,11 @@ internal sealed class MirrorRehearsal(MirrorRun mirror, string prefix)
             return;
         }
     }
+
+    /// <summary>True during a promotion, or after one that a full pool has stopped, unless it keeps newer writes.
+    /// </summary>
+    private static bool IsGoingBackToBase(SeriesRecord series) => series.Role is SeriesRole.Promoting
+        && !MirrorRules.IsUntouched(series) && !series.Members.Any(member => MirrorRules.HasOwnState(series, member));
 
     private async ReactorTask<(ImageCreateRequest, string)> PrepareAsync(ClusterMap map, ImageId id)
     {

@@ -75,6 +75,11 @@ internal static class MirrorSwitch
     {
         SeriesStatus found = await mirror.FindAsync();
         SeriesRecord series = found.Record;
+        if (series.Role is SeriesRole.Promoting)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                $"'{mirror.Name}' is being promoted or removed: repeat that command first");
+        }
         MirrorRecord settings = MirrorOptions.SettingsOf(mirror.Parsed, mirror.Name, series.Mirror);
         SeriesHead? rival =
             await mirror.WithRepoAsync(found.Repo, repo => new MirrorSources(mirror, repo).FindRivalAsync(series));

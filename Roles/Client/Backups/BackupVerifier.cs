@@ -74,12 +74,14 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
         suspects.ForEach(entry => DamagedRanges.Remove(entry, member, zone.Offset, zone.End));
         _withoutTable.ForEach(entry => DamagedRanges.Add(entry, member, zone.Offset, zone.End));
         ulong? done = null;
-        foreach ((LayerRef layer, List<CatalogEntry> users) in (_layers.GetValueOrDefault(number) ?? [])
-            .Where(one => TurnOf(one.Key) >= from.Turn).OrderBy(one => TurnOf(one.Key)))
+        OrderedDictionary<LayerRef, List<CatalogEntry>> layers = _layers.GetValueOrDefault(number) ?? [];
+        ulong last = from.LastTurn != 0 ? from.LastTurn : layers.Keys.Select(TurnOf).DefaultIfEmpty().Max();
+        foreach ((LayerRef layer, List<CatalogEntry> users) in layers
+            .Where(one => TurnOf(one.Key) >= from.Turn && TurnOf(one.Key) <= last).OrderBy(one => TurnOf(one.Key)))
         {
             ulong turn = TurnOf(layer);
             bool mayEnd = suspects.Count == 0 && turn != done;
-            if (mayEnd && done is not null && IsTimeUp) { return new ZonePlace(turn, 0); }
+            if (mayEnd && done is not null && IsTimeUp) { return new ZonePlace(turn, 0, last); }
             FrameSlice slice =
                 new(repo.Options, done is null && turn == from.Turn ? from.Block : 0, () => mayEnd && IsTimeUp);
             done = turn;
@@ -88,7 +90,7 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
             {
                 users.ForEach(entry => DamagedRanges.Add(entry, member, offset, offset + bytes));
             }
-            if (slice.NextBlock is { } block) { return new ZonePlace(turn, block); }
+            if (slice.NextBlock is { } block) { return new ZonePlace(turn, block, last); }
         }
         return null;
     }

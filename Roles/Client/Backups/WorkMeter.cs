@@ -21,6 +21,9 @@ internal sealed class WorkMeter(Reactor reactor)
     /// <summary>0 = no limit. It may change at any time.</summary>
     public long BytesPerSecond { get; set; }
 
+    /// <summary>Paces the work while it has no rate of its own; null = nothing does.</summary>
+    public Func<long, ReactorTask>? DefaultPace { get; init; }
+
     /// <summary>An estimate from the speed since the first copy, so resumed work does not count; 0 = none.</summary>
     public uint LeftSeconds => _start is not (long nanos, long bytes) || DoneBytes == bytes ? 0
         : (uint)Math.Clamp(Math.Ceiling((double)(reactor.NowNanos - nanos) / Units.NanosPerSecond
@@ -38,7 +41,7 @@ internal sealed class WorkMeter(Reactor reactor)
     public async ReactorTask PayAsync(long bytes)
     {
         _start ??= (reactor.NowNanos, DoneBytes);
-        await _pace.PayAsync(bytes, BytesPerSecond);
+        await (BytesPerSecond == 0 && DefaultPace is { } pace ? pace(bytes) : _pace.PayAsync(bytes, BytesPerSecond));
         Advance(bytes);
     }
 }

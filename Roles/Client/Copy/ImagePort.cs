@@ -18,6 +18,9 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
     /// <summary>Number of I/Os that have ended.</summary>
     public long Ended { get; private set; }
 
+    /// <summary>True once a block has proved unreadable on all replicas.</summary>
+    public bool HasMetDamage { get; private set; }
+
     /// <summary>Begins to read the data of a batch.</summary>
     public void Read(CopyBatch batch) => Begin(batch, ImageOp.Read, batch, withZeros: false);
 
@@ -44,7 +47,13 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
         io.Owner = done;
         image.Submit(io);
         _ = await done;
-        if (FailureOf(io) is { } failure) { throw failure; }
+        if (FailureOf(io) is not { } failure) { return; }
+        if (io is { Op: ImageOp.Read, Status: Errno.Io })
+        {
+            if (io.LengthBytes <= Units.BlockBytes) { HasMetDamage = true; }
+            else { await ReadEachBlockAsync(io.OffsetBytes, io.OffsetBytes + io.LengthBytes); }
+        }
+        throw failure;
     }
 
     public void OnImageFault(Errno status, string text) =>
@@ -75,9 +84,17 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
         else { batch.OnIoEnded(failure); }
     }
 
-    /// <summary>Ends a failed read with the offset of its first bad block, by reading one block at a time.</summary>
+    /// <summary>Ends a failed read with the offset of its first bad block.</summary>
     /// <param name="failure">Stands if every block can be read by now.</param>
     private async ReactorTask FindDamageAsync(CopyBatch batch, long at, long end, OperatorException? failure)
+    {
+        try { await ReadEachBlockAsync(at, end); }
+        catch (OperatorException error) { failure = error; }
+        batch.OnIoEnded(failure);
+    }
+
+    /// <summary>Throws the failure of the first bad block, if there is one.</summary>
+    private async ReactorTask ReadEachBlockAsync(long at, long end)
     {
         ImageIo io = new(this);
         try
@@ -91,9 +108,7 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
                 at = next;
             }
         }
-        catch (OperatorException error) { failure = error; }
-        io.Reset();
-        batch.OnIoEnded(failure);
+        finally { io.Reset(); }
     }
 
     private static bool HasRead(ImageIo io, ReadOnlySpan<byte> data)

@@ -116,7 +116,9 @@ internal sealed class MirrorAdmin(MonCalls calls, MirrorImages images)
         }
         catch (OperatorException error)
         {
-            throw new OperatorException(error.Code, $"{error.Message}; the mirror is stopped: repeat the command")
+            string other = change is MirrorChange.Remove ? ", or skip the rollback with --force" : "";
+            throw new OperatorException(error.Code,
+                $"{error.Message}; the mirror is stopped: repeat the command{other}")
             { Reason = error.Reason };
         }
         finally { await images.CloseAllAsync(); }

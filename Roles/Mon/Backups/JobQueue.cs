@@ -47,8 +47,7 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
     public JobClass ClassOf(SeriesRecord series) => new(series.Repo,
         targets.ImagesOf(series) is [ulong first, ..] ? targets.FindImage(first)?.Pool.Value ?? 0 : 0,
         IsOfPoolPlan: series.Role is not SeriesRole.Standby && targets.PlanOf(series) is { Image: 0, Group: 0 },
-        IsAwaited: series.Trouble.Length == 0 && (series.Role is SeriesRole.Demoting
-            || series.Waiting.Any(held => held.Asked) || facts.JobPauses.IsCycleAwaited(series)));
+        IsAwaited: series is { Role: SeriesRole.Demoting, Trouble: "" } || facts.JobPauses.IsCycleAwaited(series));
 
     /// <summary>Computes the jobs of some series that have changed.</summary>
     public async ReactorTask FollowAsync(LeaderTime now)
@@ -77,8 +76,8 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
         }
     }
 
-    /// <summary>Takes out the most overdue series of the class that has the fewest jobs on the worker, with the job
-    /// whose turn it is.</summary>
+    /// <summary>Takes out the most overdue series of the class that has the fewest such jobs on the worker, with the
+    /// job whose turn it is.</summary>
     /// <param name="overdueNanos">Time for which the job must have been due.</param>
     /// <returns>Null if no job of these repositories is due.</returns>
     public async ReactorTask<(SeriesRecord Series, JobKind Kind)?> TakeAsync(List<ulong> repos, SeenWorker worker,
@@ -117,7 +116,7 @@ internal sealed class JobQueue(MonFacts facts, SeriesTargets targets)
         HashSet<ulong> tidied = [.. heads.Where(one => one.Lane is Lane.Tidy).Select(one => one.Class.Repo)
             .Where(repo => facts.JobPauses.FailureOf(repo) is { Series.Job: not JobKind.Tidy })];
         return heads.Where(one => one.Lane is Lane.Tidy || !tidied.Contains(one.Class.Repo))
-            .OrderBy(one => worker.CountOf(one.Class)).ThenBy(one => one.Class.IsAwaited ? 0 : 1)
+            .OrderBy(one => worker.CountOf(one.Class, one.Lane is Lane.Long)).ThenBy(one => one.Class.IsAwaited ? 0 : 1)
             .ThenBy(one => one, ByTime).FirstOrDefault();
     }
 

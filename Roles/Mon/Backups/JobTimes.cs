@@ -37,7 +37,11 @@ internal sealed class JobTimes(MonFacts facts, SeriesTargets targets)
         if (series.Role is SeriesRole.Demoting || series.Waiting.Any(held => held.Asked)) { return 0; }
         if (targets.RulesOf(series) is not { EveryMs: var every }) { return null; }
         if (series.Waiting.Count > 0) { return 0; }
-        if ((targets.WhyUnfinished(series) ?? targets.WhyNoRoom(series)) is not null) { return null; }
+        if ((targets.WhyUnfinished(series) ?? targets.WhyNoRoom(series)) is not null)
+        {
+            // A change of a member does not touch the series of its group, so the queue has to look again.
+            return series.Group == 0 ? null : Times.FirstPauseNanos / Units.NanosPerMilli;
+        }
         if (series.State.Manifest.Length == 0 || series.State.NeedsRepair) { return 0; }
         // Once in a period, or a manager could push the older backups out of the retention.
         if (Math.Abs(wallMillis - series.KeysMs) >= every && targets.HasNewKeys(series)) { return 0; }

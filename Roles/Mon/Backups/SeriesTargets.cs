@@ -81,9 +81,9 @@ internal sealed class SeriesTargets(MonFacts facts)
             ? UnfinishedText.Of(Map, image) : null;
 
     /// <summary>A new snapshot in a full pool stops the overwrites that still work. So a plan takes one only to
-    /// replace its base, whose space then returns.</summary>
+    /// replace one that it holds, whose space then returns.</summary>
     /// <returns>The reason why a plan must take none; null if it may.</returns>
-    public string? WhyNoRoom(SeriesRecord series) => series.Role is SeriesRole.Primary
+    public string? WhyNoRoom(SeriesRecord series) => series is { Role: SeriesRole.Primary, Waiting.Count: 0 }
         && ImagesOf(series).Select(WhyFull).FirstOrDefault(why => why is not null) is { } full
         && series.Base?.Images.All(id => Map.Snapshots.Find(new ImageId(id), series.Base.Id) is not null) is not true
             ? $"{full}; a snapshot would stop overwrites, too, so free some space first" : null;

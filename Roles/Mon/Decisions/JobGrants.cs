@@ -63,12 +63,13 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
         {
             facts.JobPauses.NoteRepoWorks(series.Repo);
         }
-        JobProgress progress = (worker.Jobs[series.Id] = JobOf(series)).Progress;
+        JobClass granted = facts.Workers.JobOf(series, nowNanos)?.Class ?? queue.ClassOf(series);
+        JobProgress progress = (worker.Jobs[series.Id] = JobOf(series, granted)).Progress;
         (progress.DoneBytes, progress.TotalBytes) = (listed.DoneBytes, listed.TotalBytes);
         progress.LeftSeconds = listed.LeftSeconds;
     }
 
-    private RunningJob JobOf(SeriesRecord series) => new(series.Job, queue.ClassOf(series),
+    private RunningJob JobOf(SeriesRecord series, JobClass of) => new(series.Job, of,
         series.Job is JobKind.Mirror or JobKind.Tidy ? 0 : targets.PlanOf(series)?.Id ?? 0,
         queue.IsLong(series, series.Job), new JobProgress { Series = series.Id, Turn = series.Turn });
 
@@ -94,7 +95,7 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
         series.VerifyAsked = false;
         series.Planned |= targets.RulesOf(series) is not null;
         changes.Put(series);
-        worker.Jobs[series.Id] = JobOf(series);
+        worker.Jobs[series.Id] = JobOf(series, queue.ClassOf(series));
         if (kind is JobKind.Mirror) { facts.JobPauses.NoteCycle(series, now.Nanos); }
         return _views.OrderOf(series, now);
     }

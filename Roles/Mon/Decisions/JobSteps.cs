@@ -126,6 +126,7 @@ internal sealed class JobSteps(MonFacts facts, SeriesTargets targets, MirrorStep
         series.Trouble = step.Text.Length > 0 ? WorkerInput.Cut(step.Text) : "its last job has failed";
         (series.TroubleKind, series.TroubleOfRepo, series.Worker) = (series.Job, step.OfRepo, ByteString.Empty);
         series.LacksRoom = step.LacksRoom;
+        SeriesReset.DropWaiting(series, held => held.Id == step.Unreadable);
         facts.JobPauses.Lengthen(series, nowNanos);
         if (step.OfRepo) { facts.JobPauses.NoteRepoFails(series, nowNanos); }
         MonChanges changes = new(facts.Store);

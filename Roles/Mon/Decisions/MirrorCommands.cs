@@ -241,6 +241,7 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
     {
         SeriesReset.ClearTrouble(series);
         facts.JobPauses.Hurry(series.Id);
+        if (request.Change is MirrorChange.Hurry) { facts.JobPauses.AwaitCycle(series); }
         if (!series.Equals(Table.Series.GetValueOrDefault(series.Id))) { Put(series); }
         SeriesStatus status = new SeriesViews(facts, _targets).StatusOf(series, now);
         ControlReply reply = new() { SeriesListResult = new() { Series = { status } } };

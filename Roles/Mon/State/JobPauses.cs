@@ -15,13 +15,13 @@ internal sealed class JobPauses(MonFacts facts)
 {
     private readonly SortedDictionary<ulong, Pauses> _series = [];
     private readonly SortedDictionary<ulong, (ulong Series, long Nanos)> _failures = []; // the last, by repository
-    private readonly SortedSet<ulong> _hurried = []; // until their next cycle
 
     /// <param name="Version">Of the repository. New credentials end all pauses.</param>
     private sealed record Pauses(ulong Version)
     {
         public (long Length, long End)[] OfKind { get; } = new (long, long)[(int)JobKind.Mirror + 1];
         public long? CycleNanos { get; set; }
+        public bool IsCycleAwaited { get; set; }
 
         /// <summary>Jobs of each kind in a row whose worker has fallen silent.</summary>
         public int[] Silences { get; } = new int[(int)JobKind.Mirror + 1];
@@ -34,20 +34,14 @@ internal sealed class JobPauses(MonFacts facts)
     {
         _series.Clear();
         _failures.Clear();
-        _hurried.Clear();
     }
 
     /// <summary>Ends the pauses of a series. The next cycle of a mirror is due at once, even if one runs.</summary>
     public void Hurry(ulong series)
     {
         _ = _series.Remove(series);
-        _ = _hurried.Add(series);
         Table.Touch(series);
     }
-
-    /// <summary>True if a command has asked for the next cycle of a standby.</summary>
-    public bool IsCycleAwaited(SeriesRecord series) =>
-        series.Role is SeriesRole.Standby && _hurried.Contains(series.Id);
 
     /// <returns>The time before which no such job is granted; null = there is none.</returns>
     public long? EndOf(SeriesRecord series, JobKind kind) =>
@@ -56,11 +50,13 @@ internal sealed class JobPauses(MonFacts facts)
     /// <returns>The time at which the last cycle was granted; null = the next is due.</returns>
     public long? CycleOf(SeriesRecord series) => Find(series)?.CycleNanos;
 
-    public void NoteCycle(SeriesRecord series, long nowNanos)
-    {
-        Of(series).CycleNanos = nowNanos;
-        _ = _hurried.Remove(series.Id);
-    }
+    public void NoteCycle(SeriesRecord series, long nowNanos) =>
+        (Of(series).CycleNanos, Of(series).IsCycleAwaited) = (nowNanos, false);
+
+    /// <summary>Notes that a promotion waits for the next cycle.</summary>
+    public void AwaitCycle(SeriesRecord series) => Of(series).IsCycleAwaited = series.Role is SeriesRole.Standby;
+
+    public bool IsCycleAwaited(SeriesRecord series) => Find(series) is { IsCycleAwaited: true };
 
     /// <summary>Begins a pause for the kind of the newest job, twice as long as the one before.</summary>
     public void Lengthen(SeriesRecord series, long nowNanos)
@@ -106,12 +102,10 @@ internal sealed class JobPauses(MonFacts facts)
     /// <summary>Forgets the series that are gone.</summary>
     public async ReactorTask PruneAsync()
     {
-        foreach (ulong id in _series.Keys.Concat(_hurried).ToList())
+        foreach (ulong id in _series.Keys.ToList())
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            if (Table.Series.ContainsKey(id)) { continue; }
-            _ = _series.Remove(id);
-            _ = _hurried.Remove(id);
+            if (!Table.Series.ContainsKey(id)) { _ = _series.Remove(id); }
         }
     }
 

@@ -18,14 +18,14 @@ internal sealed record SeenWorker(Guid Instance, string Host, int MaxJobs, long 
     public bool Serves(RepoRecord repo) =>
         repo.Host.Length == 0 || repo.Host.Equals(Host, StringComparison.OrdinalIgnoreCase);
 
-    public int CountOf(JobClass of) => Jobs.Values.Count(job => job.Class == of);
+    public int CountOf(JobClass of, bool isLong) => Jobs.Values.Count(job => job.Class == of && job.IsLong == isLong);
 
     /// <summary>True if a free place may go to such a job. Long jobs get half of the places. A class leaves a quarter
     /// of all places, and of that half, to the others.</summary>
     public bool Admits(JobClass of, bool isLong)
     {
-        int half = Math.Max(1, MaxJobs / 2);
-        return CountOf(of) < MaxJobs - (MaxJobs / 4) && (!isLong || (Jobs.Values.Count(job => job.IsLong) < half
-            && Jobs.Values.Count(job => job.IsLong && job.Class == of) < half - (half / 4)));
+        int half = Math.Max(1, MaxJobs / 2), ownLong = CountOf(of, isLong: true);
+        return ownLong + CountOf(of, isLong: false) < MaxJobs - (MaxJobs / 4)
+            && (!isLong || (Jobs.Values.Count(job => job.IsLong) < half && ownLong < half - (half / 4)));
     }
 }

@@ -39,6 +39,11 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
             if (_folder is not null) { await _folder.Files.AbandonAsync(); }
             if (error is StoreException || job.Meter.IsStopped || !MustFinish(held)) { throw; }
             // Each attempt would read the same snapshot, which may have lost blocks for good.
+            if (!HasCheckpoint(held) && _members.Exists(one => one.Source.Port.HasMetDamage))
+            {
+                job.Unreadable = held.Id;
+                throw;
+            }
             SnapshotStatus? snapshot = await job.Images.SnapshotAsync(held, held.Images[0]);
             throw new OperatorException(error.Code, $"{error.Message}; to go on with a new snapshot, run "
                 + $"'fastblock snap rm {job.Context.Mon.Map.FullName(snapshot!.Record)} --force'")
@@ -49,6 +54,9 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
     /// <summary>True for snapshots that were asked for, or are partly uploaded. Others are replaced.</summary>
     private bool MustFinish(HeldSnapshots held) => held.Asked
         || (held.Id == _checkpoint?.Checkpoint.Snapshot && !Sabotage.Is(SabotageKind.CheckpointOfOtherSnapshot));
+
+    private bool HasCheckpoint(HeldSnapshots held) => held.Id == _checkpoint?.Checkpoint.Snapshot
+        || _folder?.Files.Listing.OfKind(RepoFileKind.Checkpoint).Exists(file => file.Turn == job.Turn) is true;
 
     private async ReactorTask<HeldSnapshots> ChooseSnapshotsAsync()
     {

@@ -22,7 +22,14 @@ internal sealed class Job(WorkerContext context, JobOrder order)
 
     public ulong Turn { get; } = order.Series.Turn;
 
-    public WorkMeter Meter { get; } = new(context.Reactor);
+    public WorkMeter Meter { get; } = new(context.Reactor)
+    {
+        // A change of sides may wait for the other jobs, with its guests stopped.
+        DefaultPace = order.Series.Role is SeriesRole.Primary && context.BusyHost is { } pace ? pace.PayAsync : null,
+    };
+
+    /// <summary>Waiting snapshots that the monitors are to drop when the job has failed; 0 = none.</summary>
+    public ulong Unreadable { get; set; }
 
     public JobImages Images { get; } = new(context);
 

@@ -122,10 +122,9 @@ internal sealed class JobRunner(WorkerContext context)
         if (error is StoreException) { _repos.Doubt(job.Order.Repo); }
         string text = error.Message[..Math.Min(error.Message.Length, MaxTroubleChars)];
         bool lacksRoom = error is StoreException { Fault: StoreFault.Full } or { Reason: ErrorCode.QuotaExceeded };
-        _ = await context.Calls.TryAsync(job.RequestOf(new()
-        {
-            Failed = new JobFailed { Text = text, OfRepo = error is StoreException, LacksRoom = lacksRoom },
-        }));
+        JobFailed failed =
+            new() { Text = text, OfRepo = error is StoreException, LacksRoom = lacksRoom, Unreadable = job.Unreadable };
+        _ = await context.Calls.TryAsync(job.RequestOf(new() { Failed = failed }));
     }
 
     private void Wake()

@@ -39,7 +39,7 @@ internal sealed class VerifyJob(Job job, Repository repo, OwnFolder folder)
             job.Order.Rules?.EveryMs / 2 ?? long.MaxValue);
         foreach ((ulong member, long sizeBytes) in _verifier.Members.Where(one => one.Key >= cursor.Member))
         {
-            if (cursor.Member != member) { (cursor.Zone, cursor.Turn, cursor.Block) = (0, 0, 0); }
+            if (cursor.Member != member) { (cursor.Zone, cursor.Turn, cursor.Block, cursor.LastTurn) = (0, 0, 0, 0); }
             cursor.Member = member;
             SnapshotComparer? comparer = await ComparerOfAsync(member);
             for (; cursor.Zone < repo.Options.ZonesOf(sizeBytes); cursor.Zone++)
@@ -47,10 +47,10 @@ internal sealed class VerifyJob(Job job, Repository repo, OwnFolder folder)
                 if (_verifier.IsTimeUp) { return false; }
                 // The time counts from the first zone on, so that each slice advances.
                 _verifier.DeadlineNanos ??= repo.Reactor.NowNanos + (millis * Units.NanosPerMilli);
-                ZonePlace from = new(cursor.Turn, cursor.Block);
+                ZonePlace from = new(cursor.Turn, cursor.Block, cursor.LastTurn);
                 ZonePlace? next = await (comparer?.CheckAsync(_verifier, cursor.Zone, from)
                     ?? _verifier.CheckAsync(member, cursor.Zone, from));
-                (cursor.Turn, cursor.Block) = next ?? default;
+                (cursor.Turn, cursor.Block, cursor.LastTurn) = next ?? default;
                 _differs |= comparer is { Differs: true };
                 if (next is not null) { return false; }
             }

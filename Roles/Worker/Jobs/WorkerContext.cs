@@ -23,6 +23,9 @@ internal sealed record WorkerContext(MonClient Mon, OsdLinks Links, Log Log, Fun
 
     public int MaxJobs { get; init; } = 16;
 
+    /// <summary>Null = the load of the host does not count.</summary>
+    public BusyHostPace? BusyHost { get; init; }
+
     public RepoOptions Repos { get; init; } = new();
 
     public long PollNanos { get; init; } = Units.NanosPerSecond;

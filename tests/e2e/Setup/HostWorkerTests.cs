@@ -28,6 +28,8 @@ public sealed class HostWorkerTests
         string[] stat = File.ReadAllText($"/proc/{first.Pid}/stat").Split(' ');
         Assert.InRange(int.Parse(stat[18], CultureInfo.InvariantCulture), 10, 19); // the nice value
         Assert.Equal("3", stat[40]); // SCHED_BATCH
+        string group = $"/proc/{first.Pid}/autogroup";
+        if (File.Exists(group)) { Assert.EndsWith("nice 10\n", File.ReadAllText(group), StringComparison.Ordinal); }
 
         _ = host.Do("worker", "disable").Ok();
         Assert.False(ChildProcess.IsAlive(first));

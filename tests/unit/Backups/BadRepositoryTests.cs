@@ -100,6 +100,23 @@ public sealed class BadRepositoryTests
     }
 
     [Fact]
+    public void A_verification_ends_in_a_zone_that_gains_layers_faster_than_it_reads()
+    {
+        SeriesBench bench = new(isEncrypted: false, zoneBlocks: 64, frameBlocks: 4);
+        bench.Image.Resize(64 * Units.BlockBytes);
+        Assert.Null(BackUpAndSlice(BackUpAndSlice(default)!.Value));
+
+        ZonePlace? BackUpAndSlice(ZonePlace from)
+        {
+            bench.Write(0, bench.Image.SizeBytes);
+            bench.BackUp();
+            BackupVerifier verifier = new(bench.Repo, bench.Folder, new(bench.Repo.Reactor)) { DeadlineNanos = 0 };
+            bench.Run(verifier.OpenAsync(bench.Catalog.Backups));
+            return bench.Run(verifier.CheckAsync(SeriesBench.Member, 0, from));
+        }
+    }
+
+    [Fact]
     public void A_series_can_be_removed_from_a_store_without_a_free_byte()
     {
         SeriesBench bench = WithBackups(isEncrypted: false).Bench;

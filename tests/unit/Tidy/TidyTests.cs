@@ -42,6 +42,7 @@ public sealed class TidyTests
         ("Native/Linux/ChildProcess.cs", "starts processes"),
         ("Native/Reactor/BlockingCall.cs", "makes system calls that block"),
         ("Native/Reactor/ReactorThread.cs", "is the thread of a reactor"),
+        ("Native/Linux/Niceness.cs", "repeats a refused call before a worker starts its reactor"),
         ("Net/Transport/Secure/HandshakeWorker.cs", "is the thread for handshakes"),
         ("Net/Transport/Tcp/TcpListener.cs", "waits for a port, while a server starts"),
         ("Net/Transport/Tcp/TcpTrunks.cs", "draws tickets for real sockets"),

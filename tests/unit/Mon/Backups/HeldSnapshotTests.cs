@@ -137,9 +137,18 @@ public sealed class HeldSnapshotTests : SeriesFixture
         SetFull(false);
         Tend(Hour);
         _ = Back(Next());
+    }
 
-        void SetFull(bool isFull) =>
-            Store(changes => changes.Put(Mon.Map.Pools.Single() with { MaxUsedBytes = Units.GiB, IsFull = isFull }));
+    [Fact]
+    public void In_a_full_pool_the_snapshot_of_a_failed_job_is_replaced()
+    {
+        Ok(Plan());
+        JobOrder failed = Next();
+        _ = Take(SnapshotOf(failed));
+        Fail(failed);
+        SetFull(true);
+        Tend(Minute);
+        Assert.Equal([Take(SnapshotOf(Next()))], Of(A).Live);
     }
 
     [Fact]
@@ -229,6 +238,9 @@ public sealed class HeldSnapshotTests : SeriesFixture
     [Fact]
     public void A_series_that_survives_a_restore_is_noticed() =>
         Catches(SabotageKind.SeriesSurvivesRestore, () => A_store_that_goes_back_in_time_begins_new_folders("restore"));
+
+    private void SetFull(bool isFull) =>
+        Store(changes => changes.Put(Mon.Map.Pools.Single() with { MaxUsedBytes = Units.GiB, IsFull = isFull }));
 
     private void Restore()
     {

@@ -41,6 +41,19 @@ public sealed class JobOrderTests : SeriesFixture
     }
 
     [Fact]
+    public void A_group_is_backed_up_soon_after_its_member_is_finished()
+    {
+        ulong group = NewGroup(A, B);
+        Store(changes => changes.Put(Image(B) with { Unfinished = new() { Kind = UnfinishedKind.Rollback } }));
+        Ok(Plan(0, group));
+        Tend(5000);
+        Assert.Empty(Poll().Jobs);
+        Store(changes => changes.Put(Image(B) with { Unfinished = null }));
+        Tend(5000);
+        Next();
+    }
+
+    [Fact]
     public void Health_reports_a_verification_that_fails()
     {
         Ok(Plan());

@@ -18,7 +18,7 @@ public sealed class JobShareTests : MirrorFixture
     }
 
     [Fact]
-    public void Increments_leave_places_to_another_plan_and_it_needs_not_be_the_most_overdue()
+    public void Increments_leave_places_to_another_plan_and_it_need_not_be_the_most_overdue()
     {
         MakeBacklog();
         JobOrder[] slow = [.. Poll().Jobs];
@@ -26,6 +26,25 @@ public sealed class JobShareTests : MirrorFixture
         ulong image = Table.Series.Values.First(one => one.Worker.IsEmpty).Image;
         Ok(Plan(image));
         Assert.Equal(image, Poll(running: slow[..5]).Jobs[0].Series.Image);
+    }
+
+    [Fact]
+    public void Backups_that_were_asked_for_count_with_their_plan()
+    {
+        MakeBacklog();
+        JobOrder[] slow = [.. Poll().Jobs];
+        ulong queued = Table.Series.Values.First(one => one.Worker.IsEmpty).Id;
+        _ = Take(new ControlRequest { SeriesSnapshot = new() { Series = queued } });
+        Assert.Empty(Poll(running: slow).Jobs);
+    }
+
+    [Fact]
+    public void The_first_copies_of_new_mirrors_stay_in_their_class()
+    {
+        for (ulong i = 1; i <= 5; i++) { Ok(Mirror(MirrorChange.Add, edit: one => one.Follow.Lineage = i)); }
+        JobOrder[] first = [.. Poll().Jobs];
+        Ok(Standby(first[0], member: 1));
+        Assert.Equal((3, 0), (first.Length, Poll(running: first).Jobs.Count));
     }
 
     [Fact]
@@ -42,6 +61,7 @@ public sealed class JobShareTests : MirrorFixture
     {
         MakeBacklog();
         Ok(Mirror(MirrorChange.Add, edit: one => one.Follow.Lineage = 8));
+        Ok(Mirror(MirrorChange.Hurry, edit: one => one.Series = Table.Series.Keys.Last()));
         JobOrder cycle = Assert.Single(Poll(most: 1).Jobs);
         Assert.Equal(JobKind.Mirror, cycle.Kind);
         Ok(Done(cycle));
