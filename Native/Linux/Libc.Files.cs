@@ -69,6 +69,9 @@ internal static unsafe partial class Libc
     public static partial int stat(string path, out FileStatus status);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial sbyte* realpath(string path, sbyte* resolved);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int lstat(string path, out FileStatus status);
 
     [LibraryImport("libc", SetLastError = true)]

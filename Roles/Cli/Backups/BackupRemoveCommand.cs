@@ -57,8 +57,21 @@ internal sealed class BackupRemoveCommand(ClusterSession session, Repository rep
         SeriesHead head = await FindAsync(spec, id);
         SeriesStatus? own =
             (await BackupQueries.SeriesAsync(session, new() { Folder = $"{head.Folder}" })).FirstOrDefault();
+        if (own is not null) { await RequireLiveAsync(own); }
         await (spec?.Snapshot is null ? RemoveAllAsync(head, own) : RemoveOneAsync(head, own, spec));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Refuses a copy of the repository. Its series have the ids of the live ones, on which the cluster would
+    /// act.</summary>
+    private async ReactorTask RequireLiveAsync(SeriesStatus own)
+    {
+        session.RenewTimeout();
+        RepoAccess live = await RepoSession.AccessAsync(session, own.Repo);
+        string location = ObjectStores.LocationOf(live);
+        if (location == ObjectStores.LocationOf(repo.Access) && live.Endpoint == repo.Access.Endpoint) { return; }
+        throw new OperatorException(ExitCode.WrongState, "nothing was removed: the cluster writes this series to "
+            + $"{location}, and the file names another place, which may be a copy: give --repo {own.Repo}");
     }
 
     /// <summary>Finds a series by its present name. That of a member, or a former one, could mean more than the
@@ -67,12 +80,19 @@ internal sealed class BackupRemoveCommand(ClusterSession session, Repository rep
     {
         string name = $"{spec?.Live}";
         List<SeriesHead> heads = id is null ? await SeriesIndex.FindAsync(repo, name) : [];
-        foreach (SeriesFolder folder in id is null ? [] : await SeriesIndex.FoldersAsync(repo))
+        List<SeriesFolder> folders = id is null ? [] : await SeriesIndex.FoldersAsync(repo);
+        if (id is not null && !folders.Exists(one => one.Id == id)) { folders = await SeriesIndex.IndexedAsync(repo); }
+        foreach (SeriesFolder folder in folders)
         {
             if (folder.Id == id) { heads.Add(await SeriesHead.ReadAsync(repo, folder)); }
         }
         List<SeriesHead> meant = heads.FindAll(head => spec is null || (head.Catalog.Name == name
             && (spec.Snapshot is null || head.Listed.Exists(entry => entry.Name == spec.Snapshot))));
+        // A series that has lost its catalog, and so its name, may be the very one that is to go.
+        if (meant.Count > 0 && spec is { Snapshot: null })
+        {
+            meant.AddRange(heads.Where(head => head.Catalog.Name.Length == 0));
+        }
         if (meant.Count > 0) { return meant.Count == 1 ? meant[0] : throw BackupChooser.Ambiguous(name, meant); }
         throw new OperatorException(ExitCode.NotFound, heads.Find(head => head.Catalog.Name != name) is { } other
             ? $"nothing was removed: series {other.Folder.IdText} " + (other.Catalog.Name.Length > 0

@@ -21,13 +21,18 @@ internal sealed record FoundSeries(SeriesHead Head)
     /// <summary>True if a manifest is newer than the catalog.</summary>
     public bool HasUnlisted { get; private init; }
 
+    /// <summary>True if the index of names lists it, which happens just before its first catalog is written.</summary>
+    public bool IsIndexed { get; init; }
+
     public string Id => Head.Folder.IdText;
 
     public string Name => Head.Catalog.Name.Length > 0 ? Head.Catalog.Name : "?";
 
     /// <summary>The fault of the catalog; null = none.</summary>
-    public string? Damage =>
-        Head.Damage?.Message ?? (Head is { File: null, Catalog.Backups.Count: > 0 } ? "its catalog is missing" : null);
+    public string? Damage => Head.Damage?.Message ?? (Head.File is not null ? null
+        : Head.Catalog.Backups.Count > 0 ? "its catalog is missing"
+        : IsIndexed ? $"all its backups are lost: put its files back, or run 'fastblock backup rm --all --series {Id}'"
+        : null);
 
     public string State => Damage is { } damage ? $"damaged: {damage}"
         : Head.IsRemoved ? $"partly removed: run 'fastblock backup rm --all --series {Id}'"
@@ -37,6 +42,7 @@ internal sealed record FoundSeries(SeriesHead Head)
 
     /// <summary>The reason why the list of backups may be wrong; null = none.</summary>
     public string? Doubt => Damage is null ? (HasUnlisted ? $"series {Id} of '{Name}': {Unlisted}" : null)
+        : Head.Catalog.Backups.Count == 0 ? $"series {Id} is damaged: {Damage}"
         : $"series {Id} is damaged: {Damage}; its backups are listed from their manifests: check them with 'fastblock "
             + "backup verify', and restore one by its name";
 
@@ -46,7 +52,9 @@ internal sealed record FoundSeries(SeriesHead Head)
         (string filter, ulong? id) = (BackupCommand.FilterOf(parsed), RepoArguments.SeriesOf(parsed));
         bool isName = filter.Contains('/', StringComparison.Ordinal), hasAny = false;
         List<SeriesFolder> folders = isName ? (await SeriesIndex.FindAsync(repo, filter)).ConvertAll(one => one.Folder)
-            : await SeriesIndex.FoldersAsync(repo);
+            : await SeriesIndex.IndexedAsync(repo);
+        HashSet<SeriesFolder> indexed = [.. folders];
+        if (!isName) { folders = [.. (await SeriesIndex.FoldersAsync(repo)).Union(folders)]; }
         await Pipeline.RunAsync(folders.Where(one => id is null || one.Id == id), AtOnce, one => ReadAsync(repo, one),
             series =>
             {
@@ -54,7 +62,7 @@ internal sealed record FoundSeries(SeriesHead Head)
                     || series.Head.Names.Any(name => name.Split('/')[0] == filter)))
                 {
                     hasAny = true;
-                    visit(series);
+                    visit(series with { IsIndexed = indexed.Contains(series.Head.Folder) });
                 }
                 return ReactorTask.Completed;
             });

@@ -19,8 +19,10 @@ internal static class RepoFolder
     /// <summary>The folders that the worker's unit hides, or makes read-only.</summary>
     private static readonly string[] Closed = ["/home", "/root", "/tmp", "/var/tmp", "/usr", "/boot", "/etc"];
 
+    /// <summary>True if a path lies in a folder by its text, or through links. Neither has to exist.</summary>
     public static bool IsIn(string path, string folder) =>
-        $"{path}/".StartsWith($"{folder}/", StringComparison.Ordinal);
+        $"{WithoutLinks(path)}/".StartsWith($"{WithoutLinks(folder)}/", StringComparison.Ordinal)
+        || $"{path}/".StartsWith($"{folder}/", StringComparison.Ordinal);
 
     /// <summary>Makes the folder, but not its parent, which may be a missing mount. Root gives an empty one to the
     /// worker's user.</summary>
@@ -64,6 +66,17 @@ internal static class RepoFolder
     /// <summary>True if the folder is on no network file system.</summary>
     public static bool IsLocal(string folder) =>
         IsOnRoot(folder) || new DriveInfo(folder).DriveType is DriveType.Fixed or DriveType.Ram or DriveType.Removable;
+
+    private static unsafe string WithoutLinks(string path)
+    {
+        const int MaxPathBytes = 4096;
+        sbyte* real = stackalloc sbyte[MaxPathBytes];
+        for (string? at = path; at is not null; at = Path.GetDirectoryName(at))
+        {
+            if (Libc.realpath(at, real) is not null) { return Path.Join(new string(real), path[at.Length..]); }
+        }
+        return path;
+    }
 
     private static FileStatus StatusOf(string path) => Libc.stat(path, out FileStatus status) == 0 ? status
         : throw OperatorException.FromErrno(Libc.LastErrno, $"the folder {path} cannot be read");

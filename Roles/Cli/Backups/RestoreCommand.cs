@@ -77,7 +77,13 @@ internal sealed class RestoreCommand(CopyRun run, ChosenBackup backup, ImageSpec
             foreach (RestoredImage image in open) { await image.FillAsync(meter, run.Parsed.GetValue(SkipDamaged)); }
         }
         if (backup.Member is null) { await JoinAsync(group, open); }
-        foreach (RestoredImage image in open) { await image.FinishAsync(); }
+        // A repeated command skips finished members, and would not report their losses.
+        open = [.. open.OrderBy(one => one.LostBytes)];
+        foreach (RestoredImage image in open)
+        {
+            if (image.LostBytes > 0 && image != open[^1]) { Notice.Tell(image.Text); }
+            await image.FinishAsync();
+        }
         run.Aftermath = "";
         Print(all);
         return all.Sum(one => one.LostBytes) is > 0 and long lost ? throw new OperatorException(ExitCode.Failed,

@@ -37,20 +37,21 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
 
     private async ReactorTask<ExitCode> RunAsync()
     {
-        (List<SeriesFolder> folders, long totalBytes) = ([], 0);
+        (List<(SeriesFolder, bool IsIndexed)> folders, long totalBytes) = ([], 0);
         if (await RepoIdentity.FindDamageAsync(repo) is { } lost) { _faults.Add(new Fault("", "", "", lost)); }
-        await FoundSeries.VisitAsync(repo, parsed, one => folders.Add(one.Head.Folder));
-        foreach (SeriesFolder folder in ProgressLine.IsWanted(parsed) ? folders : [])
+        await FoundSeries.VisitAsync(repo, parsed, one => folders.Add((one.Head.Folder, one.IsIndexed)));
+        foreach ((SeriesFolder folder, _) in ProgressLine.IsWanted(parsed) ? folders : [])
         {
             totalBytes += (await SeriesFiles.ListAsync(repo, folder, RepoFileKind.Pack)).TotalBytes;
         }
         using (new TimedProgress(parsed, repo.Reactor, totalBytes,
             () => _readBytes + (_verifier?.DownloadedBytes ?? 0)))
         {
-            foreach (SeriesFolder folder in folders)
+            foreach ((SeriesFolder folder, bool isIndexed) in folders)
             {
                 // Backups of the first listing may have expired by now.
-                if (await FoundSeries.ReadAsync(repo, folder) is { } series) { await CheckAsync(series); }
+                if (await FoundSeries.ReadAsync(repo, folder) is not { } series) { continue; }
+                await CheckAsync(series with { IsIndexed = isIndexed });
             }
         }
         if (_backups == 0 && _faults.Count == 0)
@@ -70,19 +71,16 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
         List<CatalogEntry> entries = series.Head.Listed;
         if (series.HasUnlisted) { Notice.Tell(series.Doubt); }
         bool wasSound = !series.HasUnlisted && series.Damage is null && entries.TrueForAll(CatalogEntries.IsSound);
-        List<BackupPin> pins = entries.ConvertAll(entry => new BackupPin(repo, series.Head.Folder, entry,
-            _ => TellOnce("backups cannot be pinned, so one that expires meanwhile will seem damaged")));
-        pins.ForEach(pin => pin.Start());
+        BackupPin pin = new(repo, series.Head.Folder, entries,
+            _ => TellOnce("backups cannot be pinned, so one that expires meanwhile will seem damaged"));
+        pin.Start();
         _verifier = new(repo, series.Head.Folder, _meter) { OnDamage = damage => TellOnce(damage.Message) };
         try
         {
             await _verifier.OpenAsync(entries);
             await _verifier.CheckAllAsync();
         }
-        finally
-        {
-            foreach (BackupPin pin in pins) { await pin.EndAsync(); }
-        }
+        finally { await pin.EndAsync(); }
         _faults.AddRange(FaultsOf(series, _verifier).Take(MaxNamed - _faults.Count));
         int damaged = entries.Count(entry => !CatalogEntries.IsSound(entry));
         (_backups, _damaged) = (_backups + entries.Count, _damaged + damaged);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -8,13 +9,13 @@ using Fastblock.Roles.Client.Backups.Stores;
 
 namespace Fastblock.Roles.Client.Backups;
 
-/// <summary>Keeps a backup from being deleted while it is read, also after it has expired. A pin that is left behind
-/// ends by itself.</summary>
+/// <summary>Keeps backups from being deleted while they are read, also after they have expired. A pin that is left
+/// behind ends by itself.</summary>
 /// <param name="onFailure">Called once if a pin cannot be written. Reading may go on at the risk of an error.</param>
-internal sealed class BackupPin(Repository repo, SeriesFolder folder, CatalogEntry backup,
+internal sealed class BackupPin(Repository repo, SeriesFolder folder, IReadOnlyList<CatalogEntry> backups,
     Action<StoreException> onFailure)
 {
-    private const int RenewalsPerGrace = 6;
+    private const int RenewalsPerGrace = 6, AtOnce = 16;
 
     /// <summary>The pins of one grace time. If each replaced the last, a listing that runs meanwhile could miss both.
     /// </summary>
@@ -22,7 +23,7 @@ internal sealed class BackupPin(Repository repo, SeriesFolder folder, CatalogEnt
     private CallbackTimer? _timer;
     private bool _hasFailed;
 
-    /// <summary>Begins with a backup that was listed just now. It stays for the grace time anyway, so a short read
+    /// <summary>Begins with backups that were listed just now. They stay for the grace time anyway, so a short read
     /// writes no pin.</summary>
     public void Start()
     {
@@ -45,11 +46,14 @@ internal sealed class BackupPin(Repository repo, SeriesFolder folder, CatalogEnt
 
     private async ReactorTask RenewAsync()
     {
-        string path = folder.PathOf(repo.NewName(RepoFileKind.Pin, backup.Manifest.Turn));
         try
         {
-            await repo.Store.PutAsync(path, []);
-            _paths.Enqueue(path);
+            await Pipeline.RunAsync(backups.TakeWhile(_ => _timer is not null), AtOnce, async backup =>
+            {
+                string path = folder.PathOf(repo.NewName(RepoFileKind.Pin, backup.Manifest.Turn));
+                await repo.Store.PutAsync(path, []);
+                _paths.Enqueue(path);
+            });
             await DeleteOldAsync();
         }
         catch (StoreException error)
@@ -62,10 +66,9 @@ internal sealed class BackupPin(Repository repo, SeriesFolder folder, CatalogEnt
 
     private async ReactorTask DeleteOldAsync()
     {
-        while (_paths.Count > (_timer is null ? 0 : RenewalsPerGrace))
-        {
-            try { await repo.Store.DeleteAsync(_paths.Dequeue()); }
-            catch (StoreException) { } // a worker deletes it when it has ended
-        }
+        List<string> old = [];
+        while (_paths.Count > (_timer is null ? 0 : RenewalsPerGrace * backups.Count)) { old.Add(_paths.Dequeue()); }
+        try { await Pipeline.RunAsync(old, AtOnce, async path => await repo.Store.DeleteAsync(path)); }
+        catch (StoreException) { } // each further one might wait for a timeout, and workers delete pins that have ended
     }
 }

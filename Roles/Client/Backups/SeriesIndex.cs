@@ -12,12 +12,29 @@ namespace Fastblock.Roles.Client.Backups;
 /// image or group of that name, so that a search need not read every catalog.</summary>
 internal static class SeriesIndex
 {
-    private const int AtOnce = 16;
+    private const int AtOnce = 16, HashBytes = 16;
+    private const string Parent = "names";
 
     /// <summary>Lists the folders, sorted.</summary>
     /// <param name="lineage">0 = any.</param>
     public static ReactorTask<List<SeriesFolder>> FoldersAsync(Repository repo, ulong lineage = 0) =>
         ListAsync(repo, SeriesFolder.Parent, lineage == 0 ? "" : $"{lineage:x16}-");
+
+    /// <summary>Lists the folders that have had a backup, also lost ones. It takes a request for each name.</summary>
+    public static async ReactorTask<List<SeriesFolder>> IndexedAsync(Repository repo)
+    {
+        (List<string> hashes, List<SeriesFolder> folders) = ([], []);
+        await repo.ListAsync(Parent, "", entry =>
+        {
+            if (entry is { IsFolder: true, Name.Length: 2 * HashBytes } && entry.Name.All(char.IsAsciiHexDigitLower))
+            {
+                hashes.Add(entry.Name);
+            }
+        });
+        await Pipeline.RunAsync(hashes, AtOnce,
+            async hash => folders.AddRange(await ListAsync(repo, $"{Parent}/{hash}", "")));
+        return Sorted(folders.Distinct());
+    }
 
     /// <summary>Finds the series that have, or once had, an image or group of this name. Damaged ones are included,
     /// removed ones are not.</summary>
@@ -79,7 +96,7 @@ internal static class SeriesIndex
     }
 
     private static string PlaceOf(Repository repo, string name) =>
-        $"names/{Convert.ToHexStringLower(FileCipher.Derive(repo.Access, $"name {name}"), 0, 16)}";
+        $"{Parent}/{Convert.ToHexStringLower(FileCipher.Derive(repo.Access, $"name {name}"), 0, HashBytes)}";
 
     private static async ReactorTask<List<SeriesFolder>> ListAsync(Repository repo, string place, string prefix)
     {
@@ -88,6 +105,9 @@ internal static class SeriesIndex
         {
             if (SeriesFolder.Parse(entry.Name) is { } folder) { folders.Add(folder); }
         });
-        return [.. folders.OrderBy(folder => folder.ToString(), StringComparer.Ordinal)];
+        return Sorted(folders);
     }
+
+    private static List<SeriesFolder> Sorted(IEnumerable<SeriesFolder> folders) =>
+        [.. folders.OrderBy(folder => folder.ToString(), StringComparer.Ordinal)];
 }

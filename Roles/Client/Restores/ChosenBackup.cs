@@ -24,7 +24,7 @@ internal sealed record ChosenBackup(Repository Repo, SeriesHead Head, CatalogEnt
     /// <summary>Starts a pin, which the caller ends.</summary>
     public BackupPin Pin(Action<string> warn)
     {
-        BackupPin pin = new(Repo, Head.Folder, Entry,
+        BackupPin pin = new(Repo, Head.Folder, [Entry],
             error => warn($"backup {this} cannot be pinned, so reads fail if it expires: {error.Message}"));
         pin.Start();
         return pin;
@@ -36,6 +36,11 @@ internal sealed record ChosenBackup(Repository Repo, SeriesHead Head, CatalogEnt
     {
         // A volume goes on in a new folder after a promotion, or a restore of the monitors.
         List<SeriesHead> heads = (await LineageView.ReadAsync(Repo, Head.Folder.Lineage)).Heads;
+        // After a restore, or as a member of a group, it goes on in a new lineage, and only its name tells.
+        long endedMillis = heads.Max(head => (long?)head.Listed[^1].TakenMs) ?? Entry.TakenMs;
+        heads.AddRange((await SeriesIndex.FindAsync(Repo, $"{image.Pool}/{image.Name}"))
+            .Where(head => head.Listed.Count > 0 && head.Catalog.BeganMs > endedMillis)
+            .OrderBy(head => head.Catalog.BeganMs));
         foreach ((SeriesFolder folder, CatalogEntry later) in Head.Listed
             .Where(one => one.Manifest.Turn > Entry.Manifest.Turn).Select(one => (Head.Folder, one))
             .Concat(heads.Where(head => head.Folder != Head.Folder && head.Catalog.BeganMs > Entry.TakenMs)
@@ -44,7 +49,8 @@ internal sealed record ChosenBackup(Repository Repo, SeriesHead Head, CatalogEnt
             BackupManifest manifest;
             try { manifest = await Repo.ManifestAsync(folder, CatalogEntries.FileOf(later)); }
             catch (DamageException) { continue; }
-            if (manifest.Images.FirstOrDefault(one => one.Member == image.Member) is { Keys.Count: > 0 } found
+            if (manifest.Images.FirstOrDefault(one => folder.Lineage == Head.Folder.Lineage ? one.Member == image.Member
+                    : (one.Pool, one.Name) == (image.Pool, image.Name)) is { Keys.Count: > 0 } found
                 && (found.Cipher, found.KeyCheck) == (image.Cipher, image.KeyCheck))
             {
                 return found;

@@ -46,7 +46,7 @@ internal sealed class MirrorJob(Job job, Repository repo)
         JobDone done = new() { State = _state };
         if (isBehind)
         {
-            BackupPin pin = new(repo, head.Folder, newest,
+            BackupPin pin = new(repo, head.Folder, [newest],
                 error => job.Context.Log.Info($"the {job} cannot pin its backup: {error.Message}"));
             pin.Start();
             try { await ApplyAsync(head.Folder, newest, done); }

@@ -2,6 +2,9 @@ using System;
 using System.IO;
 using System.Linq;
 using System.Text.Json;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Backups.Format;
+using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -118,6 +121,12 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         Shell.Until("a new backup", () => Ask("backup status vol/idle")[0].GetProperty("backups").GetInt32() > 0);
         rig.Run("fastblock backup plan rm vol/idle; fastblock backup restore vol/idle vol/idle2 --repo idle");
         Same(rig, "idle2", "idle");
+
+        rig.Try("fastblock backup rm vol/idle --all --repo idle").Refused(2, "several series");
+        CommandResult found = rig.Try("fastblock backup verify --repo idle.repo");
+        Assert.Equal(1, found.Code);
+        string remedy = found.Output.Split('\'').Single(part => part.Contains("backup rm", StringComparison.Ordinal));
+        rig.Run($"{remedy} --repo idle; fastblock backup verify --repo idle.repo");
     }
 
     [Fact]
@@ -129,6 +138,7 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try("fastblock repo add x d").Refused(4, "holds a repository already");
         rig.Try("fastblock repo add x x --out missing/x.repo").Refused(1, "cannot be written");
         rig.Run("test ! -e x.repo; rmdir x");
+        rig.Try("mkdir z; ln -s z link; fastblock repo add z link --out z/z.repo").Refused(2, "beside the backups");
         // These are the states after a kill at each step.
         foreach (string undo in (string[])["fastblock repo rm d; rm d/repository", "fastblock repo rm d", ":"])
         {
@@ -150,6 +160,53 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         CommandResult found = rig.Try("rm moved/repository; fastblock backup verify --repo d.repo");
         Assert.Equal(1, found.Code);
         Assert.Matches("^the file 'repository' .*\nbackups: 2 sound", found.Output);
+    }
+
+    [Fact]
+    public void The_file_of_a_copy_removes_nothing_from_the_live_repository()
+    {
+        Begin("g");
+        string backup = BackUp("g");
+        rig.Run("cp -r g copy; sed 's,/g\"$,/copy\",' g.repo > copy.repo");
+        rig.Try($"fastblock backup rm {backup} --repo copy.repo").Refused(5, "may be a copy");
+        rig.Try("fastblock backup rm vol/g --all --repo copy.repo").Refused(5, "may be a copy");
+        rig.Run($"fastblock backup rm {backup} --repo g.repo");
+    }
+
+    [Fact]
+    public void The_new_key_of_a_restored_image_opens_the_series_that_it_came_from()
+    {
+        Begin("h", "--encrypt --image-key h1.key");
+        string series = Ask("backup now vol/h --to h").GetProperty("series").GetString()!;
+        rig.Run($"""
+            fastblock image rm vol/h; fastblock backup restore vol/h vol/h --repo h
+            fastblock image key rotate vol/h --image-key h1.key --new-key h2.key; fastblock backup now vol/h --to h
+            fastblock backup restore vol/h vol/h2 --repo h --series {series}
+            """);
+        Same(rig, "h2", "h", "--plain --image-key h2.key");
+    }
+
+    /// <summary>The second manifest gets the contents of the first, as if a diff had missed all changes.</summary>
+    [Fact]
+    public void A_backup_that_differs_from_its_snapshot_is_reported_and_a_full_one_follows()
+    {
+        Begin("i");
+        _ = BackUp("i");
+        rig.Run("fastblock bench rw vol/i --rw randwrite --time 0.1; fastblock image export vol/i changed.raw");
+        string wrong = BackUp("i");
+        RepoAccess access = RepoFile.Read(rig.PathOf("i.repo"));
+        string[] files = [.. Files("i", "manifest").Order(StringComparer.Ordinal)],
+            paths = Array.ConvertAll(files, file => Path.GetRelativePath(access.Folder, file));
+        File.WriteAllBytes(files[1],
+            Envelope.Seal(access, paths[1], Envelope.Open(access, paths[0], File.ReadAllBytes(files[0]))).Span);
+
+        rig.Run("fastblock backup plan add vol/i --to i --every 1d --verify-every 10s");
+        Shell.Until("a full backup", () =>
+            rig.Try("fastblock image export vol/i@latest - --repo i.repo | cmp - changed.raw").Code == 0);
+        Assert.Matches($"{wrong} .* may differ", rig.Run("fastblock backup ls vol/i --repo i"));
+        Assert.Matches("BACKUP_DIFFERS", rig.Run("fastblock events --json"));
+        Shell.Until("its metric", () => rig.Cluster.Metric("mon.0", "fastblock_mon_backup_volumes") == 1);
+        rig.Run("fastblock backup plan rm vol/i");
     }
 
     [Needs(S3Server.Minio, "openssl")]

@@ -1,8 +1,10 @@
 using System;
+using System.Collections.Concurrent;
 using System.IO;
 using System.Threading;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Stores;
+using Fastblock.Tests.E2e.Backups;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Integration.Stores;
 using Fastblock.Tests.Unit.Tls;
@@ -54,6 +56,28 @@ public sealed class S3StoreTests
             call => StoreRig.Fails(StoreFault.Unavailable, "bucket does not exist", call));
         CheckBreakingLink(server);
         CheckSlowLink(server);
+        CheckBackup(server);
+    }
+
+    /// <summary>A real worker and a restore, over a link that delays, and drops every other large transfer.</summary>
+    private static void CheckBackup(S3Server server)
+    {
+        ConcurrentDictionary<int, bool> passes = [];
+        int large = 0;
+        using LoopbackServer proxy = LoopbackServer.Proxy(server.Port, (number, bytes) =>
+        {
+            Thread.Sleep(3);
+            return bytes < 200_000 || passes.GetOrAdd(number, _ => Interlocked.Increment(ref large) % 2 == 0);
+        });
+        using BackupRig rig = new();
+        rig.MakeDisk("a.raw", 8 << 20, (1 << 20, 2 << 20));
+        rig.Run($"""
+            fastblock repo add s3 s3://{S3Server.Bucket}/whole --endpoint https://{proxy.Address} --ca {server.CaFile} \
+                --region {S3Server.Region} --credentials {server.CredentialsFile}
+            fastblock image import a.raw vol/a; fastblock backup now vol/a; fastblock backup verify
+            fastblock backup restore vol/a vol/b; fastblock image export vol/b - | cmp - a.raw
+            """);
+        Assert.Contains(false, passes.Values);
     }
 
     /// <summary>The link drops a handshake, a request, an upload and a download, and delays everything.</summary>

@@ -37,7 +37,7 @@ internal sealed class Restorer(RepoScenario scenario, SiteClient client)
         FolderChecker checker = scenario.FolderOf($"{folder}");
         if (!checker.Backups.TryGetValue(entry.Manifest.Turn, out KnownBackup? backup)) { return; }
         long chosen = _repo.Reactor.Clock.WallMillis;
-        BackupPin pin = new(_repo, folder, entry, error => throw new SimFailure(error.Message));
+        BackupPin pin = new(_repo, folder, [entry], error => throw new SimFailure(error.Message));
         client.Note($"restores {backup.Path}");
         pin.Start();
         try

@@ -85,7 +85,7 @@ public sealed class WorkerStoryTests
             KnownBackup pinned = BackUp();
             SiteClient reader = Sites[0].NewClient("reader");
             reader.Seat.Do(new BackupPin(RepoOf(reader), SeriesFolder.Parse(Primary.Folder)!.Value,
-                FolderOf(Primary.Folder).Listed[^1], error => Assert.Fail(error.Message)).Start);
+                [FolderOf(Primary.Folder).Listed[^1]], error => Assert.Fail(error.Message)).Start);
             RemoveNewest();
             _ = BackUp();
             bool hasStood = false;

@@ -117,6 +117,24 @@ public sealed class BadRepositoryTests
     }
 
     [Fact]
+    public void A_reader_does_not_wait_for_a_silent_store_once_for_each_pin()
+    {
+        SeriesBench bench = WithBackups(isEncrypted: false).Bench;
+        BackupPin pin = new(bench.Repo, bench.Folder, bench.Catalog.Backups, error => Assert.Fail(error.Message));
+        pin.Start();
+        for (int i = 0; i < 10; i++)
+        {
+            bench.Clock.NowNanos += 601 * Units.NanosPerSecond;
+            bench.Repo.Reactor.RunOnce();
+        }
+        Assert.Equal(3 * 6, bench.PathsOf(RepoFileKind.Pin).Count);
+        int tried = 0;
+        bench.Store.OnDelete = () => throw new StoreException(StoreFault.Unavailable, $"timeout {++tried}");
+        bench.Run(pin.EndAsync());
+        Assert.Equal(16, tried); // all at once
+    }
+
+    [Fact]
     public void A_series_can_be_removed_from_a_store_without_a_free_byte()
     {
         SeriesBench bench = WithBackups(isEncrypted: false).Bench;

@@ -14,6 +14,9 @@ internal sealed class MemoryStore(IClock clock) : IObjectStore
 
     public int MostFiles { get; set; } = int.MaxValue;
 
+    /// <summary>Called before each deletion; it may throw.</summary>
+    public Action? OnDelete { get; set; }
+
     public string Location => "memory";
 
     public long ClockSkewMillis => 0;
@@ -47,6 +50,7 @@ internal sealed class MemoryStore(IClock clock) : IObjectStore
 
     public ReactorTask DeleteAsync(string path)
     {
+        OnDelete?.Invoke();
         Files.Remove(path);
         return ReactorTask.Completed;
     }
