@@ -43,7 +43,7 @@ internal static class PlanCommand
             + "repository. --rate holds for all its images together; 0 = no limit.",
             "fastblock backup plan add vol --to nas",
             "fastblock backup plan add vol/db --group --to safe --every 15m --keep last=8,daily=30 --rate 20M")
-        { Target, BackupCommand.Group, BackupCommand.To, Every, Keep, CopyOptions.Rate, VerifyEvery, Refresh };
+        { Target, BackupCommand.Group, BackupCommand.To, Every, Keep, CopyOptions.StoredRate, VerifyEvery, Refresh };
         ManualCommand list = new("ls", "List the plans.", "fastblock backup plan ls");
         list.Aliases.Add("list");
         ManualCommand remove = new("rm", "Remove the plans of a target. Their backups stay, and no longer expire.",

@@ -28,7 +28,8 @@ internal static class MirrorCommand
         };
         return OfVolume(new("add",
             "Make a standby that follows the backups of an image or a group, or change its --rate.",
-            "fastblock mirror add vol/db --from safe --site lyon") { from, Site, Pool, CopyOptions.Rate, Series },
+            "fastblock mirror add vol/db --from safe --site lyon")
+            { from, Site, Pool, CopyOptions.StoredRate, Series },
             mirror => MirrorSetup.AddAsync(mirror, mirror.Parsed.GetRequiredValue(from)));
     }
 
@@ -78,7 +79,7 @@ internal static class MirrorCommand
         };
         return OfVolume(new("demote", "Make a primary a standby, and wait for its last backup. Stop its guests first.",
             "fastblock mirror demote vol/db --to lyon")
-            { to, Repo, Site, Pool, CopyOptions.Rate, CopyOptions.NoProgress },
+            { to, Repo, Site, Pool, CopyOptions.StoredRate, CopyOptions.NoProgress },
             mirror => MirrorSwitch.DemoteAsync(mirror, mirror.Parsed.GetValue(to)));
     }
 
@@ -96,7 +97,8 @@ internal static class MirrorCommand
 
     private static ManualCommand CreateRejoin() => OfVolume(
         new("rejoin", "Follow the other of two primaries. This site's state stays as the snapshot split-DATE.",
-            "fastblock mirror rejoin vol/db") { Repo, Series, Site, Pool, CopyOptions.Rate }, MirrorSwitch.RejoinAsync);
+            "fastblock mirror rejoin vol/db") { Repo, Series, Site, Pool, CopyOptions.StoredRate },
+            MirrorSwitch.RejoinAsync);
 
     private static ManualCommand OfVolume(ManualCommand command, Func<MirrorRun, ReactorTask> body)
     {

@@ -54,7 +54,8 @@ internal static class MirrorSetup
     /// <returns>False unless the mirror exists, and only its rate is to change.</returns>
     private static async ReactorTask<bool> TryChangeRateAsync(MirrorRun mirror, string from)
     {
-        if (mirror.Parsed.GetValue(CopyOptions.Rate) is null || mirror.Parsed.GetValue(MirrorOptions.Series) is not null
+        if (mirror.Parsed.GetValue(CopyOptions.StoredRate) is null
+            || mirror.Parsed.GetValue(MirrorOptions.Series) is not null
             || MirrorRun.Prefer((await mirror.ListAsync()).FindAll(one => one.Name == mirror.Name && one.Repo == from
                 && one.Record.Role is SeriesRole.Standby),
                 one => (one.Record.Image == 0) == mirror.Parsed.GetValue(MirrorOptions.Group)) is not [{ } known])

@@ -15,6 +15,13 @@ internal static class CopyOptions
         HelpName = "SIZE",
     };
 
+    /// <summary>That of a plan or a mirror, which a later command can lift.</summary>
+    public static readonly Option<string?> StoredRate = new("--rate")
+    {
+        Description = "Copy at most this much data a second, for example 200M. 0 removes the limit.",
+        HelpName = "SIZE",
+    };
+
     public static readonly Option<bool> NoProgress = new("--no-progress")
     {
         Description = "Show no progress on a terminal.",
@@ -70,13 +77,14 @@ internal static class CopyOptions
     }
 
     /// <returns>Bytes a second; 0 = no limit.</returns>
-    public static long RateOf(ParseResult parsed) => parsed.GetValue(Rate) is not { } text ? 0
-        : SizeText.Parse(text, Rate.Name) is >= Units.MiB and long rate ? rate
-        : throw new OperatorException(ExitCode.Usage, $"--rate {text}: must be at least 1M");
+    public static long RateOf(ParseResult parsed) => parsed.GetValue(Rate) is { } text ? ParseRate(text) : 0;
 
     /// <summary>Returns the rate for a plan or a mirror; 0 = no limit, null = it stays as it is.</summary>
     public static long? StoredRateOf(ParseResult parsed) =>
-        parsed.GetValue(Rate) switch { null => null, "0" => 0, _ => RateOf(parsed) };
+        parsed.GetValue(StoredRate) switch { null => null, "0" => 0, string text => ParseRate(text) };
+
+    private static long ParseRate(string text) => SizeText.Parse(text, Rate.Name) is >= Units.MiB and long rate ? rate
+        : throw new OperatorException(ExitCode.Usage, $"--rate {text}: must be at least 1M");
 
     public static string? FromSnapOf(ParseResult parsed) =>
         parsed.GetValue(FromSnap) is { } name ? ImageSpec.ParseSnapshotName(name) : null;
