@@ -34,7 +34,8 @@ internal static class BackupStatusCommand
                 new TextTable("NAME", "REPO", "PROTECTED AS OF", ">BACKUPS", ">STORED", "STATE"), one =>
                 [
                     one.Name, one.Repo,
-                    one.Record.State.Backup.Length == 0 ? "-" : WallTime.Format(one.Record.State.ProtectedMs),
+                    one.Record.State is { Backup: "" } or { ProtectedMs: 0 } ? "-"
+                        : WallTime.Format(one.Record.State.ProtectedMs),
                     $"{one.Record.State.Backups}", SizeText.Format(one.Record.State.StoredBytes), StateOf(one),
                 ]);
             return ExitCode.Ok;

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Backups.Format;
+using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Client.Restores;
 
@@ -30,32 +31,52 @@ internal sealed record ChosenBackup(Repository Repo, SeriesHead Head, CatalogEnt
         return pin;
     }
 
-    /// <summary>Finds an encrypted image in the newest readable backup with the same data key. Its key slots are the
-    /// ones that today's passphrases open.</summary>
+    /// <summary>Returns an encrypted image with the key slots that today's passphrases open: those of its newest
+    /// backup, and those of later series that have had its name and data key. A restored copy, or a member of a new
+    /// group, goes on in such a series.</summary>
     public async ReactorTask<ManifestImage> WithNewestKeysAsync(ManifestImage image)
+    {
+        ManifestImage newest = new(await NewestInLineageAsync(image));
+        foreach (SeriesHead head in (await SeriesIndex.FindAsync(Repo, $"{image.Pool}/{image.Name}"))
+            .Where(one => one.Folder.Lineage != Head.Folder.Lineage && one.Listed.Count > 0
+                && one.Catalog.BeganMs > Entry.TakenMs)
+            .OrderByDescending(one => one.Catalog.BeganMs).DistinctBy(one => one.Folder.Lineage))
+        {
+            foreach (ImageKeySlot slot in (await WithSameDataKeyAsync(head.Folder, head.Listed[^1], image))
+                .SelectMany(copy => copy.Keys).TakeWhile(_ => newest.Keys.Count < ClusterLimits.MaxImageKeys))
+            {
+                if (!newest.Keys.Any(known => known.Wrapped == slot.Wrapped)) { newest.Keys.Add(slot); }
+            }
+        }
+        return newest;
+    }
+
+    private async ReactorTask<ManifestImage> NewestInLineageAsync(ManifestImage image)
     {
         // A volume goes on in a new folder after a promotion, or a restore of the monitors.
         List<SeriesHead> heads = (await LineageView.ReadAsync(Repo, Head.Folder.Lineage)).Heads;
-        // After a restore, or as a member of a group, it goes on in a new lineage, and only its name tells.
-        long endedMillis = heads.Max(head => (long?)head.Listed[^1].TakenMs) ?? Entry.TakenMs;
-        heads.AddRange((await SeriesIndex.FindAsync(Repo, $"{image.Pool}/{image.Name}"))
-            .Where(head => head.Listed.Count > 0 && head.Catalog.BeganMs > endedMillis)
-            .OrderBy(head => head.Catalog.BeganMs));
         foreach ((SeriesFolder folder, CatalogEntry later) in Head.Listed
             .Where(one => one.Manifest.Turn > Entry.Manifest.Turn).Select(one => (Head.Folder, one))
             .Concat(heads.Where(head => head.Folder != Head.Folder && head.Catalog.BeganMs > Entry.TakenMs)
                 .Select(head => (head.Folder, head.Listed[^1]))).Reverse())
         {
-            BackupManifest manifest;
-            try { manifest = await Repo.ManifestAsync(folder, CatalogEntries.FileOf(later)); }
-            catch (DamageException) { continue; }
-            if (manifest.Images.FirstOrDefault(one => folder.Lineage == Head.Folder.Lineage ? one.Member == image.Member
-                    : (one.Pool, one.Name) == (image.Pool, image.Name)) is { Keys.Count: > 0 } found
-                && (found.Cipher, found.KeyCheck) == (image.Cipher, image.KeyCheck))
+            if ((await WithSameDataKeyAsync(folder, later, image)).Find(one => one.Member == image.Member) is { } found)
             {
                 return found;
             }
         }
         return image;
+    }
+
+    /// <summary>Finds the images of a backup that have slots for the data key of this one.</summary>
+    private async ReactorTask<List<ManifestImage>> WithSameDataKeyAsync(SeriesFolder folder, CatalogEntry entry,
+        ManifestImage image)
+    {
+        try
+        {
+            return [.. (await Repo.ManifestAsync(folder, CatalogEntries.FileOf(entry))).Images
+                .Where(one => one.Keys.Count > 0 && (one.Cipher, one.KeyCheck) == (image.Cipher, image.KeyCheck))];
+        }
+        catch (DamageException) { return []; }
     }
 }

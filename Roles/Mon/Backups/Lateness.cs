@@ -61,7 +61,7 @@ internal sealed class Lateness(MonFacts facts, SeriesTargets targets)
         {
             return "the worker of its job is silent, and another one will take over";
         }
-        if (job?.Progress is { TotalBytes: > 0 } progress)
+        if (job?.Progress is { TotalBytes: > 0 } progress && progress.DoneBytes < progress.TotalBytes)
         {
             int percent = (int)Math.Clamp(100.0 * progress.DoneBytes / progress.TotalBytes, 0, 100);
             return $"its job is running, {percent}% done";
@@ -70,6 +70,8 @@ internal sealed class Lateness(MonFacts facts, SeriesTargets targets)
         bool hasLooked = series is { Role: SeriesRole.Standby, Base: not null } && nowNanos
             - facts.JobPauses.CycleOf(series) <= 2 * cycle * Units.NanosPerMilli;
         return hasLooked ? "the primary has written no newer backup"
-            : job is not null ? "its job is running" : "its job is queued behind others: more workers would help";
+            : job is not null ? "its job is running"
+            : "its job is queued behind others: "
+                + (targets.RulesOf(series)?.BytesPerSecond > 0 ? "raise the plan's rate" : "more workers would help");
     }
 }

@@ -40,7 +40,8 @@ internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlR
             return answer;
         }
         SeriesRecord series = Series!;
-        if (!IsAsked && targets.WhyNoRoom(series) is { } full) { return WrongState(full); }
+        bool isOfAdmin = IsAsked && key is not { IsAdmin: false };
+        if (!isOfAdmin && targets.WhyNoRoom(series) is { } full) { return WrongState(full); }
         _images = series.Role is SeriesRole.Standby ? [.. _request.Snapshots.Select(one => one.Image).Order()]
             : [.. targets.ImagesOf(series)];
         // While no snapshot can be removed, each backup would leave one more.

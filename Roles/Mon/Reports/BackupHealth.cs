@@ -59,8 +59,8 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
         SeriesState state = series.State;
         if (_lateness.WhyLate(series, now) is { } why)
         {
-            string last =
-                state.ProtectedMs == 0 ? "no backup yet" : $"last backup {WallTime.Format(state.ProtectedMs)}";
+            string last = state.ProtectedMs != 0 ? $"last backup {WallTime.Format(state.ProtectedMs)}"
+                : state.Backups > 0 ? "no sound backup" : "no backup yet";
             Add(series.Role is SeriesRole.Standby ? HealthCode.MirrorLate : HealthCode.BackupLate, series,
                 $"{last}; {why}");
         }

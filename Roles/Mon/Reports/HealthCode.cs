@@ -283,7 +283,7 @@ internal sealed class HealthCode
     public static readonly HealthCode BackupDamaged = new("BACKUP_DAMAGED", HealthLevel.HealthWarn,
         "{0} volume[|s] [has|have] damaged backups",
         "check the repository's storage; the next backup is whole again; 'fastblock backup ls' marks the damaged "
-            + "ones, and 'fastblock backup rm' removes them");
+            + "ones, and 'fastblock backup rm' removes them; a series that was given up is reported for a day");
 
     public static readonly HealthCode BackupUnverified = new("BACKUP_UNVERIFIED", HealthLevel.HealthWarn,
         "{0} volume[|s] [has|have] backups whose verification is overdue",

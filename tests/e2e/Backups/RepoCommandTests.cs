@@ -78,6 +78,7 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         Assert.Equal(1, found.Code);
         Assert.Matches($"^{first} .* 8 MiB at byte 0", found.Output);
         Shell.Until("the finding", () => Ask("backup status vol/c")[0].GetProperty("damage").GetString() != "");
+        Assert.Matches("vol/c +c +- ", rig.Run("fastblock backup status vol/c"));
         Assert.Equal(1, rig.Try($"{restore} vol/c1 --skip-damaged").Code);
         rig.Run("fastblock snap create vol/c1@usable");
         rig.Try($"{restore} vol/c2").Refused(1, "--skip-damaged");
@@ -177,11 +178,13 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
     public void The_new_key_of_a_restored_image_opens_the_series_that_it_came_from()
     {
         Begin("h", "--encrypt --image-key h1.key");
-        string series = Ask("backup now vol/h --to h").GetProperty("series").GetString()!;
+        JsonElement first = Ask("backup now vol/h --to h");
         rig.Run($"""
-            fastblock image rm vol/h; fastblock backup restore vol/h vol/h --repo h
+            fastblock image rename vol/h h-old; fastblock backup restore vol/h vol/h --repo h
             fastblock image key rotate vol/h --image-key h1.key --new-key h2.key; fastblock backup now vol/h --to h
-            fastblock backup restore vol/h vol/h2 --repo h --series {series}
+            fastblock backup now vol/h-old --to h
+            fastblock backup restore vol/h@{first.GetProperty("backup")} vol/h2 --repo h \
+                --series {first.GetProperty("series")}
             """);
         Same(rig, "h2", "h", "--plain --image-key h2.key");
     }
@@ -204,7 +207,7 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         Shell.Until("a full backup", () =>
             rig.Try("fastblock image export vol/i@latest - --repo i.repo | cmp - changed.raw").Code == 0);
         Assert.Matches($"{wrong} .* may differ", rig.Run("fastblock backup ls vol/i --repo i"));
-        Assert.Matches("BACKUP_DIFFERS", rig.Run("fastblock events --json"));
+        Shell.Until("the warning", () => rig.Cluster.HealthCodes().Contains("BACKUP_DIFFERS"));
         Shell.Until("its metric", () => rig.Cluster.Metric("mon.0", "fastblock_mon_backup_volumes") == 1);
         rig.Run("fastblock backup plan rm vol/i");
     }

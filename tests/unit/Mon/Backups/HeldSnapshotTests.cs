@@ -152,6 +152,15 @@ public sealed class HeldSnapshotTests : SeriesFixture
     }
 
     [Fact]
+    public void In_a_full_pool_a_manager_gets_no_snapshot_that_only_an_administrator_could_remove()
+    {
+        Ok(Plan());
+        SetFull(true);
+        As("tenant", AuthLevel.Manage);
+        Refused(Mon.Do(Asked()), StatusWrongState, "is full");
+    }
+
+    [Fact]
     public void The_end_of_a_plan_releases_the_base_but_one_that_was_asked_later_stays()
     {
         _ = Protect();
