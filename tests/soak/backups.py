@@ -181,10 +181,10 @@ def measure_latency(site: Site, options: argparse.Namespace) -> None:
 
     site.create("vol/a", 2 * GIB, is_filled=True)
     site.cli("image", "create", "vol/bench", "--size", "128M")
-    site.rw("randrw", 4, "--fill", seconds=10)
-    for rate in ("0", "20M"):
-        pairs = []
-        for _ in range(options.rounds):
+    site.rw("randrw", 4, "--fill", seconds=150)  # a young cluster has a higher p99, which would hide the backup's share
+    results: dict[str, list[tuple[float, float]]] = {"0": [], "20M": []}
+    for _ in range(options.rounds):
+        for rate, pairs in results.items():
             alone = p99()
             site.cli("backup", "plan", "add", "vol/a", "--rate", rate)
             until(lambda: any(one["done_bytes"] for one in site.cli("backup", "status")))
@@ -193,6 +193,7 @@ def measure_latency(site: Site, options: argparse.Namespace) -> None:
             require(status["running"] == "backup", "the backup has ended before the measurement")
             site.cli("backup", "plan", "rm", "vol/a")  # the worker gives up, and deletes its packs
             time.sleep(3)
+    for rate, pairs in results.items():
         ratios = sorted(beside / alone for alone, beside in pairs)
         print(f"--rate {rate}: p99 is {statistics.median(ratios):.2f} times ({ratios[0]:.2f} to {ratios[-1]:.2f}) the "
               f"{statistics.median(pair[0] for pair in pairs):.0f} us without a backup")
