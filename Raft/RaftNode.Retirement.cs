@@ -60,13 +60,17 @@ internal sealed partial class RaftNode
     private void MaybeLeaveToOthers(long now, Effects effects)
     {
         bool isNeeded = IsPair && SharesEveryMajority; // the commit index then never passes this log
-        if (_durable != _durableSeen || _durable >= (isNeeded ? _log.LastIndex : _commit))
+
+        // A leader that has left a pair gets no permit, and the voters ask for none while they hear it.
+        bool hasLeft = IsPair && !_members.IsVoter(_self) && !Sabotage.Is(SabotageKind.LeftLeaderStays);
+        LogIndex reached = hasLeft ? _commit : _durable;
+        if (reached != _durableSeen || reached >= (isNeeded || hasLeft ? _log.LastIndex : _commit))
         {
-            (_durableSeen, _durableSeenAt) = (_durable, now);
+            (_durableSeen, _durableSeenAt) = (reached, now);
             return;
         }
         if (!_transferee.IsNone || now - _durableSeenAt < StandstillTimeouts * _electionTimeout) { return; }
-        if (isNeeded)
+        if (isNeeded || hasLeft)
         {
             StepAside(now, effects);
             return;

@@ -885,4 +885,7 @@ internal enum SabotageKind
 
     /// <summary>The voter that stays in a pair leads the replacement of the other.</summary>
     StayingVoterLeadsMove,
+
+    /// <summary>A leader that has left a pair waits for a voter whose disk hangs.</summary>
+    LeftLeaderStays,
 }

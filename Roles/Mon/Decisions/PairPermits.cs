@@ -44,6 +44,10 @@ internal sealed class PairPermits(MonFacts facts)
             {
                 continue;
             }
+            if (permit != pg.Permit && pg.Keeper != osd.Id && FindLeaving(pg, osd.Id) is { } leaving)
+            {
+                permit = permit with { Left = leaving };
+            }
             if (permit != pg.Permit) { changes.Put(pg with { Permit = permit }); }
             result.Granted.Add(wanted);
         }
@@ -54,6 +58,20 @@ internal sealed class PairPermits(MonFacts facts)
             _favoured = (osd, nowNanos + (FavourTimeouts * timeout));
         }
         return Do(changes, new ControlReply { PairPermitResult = result });
+    }
+
+    /// <summary>Finds the running voter that a move replaces. It must keep its copy, since the newcomer may be the one
+    /// that has failed.</summary>
+    private PgMember? FindLeaving(PgInfo pg, OsdId asker)
+    {
+        foreach (PgMember member in pg.Holders)
+        {
+            if (member.Osd != asker && !pg.IsTarget(member) && !pg.IsLearner(member) && facts.IsUp(member))
+            {
+                return member;
+            }
+        }
+        return null;
     }
 
     /// <summary>True unless the shard has come at least as far as the monitors remember, in the same run.</summary>

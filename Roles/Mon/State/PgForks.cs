@@ -64,9 +64,14 @@ internal static class PgForks
                 && (facts.StatOf(ancestor, member) ?? facts.OldStatOf(ancestor, member))
                     is { Durable: true } or { Remains: true })
             {
-                return ancestor;
+                // A replaced member that votes in the ancestor has made the split, and has deleted the child since.
+                return pg.IsReported(member) || !Votes(facts, ancestor, member) ? ancestor : null;
             }
         }
         return null;
     }
+
+    private static bool Votes(MonFacts facts, PgInfo pg, PgMember member) => facts.LeaderStat(pg) is not null
+        && PgMembership.Contains(pg.Voters, member)
+        && facts.StatOf(pg, member) is { Role: PgRole.Leader or PgRole.Follower };
 }

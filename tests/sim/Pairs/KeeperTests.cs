@@ -65,6 +65,22 @@ public sealed class KeeperTests : IDisposable
     }
 
     [Fact]
+    public void A_restored_monitor_forgets_the_older_copy_that_is_being_replaced()
+    {
+        MonNode mon = _pg.Mons[0];
+        byte[]?[] copy = mon.Host.Disks[0].Copy();
+        BeginReplacement();
+        Wait();
+        mon.Host.CutPower();
+        mon.Host.Disks[0].PutBack(copy);
+        mon.Start();
+        _pg.Until("the old store to be noticed", () => mon.Server is { IsLeader: true, IsStoreOld: true });
+        _ = _admin.Command("mon recover", new() { MonRecover = new() });
+        Wait();
+        Assert.Equal((1, null), (Info.Voters.Count, Info.SecondCopy)); // a limit that two-hosts.md names
+    }
+
+    [Fact]
     public void A_recovery_waits_for_the_older_copy_although_that_is_a_member_no_more()
     {
         BeginReplacement();

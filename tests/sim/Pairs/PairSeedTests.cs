@@ -48,6 +48,7 @@ public sealed class PairSeedTests
     [Theory]
     [InlineData(SabotageKind.PermitsSurviveRestore, PairScenarios.RestoresMonitor, (ulong)PairScenarios.Kinds)]
     [InlineData(SabotageKind.StayingVoterLeadsMove, PairScenarios.StrikesMove, (ulong)PairScenarios.Kinds)]
+    [InlineData(SabotageKind.LeftLeaderStays, PairScenarios.StrikesMove, (ulong)PairScenarios.Kinds)]
     public void A_defect_is_noticed(object kind, ulong first, ulong step) => Assert.Matches("leader|sector",
         FixedSeeds.FindBug("pairs", (SabotageKind)kind, first, first + (20 * step), step)?.Failure);
 }

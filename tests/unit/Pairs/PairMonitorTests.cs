@@ -80,6 +80,37 @@ public sealed class PairMonitorTests
     }
 
     [Fact]
+    public void The_voter_that_a_move_replaces_keeps_its_copy_when_the_newcomer_fails()
+    {
+        PgMember[] all = [.. new uint[] { 0, 1, 2 }.Select(id => new PgMember(new OsdId(id), MonFixture.Device(id)))];
+        MonChanges changes = new(_mon.Store);
+        changes.Put(Pgs[0] with
+        {
+            Members = [all[0], all[2]],
+            PreferredLeader = all[0].Osd,
+            Reported = new(1, 5) { Voters = all[..2], Learners = [all[2]] },
+        });
+        _mon.Apply(changes);
+        Assert.True(Ask(osd: 0, pg: 0, request => request.Wanted[0].Partner = 2));
+        Assert.Equal(all[1], Pgs[0].Permit!.Left);
+    }
+
+    [Fact]
+    public void A_replaced_member_has_missed_a_split_only_if_it_does_not_vote_in_the_parent()
+    {
+        (PgMember keeper, PgMember left) = (Pgs[0].Members[0], Pgs[0].Members[1]);
+        PgInfo child = Pgs[0] with
+        {
+            Id = new PgId(Pgs[0].Id.Pool, (uint)Pgs.Length),
+            Reported = new(1, 5) { Voters = [keeper] },
+            Permit = new PgPermit { Left = left },
+        };
+        Assert.Null(PgForks.FindUnsplit(_mon.Facts, child, left));
+        Report(stat => stat.Role = PgRole.Follower);
+        Assert.Equal(Pgs[0].Id, PgForks.FindUnsplit(_mon.Facts, child, left)?.Id);
+    }
+
+    [Fact]
     public void The_older_copy_is_the_partner_that_the_holder_names()
     {
         PgMember newcomer = new(new OsdId(2), MonFixture.Device(2));
