@@ -92,6 +92,7 @@ class Site:
             self.starts[host] = f"fastblock {verb} --host {host.name} --disks {disks} --yes {host.root}"
             host.ok(self.starts[host])
         self.guest.ok(f"cp {self.first.folder}/etc/fastblock/fastblock.key etc/fastblock")
+        self.guest.ok("sed -i '/^.worker.$/,/^$/d' etc/fastblock/fastblock.toml")  # older clients refuse that section
         self.guest.ok("fastblock pool create vol --replicas 2")
         self.await_clean()
 
