@@ -2,7 +2,7 @@
 """kube_map.py IMAGE - runs the map service as its pod does: from the image, in containerd, in an emulated guest.
 
 It is replaced under load, and the guest reboots with a mounted volume: with the cluster, without its OSD, and without
-all of it. Needs QEMU, and the containerd and runc of Debian 12.
+all of it. A script stands in for logind. Needs QEMU, and the containerd and runc of Debian 12.
 """
 
 import gzip
@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 
 from map_host import MapHost, map_host
-from mapped import LINKS, MKFS, NO_ERRORS, require
+from mapped import LINKS, MKFS, NO_ERRORS, READ, WRITE, require
 
 PROGRAMS = ["/usr/bin/containerd", "/usr/bin/containerd-shim-runc-v2", "/usr/bin/ctr", "/usr/sbin/runc"]
 SHARED = ["/dev", "/sys", "/etc/fastblock", "/run/fastblock-map", "/var/lib/fastblock-map"]
@@ -45,6 +45,34 @@ def replace(host: MapHost) -> None:
     host.run(NO_ERRORS)
     host.run("ctr task exec --exec-id probe new /usr/bin/fastblock map ls --check")
     print("the service was replaced under load", flush=True)
+
+
+def graceful(host: MapHost) -> None:
+    """Only logind knows of the shutdown, and nothing is unmounted. One device stalls, and two have dirty data."""
+    host.run("[ $(grep -c 'may go unnoticed: busctl' /var/new.log) = 1 ]")
+    for name in "hidden", "stuck":
+        host.cluster.cli("image", "create", f"vol/{name}", "--size=64M")
+        host.run(f"fastblock map vol/{name} --timeout=300")
+    host.run(f"{MKFS} {LINKS}/hidden && mkdir /hidden && systemd-run --unit=user unshare --mount "
+             f"sh -c 'mount -o noinit_itable {LINKS}/hidden /hidden && cd /hidden && "
+             "echo $$ > /run/user.pid && exec sleep infinity'")
+    host.until("test -s /run/user.pid")
+    host.write("/usr/sbin/busctl", "#!/bin/sh", '[ "$5" = PreparingForShutdown ] && echo b true')
+    host.run("chmod +x /usr/sbin/busctl && echo 0 > /proc/sys/vm/dirty_writeback_centisecs && udevadm settle && sync")
+    host.cluster.kill("osd.0")
+    host.refuses(f"{WRITE}{LINKS}/stuck", "error")
+    host.cluster.restart("osd.0")
+    host.run(f"{READ}{LINKS}/data && {READ}{LINKS}/hidden")
+    inside = "/proc/$(cat /run/user.pid)/cwd"
+    for old, new, name, folder in ("new", "third", "hidden", inside), ("third", "fourth", "data", "/mnt"):
+        host.run(f"echo data > {folder}/dirty && ctr task kill {old}")
+        host.until(f"ctr task ls | grep '{old} .*STOPPED' && ! test -e {LINKS}/data")
+        host.run("systemctl stop user; umount /mnt")
+        start(host, new)
+        host.run(f"fastblock map vol/{name} --timeout=300 && mount {LINKS}/{name} /mnt && grep data /mnt/dirty && "
+                 f"umount /mnt && {MAP} && mount {LINKS}/data /mnt")
+    host.run("rm /usr/sbin/busctl")
+    print("only the stalled device was given up, and mounts of the host and of a container were flushed", flush=True)
 
 
 def reboot(host: MapHost, name: str, stopped: list[str]) -> None:
@@ -78,8 +106,9 @@ def main() -> None:
                      "/mnt && tar -C /image -xf /opt/layer.tar && mv /opt/{containerd*,ctr,runc} /usr/bin")
             host.cluster.cli("image", "create", "vol/data", "--size=64M")
             start(host, "old")
-            host.run(f"{MAP} && {MKFS} {LINKS}/data && mount {LINKS}/data /mnt")
+            host.run(f"{MAP} && {MKFS} {LINKS}/data && mount -o noinit_itable {LINKS}/data /mnt")
             replace(host)
+            graceful(host)
             reboot(host, "with", [])
             reboot(host, "stalled", ["osd.0"])
             reboot(host, "without", ["mon.0", "osd.0"])

@@ -31,7 +31,7 @@ from kube_nodes import DISKS, IMAGE, Nodes
 from kube_rig import Failure, Json, run, run_steps, say, until
 
 STEPS = ["chart", "install", "drains", "frozen", "upgrade", "takeover", "reinstall", "disks", "keys", "wiped", "moved",
-         "grown", "dead", "founder", "helm"]
+         "grown", "dead", "founder", "woken", "helm"]
 THREE = ["n1", "n2", "n3"]
 SETS = "/apis/apps/v1/namespaces/fastblock/statefulsets"
 BUDGET = "/apis/policy/v1/namespaces/fastblock/poddisruptionbudgets/fastblock-storage"
@@ -332,10 +332,19 @@ class Trial(Installation):
         self.await_log("n4", "the PersistentVolume")
         expect(self.state(), {"node.n4": "is blank"})
         say("  without the old nodes, a blank one founds nothing")
-        self.apply(THREE, driver=True)
-        self.kube.ask("DELETE", f"{SETS}/fastblock-storage-n4")
+        self.kube.ask("DELETE", f"{SETS}/fastblock-storage-n3")
+        self.kill("n3")
+        self.apply(["n1", "n2", "absent"])
+        for node in "n4", "absent":
+            self.kube.ask("DELETE", f"{SETS}/fastblock-storage-{node}")
+        self.kill("n4")
         for node in THREE:
             self.kube.start_node(self.kube.nodes[node])
+        self.await_log("n1", "n3 is not listed, but still has servers")
+        expect("node.n3" in self.state(), False)
+        expect_refusal(lambda: self.sh("n1", "fastblock node ready"), "n3 is not listed")
+        say("  a list without one of the old nodes has kept the pods unready")
+        self.apply(THREE, driver=True)
         self.await_ready(THREE)
         expect((self.checksums("n2"), self.key("fastblock-node") == key), (sums, True))
         self.start_mapper()
@@ -377,6 +386,10 @@ class Trial(Installation):
 
     def wiped(self) -> None:
         sums, osds = self.checksums("n1"), [host["osds"] for host in self.cli("n1", "host ls")]
+        self.kube.wipe_system("n2")
+        self.await_log("n2", "servers of another host n2 are running")
+        expect(list(self.folder.glob("n2/lasting/etc/host.*")), [])
+        say("  a wiped node has waited while servers of its name ran")
         self.kube.stop_node("n2")
         self.kube.wipe_system("n2")
         self.kube.start_node(self.kube.nodes["n2"])
@@ -455,7 +468,8 @@ class Trial(Installation):
             time.sleep(0.01)
         raise Failure(f"waited in vain for {pattern}")
 
-    def founder(self) -> None:
+    def freeze_founder(self) -> tuple[str, list[str]]:
+        """Begins anew, and returns the frozen founder and the nodes that wait for it."""
         self.clear()
         self.apply(THREE)
         first = self.await_file("n?/lasting/lib/mon.img.new")
@@ -465,6 +479,10 @@ class Trial(Installation):
             self.kill(node)
             self.await_log(node, f"{first} is the founder")
         expect(len(list(self.folder.glob("n?/lasting/etc/host.state"))), 1)
+        return first, others
+
+    def founder(self) -> None:
+        first, others = self.freeze_founder()
         self.kube.wipe_system(first)
         self.kill(first)
         say(f"  the others wait for {first}, which was frozen, and is wiped now")
@@ -480,6 +498,29 @@ class Trial(Installation):
         self.await_ready(THREE)
         self.await_hosts(first, dict.fromkeys(THREE, (1, 1)))
         expect(len(clusters | {self.cli(node, "status")["cluster"] for node in THREE}), 1)
+
+    def woken(self) -> None:
+        """A frozen founder goes on. Then it is wiped, after it has made the Secret and before another node has joined.
+        """
+        first, others = self.freeze_founder()
+        for node in others:
+            self.signal(node, signal.SIGSTOP)
+        self.signal(first, signal.SIGCONT, "node|init|mon")
+        key, cluster = self.key("fastblock-admin"), self.cli(first, "status")["cluster"]
+        self.signal(first, signal.SIGSTOP, "node|mon")
+        run("cp", "-a", lasting := self.folder / first / "lasting", saved := self.folder / f"saved-{cluster}")
+        self.kube.wipe_system(first)
+        for node in first, *others:
+            self.kill(node)
+        for node in THREE:
+            self.await_log(node, f"cluster {cluster} does not answer")
+        expect((list(self.folder.glob("n?/lasting/etc/host.state")), self.key("fastblock-admin") == key), ([], True))
+        say(f"  {first} has woken and founded; after it was wiped, no node has founded again")
+        self.signal(first, signal.SIGSTOP)
+        run("cp", "-aT", saved, lasting)
+        self.kill(first)
+        self.await_ready(THREE)
+        expect({self.cli(node, "status")["cluster"] for node in THREE}, {cluster})
 
     def helm(self) -> None:
         """One node with a file, which becomes three."""

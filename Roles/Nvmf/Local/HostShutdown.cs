@@ -1,27 +1,33 @@
 using System;
+using System.Collections.Generic;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.IO;
 using Fastblock.Native.Base;
+using Fastblock.Roles.Nvmf.Local.Kernel;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Nvmf.Local;
 
-/// <summary>Does for a map service in a container what fastblock-mapped.service does on a host. Devices that outlive
-/// their service would hang the shutdown.</summary>
-internal static class HostShutdown
+/// <summary>Does for a map service in a container what fastblock-mapped.service and its guard do on a host. Devices
+/// that outlive their service would hang the shutdown.</summary>
+internal sealed class HostShutdown(string socket, Log log)
 {
     private const int AskMillis = 5000;
 
-    /// <summary>Removes all devices if the host is shutting down. In doubt they stay, for the next service.</summary>
+    /// <summary>The programs whose failure is logged already.</summary>
+    private readonly HashSet<string> _failed = [];
+
+    /// <summary>Removes devices if the host is shutting down. In doubt they stay, for the next service.</summary>
+    /// <param name="stalled">Subsystems of the only devices to remove, whose I/O stands still; null = all.</param>
     /// <returns>The number of removed devices.</returns>
-    public static int UnmapIfBegun(string socket, Log log)
+    public int UnmapIfBegun(List<string>? stalled)
     {
         try
         {
-            if (!HasBegun()) { return 0; }
-            log.Info("the host is shutting down: removing all devices");
-            return MapShutdown.Run(socket, TimeSpan.MaxValue, only: null);
+            if (stalled is [] || !HasBegun()) { return 0; }
+            log.Info($"the host is shutting down: removing {string.Join(", ", stalled ?? ["all devices"])}");
+            return MapShutdown.Run(socket, stalled is null ? TimeSpan.MaxValue : TimeSpan.FromSeconds(1), stalled);
         }
         catch (Exception failure) when (failure is OperatorException or IOException)
         {
@@ -30,19 +36,41 @@ internal static class HostShutdown
         }
     }
 
-    private static bool HasBegun()
+    /// <summary>Containers usually outlive all units, and get their signal from systemd's last program. But kubelet's
+    /// graceful shutdown ends them first, while only logind knows.</summary>
+    public bool HasBegun() => NvmeSysfs.Read("/proc/1/comm").StartsWith("systemd-shutdow", StringComparison.Ordinal)
+        || Ask("systemctl", "is-system-running") == "stopping"
+        || Ask("busctl", "get-property", "org.freedesktop.login1", "/org/freedesktop/login1",
+            "org.freedesktop.login1.Manager", "PreparingForShutdown") == "b true";
+
+    /// <summary>Runs a program of the host.</summary>
+    /// <returns>Its answer; null = none.</returns>
+    private string? Ask(params string[] command)
     {
-        // Containers usually outlive all units, and get their signal from systemd's last program.
-        if (File.ReadAllText("/proc/1/comm").StartsWith("systemd-shutdow", StringComparison.Ordinal)) { return true; }
         using Process ask = new();
-        ask.StartInfo = new ProcessStartInfo("nsenter", ["--target=1", "--mount", "systemctl", "is-system-running"])
+        ask.StartInfo = new ProcessStartInfo("nsenter", (string[])["--target=1", "--mount", .. command])
         {
             RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
         try { _ = ask.Start(); }
-        catch (Win32Exception) { return false; }
-        if (ask.WaitForExit(AskMillis)) { return ask.StandardOutput.ReadLine() == "stopping"; }
-        ask.Kill();
-        return false;
+        catch (Win32Exception failure) { return Fail(command[0], failure.Message); }
+        using StreamReader output = ask.StandardOutput, errors = ask.StandardError;
+        if (!ask.WaitForExit(AskMillis))
+        {
+            ask.Kill();
+            return Fail(command[0], $"no answer within {AskMillis / 1000} s");
+        }
+        string? answer = output.ReadLine();
+        return answer is null or "offline" or "unknown" ? Fail(command[0], errors.ReadLine() ?? answer) : answer;
+    }
+
+    private string? Fail(string program, string? why)
+    {
+        lock (_failed)
+        {
+            if (_failed.Add(program)) { log.Warn($"a shutdown of the host may go unnoticed: {program}: {why}"); }
+        }
+        return null;
     }
 }

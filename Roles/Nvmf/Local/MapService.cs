@@ -37,6 +37,7 @@ internal sealed class MapService : IMapListener
     private readonly BootList _atBoot;
     private readonly Mapper _mapper;
     private readonly StallWatch _stalls = new(new NvmeSysfs());
+    private readonly HostShutdown _shutdown;
     private volatile string _trouble = "";
 
     private MapService(FrontEndProcess process, MapServeOptions options, List<NvmfCore> cores)
@@ -48,6 +49,7 @@ internal sealed class MapService : IMapListener
         _calls = new HostCalls(process.Session, options, cores[0].Client.Images.Links, work);
         _atBoot = new BootList(options.Settings.StateDir, work, process.Log);
         _mapper = new Mapper(process.Session.Mon, _devices, _calls, _atBoot, process.Log);
+        _shutdown = new HostShutdown(options.Socket, process.Log);
     }
 
     public static async ReactorTask<ExitCode> RunAsync(FrontEndProcess process, MapServeOptions options)
@@ -65,7 +67,10 @@ internal sealed class MapService : IMapListener
         service = new MapService(process, options, cores);
         RpcServer rpc = service.Start(options, cores[0].Streams);
         await process.ServeAsync(clients);
-        await service.FollowShutdownAsync(options);
+        if (options.UnmapsAtShutdown)
+        {
+            _ = await BlockingWork.RunAsync(session.Reactor, () => service._shutdown.UnmapIfBegun(stalled: null));
+        }
         rpc.Close();
         session.Mon.RemoveListener(service);
         _ = await process.StopInTimeAsync(service._target.StopAsync(), StopNanos); // a late stop loses nothing
@@ -102,28 +107,22 @@ internal sealed class MapService : IMapListener
         _process.StartReports(options.Settings.Host, AddUnavailable);
         RepeatAsync(TidyAsync).Start();
         RepeatAsync(_mapper.SweepAsync).Start();
-        if (options.UnmapsAtShutdown) { RepeatAsync(() => GuardShutdownAsync(options)).Start(); }
+        if (options.UnmapsAtShutdown) { GuardShutdownAsync().Start(); }
         _process.Log.Info($"serving {_target.Volumes.Count} devices; managed at {options.Socket}");
         return rpc;
     }
 
     /// <summary>While I/O stands still, systemd would wait for minutes to unmount, before it signals this process.
     /// </summary>
-    private async ReactorTask GuardShutdownAsync(MapServeOptions options)
+    private async ReactorTask GuardShutdownAsync()
     {
         Reactor reactor = _process.Session.Reactor;
-        await reactor.Delay(StallNanos);
-        if (!_process.IsEnding && await BlockingWork.RunAsync(reactor, _stalls.FindsStall) && !_process.IsEnding)
+        _ = await BlockingWork.RunAsync(reactor, _shutdown.HasBegun); // warns early if the host cannot be asked
+        while (!_process.IsEnding)
         {
-            await FollowShutdownAsync(options);
+            _ = await BlockingWork.RunAsync(reactor, () => _shutdown.UnmapIfBegun(_stalls.FindStalled()));
+            await reactor.Delay(StallNanos);
         }
-    }
-
-    private async ReactorTask FollowShutdownAsync(MapServeOptions options)
-    {
-        if (!options.UnmapsAtShutdown) { return; }
-        _ = await BlockingWork.RunAsync(_process.Session.Reactor,
-            () => HostShutdown.UnmapIfBegun(options.Socket, _process.Log));
     }
 
     private void AddUnavailable(ServerReport report)

@@ -18,16 +18,16 @@ internal static class MapShutdown
     private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(25), DeleteLimit = TimeSpan.FromSeconds(10);
 
     /// <param name="patience">Shortens the time for flushing.</param>
-    /// <param name="only">Subsystem of the only device to remove; null = all.</param>
+    /// <param name="only">Subsystems of the only devices to remove; null = all.</param>
     /// <returns>The number of devices.</returns>
-    public static int Run(string socket, TimeSpan patience, string? only)
+    public static int Run(string socket, TimeSpan patience, List<string>? only)
     {
         NvmeSysfs sysfs = new();
         long began = Stopwatch.GetTimestamp();
         List<string> unflushed = ForAll(Chosen(), patience < FlushLimit ? patience : FlushLimit,
             (_, controller) => sysfs.DiskOf(controller) is not { Length: > 0 } disk || new DeviceUsers(disk).Flush());
         // A live controller is deleted only after its commands have ended, or have timed out.
-        Tell(socket, only, seconds: 1);
+        TellAll(TimeSpan.FromSeconds(1));
         Dictionary<string, string> controllers = Chosen();
         new DeviceLinks().Remove([.. controllers.Values.Select(controller => $"/dev/{sysfs.DiskOf(controller)}")]);
         TimeSpan left = FlushLimit + DeleteLimit - Stopwatch.GetElapsedTime(began);
@@ -39,7 +39,7 @@ internal static class MapShutdown
             }
             return KernelCall.DeleteHere(controller, nqn) == "";
         });
-        Tell(socket, only, seconds: 5);
+        TellAll(TimeSpan.FromSeconds(5));
         if (unflushed.Count > 0)
         {
             Console.Error.WriteLine($"fastblock: unwritten data may be lost on {string.Join(", ", unflushed)}");
@@ -47,17 +47,21 @@ internal static class MapShutdown
         return kept.Count == 0 ? controllers.Count
             : throw new OperatorException(ExitCode.Timeout, $"the kernel keeps {string.Join(", ", kept)}");
 
-        Dictionary<string, string> Chosen() => new(sysfs.Controllers().Where(one => only is null || one.Key == only));
+        Dictionary<string, string> Chosen() => new(sysfs.Controllers().Where(one => only?.Contains(one.Key) ?? true));
+
+        void TellAll(TimeSpan limit)
+        {
+            if (only is null) { _ = Tell(socket, null, limit); }
+            else { _ = ForAll(only.ToDictionary(nqn => nqn), limit, (nqn, _) => Tell(socket, nqn, limit)); }
+        }
     }
 
-    private static void Tell(string socket, string? only, int seconds)
+    /// <returns>False without an answer. The service then ends its attachments after the next boot.</returns>
+    private static bool Tell(string socket, string? nqn, TimeSpan limit)
     {
-        DeviceMapClient service = new(socket, TimeSpan.FromSeconds(seconds));
-        try { _ = service.Call("map_shutdown", json => json.WriteString("nqn", only), _ => true); }
-        catch (OperatorException)
-        {
-            // The service ends its attachments after the next boot.
-        }
+        DeviceMapClient service = new(socket, limit);
+        try { return service.Call("map_shutdown", json => json.WriteString("nqn", nqn), _ => true); }
+        catch (OperatorException) { return false; }
     }
 
     /// <summary>Works on all controllers at once, each on a thread that may never return.</summary>

@@ -104,7 +104,7 @@ internal static class MapUnitCommands
         {
             RequireRoot("shutdown");
             int count = MapShutdown.Run(DeviceMapClient.SocketOf(parsed.GetValue(socket)),
-                CommonOptions.TimeoutOf(parsed), parsed.GetValue(nqn));
+                CommonOptions.TimeoutOf(parsed), parsed.GetValue(nqn) is { } only ? [only] : null);
             CommandOutput.PrintObject(parsed.GetValue(CommonOptions.Json), json => json.WriteNumber("removed", count),
                 $"devices removed: {count}");
             return ExitCode.Ok;

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Sessions;
+using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
@@ -72,12 +73,9 @@ internal sealed record Disk(string Path, long SizeBytes, DeviceLabel? Label, str
     /// <returns>Null if the disk has no label, or cannot be opened.</returns>
     private static Disk? Labelled(string path, Guid? cluster)
     {
-        if (LabelPeek.TryRead(path, out LabelResult read) is not Errno.None || read.Status is LabelStatus.NotFormatted)
-        {
-            return null;
-        }
+        if (DiskPatience.Peek(path) is not { Status: not LabelStatus.NotFormatted } read) { return null; }
         return read.Label is not { } label ? new Disk(path, 0, null, read.Text)
-            : LabelPeek.OtherUseOf(path) is { } other
+            : DiskPatience.OtherUseOf(path) is { } other
                 ? new Disk(path, label.DeviceBytes, null, $"it is not empty: {other.What}")
             : label.Kind is NodeKind.Osd && label.Cluster == cluster ? new Disk(path, label.DeviceBytes, label, null)
             : new Disk(path, label.DeviceBytes, null,

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Roles.Client.Sessions;
+using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -187,7 +188,7 @@ internal sealed class OsdRemake(
     /// <summary>Refuses a device that another program has taken. That leaves some copies of the label.</summary>
     private void RequireNoOtherUse()
     {
-        if (LabelPeek.OtherUseOf(path) is not { } other) { return; }
+        if (DiskPatience.OtherUseOf(path) is not { } other) { return; }
         throw new OperatorException(ExitCode.WrongState, $"{cluster.Doing}: {path} has another use: {other.What} (at "
             + $"byte {other.Offset}). Find out whose data these are before you erase them");
     }

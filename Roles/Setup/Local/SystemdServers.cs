@@ -4,10 +4,8 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.IO;
 using System.Threading.Tasks;
-using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
-using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Setup.Local;
 
@@ -164,9 +162,7 @@ internal sealed class SystemdServers(HostLayout files) : HostServers(files)
 
     /// <summary>True if both paths lead to the same label.</summary>
     private static bool Holds(string link, string device) =>
-        LabelPeek.TryRead(link, out LabelResult one) is Errno.None
-        && LabelPeek.TryRead(device, out LabelResult other) is Errno.None
-        && one.Label is not null && one.Label.Device == other.Label?.Device;
+        DiskPatience.Peek(link)?.Label is { } one && one.Device == DiskPatience.Peek(device)?.Label?.Device;
 
     private static void Control(string verb, Server server)
     {

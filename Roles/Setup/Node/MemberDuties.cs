@@ -84,7 +84,7 @@ internal sealed class MemberDuties(HostLayout files, string node, NodeKeyring ke
         foreach (OsdInfo osd in map.Osds)
         {
             if (osd.Host == node && !osd.Up && !noted.Contains(Server.Osd(osd.Id.Value))
-                && _disks.Labelled(skipsHung: true).FindAll(disk => disk.Label!.Device == osd.Device) is [Disk only])
+                && _disks.Labelled(hung: []).FindAll(disk => disk.Label!.Device == osd.Device) is [Disk only])
             {
                 AddDisk(only.Path);
             }

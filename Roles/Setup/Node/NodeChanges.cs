@@ -4,6 +4,7 @@ using System.Diagnostics;
 using System.IO;
 using System.Threading;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -26,6 +27,22 @@ internal sealed class NodeChanges(HostLayout files, string node, Log log, Cancel
 
     public void Admin(params string[] command) => Run("", [.. command, "--key", files.AdminKey]);
 
+    /// <summary>Waits for the end of a command's main thread. Another one may stay in the read of a disk that hangs,
+    /// and then the kernel never reports the end of the process.</summary>
+    private static bool Succeeds(Process process)
+    {
+        while (!process.WaitForExit(PauseMinMillis))
+        {
+            if (!ChildProcess.TryReadStat(process.Id, out bool hasEnded, out _) || !hasEnded) { continue; }
+            try { return File.ReadAllText($"/proc/{process.Id}/stat").EndsWith(" 0\n", StringComparison.Ordinal); }
+            catch (IOException)
+            {
+                // The last field was the exit status, but the process has just gone.
+            }
+        }
+        return process.ExitCode == 0;
+    }
+
     private void Run(string input, string[] words)
     {
         if (ending.IsCancellationRequested || new NodeNotes(files).HasLeft)
@@ -42,14 +59,15 @@ internal sealed class NodeChanges(HostLayout files, string node, Log log, Cancel
         };
         try { _ = process.Start(); }
         catch (Win32Exception failure) { throw new OperatorException(ExitCode.Failed, failure.Message); }
+        using StreamReader unread = process.StandardOutput; // a few lines, among them the token of init
+        bool isDone;
         using (ending.Register(process.Kill))
         {
             using (StreamWriter stdin = process.StandardInput) { stdin.Write(input); }
-            using (StreamReader stdout = process.StandardOutput) { _ = stdout.ReadToEnd(); } // init prints a token
-            process.WaitForExit();
+            isDone = Succeeds(process);
         }
-        _pauseMillis = process.ExitCode == 0 ? 0 : Math.Clamp(2 * _pauseMillis, PauseMinMillis, PauseMaxMillis);
-        if (process.ExitCode == 0) { return; }
+        _pauseMillis = isDone ? 0 : Math.Clamp(2 * _pauseMillis, PauseMinMillis, PauseMaxMillis);
+        if (isDone) { return; }
         _ = ending.WaitHandle.WaitOne(_pauseMillis);
         throw new OperatorException(ExitCode.Failed, $"'{line}' has failed, and is repeated: the pod's log says why");
     }

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Fastblock.Native.Base;
 using Fastblock.Roles.Setup.Disks;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Errors;
@@ -16,6 +15,9 @@ internal sealed class NodeDisks(HostLayout files)
 {
     private const string ById = "/dev/disk/by-id/";
 
+    /// <summary>Short, because other OSDs wait meanwhile, and the pod asks again.</summary>
+    private const int LimitMillis = 10_000;
+
     private readonly NodeNotes _notes = new(files);
     private readonly DiskSearch _search = new(files.Root);
 
@@ -29,23 +31,20 @@ internal sealed class NodeDisks(HostLayout files)
     public DeviceLabel? LabelOf(string path) => Peek(path)?.Label;
 
     /// <summary>Lists the disks that have a label, and that no other program has taken since.</summary>
-    /// <param name="skipsHung">True to pass over disks that hang. Otherwise they are an error.</param>
-    public List<Disk> Labelled(bool skipsHung = false)
+    /// <param name="hung">Gets the disks that hang; null = they are an error.</param>
+    public List<Disk> Labelled(List<string>? hung = null)
     {
         List<Disk> found = [];
         foreach (string path in Candidates())
         {
             try
             {
-                if (LabelOf(path) is not { } label) { continue; }
-                bool isTaken = true;
-                DiskPatience.Read(path, () => isTaken = LabelPeek.OtherUseOf(path, label.DeviceBytes) is not null);
-                if (!isTaken) { found.Add(new Disk(path, label.DeviceBytes, label, null)); }
+                if (LabelOf(path) is { } label && DiskPatience.OtherUseOf(path, label.DeviceBytes, LimitMillis) is null)
+                {
+                    found.Add(new Disk(path, label.DeviceBytes, label, null));
+                }
             }
-            catch (OperatorException) when (skipsHung)
-            {
-                // The caller reports the OSD that it misses.
-            }
+            catch (OperatorException) when (hung is not null) { hung.Add(path); }
         }
         return found;
     }
@@ -53,8 +52,9 @@ internal sealed class NodeDisks(HostLayout files)
     /// <summary>Returns the <see cref="NodeReport"/> of a node without files.</summary>
     public string Report()
     {
-        if (Labelled() is [Disk first, ..]) { return $"{NodeReport.Labelled}{first.Label!.Cluster}"; }
-        string? doubtful = Array.Find(_notes.Listed, entry => !IsFile(entry)
+        List<string> hung = [];
+        if (Labelled(hung) is [Disk first, ..]) { return $"{NodeReport.Labelled}{first.Label!.Cluster}"; }
+        string? doubtful = hung.Count > 0 ? hung[0] : Array.Find(_notes.Listed, entry => !IsFile(entry)
             && Peek(PathOf(entry)) is not ({ Status: LabelStatus.NotFormatted } or { Label: not null }));
         return doubtful is null ? NodeReport.Blank : NodeReport.Unreadable + doubtful;
     }
@@ -69,20 +69,20 @@ internal sealed class NodeDisks(HostLayout files)
     public string? Take(string entry, Guid cluster, Action<string> format)
     {
         string path = PathOf(entry);
-        if (TrySpend()) { return null; }
-        if (Array.IndexOf(_notes.Spent, entry) >= 0)
+        bool isEmpty = false;
+        try
         {
-            return $"{path} has had an OSD or was refused, and is not formatted unless you run "
-                + $"'fastblock join --disks {ShellText.Quote(path)}'";
+            if (TrySpend()) { return null; }
+            if (WhyLeft(entry, path, cluster) is { } why) { return why; }
+            isEmpty = true;
         }
-        if (IsFile(entry) && !File.Exists(path)) { MakeFile(path, StorageNode.FileBytesOf(entry)); }
-        string? why = !File.Exists(path) ? "it does not exist"
-            : _search.IsVolume(path) ? "it is a volume of fastblock" : Disk.Examine(path, cluster).WhyNot;
-        if (why is not null)
+        finally
         {
             // Any other name may be that of an unrelated, empty disk later.
-            if (!IsFile(entry) && !entry.StartsWith(ById, StringComparison.Ordinal)) { _notes.Spend(entry); }
-            return $"{path} is left alone: {why}";
+            if (!isEmpty && !IsFile(entry) && !entry.StartsWith(ById, StringComparison.Ordinal))
+            {
+                _notes.Spend(entry);
+            }
         }
         try { format(path); }
         finally { _ = TrySpend(); }
@@ -98,14 +98,21 @@ internal sealed class NodeDisks(HostLayout files)
 
     private static bool IsFile(string entry) => StorageNode.FileBytesOf(entry) > 0;
 
-    private LabelResult? Peek(string path)
+    private string? WhyLeft(string entry, string path, Guid cluster)
     {
-        if (!File.Exists(path) || _search.IsVolume(path)) { return null; }
-        LabelResult? found = null;
-        DiskPatience.Read(path,
-            () => found = LabelPeek.TryRead(path, out LabelResult read) is Errno.None ? read : null);
-        return found;
+        if (Array.IndexOf(_notes.Spent, entry) >= 0)
+        {
+            return $"{path} has had an OSD or was refused, and is not formatted unless you run "
+                + $"'fastblock join --disks {ShellText.Quote(path)}'";
+        }
+        if (IsFile(entry) && !File.Exists(path)) { MakeFile(path, StorageNode.FileBytesOf(entry)); }
+        string? why = !File.Exists(path) ? "it does not exist"
+            : _search.IsVolume(path) ? "it is a volume of fastblock" : Disk.Examine(path, cluster).WhyNot;
+        return why is null ? null : $"{path} is left alone: {why}";
     }
+
+    private LabelResult? Peek(string path) =>
+        File.Exists(path) && !_search.IsVolume(path) ? DiskPatience.Peek(path, LimitMillis) : null;
 
     /// <summary>Lists each disk once, and prefers the operator's name for it.</summary>
     private List<string> Candidates()

@@ -41,6 +41,9 @@ internal sealed class NodeNotes(HostLayout files)
     /// <summary>The node's entries in the list of disks, for a start without the API server.</summary>
     public string[] Listed { get => Words("LISTED"); set => Set("LISTED", string.Join(' ', value)); }
 
+    /// <summary>The listed nodes.</summary>
+    public string[] Nodes { get => Words("NODES"); set => Set("NODES", string.Join(' ', value)); }
+
     /// <summary>The nodes that have had a storage pod, and are not listed any more.</summary>
     public string[] Dropped { get => Words("DROPPED"); set => Set("DROPPED", string.Join(' ', value)); }
 

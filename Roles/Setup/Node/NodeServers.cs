@@ -61,16 +61,19 @@ internal sealed class NodeServers(HostLayout files, string node, Log log)
     private string? Follow(Server osd)
     {
         Guid? cluster = _notes.Cluster;
-        DeviceLabel? noted = _disks.LabelOf(_servers.DeviceOf(osd));
+        DeviceLabel? noted = null;
+        string why = $"no disk has the label of {osd.Name}, or several have";
+        try { noted = _disks.LabelOf(_servers.DeviceOf(osd)); }
+        catch (OperatorException hang) { why = hang.Message; } // it may be another disk under the former name
         if (IsIts(noted)) { return null; }
-        if (_disks.Labelled(skipsHung: true).FindAll(disk => IsIts(disk.Label)) is [Disk only])
+        if (_disks.Labelled(hung: []).FindAll(disk => IsIts(disk.Label)) is [Disk only])
         {
             _servers.NoteDevice(osd, only.Path);
             return null;
         }
         // A process is known by its device, so two OSDs must not name the same one.
-        if (noted?.Cluster == cluster) { _servers.NoteDevice(osd, ""); }
-        return $"no disk has the label of {osd.Name}, or several have";
+        if (noted is not null && noted.Cluster == cluster) { _servers.NoteDevice(osd, ""); }
+        return why;
 
         bool IsIts(DeviceLabel? label) => label is not null && label.Cluster == cluster && label.NodeId == osd.Id;
     }

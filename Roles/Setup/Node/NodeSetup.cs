@@ -33,6 +33,7 @@ internal sealed class NodeSetup(KubeApi api, HostLayout files, string node, stri
         StoragePlan plan = StoragePlan.Read(api);
         StorageNode? listed = plan.Nodes.Find(one => one.Name == node);
         _notes.Listed = [.. listed?.Disks ?? []];
+        _notes.Nodes = [.. plan.Nodes.ConvertAll(one => one.Name)];
         string report = Report();
         SharedState state = new(api);
         _notes.Dropped = [.. state.Reporters.FindAll(other => !plan.Nodes.Exists(one => one.Name == other))];

@@ -71,11 +71,21 @@ internal sealed class Readiness(HostLayout files, string node, ClusterCalls clus
 
     /// <summary>The disruption budget counts only listed nodes. While the cluster needs another one, no pod is ready,
     /// and so none is evicted.</summary>
-    /// <returns>Null unless a node that was dropped from the list still has servers.</returns>
-    public static string? WhyBudgetIsShort(string[] dropped, ClusterMap map, List<MonStatus> mons) =>
-        Array.Find(dropped, host => map.Osds.Exists(osd => osd.Host == host) || mons.Exists(mon => mon.Host == host))
-            is not { } needed ? null : $"{needed} is not listed, but still has servers, so drains wait. List it again, "
-                + $"run 'fastblock leave' in its pod, or if it is gone 'fastblock host rm {needed}'";
+    /// <returns>Null unless a host that is not listed still has servers, and has had a pod or is down. A
+    /// reinstallation forgets the pods, and a host that runs without one may be outside of Kubernetes.</returns>
+    public static string? WhyBudgetIsShort(string[] listed, string[] dropped, ClusterMap map, List<MonStatus> mons)
+    {
+        List<string> hosts = [.. mons.ConvertAll(mon => mon.Host), .. map.Osds.ConvertAll(osd => osd.Host)];
+        string? needed = hosts.Find(host => host.Length > 0 && Array.IndexOf(listed, host) < 0
+            && (Array.IndexOf(dropped, host) >= 0 || IsDown(host)));
+        return needed is null ? null : $"{needed} is not listed, but still has servers, so drains wait. List it again, "
+            + $"run 'fastblock leave' in its pod, or if it is gone 'fastblock host rm {needed}'";
+
+        bool IsDown(string host) =>
+            mons.Exists(mon => mon.Host == host && mon is { InQuorum: false, State: MonRecordState.MonMember })
+            || (map.Osds.Exists(osd => osd.Host == host && osd.Boots > 0)
+                && !map.Osds.Exists(osd => osd.Host == host && osd.Up));
+    }
 
     /// <summary>Watches the node over one connection, until that fails.</summary>
     public string? Step()
@@ -100,7 +110,7 @@ internal sealed class Readiness(HostLayout files, string node, ClusterCalls clus
             ControlReply status = await cluster.AskAsync(session, new ControlRequest { Status = new() });
             ControlReply pgs = await cluster.AskAsync(session, new ControlRequest { PgStats = new() });
             ClusterMap map = await cluster.MapAsync(session);
-            if (WhyBudgetIsShort(_notes.Dropped, map, [.. status.StatusResult.Mons]) is { } why)
+            if (WhyBudgetIsShort(_notes.Nodes, _notes.Dropped, map, [.. status.StatusResult.Mons]) is { } why)
             {
                 Write(why, isCertain: true);
                 throw new OperatorException(ExitCode.WrongState, why);

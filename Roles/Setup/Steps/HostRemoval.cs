@@ -13,7 +13,6 @@ using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
-using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Setup.Steps;
 
@@ -291,7 +290,7 @@ internal sealed class HostRemoval(ThisHost host)
             });
             // With its label, the disk would not be free, and udev would go on starting its OSD.
             if (ThisHost.LabelOf(device) is { } label && (label.Cluster, label.NodeId) == (cluster, id.Value)
-                && LabelPeek.OtherUseOf(device) is null)
+                && DiskPatience.OtherUseOf(device) is null)
             {
                 Disk.Clear(device);
             }

@@ -218,6 +218,7 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
         foreach (Server osd in host.GivenMons is null ? [] : host.Servers.Osds())
         {
             if (!before.Osds.Exists(one => one.Id.Value == osd.Id && one is { Up: false, Boots: > 0 })) { continue; }
+            if (!host.Answers(osd, out _)) { continue; }
             host.Servers.Stop(osd);
             host.Servers.AllowNewMonitors(osd);
         }
@@ -227,7 +228,10 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
         foreach (Server osd in host.Servers.Osds())
         {
             string device = host.Servers.DeviceOf(osd);
-            if (ThisHost.LabelOf(device) is not { } label || WhyNotHere(map, label) is not null) { continue; }
+            if (!host.Answers(osd, out DeviceLabel? label) || label is null || WhyNotHere(map, label) is not null)
+            {
+                continue;
+            }
             host.Servers.StartOsd(osd, device);
             if (map.TryGetOsd(new OsdId(label.NodeId), out OsdInfo? info) && !info.In)
             {

@@ -136,7 +136,7 @@ internal sealed class ThisHost : IDisposable
         HostServers servers = Servers;
         foreach (Server osd in servers.Osds())
         {
-            DeviceLabel? label = LabelOf(servers.DeviceOf(osd));
+            if (!Answers(osd, out DeviceLabel? label)) { continue; }
             bool isOther = label is not null && label.Cluster != map.Cluster!.Uuid;
             // Restored monitors lack the newest OSDs. Ids only grow, so a higher one shows that this one was known.
             bool mayBeNewer = label?.NodeId == osd.Id && map.Osds.Find(one => one.Id.Value > osd.Id) is null;
@@ -188,8 +188,22 @@ internal sealed class ThisHost : IDisposable
     }
 
     /// <summary>Returns the label of a device; null if it has none that can be read.</summary>
-    public static DeviceLabel? LabelOf(string device) =>
-        LabelPeek.TryRead(device, out LabelResult read) is Errno.None ? read.Label : null;
+    /// <exception cref="OperatorException">The device hangs.</exception>
+    public static DeviceLabel? LabelOf(string device) => DiskPatience.Peek(device)?.Label;
+
+    /// <summary>Reads the label on an OSD's device.</summary>
+    /// <returns>False, after a message, if the device hangs.</returns>
+    public bool Answers(Server osd, out DeviceLabel? label)
+    {
+        label = null;
+        try { label = LabelOf(Servers.DeviceOf(osd)); }
+        catch (OperatorException hang) when (hang.Code is ExitCode.Timeout)
+        {
+            ClusterCalls.Tell($"{osd.Name} is passed over: {hang.Message}");
+            return false;
+        }
+        return true;
+    }
 
     /// <summary>Runs another command, with the host's configuration and without its output. It runs in this process: a
     /// child would outlive a command that is killed, and get in the way of the next one.</summary>

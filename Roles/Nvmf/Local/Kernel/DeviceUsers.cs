@@ -35,7 +35,7 @@ internal sealed class DeviceUsers
         int fd = Libc.open($"/dev/{_family[^1]}", Libc.O_RDONLY | Libc.O_EXCL | Libc.O_CLOEXEC, 0);
         if (fd < 0 && Libc.LastErrno == Errno.Busy)
         {
-            return MountPoints().FirstOrDefault() is { } point ? $"it is mounted at {point}"
+            return MountPoints("self").FirstOrDefault() is { } point ? $"it is mounted at {point}"
                 : Opener() ?? "it is mounted elsewhere, or another device is built on it";
         }
         string use = Opener() ?? Loop() ?? "";
@@ -49,7 +49,14 @@ internal sealed class DeviceUsers
     public bool Flush()
     {
         bool isWritten = true;
-        foreach (string point in MountPoints()) { Sync(point, Libc.syncfs); }
+        // A container lacks the mounts of its host.
+        List<string> points = [.. MountPoints("self"), .. MountPoints("1").Select(point => $"/proc/1/root{point}")];
+        foreach (string point in points) { Sync(point, Libc.syncfs); }
+        // Another container may have the last mount, or be unmounting it.
+        if (points.Count == 0 && IsHeld(_family[0]))
+        {
+            isWritten = KernelCall.RunProgram("/bin/sync", [], TimeSpan.FromMinutes(1)) == "";
+        }
         foreach (string disk in _family) { Sync($"/dev/{disk}", Libc.fsync); }
         return isWritten;
 
@@ -60,6 +67,14 @@ internal sealed class DeviceUsers
             isWritten &= call(fd) == 0;
             _ = Libc.close(fd);
         }
+    }
+
+    private static bool IsHeld(string disk)
+    {
+        int fd = Libc.open($"/dev/{disk}", Libc.O_RDONLY | Libc.O_EXCL | Libc.O_CLOEXEC, 0);
+        if (fd < 0) { return Libc.LastErrno == Errno.Busy; }
+        _ = Libc.close(fd);
+        return false;
     }
 
     /// <summary>Other paths are not examined: they may lie on a mount that hangs.</summary>
@@ -73,9 +88,9 @@ internal sealed class DeviceUsers
 
     private bool IsOwn(string path) => NumberAt(path) is { } number && _numbers.Contains(number);
 
-    private IEnumerable<string> MountPoints()
+    private IEnumerable<string> MountPoints(string process)
     {
-        foreach (string line in File.ReadAllLines("/proc/self/mountinfo"))
+        foreach (string line in File.ReadAllLines($"/proc/{process}/mountinfo"))
         {
             // Btrfs shows a number of its own, so the source counts, too.
             if (line.Split(' ') is [_, _, string number, _, string point, .., string source, _]

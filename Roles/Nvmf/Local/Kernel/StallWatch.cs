@@ -10,12 +10,14 @@ internal sealed class StallWatch(NvmeSysfs sysfs)
     /// <summary>The disks that waited at the last look, each with the sectors that it had moved.</summary>
     private HashSet<string> _waiting = [];
 
-    /// <summary>True if a device waits, has done so at the last call, and has moved nothing since.</summary>
-    public bool FindsStall()
+    /// <summary>Returns the subsystems of the devices that wait, have done so at the last call, and have moved nothing
+    /// since.</summary>
+    public List<string> FindStalled()
     {
+        List<string> stalled = [];
         HashSet<string> before = _waiting;
         _waiting = [];
-        foreach (string controller in sysfs.Controllers().Values)
+        foreach ((string nqn, string controller) in sysfs.Controllers())
         {
             bool isLive = NvmeSysfs.Read(sysfs.PathOf(controller, "state")) == "live";
             string[] counts = NvmeSysfs.Read(sysfs.PathOf(controller, $"{sysfs.ListedDiskOf(controller)}/stat"))
@@ -23,9 +25,11 @@ internal sealed class StallWatch(NvmeSysfs sysfs)
             if (counts is [_, _, var read, _, _, _, var written, _, var inFlight, _, _, _, _, var discarded, ..]
                 && (!isLive || inFlight != "0"))
             {
-                _ = _waiting.Add($"{controller} {read} {written} {discarded}");
+                string seen = $"{nqn} {read} {written} {discarded}";
+                _ = _waiting.Add(seen);
+                if (before.Contains(seen)) { stalled.Add(nqn); }
             }
         }
-        return before.Overlaps(_waiting);
+        return stalled;
     }
 }

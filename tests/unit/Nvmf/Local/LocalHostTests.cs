@@ -137,9 +137,10 @@ public sealed class LocalHostTests : IDisposable
         Write("class/nvme/nvme3/subsysnqn", Entry.Nqn);
         Write("class/nvme/nvme3/state", state);
         Write("class/nvme/nvme3/nvme1c3n1/stat", $"  1 0  8 5  1 0 0 5  {inFlight} 10 10  0 0 0 0 0 0");
-        Assert.False(watch.FindsStall());
+        Write("class/nvme/nvme4/subsysnqn", Entry.Nqn + "0");
+        Assert.Empty(watch.FindStalled());
         Write("class/nvme/nvme3/nvme1c3n1/stat", $"  1 0  8 5  1 0 {written} 5  {inFlight} 99 99  0 0 0 0 0 0");
-        Assert.Equal(stalls, watch.FindsStall());
+        Assert.Equal(stalls ? [Entry.Nqn] : [], watch.FindStalled());
     }
 
     [Fact]

@@ -69,9 +69,20 @@ public sealed class DisruptionTests
     public void A_dropped_node_counts_against_the_budget_while_it_has_a_server()
     {
         MonFixture mon = new MonFixture().WithOsds(3);
-        Assert.Null(Readiness.WhyBudgetIsShort(["gone"], mon.Map, [new() { Host = "h0" }]));
-        Assert.Matches("^h1 is not listed", Readiness.WhyBudgetIsShort(["gone", "h1"], mon.Map, []));
-        Assert.Matches("^gone is not listed", Readiness.WhyBudgetIsShort(["gone"], mon.Map, [new() { Host = "gone" }]));
+        Assert.Null(Readiness.WhyBudgetIsShort(["h0"], ["gone"], mon.Map, [new() { Host = "h0" }]));
+        Assert.Matches("^h1 is not listed", Readiness.WhyBudgetIsShort([], ["gone", "h1"], mon.Map, []));
+        Assert.Matches("^gone is not", Readiness.WhyBudgetIsShort([], ["gone"], mon.Map, [new() { Host = "gone" }]));
+    }
+
+    [Fact]
+    public void An_unlisted_host_without_a_known_pod_counts_against_the_budget_while_it_is_down()
+    {
+        MonFixture mon = new MonFixture().WithOsds(3);
+        MonStatus other = new() { Host = "h0", State = MonRecordState.MonMember };
+        Assert.Null(Readiness.WhyBudgetIsShort(["h0"], [], mon.Map, [other]));
+        Assert.Matches("^h0 is not listed", Readiness.WhyBudgetIsShort(["h1"], [], mon.Map, [other]));
+        other.InQuorum = true;
+        Assert.Null(Readiness.WhyBudgetIsShort(["h1"], [], mon.Map, [other]));
     }
 
     [Fact]

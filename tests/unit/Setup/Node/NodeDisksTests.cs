@@ -5,6 +5,7 @@ using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Client.Sessions;
+using Fastblock.Roles.Setup.Disks;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Setup.Node;
 using Fastblock.Roles.Setup.Steps;
@@ -13,6 +14,7 @@ using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Label;
 using Fastblock.Tests.Unit.Kit;
+using Fastblock.Tests.Unit.Mon;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Setup.Node;
@@ -107,17 +109,34 @@ public sealed class NodeDisksTests : IDisposable
         NodeServers servers = new(_files, "n", Log.Silent(BootClock.Instance));
         (string hung, string moved) = (Label(Add("sdb")), Label(Add("sdc"), id: 1));
         noted.NoteDevice(Server.Osd(0), hung);
-        noted.NoteDevice(Server.Osd(1), Add("sdd"));
+        noted.NoteDevice(Server.Osd(1), hung);
         using ManualResetEventSlim answer = new();
         _ = Assert.Throws<OperatorException>(() => DiskPatience.Read(hung, answer.Wait, limitMillis: 1));
         Assert.Equal([Server.Osd(0)], servers.Locate(noted.Osds(), out string? why));
         Assert.Matches("sdb does not answer", why);
         Assert.Equal((hung, moved), (noted.DeviceOf(Server.Osd(0)), noted.DeviceOf(Server.Osd(1))));
-        // It is neither blank nor empty.
-        _ = Assert.Throws<OperatorException>(Disks.Report);
-        _ = Assert.Throws<OperatorException>(() => Take("/dev/sdb"));
+        Assert.Equal($"has disks of cluster {Ours}", Disks.Report());
         answer.Set();
         Assert.True(SpinWait.SpinUntil(() => servers.Locate(noted.Osds(), out _).Count == 0, TimeSpan.FromMinutes(2)));
+    }
+
+    [Fact]
+    public void A_disk_that_hangs_is_neither_blank_nor_empty_and_spends_its_entry()
+    {
+        string hung = Add("sdb");
+        using ThisHost host = new(CommandTree.Root.Parse(["leave", "--root", _files.Root]), null);
+        host.Servers.NoteDevice(Server.Osd(8), hung);
+        host.Servers.NoteDevice(Server.Osd(9), Add("sdc"));
+        using ManualResetEventSlim answer = new();
+        _ = Assert.Throws<OperatorException>(() => DiskPatience.Read(hung, answer.Wait, limitMillis: 1));
+        host.ForgetRemovedOsds(new MonFixture().Map);
+        Assert.Equal([Server.Osd(8)], host.Servers.Osds());
+        Assert.Equal($"cannot read {hung}", Disks.Report());
+        _ = Assert.Throws<OperatorException>(() => Disk.Examine(hung, Ours));
+        _ = Assert.Throws<OperatorException>(() => Take("/dev/sdb"));
+        answer.Set();
+        Assert.True(SpinWait.SpinUntil(() => Disks.Report() == NodeReport.Blank, TimeSpan.FromMinutes(2)));
+        Assert.Matches("was refused", Take("/dev/sdb"));
     }
 
     [Fact]
