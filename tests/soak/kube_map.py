@@ -19,6 +19,7 @@ from mapped import LINKS, MKFS, NO_ERRORS, READ, WRITE, require
 PROGRAMS = ["/usr/bin/containerd", "/usr/bin/containerd-shim-runc-v2", "/usr/bin/ctr", "/usr/sbin/runc"]
 SHARED = ["/dev", "/sys", "/etc/fastblock", "/run/fastblock-map", "/var/lib/fastblock-map"]
 MAP = "fastblock map vol/data --timeout=300"
+MOUNT = "mount -o noinit_itable,no_prefetch_block_bitmaps"  # no I/O in the background
 SHUTDOWN_SECONDS = 90
 
 
@@ -54,7 +55,7 @@ def graceful(host: MapHost) -> None:
         host.cluster.cli("image", "create", f"vol/{name}", "--size=64M")
         host.run(f"fastblock map vol/{name} --timeout=300")
     host.run(f"{MKFS} {LINKS}/hidden && mkdir /hidden && systemd-run --unit=user unshare --mount "
-             f"sh -c 'mount -o noinit_itable {LINKS}/hidden /hidden && cd /hidden && "
+             f"sh -c '{MOUNT} {LINKS}/hidden /hidden && cd /hidden && "
              "echo $$ > /run/user.pid && exec sleep infinity'")
     host.until("test -s /run/user.pid")
     host.write("/usr/sbin/busctl", "#!/bin/sh", '[ "$5" = PreparingForShutdown ] && echo b true')
@@ -106,7 +107,7 @@ def main() -> None:
                      "/mnt && tar -C /image -xf /opt/layer.tar && mv /opt/{containerd*,ctr,runc} /usr/bin")
             host.cluster.cli("image", "create", "vol/data", "--size=64M")
             start(host, "old")
-            host.run(f"{MAP} && {MKFS} {LINKS}/data && mount -o noinit_itable {LINKS}/data /mnt")
+            host.run(f"{MAP} && {MKFS} {LINKS}/data && {MOUNT} {LINKS}/data /mnt")
             replace(host)
             graceful(host)
             reboot(host, "with", [])
