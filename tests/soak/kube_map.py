@@ -56,15 +56,15 @@ def graceful(host: MapHost) -> None:
         host.run(f"fastblock map vol/{name} --timeout=300")
     host.run(f"{MKFS} {LINKS}/hidden && mkdir /hidden && systemd-run --unit=user unshare --mount "
              f"sh -c '{MOUNT} {LINKS}/hidden /hidden && cd /hidden && "
-             "echo $$ > /run/user.pid && exec sleep infinity'")
-    host.until("test -s /run/user.pid")
+             "touch /run/mounted && exec sleep infinity'")
+    host.until("test -e /run/mounted")
     host.write("/usr/sbin/busctl", "#!/bin/sh", '[ "$5" = PreparingForShutdown ] && echo b true')
     host.run("chmod +x /usr/sbin/busctl && echo 0 > /proc/sys/vm/dirty_writeback_centisecs && udevadm settle && sync")
     host.cluster.kill("osd.0")
     host.refuses(f"{WRITE}{LINKS}/stuck", "error")
     host.cluster.restart("osd.0")
     host.run(f"{READ}{LINKS}/data && {READ}{LINKS}/hidden")
-    inside = "/proc/$(cat /run/user.pid)/cwd"
+    inside = "/proc/$(systemctl show --value --property=MainPID user)/cwd"
     for old, new, name, folder in ("new", "third", "hidden", inside), ("third", "fourth", "data", "/mnt"):
         host.run(f"echo data > {folder}/dirty && ctr task kill {old}")
         host.until(f"ctr task ls | grep '{old} .*STOPPED' && ! test -e {LINKS}/data")
