@@ -4,9 +4,9 @@
     kube_storage.py IMAGE                       all steps; IMAGE is the archive that the packages come with
     kube_storage.py IMAGE --keep RIG STEP...    these steps; the rig runs on in folder RIG until the step 'stop'
 
-Needs what kube.py needs, and helm and gcc. The steps from 'drains' to 'dead' go on with the cluster of 'install'.
-kube_side_car.py stands in for the side-cars. The map pods run, but volumes come from map_stand_in.py on node n4, so the
-kernel needs no NVMe. kube_map.py tries the real service in a guest.
+Needs what kube.py needs, and helm, gcc and qemu-nbd. The steps from 'drains' to 'dead' go on with the cluster of
+'install'. kube_side_car.py stands in for the side-cars. The map pods run, but volumes come from map_stand_in.py on node
+n4, so the kernel needs no NVMe. kube_map.py tries the real service in a guest.
 """
 
 import argparse
@@ -31,7 +31,7 @@ from kube_nodes import DISKS, IMAGE, Nodes
 from kube_rig import Failure, Json, run, run_steps, say, until
 
 STEPS = ["chart", "install", "drains", "frozen", "upgrade", "takeover", "reinstall", "disks", "keys", "wiped", "moved",
-         "grown", "dead", "founder", "woken", "helm"]
+         "grown", "dead", "founder", "woken", "hung", "helm"]
 THREE = ["n1", "n2", "n3"]
 SETS = "/apis/apps/v1/namespaces/fastblock/statefulsets"
 BUDGET = "/apis/policy/v1/namespaces/fastblock/poddisruptionbudgets/fastblock-storage"
@@ -521,6 +521,27 @@ class Trial(Installation):
         self.kill(first)
         self.await_ready(THREE)
         expect({self.cli(node, "status")["cluster"] for node in THREE}, {cluster})
+
+    def hung(self) -> None:
+        """A stopped OSD's disk hangs, and no signal ends a read of it. Two more disks are added, each by one 'join'."""
+        self.clear()
+        node = self.kube.nodes["n1"]
+        node.run("sh", "-ec", "mkdir -p /dev/hung; truncate --size=1G /run/hung")
+        node.start("nbd", "qemu-nbd", "--format=raw", "--socket=/run/hung.sock", "/run/hung")
+        until("the export", lambda: node.run("ls", "/run/hung.sock"))
+        node.start("fuse", "nbdfuse", "--connections=1", "/dev/hung/disk", "--unix", "/run/hung.sock")
+        until("the file", lambda: node.run("ls", "/dev/hung/disk"))
+        self.apply(["n1"])
+        self.await_ready(["n1"])
+        node.signal("nbd", "STOP")
+        try:
+            (note := node.folder / "lasting/etc/osd-9.env").write_text("FASTBLOCK_DEVICE=/dev/hung/disk\n")
+            self.apply(["n1"], "--storage=n1=/dev/sdc,/dev/sdd")
+            self.await_log("n1", "osd.9 is passed over: the disk /dev/hung/disk does not answer")
+            self.await_hosts("n1", {"n1": (1, 3)})
+            expect(note.exists(), True)
+        finally:
+            node.signal("nbd", "CONT")
 
     def helm(self) -> None:
         """One node with a file, which becomes three."""
