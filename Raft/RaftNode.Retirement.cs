@@ -16,6 +16,9 @@ internal sealed partial class RaftNode
     private LogIndex _durableSeen;
     private long _durableSeenAt;
 
+    /// <summary>The commit index of a leader that has left its pair, and since when it stands.</summary>
+    private (Term Term, LogIndex Commit, long Since) _leftAt;
+
     /// <summary>Term in which this node has given way. It campaigns late until the next one.</summary>
     private Term? _gaveWayIn;
 
@@ -59,18 +62,21 @@ internal sealed partial class RaftNode
     /// nothing more, and reads of the latest writes wait.</summary>
     private void MaybeLeaveToOthers(long now, Effects effects)
     {
-        bool isNeeded = IsPair && SharesEveryMajority; // the commit index then never passes this log
-
-        // A leader that has left a pair gets no permit, and the voters ask for none while they hear it.
-        bool hasLeft = IsPair && !_members.IsVoter(_self) && !Sabotage.Is(SabotageKind.LeftLeaderStays);
-        LogIndex reached = hasLeft ? _commit : _durable;
-        if (reached != _durableSeen || reached >= (isNeeded || hasLeft ? _log.LastIndex : _commit))
+        if (IsPair && !_members.IsVoter(_self) && !Sabotage.Is(SabotageKind.LeftLeaderStays))
         {
-            (_durableSeen, _durableSeenAt) = (reached, now);
+            // A voter's device may hang. This leader gets no permit, and the other voter asks for none while it leads.
+            if ((_leftAt.Term, _leftAt.Commit) != (_term, _commit)) { _leftAt = (_term, _commit, now); }
+            if (now - _leftAt.Since >= StandstillTimeouts * _electionTimeout) { StepAside(now, effects); }
+            return;
+        }
+        bool isNeeded = IsPair && SharesEveryMajority; // the commit index then never passes this log
+        if (_durable != _durableSeen || _durable >= (isNeeded ? _log.LastIndex : _commit))
+        {
+            (_durableSeen, _durableSeenAt) = (_durable, now);
             return;
         }
         if (!_transferee.IsNone || now - _durableSeenAt < StandstillTimeouts * _electionTimeout) { return; }
-        if (isNeeded || hasLeft)
+        if (isNeeded)
         {
             StepAside(now, effects);
             return;

@@ -109,8 +109,9 @@ internal static class FixedSeeds
         ["full"] = [300038, 165],
         ["replaced"] = [200666], // a deposed leader has added a learner
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
-        // a disk hangs beside a shunned peer; the pool gets one replica; a shunned follower; a full pool
-        ["pairs"] = [115, 125, 133, 169],
+        // a disk hangs beside a shunned peer; the pool gets one replica; a shunned follower; a full pool;
+        // a disk hangs at the end of a move, whose leader writes for other PGs (two seeds)
+        ["pairs"] = [115, 125, 133, 169, 10396, 10415],
         ["keys"] = [100045], // a write is sent again while its image is being closed
         // the recovered map does not name a PG's leader (three seeds), or any of its replicas
         ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257],
