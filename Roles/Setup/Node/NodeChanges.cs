@@ -18,6 +18,9 @@ internal sealed class NodeChanges(HostLayout files, string node, Log log, Cancel
 {
     private const int PauseMinMillis = 1000, PauseMaxMillis = 30_000;
 
+    /// <summary>A disk may begin to hang while it is formatted, and no server is restarted during a command.</summary>
+    private const int CommandMillis = 600_000;
+
     private int _pauseMillis;
 
     /// <summary>Runs init or join.</summary>
@@ -29,10 +32,16 @@ internal sealed class NodeChanges(HostLayout files, string node, Log log, Cancel
 
     /// <summary>Waits for the end of a command's main thread. Another one may stay in the read of a disk that hangs,
     /// and then the kernel never reports the end of the process.</summary>
-    private static bool Succeeds(Process process)
+    /// <param name="limitMillis">Time after which the command is killed, and counts as failed.</param>
+    public static bool Succeeds(Process process, int limitMillis = CommandMillis)
     {
-        while (!process.WaitForExit(PauseMinMillis))
+        for (int waited = PauseMinMillis; !process.WaitForExit(PauseMinMillis); waited += PauseMinMillis)
         {
+            if (waited >= limitMillis)
+            {
+                process.Kill();
+                return false;
+            }
             if (!ChildProcess.TryReadStat(process.Id, out bool hasEnded, out _) || !hasEnded) { continue; }
             try { return File.ReadAllText($"/proc/{process.Id}/stat").EndsWith(" 0\n", StringComparison.Ordinal); }
             catch (IOException)
