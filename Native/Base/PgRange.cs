@@ -19,9 +19,20 @@ internal readonly record struct PgRange(uint Number, int Depth)
     public static uint ParentOf(uint number) => number - (1U << BitOperations.Log2(number));
 
     /// <summary>Returns mix(mix(image) + index). mix is the finaliser of splitmix64 (Steele, Lea, Flood 2014) after
-    /// adding its odd constant. This is part of the format: a change would lose every image.</summary>
-    public static uint HashOf(ObjectId target) =>
-        unchecked((uint)Mix.Bits(Mix.Bits(target.Image.Value) + (target.Index & ~ObjectId.MaskBit)));
+    /// adding its odd constant. In a <see cref="Band"/>, that only chooses the strand. This is part of the format: a
+    /// change would lose every image.</summary>
+    public static uint HashOf(ObjectId target)
+    {
+        uint hash = unchecked((uint)Mix.Bits(Mix.Bits(target.Image.Value) + (target.Index & ~ObjectId.MaskBit)));
+        return Band.Of(target.Image) is { IsWide: false } band ? band.HashOfStrand(target.Image, hash) : hash;
+    }
+
+    /// <summary>Returns the PG of a depth that has a strand of an image.</summary>
+    public static PgRange OfStrand(ImageId image, uint strand, int depth) =>
+        new(Band.Of(image).HashOfStrand(image, strand) & ((1U << depth) - 1), depth);
+
+    /// <summary>True if the PG has a strand of the image, whatever size that has.</summary>
+    public bool Meets(ImageId image) => Depth <= Band.Of(image).Bits || OfStrand(image, Number, Depth).Covers(Number);
 
     public bool Covers(ObjectId target) => Covers(HashOf(target));
 

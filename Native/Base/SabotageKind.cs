@@ -888,4 +888,34 @@ internal enum SabotageKind
 
     /// <summary>A leader that has left a pair waits for a voter whose disk hangs.</summary>
     LeftLeaderStays,
+
+    /// <summary>A PG keeps the sessions of images whose strands have left it.</summary>
+    ForeignSessionsKept,
+
+    /// <summary>A child gets no sessions of banded images.</summary>
+    ChildMissesSession,
+
+    /// <summary>A client numbers its writes from 1 again when a strand moves to a child.</summary>
+    MoveResetsWindow,
+
+    /// <summary>A PG that is deeper than the band of an image neither cuts nor removes it.</summary>
+    FreeingSkipsChild,
+
+    /// <summary>Clients without bands get the records of banded images.</summary>
+    BandShownToOld,
+
+    /// <summary>Clients without bands get the records of clones of banded images.</summary>
+    AncestorsBandIgnored,
+
+    /// <summary>Every store gives its first banded image the same id.</summary>
+    JumpNotRandom,
+
+    /// <summary>A client takes a renewal that its batch has not granted for the end of its ownership.</summary>
+    FastRenewalFences,
+
+    /// <summary>Two commands for one image share a commit.</summary>
+    BatchRepeatsImage,
+
+    /// <summary>A client does not name its images when its narrow watch moves to another monitor.</summary>
+    UnaskedIsRemoved,
 }

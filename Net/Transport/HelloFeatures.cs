@@ -92,6 +92,12 @@ internal enum HelloFeatures : ulong
 
     /// <summary>Knows backups, the right of workers, and standbys.</summary>
     Sites = 1UL << 48,
+
+    /// <summary>Finds the PGs of images that have a band.</summary>
+    Bands = 1UL << 49,
+
+    /// <summary>Sends a watcher only the images that it asks for.</summary>
+    NarrowWatches = 1UL << 50,
 }
 
 /// <summary>The features that each role of this version announces. There is no default: a new bit does not compile
@@ -117,8 +123,8 @@ internal static class AnnouncedFeatures
         RaisedRevisions or FabricsRecords or KeyRecords or DeviceClasses or Reports => [PeerRole.Mon],
         BlockSums => [PeerRole.Mon, PeerRole.Osd],
         PausedSchedules => [PeerRole.Mon],
-        LabelCopies => [PeerRole.Mon],
-        EncryptedImages => [PeerRole.Mon, PeerRole.Client],
+        LabelCopies or NarrowWatches => [PeerRole.Mon],
+        EncryptedImages or Bands => [PeerRole.Mon, PeerRole.Client],
         Snapshots or Splits or Sites => [PeerRole.Mon, PeerRole.Osd, PeerRole.Client],
     };
 #pragma warning restore CS8524

@@ -23,6 +23,7 @@ internal static class BenchCommand
         ManualCommand bench = new("bench", "Measure the cluster, or one layer alone.");
         bench.Subcommands.Add(CreateRw());
         LayerCommands.AddTo(bench);
+        bench.Subcommands.Add(ScaleCommand.Create());
         bench.Subcommands.Add(CompareCommand.Create());
         return bench;
     }

@@ -172,6 +172,7 @@ internal static class PoolCommand
             json.WriteNumber("pgs_wanted", int.Max(pool.PgCount, pool.WantedPgCount));
             json.WriteBoolean("pgs_auto", pool.HasAutoPgs);
             json.WriteBoolean("held", pool.IsHeld);
+            json.WriteBoolean("bands", pool.HasBands);
             json.WriteNumber("object_bytes", pool.ObjectBytes);
             json.WriteString("failure_domain", ConfigKey.Lower(pool.FailureDomain));
             json.WriteString("class", pool.DeviceClass);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.IO;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
@@ -33,6 +34,11 @@ internal static class PoolSetCommand
             Description = "Split the PGs up to this power of two, for good; auto = whenever the pool needs more.",
             HelpName = "N|auto",
         };
+        Option<string?> bands = new("--bands")
+        {
+            Description = "Limit each new image to as many PGs as suit its size. Clients before 0.4.0 do not see it.",
+            HelpName = "on|off",
+        };
         Option<bool> force = new("--force") { Description = "Split although that ends the I/O of older clients." };
         Option<bool> check = new("--check") { Description = "Only show how much would be copied." };
         Option<string?> grace = PeriodText.Option("--grace",
@@ -45,7 +51,7 @@ internal static class PoolSetCommand
             "fastblock pool set vol --pgs auto", "fastblock pool set vol --tenant 2% --max-used 500G");
         set.Arguments.Add(name);
         foreach (Option option in
-            (Option[])[replicas, domain, deviceClass, lessSafety, pgs, force, check, grace, maxLock])
+            (Option[])[replicas, domain, deviceClass, lessSafety, pgs, bands, force, check, grace, maxLock])
         {
             set.Options.Add(option);
         }
@@ -68,20 +74,26 @@ internal static class PoolSetCommand
                 AutoPgs = parsed.GetValue(pgs) == "auto",
                 Force = parsed.GetValue(force),
             };
+            if (parsed.GetValue(bands) is { } choice)
+            {
+                request.Bands = choice is "on" or "off" ? choice == "on"
+                    : throw new OperatorException(ExitCode.Usage, $"--bands '{choice}': must be on or off");
+            }
             PoolKeepRequest keep = new() { Name = request.Name };
             if (PeriodText.Of(parsed, grace) is { } graceMillis) { keep.GraceMs = graceMillis; }
             if (PeriodText.Of(parsed, maxLock) is { } lockMillis) { keep.MaxLockMs = lockMillis; }
             PoolQuotaRequest? quota = quotas.Parse(parsed, request.Name);
             uint? part = parsed.GetValue(tenant) is { } text ? TenantOptions.ParsePart(text) : null;
             if (!Moves(request) && request is { Pgs: 0, AutoPgs: false } && quota is null && part is null
-                && !keep.HasGraceMs && !keep.HasMaxLockMs)
+                && !request.HasBands && !keep.HasGraceMs && !keep.HasMaxLockMs)
             {
                 throw new OperatorException(ExitCode.Usage, "pool set: give --replicas, --failure-domain, --class, "
-                    + "--pgs, --grace, --max-lock, --tenant, --max-provisioned or --max-used");
+                    + "--pgs, --bands, --grace, --max-lock, --tenant, --max-provisioned or --max-used");
             }
             return ClusterSession.Run(parsed, async session =>
             {
                 if (part is not null) { await TenantOptions.CheckAsync(session, request.Name, part.Value, quota); }
+                if (request.Bands) { await SpreadOption.RequireBandsAsync(session); }
                 PoolSetResult result = (await session.AskAsync(new ControlRequest { PoolSet = request },
                     $"pool '{request.Name}' was not changed")).PoolSetResult;
                 if ((keep.HasGraceMs || keep.HasMaxLockMs) && !request.CheckOnly)
@@ -123,6 +135,7 @@ internal static class PoolSetCommand
             : Moves(request) ? $"{set}; {bytes} will be copied, as 'fastblock status' shows"
             : request.Pgs > 0 ? $"{set} to {request.Pgs} PGs; 'fastblock pool ls' shows how many it has"
             : request.AutoPgs ? $"{set} to get PGs as it needs them" : set);
+        if (request.Bands) { output.WriteLine("clients before 0.4.0 do not find images that have a band"); }
         if (result.Hides)
         {
             output.WriteLine($"clients before 0.3.0 {(request.CheckOnly ? "would " : "")}no longer find this pool");

@@ -14,7 +14,7 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Mon;
 
 /// <summary>The leader's queue of commands and of its own work. Each is decided after the changes of the last one are
-/// committed.
+/// committed, unless it can join their <see cref="SharedCommit"/>.
 /// <code>
 ///   queued ──► deciding ──► changes: proposed ──► committed ──► answered
 ///     ▲           │                                  │
@@ -52,6 +52,9 @@ internal sealed class CommandQueue
     public WorkSteps Steps { get; }
 
     public int Count => _queue.Count;
+
+    /// <summary>True if a new command would have to wait.</summary>
+    public bool IsBusy => _proposal is not null || _isDeciding || _queue.Count > 0;
 
     /// <summary>True if no more requests of these peers may be queued.</summary>
     public bool IsFull(TenantPart part) => _queue.IsFull(part);
@@ -108,35 +111,62 @@ internal sealed class CommandQueue
 
     private void Redirect(PendingCommand command) => command.Session?.Reply(command.Id, _leadership.Redirect());
 
+    /// <summary>Decides a command, and the waiting ones that can share its commit.</summary>
     private async ReactorTask DecideAsync(PendingCommand command)
     {
-        if (command.Session is { IsUp: false }) { return; }
         (_isDeciding, _decidingLeadership) = (true, _leadership.Number);
         long rests = Steps.Rests;
-        StoreTransaction? transaction = null;
-        bool isReadable = true;
+        SharedCommit commit = new(_store.Map);
+        StoreTransaction? transaction;
         try
         {
-            if (await command.DecideAsync() is { IsEmpty: false } changes)
+            transaction = await DecideOneAsync(command, commit);
+            while (_queue.Next is { } next && commit.Admits(next))
             {
-                _events.Note(changes, command.Request, command.Caller, _leadership.Self, _reactor.NowNanos,
-                    _reactor.Clock.WallMillis);
-                transaction = changes.ToTransaction();
-                isReadable = await MonStore.IsReadableAsync(transaction, Steps);
-                // handing it to raft is one more step
-                if (transaction.Changes.Count > _itemsPerStep) { await Steps.RestAsync(); }
+                (command, _store.Earlier) = (_queue.Take(), commit.Changes);
+                _ = await DecideOneAsync(command, commit);
             }
         }
         catch (OperationCanceledException)
         {
             Reached.Mark("mon: long work ended with the leadership");
+            commit.Commands.ForEach(Redirect);
             Redirect(command);
             return;
         }
-        finally { _isDeciding = false; }
-        if (transaction is null) { Confirm(command); }
-        else { Propose(command, transaction, isReadable); }
+        finally { (_isDeciding, _store.Earlier) = (false, null); }
+        if (transaction is not null)
+        {
+            if (commit.Commands.Count > 1) { transaction = commit.Changes!.ToTransaction(); }
+            _proposal = new Proposal(this, commit.Commands, TransactionParts.Split(transaction));
+            SendProposal();
+        }
         if (Steps.Rests != rests) { Pump(); }
+    }
+
+    /// <summary>Adds a command to a commit, or answers it.</summary>
+    /// <returns>Its own changes; null = it needs no commit.</returns>
+    private async ReactorTask<StoreTransaction?> DecideOneAsync(PendingCommand command, SharedCommit commit)
+    {
+        if (command.Session is { IsUp: false }) { return null; }
+        if (await command.DecideAsync() is not { IsEmpty: false } changes)
+        {
+            Confirm(command);
+            return null;
+        }
+        _events.Note(changes, command.Request, command.Caller, _leadership.Self, _reactor.NowNanos,
+            _reactor.Clock.WallMillis);
+        StoreTransaction transaction = changes.ToTransaction();
+        bool isReadable = await MonStore.IsReadableAsync(transaction, Steps);
+        // handing it to raft is one more step
+        if (transaction.Changes.Count > _itemsPerStep) { await Steps.RestAsync(); }
+        if (WhyNotPropose(transaction, isReadable) is { } why)
+        {
+            command.Answer(ControlCodec.Reply(ControlStatus.StatusFailed, why), _store.Revision);
+            return null;
+        }
+        commit.Add(command, changes);
+        return transaction;
     }
 
     /// <summary>Sends the answer to a command that changes nothing, once the leadership is confirmed. A monitor that no
@@ -160,23 +190,12 @@ internal sealed class CommandQueue
         }
     }
 
-    private void Propose(PendingCommand command, StoreTransaction transaction, bool isReadable)
+    private string? WhyNotPropose(StoreTransaction transaction, bool isReadable)
     {
-        if (transaction.CalculateSize() > MonLimits.TransactionBytes)
-        {
-            command.Answer(ControlCodec.Reply(ControlStatus.StatusFailed, "the change is too large"), _store.Revision);
-            return;
-        }
-        if (!isReadable)
-        {
-            _log.Error("a change is refused, because it has a record that no server could read: this is a bug");
-            command.Answer(ControlCodec.Reply(ControlStatus.StatusFailed,
-                "the change has a record that is too large or cannot be read back: nothing was changed"),
-                _store.Revision);
-            return;
-        }
-        _proposal = new Proposal(this, command, TransactionParts.Split(transaction));
-        SendProposal();
+        if (transaction.CalculateSize() > MonLimits.TransactionBytes) { return "the change is too large"; }
+        if (isReadable) { return null; }
+        _log.Error("a change is refused, because it has a record that no server could read: this is a bug");
+        return "the change has a record that is too large or cannot be read back: nothing was changed";
     }
 
     private void SendProposal()
@@ -201,23 +220,25 @@ internal sealed class CommandQueue
         if (_proposal == proposal) { _proposal = null; }
         if (HasLastEntryChanged)
         {
-            proposal.Command.Answer(proposal.Command.Reply ?? new ControlReply(), _store.Revision);
+            proposal.Commands.ForEach(command => command.Answer(command.Reply ?? new ControlReply(), _store.Revision));
             return;
         }
         _counters.Conflicts++;
-        Enqueue(proposal.Command, isFirst: true); // another change came first: decide again
+        // another change came first: decide again
+        for (int i = proposal.Commands.Count - 1; i >= 0; i--) { Enqueue(proposal.Commands[i], isFirst: true); }
     }
 
     private void OnDropped(Proposal proposal)
     {
         if (_proposal == proposal) { _proposal = null; }
-        Redirect(proposal.Command);
+        proposal.Commands.ForEach(Redirect);
     }
 
     /// <summary>A transaction on its way; the waiter of its last part.</summary>
-    private sealed class Proposal(CommandQueue queue, PendingCommand command, List<byte[]> headers) : IProposalWaiter
+    private sealed class Proposal(CommandQueue queue, List<PendingCommand> commands, List<byte[]> headers)
+        : IProposalWaiter
     {
-        public PendingCommand Command { get; } = command;
+        public List<PendingCommand> Commands { get; } = commands;
         public List<byte[]> Headers { get; } = headers;
 
         /// <summary>The next part to hand to raft.</summary>

@@ -19,6 +19,9 @@ internal sealed class FairQueue
 
     public int Count => _line.Count;
 
+    /// <summary>The command that <see cref="Take"/> would return; null = there is none.</summary>
+    public PendingCommand? Next => _line.First?.Value.Command;
+
     public bool IsFull(TenantPart part) =>
         _tenants.GetValueOrDefault(part.Pool).Count >= part.Of(MonLimits.QueuedCommands);
 

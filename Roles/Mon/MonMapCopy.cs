@@ -224,8 +224,14 @@ internal sealed class MonMapCopy(uint? osd)
         (ulong osd, ulong pool, ulong image, ulong incarnation, ulong mon) = (0, 0, 0, 0, 0);
         foreach (OsdInfo info in _map.Osds) { osd = Math.Max(osd, info.Id.Value + 1); }
         foreach (PoolInfo info in _map.Pools) { pool = Math.Max(pool, info.Id.Value + 1); }
-        foreach (ImageInfo info in _map.Images) { image = Math.Max(image, info.Id.Value + 1); }
-        foreach (PgInfo info in _map.Pgs) { incarnation = Math.Max(incarnation, info.Incarnation + 1); }
+        foreach (ImageInfo info in _map.Images) { image = Math.Max(image, Band.SerialOf(info.Id) + 1); }
+        foreach (PgInfo info in _map.Pgs)
+        {
+            incarnation = Math.Max(incarnation, info.Incarnation + 1);
+
+            // A recovered PG removes the images below this id that its map lacks.
+            image = Math.Max(image, Band.SerialOf(info.Recovery?.NextImage ?? default));
+        }
         foreach (MonInfo info in _map.Cluster!.Mons) { mon = Math.Max(mon, info.Id.Value + 1); }
         _ = changes.Take(StoreKeys.NextOsd, osd, idMargin);
         _ = changes.Take(StoreKeys.NextPool, Math.Max(1, pool), idMargin);

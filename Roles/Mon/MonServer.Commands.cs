@@ -31,6 +31,9 @@ internal sealed partial class MonServer
         Caller caller = Caller.Of(in session.Connection.PeerHello, request.Asker);
         switch (request.CommandCase)
         {
+            case ControlRequest.CommandOneofCase.Watch when request.Watch.Extends:
+                _watches.Extend(session, id, request.Watch);
+                return;
             case ControlRequest.CommandOneofCase.Watch when IsLeader && !IsStoreOld && _oldStore.HearsOfOther(
                 Math.Max(request.KnownEpoch, request.Watch.FromRevision), request.KnownEra, caller):
                 session.Reply(id,
@@ -86,9 +89,15 @@ internal sealed partial class MonServer
             return;
         }
         if (request.CommandCase is ControlRequest.CommandOneofCase.OsdHeartbeat
-            or ControlRequest.CommandOneofCase.ServerReport or ControlRequest.CommandOneofCase.Gates)
+            or ControlRequest.CommandOneofCase.ServerReport or ControlRequest.CommandOneofCase.Gates
+            or ControlRequest.CommandOneofCase.ImagesRenew)
         {
             OnHeartbeat(session, id, request, caller);
+            return;
+        }
+        if (request.ImageRenew is { Generation: > 0 } renewal && _queue.IsBusy && TryRenewAtOnce(renewal, caller))
+        {
+            session.Reply(id, new ControlReply { Revision = _store.Revision });
             return;
         }
         if (_queue.IsFull(_facts.PartOf(caller.Name)))
@@ -101,6 +110,15 @@ internal sealed partial class MonServer
             caller = caller with { EarlyRights = early };
         }
         Enqueue(DecideAsync, session, id, request, caller);
+    }
+
+    /// <summary>Lets the owner of a single image, or an older client, pass the queue.</summary>
+    private bool TryRenewAtOnce(ImageRenewRequest one, Caller caller)
+    {
+        ImagesRenewRequest all = new() { Instance = one.Instance, Version = one.Version, Features = one.Features };
+        all.Renewals.Add(one);
+        return _commands.Evaluate(new() { ImagesRenew = all }, caller, _reactor.NowNanos, _reactor.Clock.WallMillis)
+            .Reply.ImagesRenewResult is { AskSingly.Count: 0 };
     }
 
     /// <summary>Answers only what helps to recover.</summary>

@@ -36,6 +36,12 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
             session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain, "this monitor has no leader at present"));
             return;
         }
+        if (request.Images.Count > ClusterLimits.MaxWatchedImages)
+        {
+            session.Reply(id, WatchedImages.TooMany());
+            return;
+        }
+        (session.Tag as Watcher)?.Images?.End();
         session.Reply(id, new ControlReply { Revision = store.Revision });
         MapView view = ViewOf(session);
         ref readonly Hello peer = ref session.Connection.PeerHello;
@@ -44,7 +50,16 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         session.Tag = new Watcher(session, id, request.FromRevision, scope, hasScope: request.View == view.Number)
         {
             Awaited = peer.Role is PeerRole.Osd && !leadership.IsReady ? known : null,
+            Images = request.Narrow ? new WatchedImages(store, session, request.Images) : null,
         };
+        PumpSoon(0);
+    }
+
+    /// <summary>Adds images to the narrow watch of a connection.</summary>
+    public void Extend(ControlSession session, ulong id, WatchRequest request)
+    {
+        if (session.Tag is Watcher { Images: { } images }) { images.Extend(id, request); }
+        else { session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain, "there is no narrow watch")); }
         PumpSoon(0);
     }
 

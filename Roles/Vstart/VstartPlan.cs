@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
 

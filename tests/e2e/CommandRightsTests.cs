@@ -179,7 +179,7 @@ public sealed class CommandRightsTests
         ("nbd", Offline), ("vhost", Offline), ("vhost disk create", Offline), ("vhost disk ls", Offline),
         ("vhost disk resize", Offline), ("vhost disk rm", Offline), ("nvmf", Offline),
         ("bench ring", Offline), ("bench device", Offline), ("bench rpc", Offline), ("bench store", Offline),
-        ("bench raft", Offline), ("auth show", Offline), ("auth recover", Offline),
+        ("bench raft", Offline), ("bench scale", Offline), ("auth show", Offline), ("auth recover", Offline),
         ("mon alone", Offline), ("mon move", Offline), ("mon restore", Offline),
         ("auth refresh", Offline), // it reads the list of monitors, which every key may
         ("bench compare", Offline), // it runs 'bench rw'

@@ -72,7 +72,7 @@ internal sealed class ProcessMeter
         return found;
     }
 
-    private static long TimeOf(int pid)
+    public static long TimeOf(int pid)
     {
         string stat = TextOf(pid, "stat");
         if (stat.Length == 0) { return 0; }
@@ -95,7 +95,7 @@ internal sealed class ProcessMeter
     }
 
     /// <returns>Empty if the process has ended, or this process may not read its files.</returns>
-    private static string TextOf(int pid, string file)
+    public static string TextOf(int pid, string file)
     {
         try
         {

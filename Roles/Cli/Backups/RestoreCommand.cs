@@ -41,7 +41,7 @@ internal sealed class RestoreCommand(CopyRun run, ChosenBackup backup, ImageSpec
             "fastblock backup restore vol/vm1@latest vol/back",
             "fastblock backup restore vol/db@20270101-030000 vol/db --repo ./nas.repo");
         return restore.With([source, target], RepoArguments.Repo, RepoArguments.Series, SkipDamaged, OldKeys, Member,
-            CopyOptions.WithoutRoom, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+            CopyOptions.WithoutRoom, SpreadOption.Option, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec from = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(source)),
                 to = ImageSpec.Parse(parsed.GetRequiredValue(target));

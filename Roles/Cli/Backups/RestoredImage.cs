@@ -131,7 +131,9 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
             Writers = saved.Record.MaxWriters,
             Unfinished = _mark,
             Labels = { Labels },
+            Spread = SpreadOption.Of(run.Parsed),
         };
+        await SpreadOption.CheckAsync(run.Step(), create.Spread);
         ControlReply reply = await run.Images.CreateAsync(create);
         NewImageKey.Require(reply, $"image '{spec}' was not made", $"it is unknown whether image '{spec}' was made");
         await OwnAsync(new ImageId(reply.ImageCreateResult.Id));

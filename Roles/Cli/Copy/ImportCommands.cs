@@ -36,7 +36,7 @@ internal static class ImportCommands
             "fastblock image import debian.qcow2 vol/vm1", "fastblock image import /dev/vg0/vm2 vol/vm2 --format raw",
             "fastblock image import fedora.raw.xz vol/vm3");
         return import.With([file, image], Format, size, CopyOptions.Encrypt, CommonOptions.ImageKey,
-            CopyOptions.DataKeyFile, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+            CopyOptions.DataKeyFile, SpreadOption.Option, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
             long sizeBytes = parsed.GetValue(size) is { } text ? ImageCommand.ParseImageSize(text) : 0;
@@ -54,7 +54,7 @@ internal static class ImportCommands
             "fastblock image cp vol/vm1@monday fast/vm1-test");
         copy.Aliases.Add("copy");
         return copy.With([source, image], CopyOptions.Encrypt, CopyOptions.Plain, CopyOptions.WithoutRoom,
-            CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+            CommonOptions.ImageKey, SpreadOption.Option, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec from = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(source)),
                 to = ImageSpec.Parse(parsed.GetRequiredValue(image));

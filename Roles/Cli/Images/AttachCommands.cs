@@ -79,7 +79,7 @@ internal static class AttachCommands
     private static async ReactorTask<ExitCode> AttachAsync(ClusterSession session, ImageSpec spec,
         ImageAttachRequest request)
     {
-        request.Image = ImageShowCommands.Find(session, await session.MapAsync(), spec, "--manage").Image.Id.Value;
+        request.Image = (await ImageShowCommands.FindAsync(session, spec, "--manage")).Image.Id.Value;
         ControlReply reply = await AdminOf(session).AttachAsync(request);
         ClusterSession.Require(reply, $"attaching '{spec}'");
         AttachmentRecord made = reply.Attachment;
@@ -94,7 +94,7 @@ internal static class AttachCommands
     private static async ReactorTask<ExitCode> DetachAsync(ClusterSession session, ImageSpec spec,
         ImageDetachRequest request)
     {
-        ImageInfo before = ImageShowCommands.Find(session, await session.MapAsync(), spec, "--manage").Image;
+        ImageInfo before = (await ImageShowCommands.FindAsync(session, spec, "--manage")).Image;
         request.Image = before.Id.Value;
         ClusterSession.Require(await AdminOf(session).DetachAsync(request), $"detaching '{spec}'");
         ImageInfo after = session.Mon.Map.TryGetImage(before.Id, out ImageInfo? now) ? now : new();

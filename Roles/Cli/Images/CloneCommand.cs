@@ -62,7 +62,7 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
             "fastblock image clone vol/debian@v1 vol/vm1", "fastblock image clone vol/debian@v1 fast/web --count 100")
         {
             snapshot, names, Count, Size, ImageCommand.Writers, Encrypt, CommonOptions.ImageKey, ParentSecret,
-            LabelText.Option, RepeatOptions.IfMissing,
+            SpreadOption.Option, LabelText.Option, RepeatOptions.IfMissing,
         }.Does(parsed =>
         {
             ImageSpec parent = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(snapshot));
@@ -71,6 +71,7 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
             {
                 SizeBytes = parsed.GetValue(Size) is { } size ? ImageCommand.ParseImageSize(size) : 0,
                 Writers = ImageCommand.WritersOf(parsed),
+                Spread = SpreadOption.Of(parsed),
                 Labels = { LabelText.Of(parsed) },
                 IfMissing = parsed.GetValue(RepeatOptions.IfMissing),
             };
@@ -91,8 +92,9 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
 
     private async ReactorTask<ExitCode> RunAsync(ImageSpec[] clones, ImageCreateRequest model)
     {
-        ClusterMap map = await session.MapAsync();
-        ImageInfo image = ImageShowCommands.Find(session, map, parent.Live).Image;
+        ClusterMap map = await (clones is [{ } only] ? session.MapOfAsync(only) : session.MapAsync());
+        ImageInfo image = (await ImageShowCommands.FindAsync(session, parent.Live)).Image;
+        await SpreadOption.CheckAsync(session, model.Spread);
         ControlReply found = await session.Snapshots.FindAsync(image.Id, parent.Snapshot!);
         ClusterSession.Require(found, "no clone was made");
         SnapshotStatus snapshot = found.SnapshotListResult.Snapshots[0];

@@ -83,7 +83,8 @@ internal static class ImageCommand
             "fastblock image create vol/demo --size 10G",
             "fastblock image create vol/secret --size 10G --encrypt --image-key secret.key")
         {
-            spec, size, encrypt, CommonOptions.ImageKey, Writers, LabelText.Option, RepeatOptions.IfMissing,
+            spec, size, encrypt, CommonOptions.ImageKey, Writers, SpreadOption.Option, LabelText.Option,
+            RepeatOptions.IfMissing,
         };
         return create.Does(parsed =>
         {
@@ -91,13 +92,19 @@ internal static class ImageCommand
             ImageCreateRequest asked = new() { Pool = image.Pool, Name = image.Image, Writers = WritersOf(parsed) };
             asked.SizeBytes = ParseImageSize(parsed.GetRequiredValue(size));
             asked.IfMissing = parsed.GetValue(RepeatOptions.IfMissing);
+            asked.Spread = SpreadOption.Of(parsed);
             asked.Labels.Add(LabelText.Of(parsed));
             if (!parsed.GetValue(encrypt) && parsed.GetValue(CommonOptions.ImageKey) is not null)
             {
                 throw new OperatorException(ExitCode.Usage, "--image-key is for images made with --encrypt");
             }
-            return ClusterSession.Run(parsed, session => parsed.GetValue(encrypt)
-                ? ImageKeySubcommands.CreateImageAsync(session, image, asked) : CreateAsync(session, image, asked));
+            return ClusterSession.Run(parsed, async session =>
+            {
+                session.Mon.Narrow();
+                await SpreadOption.CheckAsync(session, asked.Spread);
+                return await (parsed.GetValue(encrypt) ? ImageKeySubcommands.CreateImageAsync(session, image, asked)
+                    : CreateAsync(session, image, asked));
+            });
         });
     }
 
@@ -115,7 +122,7 @@ internal static class ImageCommand
 
     private static async ReactorTask<ExitCode> SetAsync(ClusterSession session, ImageSpec spec, uint writers)
     {
-        ImageId id = ImageShowCommands.Find(session, await session.MapAsync(), spec, "--manage").Image.Id;
+        ImageId id = (await ImageShowCommands.FindAsync(session, spec, "--manage")).Image.Id;
         _ = await session.AskAsync(new() { ImageWriters = new() { Image = id.Value, Writers = writers } },
             $"image '{spec}' was not changed");
         CommandOutput.PrintObject(session.Json, json =>
@@ -153,9 +160,12 @@ internal static class ImageCommand
                 AllowShrink = parsed.GetValue(shrink),
                 Id = RepeatOptions.IdOf(parsed),
             };
-            return ClusterSession.Run(parsed, async session => PrintChange(session, image, "resized",
-                await session.Images.ResizeAsync(request),
-                json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}"));
+            return ClusterSession.Run(parsed, async session =>
+            {
+                session.Mon.Narrow();
+                return PrintChange(session, image, "resized", await session.Images.ResizeAsync(request),
+                    json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}");
+            });
         });
     }
 
@@ -191,7 +201,7 @@ internal static class ImageCommand
     private static async ReactorTask<ExitCode> RenameAsync(ClusterSession session, ImageSpec image, ImageSpec renamed,
         ulong id)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.MapOfAsync(image);
         bool isEncrypted = map.TryGetImage(image.Pool, image.Image, out ImageInfo? info) && info.Encryption is not null;
         ImageRenameRequest request = new() { Pool = image.Pool, Name = image.Image, NewName = renamed.Image, Id = id };
         ExitCode code = PrintChange(session, image, "renamed", await session.Images.RenameAsync(request),
@@ -265,6 +275,7 @@ internal static class ImageCommand
 
     private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, ImageSpec image, ulong id)
     {
+        session.Mon.Narrow();
         string repos = await SavedKeys.ReposAsync(session, image);
         ControlReply reply = await session.Images.RemoveAsync(new() { Pool = image.Pool, Name = image.Image, Id = id });
         ClusterSession.Require(reply, $"image '{image}' was not removed");

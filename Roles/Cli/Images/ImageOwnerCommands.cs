@@ -75,7 +75,7 @@ internal static class ImageOwnerCommands
 
     private static async ReactorTask<List<SessionStatus>> SessionsOfAsync(ClusterSession session, ImageSpec spec)
     {
-        (_, ImageInfo image) = ImageShowCommands.Find(session, await session.MapAsync(), spec);
+        (_, ImageInfo image) = await ImageShowCommands.FindAsync(session, spec);
         ControlReply reply = await session.AskAsync(new ControlRequest { SessionList = new SessionListRequest() },
             "sessions");
         List<SessionStatus> sessions = [];
@@ -91,7 +91,7 @@ internal static class ImageOwnerCommands
     private static async ReactorTask<ExitCode> FenceAsync(ClusterSession session, ImageSpec spec, Guid instance,
         FenceTime how, WriterChoice? only)
     {
-        (_, ImageInfo before) = ImageShowCommands.Find(session, await session.MapAsync(), spec, "--write");
+        (_, ImageInfo before) = await ImageShowCommands.FindAsync(session, spec, "--write");
         bool isShared = before.Writers.Most > 1, onlyLifts = isShared && how.Millis == 0;
         WriterRecord[] named = only?.FindIn(before, spec) ?? [];
         string? wrong = isShared && instance != Guid.Empty ? "allows several writers: give --writer, not --instance"
@@ -106,7 +106,7 @@ internal static class ImageOwnerCommands
             Processes = OwnerProcesses.Instance,
         };
         ulong generation = await ReachAllPgsAsync(session, spec, authority, endsAll: only is null && !onlyLifts);
-        ImageInfo after = (await session.MapAsync()).TryGetImage(before.Id, out ImageInfo? now) ? now : before;
+        ImageInfo after = (await session.MapOfAsync(null)).TryGetImage(before.Id, out ImageInfo? now) ? now : before;
         WriterRecord[] ended = Array.FindAll(before.ListWriters(), one => after.FindWriter(one.Generation) is null),
             left = Array.FindAll(after.ListWriters(), one => one.Generation != generation);
         string away = how.Tell(after, authority.Ban);

@@ -83,6 +83,16 @@ internal static class ImageShowCommands
         return (pool, image);
     }
 
+    /// <summary>As <see cref="Find"/>, for a command that needs no other image. Only the hint for a missing one needs
+    /// the whole map.</summary>
+    internal static async ReactorTask<(PoolInfo Pool, ImageInfo Image)> FindAsync(ClusterSession session,
+        ImageSpec spec, string right = "--read")
+    {
+        ClusterMap map = await session.MapOfAsync(spec);
+        if (map.IsNarrow && !map.TryGetImage(spec.Pool, spec.Image, out _)) { map = await session.MapAsync(); }
+        return Find(session, map, spec, right);
+    }
+
     /// <summary>As <see cref="Find"/>, but also finds an image that is retired or in the trash, by its former name or
     /// its id.</summary>
     internal static (PoolInfo Pool, ImageInfo Image) FindKept(ClusterSession session, ClusterMap map, ImageSpec spec)
@@ -152,7 +162,7 @@ internal static class ImageShowCommands
 
     private static async ReactorTask<ExitCode> InfoAsync(ClusterSession session, ImageSpec spec)
     {
-        (PoolInfo pool, ImageInfo image) = Find(session, await session.MapAsync(), spec);
+        (PoolInfo pool, ImageInfo image) = await FindAsync(session, spec);
         ParentNames parents = await ParentNames.AskAsync(session, [image]);
         LabelledImage shown = (await LabelledImage.AskAsync(session, [(image, pool)], new FindRequest()))[0];
         CommandOutput.Print(session.Json, json => WriteJson(json, shown, parents), output =>
@@ -202,6 +212,10 @@ internal static class ImageShowCommands
         {
             output.WriteLine($"    limited:     yes; 'fastblock image limit {pool.Name}/{image.Name}' shows how");
         }
+        if (Band.Of(image.Id) is { IsWide: false } band)
+        {
+            output.WriteLine($"    spread:      at most {band.Strands} PGs");
+        }
         output.WriteLine($"    replicas:    {pool.Replicas}");
         output.WriteLine($"    created:     {Time(image.CreatedMillis)}");
         WriterText.WriteLines(output, image, $"{pool.Name}/{image.Name}");
@@ -218,6 +232,8 @@ internal static class ImageShowCommands
         json.WriteString("state", StateOf(image));
         json.WriteNumber("object_bytes", pool.ObjectBytes);
         json.WriteNumber("replicas", pool.Replicas);
+        if (Band.Of(image.Id) is { IsWide: false } band) { json.WriteNumber("spread", band.Strands); }
+        else { json.WriteNull("spread"); }
         json.WriteNumber("created_ms", image.CreatedMillis);
         json.WriteBoolean("encrypted", image.Encryption is not null);
         json.WriteNumber("snapshots", image.Snapshots.Count);
@@ -271,7 +287,7 @@ internal static class ImageShowCommands
                 if (reply.Status is ControlStatus.StatusOk) { answers.Add(reply.ImageUsageResult); }
                 return true;
             }, timeoutNanos);
-            (int missing, int unsettled) = UsageGaps.Find(map, pool, answers);
+            (int missing, int unsettled) = UsageGaps.Find(map, pool, answers, new ImageId(request.Image));
             bool mayPass = unsettled > 0 || (missing > 0 && map.CountPgs(pool.Id, withForking: true) > before);
             if (!mayPass || session.Reactor.NowNanos >= end)
             {

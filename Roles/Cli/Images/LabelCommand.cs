@@ -44,8 +44,8 @@ internal static class LabelCommand
         LabelChangeRequest change, ulong expected)
     {
         bool changes = change.Set.Count + change.Remove.Count > 0;
-        ImageId image = ImageShowCommands
-            .Find(session, await session.MapAsync(), spec.Live, changes ? "--write" : "--read").Image.Id;
+        ImageId image = (await ImageShowCommands
+            .FindAsync(session, spec.Live, changes ? "--write" : "--read")).Image.Id;
         (ulong id, MapField<string, string> labels) = await ReadAsync(session, image, spec);
         if (expected != 0 && id != expected)
         {

@@ -19,6 +19,10 @@ internal sealed class ParentNames(ClusterMap map)
     public static async ReactorTask<ParentNames> AskAsync(ClusterSession session, IEnumerable<ImageInfo> images)
     {
         ParentNames names = new(session.Mon.Map);
+        foreach (AncestorRecord parent in images.SelectMany(one => one.Ancestors.Take(1)))
+        {
+            await session.WatchAsync(new ImageId(parent.Image));
+        }
         foreach ((ulong image, ulong id) in images.SelectMany(one => one.Ancestors.Take(1))
             .Where(one => names.ImageOf(one) is { IsNamed: true } && !names.IsRemoved(one))
             .Select(one => (one.Image, one.Snapshot)).Distinct().ToList())

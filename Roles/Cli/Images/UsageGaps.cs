@@ -9,8 +9,10 @@ namespace Fastblock.Roles.Cli.Images;
 /// between two answers.</summary>
 internal static class UsageGaps
 {
+    /// <param name="image">Only the PGs of this image count; default = all.</param>
     /// <returns>Numbers of the PGs that no answer has, and of those that were counted in part or twice.</returns>
-    public static (int Missing, int Unsettled) Find(ClusterMap map, PoolInfo pool, List<ImageUsageResult> answers)
+    public static (int Missing, int Unsettled) Find(ClusterMap map, PoolInfo pool, List<ImageUsageResult> answers,
+        ImageId image = default)
     {
         Dictionary<uint, int> depths = [];
         int missing = 0, unsettled = 0;
@@ -33,7 +35,6 @@ internal static class UsageGaps
         void Visit(PgRange range)
         {
             bool isCounted = depths.Remove(range.Number, out int depth);
-            if (!isCounted) { missing++; }
             if (!isCounted || depth < 0)
             {
                 depth = map.TryGetPg(new PgId(pool.Id, range.Number), out PgInfo? pg) ? pg.Depth : 0;
@@ -42,6 +43,7 @@ internal static class UsageGaps
             {
                 Visit(range.Child);
             }
+            if (!isCounted && range.Meets(image)) { missing++; }
         }
 
         int DepthInMap(uint number) =>

@@ -32,14 +32,17 @@ internal sealed class ImageAdmin(MonCalls calls)
     }
 
     /// <summary>Makes an image or a clone, with the oldest kind of request that can.</summary>
-    public ReactorTask<ControlReply> CreateAsync(ImageCreateRequest create) => calls.TryAsync(create switch
+    public ReactorTask<ControlReply> CreateAsync(ImageCreateRequest create) =>
+        calls.TryAsync(KindFor(new ImageCreateRequest(create) { KnowsBands = true }));
+
+    private static ControlRequest KindFor(ImageCreateRequest create) => create switch
     {
         { Parent: not null } or { Writers: > 1 } or { Labels.Count: > 0 } or { IfMissing: true } =>
             new() { ImageCreateShared = create },
         { Unfinished: not null } => new() { ImageCreateUnfinished = create },
         { Cipher: not 0 } => new() { ImageCreateEncrypted = create },
         _ => new() { ImageCreate = create },
-    });
+    };
 
     public ReactorTask<ControlReply> ResizeAsync(ImageResizeRequest request) =>
         calls.TryAsync(request.Id == 0 ? new() { ImageResize = request } : new() { ImageResizeById = request });

@@ -42,6 +42,7 @@ internal sealed class ClientCore : IRunnable, IDisposable
             Instance = session.Instance,
             Keys = session.Keys,
         }, _own.Reactor.Prng);
+        _mon.Narrow();
         Images = ImagesOn(_own.Reactor, _own.Transport, _mon);
         _thread = new ReactorThread(_own.Reactor, processor, name);
         Processor = processor;

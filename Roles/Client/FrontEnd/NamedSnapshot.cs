@@ -13,7 +13,7 @@ internal static class NamedSnapshot
     /// <param name="doing">Begins the error if there is no such snapshot.</param>
     public static async ReactorTask<SnapshotStatus> FindAsync(ClusterSession session, ImageSpec spec, string doing)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.MapOfAsync(spec);
         if (!map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? image))
         {
             throw new OperatorException(ExitCode.NotFound,

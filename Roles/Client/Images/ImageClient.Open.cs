@@ -21,6 +21,8 @@ internal sealed partial class ImageClient
 
     private static ImageOpenResult NoBuffer => new(Errno.NoBuffers, "no buffer is free");
 
+    private static ImageOpenResult NoRecord => new(Errno.TimedOut, "the monitors did not send their map in time");
+
     private static ImageOpenResult SnapshotIsReadOnly => new(Errno.ReadOnly, "a snapshot can only be read");
 
     /// <summary>True if this client holds an ownership that it has to give back.</summary>
@@ -41,6 +43,7 @@ internal sealed partial class ImageClient
         long deadline = Reactor.NowNanos + timeoutNanos;
         ImageOpenResult ready = await WaitForMapAsync(deadline);
         if (!ready.IsOk) { return ready; }
+        if (!await _authority.WatchImageAsync(pool, image, deadline)) { return NoRecord; }
         string unseen = _authority.Unseen(_image.RightTo(mode == ImageOpenMode.ReadOnly));
         if (!Map.TryGetPool(pool, out PoolInfo? poolInfo))
         {
@@ -152,8 +155,10 @@ internal sealed partial class ImageClient
         Invariant.Require(_router.Pool is null);
         (_image.Name, _image.Snapshot, _image.HasJoined) = (open.Name, open.Snapshot, true);
         if (!Sabotage.Is(SabotageKind.StampPerCore)) { _image.Gate = open.Gate; }
-        ImageOpenResult ready = await WaitForMapAsync(Reactor.NowNanos + timeoutNanos);
+        long deadline = Reactor.NowNanos + timeoutNanos;
+        ImageOpenResult ready = await WaitForMapAsync(deadline);
         if (!ready.IsOk) { return ready; }
+        if (!await _authority.WatchImageAsync(open.Id, deadline)) { return NoRecord; }
         if (!Map.TryGetImage(open.Id, out ImageInfo? image) || !Map.TryGetPool(image.Pool, out PoolInfo? pool))
         {
             return new ImageOpenResult(Errno.NotFound, "the image was removed");

@@ -26,9 +26,18 @@ internal sealed partial class MonClient
 
     /// <summary>Records received so far; null = no part of the next change has arrived.</summary>
     private ClusterMap? _received;
+
+    /// <summary>The last part of a whole map that is not applied yet.</summary>
+    private MapChange? _fullEnd;
     private bool _needFull = true;
 
     private ulong _watchId;
+
+    /// <summary>True if the watch is narrow; null until that is decided. False is final.</summary>
+    private bool? _isNarrow;
+
+    /// <summary>Newest epoch that the present narrow watch has asked for.</summary>
+    private Epoch _askedEpoch;
 
     /// <summary>Revision of the monitor when it accepted the watch.</summary>
     private ulong _watchedRevision = ulong.MaxValue;
@@ -69,9 +78,63 @@ internal sealed partial class MonClient
         ? (MapKeys.HidesImages(View) ? ErrorCode.Permission : ErrorCode.NoPool)
         : MapKeys.HidesImages(View) && !WholePools.Contains(found.Id.Value) ? ErrorCode.Permission : ErrorCode.NoImage;
 
+    /// <summary>True if the mirror has all that the watch asks for.</summary>
+    private bool IsMapComplete => IsMapReady && (_isNarrow is true || !Map.IsNarrow);
+
+    /// <summary>Asks only for the images that are named to <see cref="WatchImageAsync(ImageId, long)"/>. It has no
+    /// effect once the watch has begun, or with older monitors.</summary>
+    public void Narrow() => _isNarrow ??= true;
+
+    /// <summary>Asks for all images, for good. <see cref="CatchUpAsync"/> then waits for them.</summary>
+    public void Widen()
+    {
+        bool wasNarrow = _isNarrow is true;
+        _isNarrow = false;
+        if (wasNarrow && _home is { IsUp: true }) { WatchAsync(_home).Forget(); }
+    }
+
+    /// <summary>Adds an image to a narrow mirror. If that lacks it afterwards, so would a whole one.</summary>
+    /// <returns>False if no monitor has answered in time.</returns>
+    public async ReactorTask<bool> WatchImageAsync(ImageId id, long deadlineNanos) =>
+        Map.TryGetImage(id, out _) || await ExtendAsync(new WatchRequest { Images = { id.Value } }, deadlineNanos);
+
+    /// <inheritdoc cref="WatchImageAsync(ImageId, long)"/>
+    public async ReactorTask<bool> WatchImageAsync(string pool, string name, long deadlineNanos) =>
+        Map.TryGetImage(pool, name, out _) || await ExtendAsync(new() { Pool = pool, Name = name }, deadlineNanos);
+
+    private async ReactorTask<bool> ExtendAsync(WatchRequest more, long deadline)
+    {
+        more.Extends = true;
+        while (await WaitAsync(static it => it.IsMapComplete && (it.IsConnected || !it.Map.IsNarrow), deadline))
+        {
+            if (!Map.IsNarrow) { return true; }
+            if (_reactor.NowNanos >= deadline) { break; }
+            (ControlChannel home, long end) = (_home!, Math.Min(deadline, _reactor.NowNanos + _options.AttemptNanos));
+            ControlStatus status = (await home.RequestAsync(new ControlRequest { Watch = more }, end)).Status;
+            if (status is ControlStatus.StatusOk && _isNarrow is true) { return true; }
+            if (status is ControlStatus.StatusInvalid) { Widen(); } // too many images
+            if (status is ControlStatus.StatusTimeout && end < deadline) { home.Close(Errno.TimedOut); }
+            await PauseAsync(deadline);
+        }
+        return false;
+    }
+
+    /// <summary>Asks for each epoch up to this one at once. A narrow watch gets most of them a second late.</summary>
+    public void AskForEpoch(Epoch epoch)
+    {
+        if (_isNarrow is not true || epoch <= Map.Epoch || epoch <= _askedEpoch || !IsConnected) { return; }
+        _askedEpoch = epoch;
+        AskAsync().Forget();
+
+        async ReactorTask AskAsync() => _ = await _home!.RequestAsync(
+            new ControlRequest { Watch = new() { Extends = true, FromRevision = epoch.Value } },
+            _reactor.NowNanos + _options.AttemptNanos);
+    }
+
     private async ReactorTask WatchAsync(ControlChannel channel)
     {
-        _received = null;
+        (_received, _askedEpoch) = (null, default);
+        _isNarrow = _isNarrow is true && channel.PeerHello.Features.HasFlag(HelloFeatures.NarrowWatches);
         // A map from before this client had a key may name false ones.
         _needFull |= _options.Keys is not null && channel.PeerHello.Identity is not null && !_isMapProved;
         _needFull |= SendsLabels(channel) && !Map.Labels.IsComplete;
@@ -79,6 +142,12 @@ internal sealed partial class MonClient
         {
             Watch = new WatchRequest { FromRevision = _needFull ? 0 : Map.Epoch.Value, View = View },
         };
+        if (_isNarrow is true)
+        {
+            request.Watch.Narrow = true;
+            if (!Sabotage.Is(SabotageKind.UnaskedIsRemoved)) { request.Watch.Images.AddRange(Map.ImageIds); }
+        }
+        else if (Map.IsNarrow) { request.Watch.View = ulong.MaxValue; } // no view has it, so all is sent again
         // records of snapshots and rights of clients, which only nodes get
         if (_options.Role is not PeerRole.Client)
         {
@@ -113,10 +182,14 @@ internal sealed partial class MonClient
             _parts.Clear();
             _delta.Clear();
             _delta.Full = change.Full;
-            _received = new ClusterMap();
+            (_received, _fullEnd) = (new ClusterMap(), null);
         }
         string? wrong = TryRead(change, _received);
         if (wrong is null && change.More) { return; }
+        _fullEnd ??= _delta.Full ? change : null;
+
+        // A whole map may be older than the narrow one, and lack open images. The next changes complete it.
+        if (wrong is null && Map.IsNarrow && _isNarrow is false && change.Revision < Map.Epoch.Value) { return; }
         wrong ??= TryApply(_received, new Epoch(change.Revision));
         _received = null;
         if (wrong is not null)
@@ -127,7 +200,10 @@ internal sealed partial class MonClient
             return;
         }
         _needFull = false;
-        if (_delta.Full) { (View, WholePools) = (change.View, [.. change.WholePools]); }
+        if (_fullEnd is { } end)
+        {
+            (View, WholePools, Map.IsNarrow, _fullEnd) = (end.View, [.. end.WholePools], _isNarrow is true, null);
+        }
         if (!SendsLabels(channel)) { Map.Labels = LabelTable.Empty; }
         else if (_delta.Full) { Map.Labels = Map.Labels with { IsComplete = true }; }
         IsMapReady = true;

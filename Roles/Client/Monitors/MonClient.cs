@@ -24,6 +24,11 @@ internal sealed partial class MonClient : IControlChannelOwner
 
     private const long KeyCheckNanos = 2 * Units.NanosPerSecond;
 
+    /// <summary>Acquisitions of images under way. A thousand hosts that start together then fit the leader's queue.
+    /// Refused ones would come again so fast that the leader did nothing else.</summary>
+    private const int MaxAcquiring = 4;
+
+    private readonly List<ControlRequest> _acquiring = [];
     private readonly Reactor _reactor;
     private readonly ITransport _transport;
     private readonly MonClientOptions _options;
@@ -125,11 +130,39 @@ internal sealed partial class MonClient : IControlChannelOwner
     /// identity stays the same, so that the command is executed once. Never throws.</summary>
     /// <param name="timeoutNanos">Afterwards the status is Timeout (a monitor was reached, the outcome may be unknown)
     /// or NoConnection. When all monitors refuse this client, it is Permission, at once.</param>
-    public async ReactorTask<ControlReply> RequestAsync(ControlRequest request, long timeoutNanos)
+    public ReactorTask<ControlReply> RequestAsync(ControlRequest request, long timeoutNanos) =>
+        request.ImageAcquire is null ? RepeatAsync(request, _reactor.NowNanos + timeoutNanos)
+        : AcquireInTurnAsync(request, _reactor.NowNanos + timeoutNanos);
+
+    private async ReactorTask<ControlReply> AcquireInTurnAsync(ControlRequest request, long deadline)
+    {
+        if (!await WaitAsync(static client => client._acquiring.Count < MaxAcquiring, deadline) && IsConnected)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusTimeout, TimeoutText());
+        }
+        _acquiring.Add(request);
+        ControlReply reply = await RepeatAsync(request, deadline);
+        EndTurn(request);
+        return reply;
+    }
+
+    /// <summary>Lets the next acquisition go, from the reactor's loop: thousands may end at once.</summary>
+    private void EndTurn(ControlRequest request)
+    {
+        bool wasFull = _acquiring.Count >= MaxAcquiring;
+        if (_acquiring.RemoveAll(one => ReferenceEquals(one, request)) > 0 && wasFull) { WakeAsync().Forget(); }
+
+        async ReactorTask WakeAsync()
+        {
+            await _reactor.Delay(1);
+            WakeWaiters();
+        }
+    }
+
+    private async ReactorTask<ControlReply> RepeatAsync(ControlRequest request, long deadline)
     {
         request.ClientInstance = UuidBytes.ToBytes(_options.Instance);
         request.ClientSequence = ++_sequence;
-        long deadline = _reactor.NowNanos + timeoutNanos;
         string why = "";
         bool reached = false, wasPutOff = false;
         int redirects = 0;
@@ -170,6 +203,7 @@ internal sealed partial class MonClient : IControlChannelOwner
                     break;
                 case ControlStatus.StatusAgain:
                     reached = true;
+                    if (reply.Revision != 0) { EndTurn(request); } // it was decided, so only this image has to wait
                     await PauseAsync(deadline);
                     break;
                 case ControlStatus.StatusPermission:
@@ -198,13 +232,16 @@ internal sealed partial class MonClient : IControlChannelOwner
     /// be older: it was encoded for an earlier watcher.</summary>
     /// <returns>False if there is none at the deadline.</returns>
     public ReactorTask<bool> WaitForMapAsync(long timeoutNanos) =>
-        WaitAsync(static client => client.IsMapReady && client.Map.Epoch.Value >= client._watchedRevision,
+        WaitAsync(static client => client.IsMapComplete && client.Map.Epoch.Value >= client._watchedRevision,
             _reactor.NowNanos + timeoutNanos);
 
     /// <summary>Waits until the mirror has reached <paramref name="epoch"/>, for
     /// example the revision of a reply.</summary>
-    public ReactorTask<bool> WaitForEpochAsync(Epoch epoch, long timeoutNanos) =>
-        WaitAsync(client => client.IsMapReady && client.Map.Epoch >= epoch, _reactor.NowNanos + timeoutNanos);
+    public ReactorTask<bool> WaitForEpochAsync(Epoch epoch, long timeoutNanos)
+    {
+        AskForEpoch(epoch);
+        return WaitAsync(client => client.IsMapComplete && client.Map.Epoch >= epoch, _reactor.NowNanos + timeoutNanos);
+    }
 
     /// <summary>Waits for a map as new as the cluster is now. The watched monitor may lag behind the leader, which has
     /// just answered a command of this client or another.</summary>

@@ -170,7 +170,34 @@ internal sealed class ClusterSession
     public ReactorTask<ClusterMap> MapAsync() => MapAsync(LeftNanos);
 
     /// <inheritdoc cref="MapAsync()"/>
-    public async ReactorTask<ClusterMap> MapAsync(long timeoutNanos)
+    public ReactorTask<ClusterMap> MapAsync(long timeoutNanos)
+    {
+        Mon.Widen();
+        return CatchUpAsync(timeoutNanos);
+    }
+
+    /// <summary>The same, but the map may lack all other images. That saves time only if the command has not waited
+    /// for anything yet, or has called <see cref="MonClient.Narrow"/> before.</summary>
+    /// <param name="image">Null = none is needed.</param>
+    public async ReactorTask<ClusterMap> MapOfAsync(ImageSpec? image, long? timeoutNanos = null)
+    {
+        long deadline = Reactor.NowNanos + (timeoutNanos ?? LeftNanos);
+        Mon.Narrow();
+        ClusterMap map = await CatchUpAsync(deadline - Reactor.NowNanos);
+        return image is null || await Mon.WatchImageAsync(image.Pool, image.Image, deadline) ? map : throw NoMap();
+    }
+
+    /// <summary>Adds an image to a narrow map, if it exists.</summary>
+    public async ReactorTask WatchAsync(ImageId image)
+    {
+        if (!await Mon.WatchImageAsync(image, _deadlineNanos)) { throw NoMap(); }
+    }
+
+    private OperatorException NoMap() => Mon.IsConnected
+        ? new(ExitCode.Timeout, "the monitors did not send the cluster map in time")
+        : new(ExitCode.NoConnection, Mon.NoConnectionText());
+
+    private async ReactorTask<ClusterMap> CatchUpAsync(long timeoutNanos)
     {
         ControlStatus status = await Mon.CatchUpAsync(timeoutNanos);
         if (status is ControlStatus.StatusOk) { return Mon.Map; }
@@ -182,9 +209,7 @@ internal sealed class ClusterSession
         {
             throw new OperatorException(ExitCode.WrongState, Mon.WhyNoMap);
         }
-        ExitCode code = Mon.IsConnected ? ExitCode.Timeout : ExitCode.NoConnection;
-        throw new OperatorException(code, Mon.IsConnected ? "the monitors did not send the cluster map in time"
-            : Mon.NoConnectionText());
+        throw NoMap();
     }
 
     /// <summary>Converts a status to the exit code, which has the same number.</summary>

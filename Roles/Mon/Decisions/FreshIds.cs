@@ -32,6 +32,17 @@ internal sealed class FreshIds(MonFacts facts, Prng prng)
         _gapEnds[counter] = changes.Take(counter, first: 1, count) + count;
     }
 
+    /// <summary>Takes the id of a new image. The first one with a band makes the counter jump, by a random distance: a
+    /// copy of the store from before the jump must not give out the same ids.</summary>
+    public ImageId NextImage(MonChanges changes, Band band)
+    {
+        SkipUnheard(changes, StoreKeys.NextImage, most: 1_000_000);
+        ulong serial = changes.Take(StoreKeys.NextImage, first: 1);
+        if (serial >= Band.FirstSerial || band.IsWide) { return band.IdOf(serial); }
+        ulong distance = Sabotage.Is(SabotageKind.JumpNotRandom) ? 0 : prng.Next() % (Band.FirstSerial / 4);
+        return band.IdOf(changes.Take(StoreKeys.NextImage, first: Band.FirstSerial + distance));
+    }
+
     /// <summary>Returns a generation that exceeds all that this store has given out for the image, by a random step. A
     /// store that is older than the cluster, and does not know it yet, must not repeat the generation of another owner.
     /// PGs would mistake the new owner's writes for repetitions of the other's.</summary>

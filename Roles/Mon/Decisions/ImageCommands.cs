@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
@@ -62,6 +63,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (!Map.TryGetPool(request.Pool, out PoolInfo? pool)) { return NoSuchPool(request.Pool); }
         if (!Names.IsValid(request.Name)) { return Invalid($"'{request.Name}' is not an image name: {Names.Rule}"); }
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
+        if (ChooseBand(request, pool, out Band band) is { } unfit) { return unfit; }
         if (Map.TryGetImage(pool.Id, request.Name, out _)) { return ImageExists(pool.Id, request.Name); }
         if (LabelCommands.WhyNotStore(facts, request.Labels) is { } refusal) { return refusal; }
         if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
@@ -73,10 +75,9 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
                 $"the cluster has {ClusterLimits.MaxImages} images, which is the limit");
         }
         MonChanges changes = new(facts.Store);
-        ids.SkipUnheard(changes, StoreKeys.NextImage, most: 1_000_000);
         ImageInfo image = (model ?? new()) with
         {
-            Id = new ImageId(changes.Take(StoreKeys.NextImage, first: 1)),
+            Id = ids.NextImage(changes, band),
             Name = request.Name,
             Pool = pool.Id,
             SizeBytes = request.SizeBytes,
@@ -88,6 +89,21 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         changes.PutLabels(image.Id.Value, snapshot: 0, request.Labels);
         if (hasKey) { ImageKeyCommands.PutFirst(changes, image.Id, request.Key, wallMillis); }
         return Do(changes, new ControlReply { ImageCreateResult = new ImageCreateResult { Id = image.Id.Value } });
+    }
+
+    /// <summary>An older client gets a wide image, since it could open no other.</summary>
+    /// <returns>Null, or the refusal.</returns>
+    private MonVerdict? ChooseBand(ImageCreateRequest request, PoolInfo pool, out Band band)
+    {
+        (uint spread, int least) = (request.Spread, facts.Options.MinStrands);
+        band = Band.Wide;
+        if (spread != 0 && (!uint.IsPow2(spread) || spread < least || spread > Band.Wide.Strands))
+        {
+            return Invalid($"a spread is a power of two from {least} to {ClusterLimits.MaxPgsPerPool}, or all");
+        }
+        if (spread != 0) { band = new Band(PgRange.DepthOf((int)spread)); }
+        else if (request.KnowsBands && pool.HasBands) { band = new BandRule(Map, pool).For(request.SizeBytes); }
+        return band.IsWide ? null : RequestChecks.WhyNoBands(facts);
     }
 
     public MonVerdict Resize(ImageResizeRequest request)
@@ -115,7 +131,10 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         }
         MonChanges changes = new(facts.Store);
         changes.Put(image with { SizeBytes = request.SizeBytes });
-        return Do(changes);
+        string note = Map.TryGetPool(image.Pool, out PoolInfo? pool)
+            && new BandRule(Map, pool).WhyNarrow(image.Id, request.SizeBytes) is { } why
+            ? $"it {why}, and can fill some OSDs early; 'fastblock image cp' makes a copy that lies in more" : "";
+        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, note));
     }
 
     /// <summary>Makes an image smaller. If it was never opened for writing, there is nothing to cut.</summary>
@@ -142,7 +161,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     }
 
     public string FreedBehind(ImageInfo image, string what) =>
-        $"what {what} is freed in the background by {Map.CountPgs(image.Pool)} PGs"
+        $"what {what} is freed in the background by {Placement.CountPgs(Map, image)} PGs"
             + (TenantPart.OfPool(Map, image.Pool).IsTenant ? "" : "; 'fastblock status' shows how far they are");
 
     public MonVerdict Rename(ImageRenameRequest request)

@@ -127,7 +127,7 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
                 IsPending = true,
                 IsDamaged = isDamaged,
                 Left = left,
-                NextImage = new ImageId(facts.Store.Counter(StoreKeys.NextImage)),
+                NextImage = Band.LeastIdOf(facts.Store.Counter(StoreKeys.NextImage)),
             },
         });
     }

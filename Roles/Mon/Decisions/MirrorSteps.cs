@@ -133,6 +133,7 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
                 Cipher = step.Cipher,
                 KeyCheck = step.KeyCheck,
                 Key = step.Keys.FirstOrDefault(),
+                KnowsBands = true,
             },
         }, now);
         member.Image = made.Reply.ImageCreateResult?.Id ?? 0;

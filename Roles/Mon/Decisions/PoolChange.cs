@@ -33,6 +33,7 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
             DeviceClass = request.SetClass ? request.DeviceClass : old.DeviceClass,
         };
         if (await PgCountChange.WhyNotAsync(facts, old, request, now.Nanos) is { } wrong) { return wrong; }
+        if (request.Bands && RequestChecks.WhyNoBands(facts) is { } early) { return early; }
         if (pool == old) { return Finish(request, old, pool, copyBytes: 0); }
         if (PoolCommands.WhyNot(facts, pool) is { } refusal) { return refusal; }
         if (!request.AllowLessSafety && LessSafety(old, pool) is { } loss)
@@ -70,6 +71,7 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
     private MonVerdict Finish(PoolSetRequest request, PoolInfo old, PoolInfo placed, long copyBytes)
     {
         PoolInfo pool = PgCountChange.Apply(placed, request);
+        if (request.HasBands) { pool = pool with { HasBands = request.Bands }; }
         bool hides = pool.NeedsSplits != old.NeedsSplits;
         ControlReply reply = new() { PoolSetResult = new PoolSetResult { CopyBytes = copyBytes, Hides = hides } };
         if (request.CheckOnly || pool == old) { return Answer(reply); }

@@ -37,6 +37,12 @@ internal static class RequestChecks
                 + "gone for good").With(ErrorCode.UpgradeNeeded);
     }
 
+    /// <returns>Null if no server that would misplace the objects of a band can take part, otherwise the
+    /// refusal.</returns>
+    public static MonVerdict? WhyNoBands(MonFacts facts) => facts.Map.Cluster!.Has(ClusterFlag.Sums) ? null
+        : MonVerdict.WrongState("servers before 0.4.0 know no bands, and the cluster still admits them: first "
+            + "'fastblock upgrade checksums'").With(ErrorCode.UpgradeNeeded);
+
     /// <summary>Keeps the monitor's log from filling up. A full one could not even record a removal.</summary>
     /// <returns>Null if there is room for further records, otherwise the refusal.</returns>
     public static MonVerdict? WhyNoRoom(MonFacts facts, string what)

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Reports;
@@ -40,6 +41,7 @@ internal sealed class RequestDispatcher
     private readonly ImageCommands _images;
     private readonly ImageKeyCommands _imageKeys;
     private readonly OwnerCommands _owners;
+    private readonly FastRenewals _renewals;
     private readonly WriterCommands _writers;
     private readonly AttachmentCommands _attachments;
     private readonly CloneCommands _clones;
@@ -84,6 +86,7 @@ internal sealed class RequestDispatcher
         _imageKeys = new ImageKeyCommands(facts);
         _writers = new WriterCommands(facts, ids);
         _owners = new OwnerCommands(facts, ids, _writers);
+        _renewals = new FastRenewals(facts, _owners);
         _attachments = new AttachmentCommands(facts);
         _limits = new LimitCommands(facts, _images);
         _quotas = new QuotaCommands(facts, upkeep.FullPools);
@@ -151,7 +154,7 @@ internal sealed class RequestDispatcher
             && request is { WorkPoll: null, JobStep: null, PairPermit: null })
         {
             verdict.Changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,
-                _facts.Options.RememberedRequests);
+                _facts.CountKeptOutcomes());
         }
         return verdict;
     }
@@ -274,6 +277,9 @@ internal sealed class RequestDispatcher
                 _owners.Acquire(request.ImageAcquire, NameOf(caller), nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ImageRelease => _owners.Release(request.ImageRelease),
             ControlRequest.CommandOneofCase.ImageRenew => _owners.Renew(request.ImageRenew, NameOf(caller), nowNanos),
+            ControlRequest.CommandOneofCase.ImagesRenew => caller.Role is PeerRole.Client
+                ? _renewals.Renew(request.ImagesRenew, rights, NameOf(caller), nowNanos)
+                : Refuse(ControlStatus.StatusPermission, "only clients open images"),
             ControlRequest.CommandOneofCase.SubsystemCreate =>
                 _subsystems.Create(request.SubsystemCreate, rights, wallMillis),
             ControlRequest.CommandOneofCase.SubsystemSet => _subsystems.Set(request.SubsystemSet),

@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Mon.Decisions;
 internal sealed class TenantGuard(MonFacts facts)
 {
     /// <summary>Writers, attachments and bans that an image may always have: those of a guest that moves.</summary>
-    private const int FreeUsers = 4;
+    public const int FreeUsers = 4;
 
     private ClusterMap Map => facts.Map;
 

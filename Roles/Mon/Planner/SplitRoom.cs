@@ -16,7 +16,9 @@ internal sealed class SplitRoom
     private readonly MonFacts _facts;
     private readonly Dictionary<(OsdId Osd, int Shard), long> _booked = []; // looked up only
     private readonly Dictionary<OsdId, long> _memory = []; // looked up only
-    private readonly Dictionary<PoolId, long> _images = []; // looked up only
+
+    /// <summary>Numbers of images, by the bits of their bands.</summary>
+    private readonly Dictionary<PoolId, long[]> _images = []; // looked up only
 
     private SplitRoom(MonFacts facts) => _facts = facts;
 
@@ -26,7 +28,11 @@ internal sealed class SplitRoom
         foreach (ImageInfo image in facts.Map.Images)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            room._images[image.Pool] = room._images.GetValueOrDefault(image.Pool) + 1;
+            if (!room._images.TryGetValue(image.Pool, out long[]? counts))
+            {
+                room._images[image.Pool] = counts = new long[Band.Wide.Bits + 1];
+            }
+            counts[Band.Of(image.Id).Bits]++;
         }
         return room;
     }
@@ -64,7 +70,7 @@ internal sealed class SplitRoom
     public OsdId? Book(PgInfo pg, int children, Func<long, long> limitOf)
     {
         List<(OsdId Osd, int Shard, long Bytes, long Memory)> sums = [];
-        long images = _images.GetValueOrDefault(pg.Id.Pool);
+        long images = SessionsPerChild(pg, children);
         foreach (PgMember member in pg.Members)
         {
             int shard = _facts.Map.ShardOf(pg, member.Osd);
@@ -84,6 +90,20 @@ internal sealed class SplitRoom
             _memory[osd] = _memory.GetValueOrDefault(osd) + memory;
         }
         return null;
+    }
+
+    /// <summary>Returns the mean number of sessions that a child adds. A split beyond the band of an image only moves
+    /// its session.</summary>
+    private long SessionsPerChild(PgInfo pg, int children)
+    {
+        if (!_images.TryGetValue(pg.Id.Pool, out long[]? counts)) { return 0; }
+        int depth = _facts.Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) ? pool.RangeOf(pg).Depth : 0;
+        long added = 0;
+        for (int bits = depth; bits < counts.Length; bits++)
+        {
+            added += counts[bits] * Math.Min(children, (1 << (bits - depth)) - 1);
+        }
+        return (added + children - 1) / children;
     }
 
     private async ReactorTask<OsdId?> BookAllAsync(PoolInfo pool, int pgCount, Func<long, long> limitOf)

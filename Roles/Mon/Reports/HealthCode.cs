@@ -54,6 +54,14 @@ internal sealed class HealthCode
         "{0} pool[|s] [has|have] too few PGs for [its|their] OSDs or [its|their] data",
         "each line says why the pool gets no more");
 
+    public static readonly HealthCode PoolWithoutBands = new("POOL_WITHOUT_BANDS", HealthLevel.HealthOk,
+        "{0} pool[|s] [has|have] many images that each take memory in every PG",
+        "give new images a band, once all clients of the pool run 0.4.0 or later");
+
+    public static readonly HealthCode ImageNarrow = new("IMAGE_NARROW", HealthLevel.HealthOk,
+        "{0} image[|s] [has|have] grown too large for [its|their] PGs, and can fill some OSDs early",
+        "'fastblock image cp' makes a copy that lies in more PGs");
+
     public static readonly HealthCode OsdUneven = new("OSD_UNEVEN", HealthLevel.HealthOk,
         "{0} OSD[|s] fill[s|] [its|their] shards unevenly, and will be full early",
         "a pool had too few PGs when it came to them: run 'fastblock osd remake' for one after the other");

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -100,11 +99,12 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
     private async ReactorTask CheckImagesAsync(HealthResult result, MapView view, long nowNanos)
     {
         List<string> silent = [], unfinished = [], late = [];
+        BandHealth bands = new(Map, view);
         foreach (ImageInfo image in Map.Images)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (image is { HasWriters: true, State: ImageState.Ready }
-                && !image.ListWriters().All(one => facts.ImageUsers.IsAlive(image, one.Generation, nowNanos)))
+            bands.Add(image);
+            if (image.State is ImageState.Ready && facts.ImageUsers.HasSilentWriter(image, nowNanos))
             {
                 silent.Add(Describe(view, image, image.Name));
             }
@@ -122,6 +122,8 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         }
         AddItem(result, HealthCode.OwnerSilent, silent);
         AddItem(result, HealthCode.ImageUnfinished, unfinished);
+        AddItem(result, HealthCode.ImageNarrow, bands.Narrow);
+        AddItem(result, HealthCode.PoolWithoutBands, bands.ListPools());
         AddItem(result, HealthCode.SnapshotLate, late);
     }
 

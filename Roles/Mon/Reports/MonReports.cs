@@ -248,7 +248,6 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
                 Name = image.Name,
                 PoolName = pool.Name,
                 Removed = image.State is ImageState.Purging,
-                Pgs = (uint)Map.CountPgs(pool.Id, withForking: true),
             };
             result.Freeing.Add(item);
             if (!byPool.TryGetValue(image.Pool.Value, out List<(ImageInfo Image, ImageFreeing Item)>? items))
@@ -266,6 +265,8 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
                 PgStat? leader = facts.LeaderStat(pg);
                 foreach ((ImageInfo image, ImageFreeing item) in items)
                 {
+                    if (!Placement.Meets(Map, pg, image.Id)) { continue; }
+                    item.Pgs++;
                     if (!ImagesToFree.IsFreed(image, leader)) { item.PgsPending++; }
                 }
             }

@@ -111,7 +111,7 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
     {
         HashSet<string> clients = []; // counted only
         List<string> found = [];
-        foreach (ImageLoads.Entry client in new List<ImageLoads.Entry>(facts.ImageLoads.All))
+        foreach (ImageLoads.Entry client in facts.ImageLoads.All)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (client.Load.CutOff.Count == 0 || !facts.ImageLoads.IsFresh(client, nowNanos)

@@ -9,6 +9,12 @@ internal static class MonLimits
     /// within their time-outs.</summary>
     public const int RememberedRequests = 4096;
 
+    /// <summary>The same where no older monitor takes part, and the stores have <see cref="RoomyStoreBytes"/>. Shared
+    /// commits make thousands of outcomes in a second.</summary>
+    public const int ManyRememberedRequests = 65_536;
+
+    public const long RoomyStoreBytes = 128 * Units.MiB;
+
     /// <summary>Outcomes that even the smallest tenant keeps.</summary>
     public const int LeastTenantOutcomes = 128;
 
@@ -22,6 +28,13 @@ internal static class MonLimits
 
     /// <summary>Maximum number of waiting commands; further ones are answered Again.</summary>
     public const int QueuedCommands = 4096;
+
+    /// <summary>Commands that share one commit. More would displace the outcomes of a tenant before their answers.
+    /// </summary>
+    public const int SharedCommands = LeastTenantOutcomes;
+
+    /// <summary>Bytes of changes after which no further command shares a commit.</summary>
+    public const int SharedBytes = (int)(256 * Units.KiB);
 
     /// <summary>Maximum number of permanent monitors: five, and room to replace one or two at a time. With as many
     /// outgoing ones they are still within what one configuration can name.</summary>

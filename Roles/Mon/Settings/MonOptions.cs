@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Mon.Settings;
@@ -34,6 +35,9 @@ internal sealed record MonOptions
 
     /// <summary>True if the targets of PGs are changed.</summary>
     public bool MovesPgs { get; init; } = true;
+
+    /// <summary>Narrowest band that a request may ask for. The pools of the simulator have few PGs.</summary>
+    public int MinStrands { get; init; } = ClusterLimits.MinStrands;
 
     /// <summary>Maximum number of PGs that are copied to, or from, one OSD at the same time.</summary>
     public int MaxRecoveries { get; init; } = 2;

@@ -60,7 +60,7 @@ internal sealed class SnapshotResults(MonFacts facts, MonChanges changes, Leader
         job.Hold?.Add(changes, id, now.WallMillis);
         if (job.Hold is { IsAsked: false }) { return; }
         changes.RememberOutcome(job.Asker.Instance, job.Asker.Sequence, job.Asker.Name,
-            new ControlReply { SnapshotListResult = new() { Id = id } }, facts.Options.RememberedRequests);
+            new ControlReply { SnapshotListResult = new() { Id = id } }, facts.CountKeptOutcomes());
     }
 
     private void Expire(ScheduleRecord schedule, ulong image)

@@ -18,11 +18,15 @@ internal sealed class ImageLoads(long ttlNanos)
 
     /// <summary>Writers that share an image are told apart by their generations; all others have 0 there.</summary>
     private readonly SortedDictionary<(ulong Image, ulong Source, ulong Writer), Entry> _entries = [];
+
+    /// <summary>The same entries. A renewal finds its own here several times as fast.</summary>
+    private readonly Dictionary<(ulong Image, ulong Source, ulong Writer), Entry> _index = []; // its order never counts
     private readonly TenantSeats<(ulong, ulong)> _readers = new(MonLimits.Readers);
     private long _nextSweepNanos;
 
-    /// <summary>All entries by image, the owner's first. Some may be too old: see <see cref="IsFresh"/>.</summary>
-    public IEnumerable<Entry> All => _entries.Values;
+    /// <summary>All entries by image, the owner's first. Some may be too old: see <see cref="IsFresh"/>. It is a copy,
+    /// since renewals arrive between the steps of a decision.</summary>
+    public IEnumerable<Entry> All => [.. _entries.Values];
 
     public bool IsFresh(Entry entry, long nowNanos) => nowNanos - entry.HeardNanos < ttlNanos;
 
@@ -30,6 +34,7 @@ internal sealed class ImageLoads(long ttlNanos)
     public void Reset()
     {
         _entries.Clear();
+        _index.Clear();
         _readers.Clear();
     }
 
@@ -39,12 +44,18 @@ internal sealed class ImageLoads(long ttlNanos)
     {
         if (renewal.Load is not { Source: not Owner } load) { return; }
         if (nowNanos >= _nextSweepNanos) { Sweep(nowNanos); }
-        Remove((renewal.Image, load.Source, 0)); // also when a reader has become the owner
         bool isReader = renewal.Generation == 0;
+        (ulong, ulong, ulong) key = (renewal.Image, isReader ? load.Source : Owner, isShared ? renewal.Generation : 0);
+        if (!renewal.Closed && _index.TryGetValue(key, out Entry? known) && known.Generation == renewal.Generation)
+        {
+            known.Take(load, nowNanos);
+            return;
+        }
+        Remove((renewal.Image, load.Source, 0)); // also when a reader has become the owner
         if (isReader && (renewal.Closed || !_readers.TryTake((renewal.Image, load.Source), part))) { return; }
-        _entries[(renewal.Image, isReader ? load.Source : Owner, isShared ? renewal.Generation : 0)] = new Entry(
-            new ImageId(renewal.Image), renewal.Generation, isReader ? renewal.Description : "",
-            Loads.Checked(load), nowNanos);
+        Entry entry = new(new ImageId(renewal.Image), renewal.Generation, isReader ? renewal.Description : "");
+        entry.Take(load, nowNanos);
+        _entries[key] = _index[key] = entry;
     }
 
     /// <summary>Returns the figures of one of several writers.</summary>
@@ -52,6 +63,7 @@ internal sealed class ImageLoads(long ttlNanos)
 
     private void Remove((ulong Image, ulong Source, ulong Writer) key)
     {
+        if (!_index.Remove(key)) { return; }
         if (_entries.Remove(key) && key.Source != Owner) { _readers.Free((key.Image, key.Source)); }
     }
 
@@ -59,7 +71,7 @@ internal sealed class ImageLoads(long ttlNanos)
     {
         _nextSweepNanos = nowNanos + ttlNanos;
         List<(ulong, ulong, ulong)> gone = [];
-        foreach (((ulong, ulong, ulong) key, Entry entry) in _entries)
+        foreach (((ulong, ulong, ulong) key, Entry entry) in _index)
         {
             if (!IsFresh(entry, nowNanos)) { gone.Add(key); }
         }
@@ -69,9 +81,21 @@ internal sealed class ImageLoads(long ttlNanos)
     /// <summary>The figures of one client.</summary>
     /// <param name="Generation">Owner generation; 0 for a reader.</param>
     /// <param name="Description">Names a reader. The map names the owner.</param>
-    internal sealed record Entry(ImageId Image, ulong Generation, string Description, IoLoad Load, long HeardNanos)
+    internal sealed record Entry(ImageId Image, ulong Generation, string Description)
     {
+        public IoLoad Load { get; } = new();
+
+        public long HeardNanos { get; private set; }
+
         /// <summary>The part of the image's limits that a writer got for these figures.</summary>
         public float Share { get; set; }
+
+        /// <summary>Replaces the figures in place. New objects would live long enough to need full collections.
+        /// </summary>
+        public void Take(IoLoad told, long nowNanos)
+        {
+            Loads.CopyChecked(told, Load);
+            HeardNanos = nowNanos;
+        }
     }
 }

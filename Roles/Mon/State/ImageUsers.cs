@@ -14,16 +14,21 @@ namespace Fastblock.Roles.Mon.State;
 internal sealed class ImageUsers(long ttlNanos)
 {
     /// <summary>By image: its owner, or its writers.</summary>
-    private readonly SortedDictionary<ulong, List<Heard>> _renewed = [];
+    private readonly Dictionary<ulong, List<Heard>> _renewed = []; // looked up only
+
+    /// <summary>Images that may have a writer that only OSDs hear.</summary>
+    private readonly SortedSet<ulong> _heardByOsds = [];
 
     private readonly SortedDictionary<(ulong Image, Guid Instance, ulong Snapshot), ImageReader> _readers = [];
     private readonly TenantSeats<(ulong, Guid, ulong)> _seats = new(MonLimits.Readers);
     private long _sinceNanos;
+    private long _sweptNanos;
 
     /// <inheritdoc cref="MonFacts.Reset"/>
     public void Reset(long nowNanos)
     {
         _renewed.Clear();
+        _heardByOsds.Clear();
         _readers.Clear();
         _seats.Clear();
         _sinceNanos = nowNanos;
@@ -39,16 +44,21 @@ internal sealed class ImageUsers(long ttlNanos)
         Note(image, new Heard(generation, nowNanos, OnlyByOsdsSince: null));
 
     /// <summary>Notes that an OSD has heard a writer whose renewals do not get through.</summary>
-    public void HeardByOsd(ImageInfo image, ulong generation, long nowNanos) =>
+    public void HeardByOsd(ImageInfo image, ulong generation, long nowNanos)
+    {
         Note(image, new Heard(generation, nowNanos, Find(image.Id, generation).OnlyByOsdsSince ?? nowNanos));
+        _ = _heardByOsds.Add(image.Id.Value);
+    }
 
     /// <summary>Returns the living writers that have long reached only OSDs: longer than an election of the monitors
     /// takes.</summary>
     public IEnumerable<(ImageId Image, ulong Generation)> HeardOnlyByOsds(long nowNanos)
     {
-        foreach ((ulong id, List<Heard> all) in _renewed)
+        _ = _heardByOsds.RemoveWhere(
+            id => _renewed.GetValueOrDefault(id)?.Exists(one => one.OnlyByOsdsSince is not null) is not true);
+        foreach (ulong id in _heardByOsds)
         {
-            foreach ((ulong generation, long at, long? since) in all)
+            foreach ((ulong generation, long at, long? since) in _renewed[id])
             {
                 if (at - since >= ttlNanos / 2 && nowNanos - at < ttlNanos) { yield return (new(id), generation); }
             }
@@ -71,6 +81,17 @@ internal sealed class ImageUsers(long ttlNanos)
 
     /// <summary>True if the owner, or any of several writers, was heard in time.</summary>
     public bool IsOwnerAlive(ImageInfo image, long nowNanos) => SilenceOf(image, nowNanos) < ttlNanos;
+
+    /// <summary>True if the owner, or one of several writers, was not heard in time.</summary>
+    public bool HasSilentWriter(ImageInfo image, long nowNanos)
+    {
+        if (image.Owned) { return !IsAlive(image, image.OwnerGeneration, nowNanos); }
+        foreach (WriterRecord writer in image.Writers.Open)
+        {
+            if (!IsAlive(image, writer.Generation, nowNanos)) { return true; }
+        }
+        return false;
+    }
 
     /// <summary>Says for how long an owner that is not heard again still keeps others away.</summary>
     public string IfItIsDead(ImageInfo image, long nowNanos)
@@ -98,7 +119,14 @@ internal sealed class ImageUsers(long ttlNanos)
     private void Note(ImageInfo image, Heard heard)
     {
         if (!_renewed.TryGetValue(image.Id.Value, out List<Heard>? all)) { _renewed[image.Id.Value] = all = new(1); }
-        _ = all.RemoveAll(one => one.Generation == heard.Generation || image.Writers.IndexOf(one.Generation) < 0);
+        for (int i = all.Count - 1; i >= 0; i--)
+        {
+            ulong other = all[i].Generation;
+
+            // A generation above the record's is being committed. Its owner would count as silent.
+            bool hasEnded = other <= image.OwnerGeneration && image.Writers.IndexOf(other) < 0;
+            if (other == heard.Generation || hasEnded) { all.RemoveAt(i); }
+        }
         all.Add(heard);
     }
 
@@ -123,15 +151,18 @@ internal sealed class ImageUsers(long ttlNanos)
 
     public void ForgetReader(ImageId image, Guid instance, ulong snapshot) => Remove((image.Value, instance, snapshot));
 
-    /// <summary>Returns the readers that were heard within their time to live, by image.</summary>
+    /// <summary>Returns the readers that were heard within their time to live, by image. It is a copy, since
+    /// renewals arrive between the steps of a decision.</summary>
     public IReadOnlyCollection<ImageReader> Readers(long nowNanos)
     {
         ForgetReaders(nowNanos);
-        return _readers.Values;
+        return [.. _readers.Values];
     }
 
     private void ForgetReaders(long nowNanos)
     {
+        if (nowNanos == _sweptNanos) { return; }
+        _sweptNanos = nowNanos;
         List<(ulong, Guid, ulong)>? gone = null;
         foreach (((ulong, Guid, ulong) key, ImageReader reader) in _readers)
         {

@@ -206,4 +206,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         }
         return (records, log, smallest);
     }
+
+    /// <summary>Returns the number of outcomes of commands to keep.</summary>
+    public ulong CountKeptOutcomes() =>
+        Map.Cluster!.Has(ClusterFlag.Sums) && SmallestStore().LogBytes >= MonLimits.RoomyStoreBytes
+            ? MonLimits.ManyRememberedRequests : Options.RememberedRequests;
 }

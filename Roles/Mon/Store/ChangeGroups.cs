@@ -10,6 +10,7 @@ namespace Fastblock.Roles.Mon.Store;
 internal sealed class ChangeGroups
 {
     private readonly SortedDictionary<string, Group> _groups = new(System.StringComparer.Ordinal);
+    private readonly HashSet<ulong> _images = []; // its order never counts
     private readonly ClusterMap _map;
 
     public ChangeGroups(MonStore store, ulong from)
@@ -21,12 +22,29 @@ internal sealed class ChangeGroups
             if (name.Length == 0) { continue; }
             if (!_groups.TryGetValue(name, out Group? group)) { _groups.Add(name, group = new Group()); }
             group.Keys.Add(key);
+            if (MapKeys.TryParseImage(key, out ImageId image)) { _ = _images.Add(image.Value); }
+            else if (IsShared(key)) { SharedKeys.Add(key); }
             if (before is not null) { group.Before.AddRange(before); }
         }
     }
 
     public ulong From { get; }
     public ulong Revision { get; }
+
+    /// <summary>The keys of the cluster, its OSDs, pools and PGs, which narrow watches get, too.</summary>
+    public List<string> SharedKeys { get; } = [];
+
+    /// <summary>Returns those of some images that have changed.</summary>
+    public SortedSet<ulong> ImagesAmong(HashSet<ulong> some)
+    {
+        (HashSet<ulong> few, HashSet<ulong> many) = some.Count < _images.Count ? (some, _images) : (_images, some);
+        SortedSet<ulong> found = [];
+        foreach (ulong image in few)
+        {
+            if (many.Contains(image)) { _ = found.Add(image); }
+        }
+        return found;
+    }
 
     /// <summary>Returns a text that is equal for views to which the same is sent.</summary>
     public string SignatureFor(MapView view)
@@ -67,6 +85,9 @@ internal sealed class ChangeGroups
         public List<string> Keys { get; } = [];
         public List<ImageOf> Before { get; } = [];
     }
+
+    private static bool IsShared(string key) => key == MapKeys.Cluster || key == MapKeys.Eras
+        || MapKeys.TryParsePg(key, out _) || MapKeys.TryParseOsd(key, out _) || MapKeys.TryParsePool(key, out _);
 
     /// <summary>Names the group of a key; empty for what no client sees.</summary>
     private static string NameFor(string key)

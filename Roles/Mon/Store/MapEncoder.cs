@@ -72,8 +72,18 @@ internal sealed class MapEncoder(MonStore store)
         return from > 0 ? Keep(new EncodedChange(scope.Prefixes, signature, from, store.Revision,
                 groups is null ? Changed(from, scope) : groups.EntriesFor(store, scope)))
             : scope.View.SeesAll ? Keep(new EncodedChange(scope.Prefixes, signature, 0, store.Revision,
-                Everything(scope, static (_, _) => true)))
+                Everything(scope)))
             : Whole(scope, signature);
+    }
+
+    /// <summary>Returns the change for a narrow watch: the part that it shares with others, then its images.</summary>
+    /// <param name="changes">What has changed since the watcher's revision; null = it needs a whole map.</param>
+    public EncodedChange NarrowChange(ChangeGroups? changes, WatchScope scope, List<(string, StoreValue?)> images)
+    {
+        EncodedChange? first = changes is { SharedKeys.Count: 0 } ? null : SharedPart(changes, scope);
+        if (first?.Revision < store.Revision) { images.AddRange(Shown(GroupsSince(first.Revision).SharedKeys, scope)); }
+        return new EncodedChange(scope.Prefixes, "", changes?.From ?? 0, store.Revision, images, first: first,
+            view: changes is null ? scope.View : null);
     }
 
     /// <summary>Drops all kept changes: a whole map takes megabytes.</summary>
@@ -117,9 +127,7 @@ internal sealed class MapEncoder(MonStore store)
     private EncodedChange Whole(WatchScope scope, string signature)
     {
         MapView view = scope.View;
-        string shared = Shared + VersionOf(scope) + view.PoolSignature;
-        EncodedChange first = Find(0, scope.Prefixes, shared) ?? Keep(new EncodedChange(scope.Prefixes, shared, 0,
-            store.Revision, Everything(scope, (map, key) => IsShared(key) && view.Sees(map, key)), isOpen: true));
+        EncodedChange first = SharedPart(changes: null, scope);
         SortedDictionary<string, StoreValue?> entries = new(StringComparer.Ordinal);
         foreach (string key in OwnKeys(view))
         {
@@ -139,10 +147,35 @@ internal sealed class MapEncoder(MonStore store)
             view: view));
     }
 
-    private static bool IsShared(string key) => key == MapKeys.Cluster || key == MapKeys.Eras
-        || key.StartsWith(MapKeys.Osds, StringComparison.Ordinal)
-        || key.StartsWith(MapKeys.Pools, StringComparison.Ordinal)
-        || key.StartsWith(MapKeys.Pgs, StringComparison.Ordinal);
+    /// <summary>Returns the records of the cluster, its OSDs, pools and PGs, as the first part of a change.</summary>
+    /// <param name="changes">Null = all of them, possibly as of an earlier revision.</param>
+    private EncodedChange SharedPart(ChangeGroups? changes, WatchScope scope)
+    {
+        string signature = Shared + VersionOf(scope) + (scope.View.SeesAll ? "all" : scope.View.PoolSignature);
+        ulong from = changes?.From ?? 0;
+        return Find(from, scope.Prefixes, signature) ?? Keep(new EncodedChange(scope.Prefixes, signature, from,
+            store.Revision, Shown(changes?.SharedKeys ?? SharedKeys(), scope), isOpen: true));
+    }
+
+    private IEnumerable<string> SharedKeys()
+    {
+        yield return MapKeys.Cluster;
+        if (store.TryGet(MapKeys.Eras, out _)) { yield return MapKeys.Eras; }
+        foreach (OsdInfo osd in store.Map.Osds) { yield return MapKeys.Osd(osd.Id); }
+        foreach (PgInfo pg in store.Map.Pgs) { yield return MapKeys.Pg(pg.Id); }
+        foreach (PoolInfo pool in store.Map.Pools) { yield return MapKeys.Pool(pool.Id); }
+    }
+
+    private List<(string, StoreValue?)> Shown(IEnumerable<string> keys, WatchScope scope)
+    {
+        List<(string, StoreValue?)> entries = [];
+        foreach (string key in keys)
+        {
+            if (!scope.Wants(key) || !scope.Shows(store.Map, key)) { continue; }
+            entries.Add((key, store.TryGet(key, out StoreValue value) ? scope.View.PartOf(key, value) : null));
+        }
+        return entries;
+    }
 
     /// <summary>Lists the keys of images, and of the records about them. A client with few images costs little, however
     /// many the cluster has.</summary>
@@ -156,7 +189,7 @@ internal sealed class MapEncoder(MonStore store)
         foreach (string key in store.Map.Fabrics.Keys) { yield return key; }
     }
 
-    private ChangeGroups GroupsSince(ulong from)
+    public ChangeGroups GroupsSince(ulong from)
     {
         foreach (ChangeGroups known in _groups)
         {
@@ -168,13 +201,13 @@ internal sealed class MapEncoder(MonStore store)
         return groups;
     }
 
-    private List<(string, StoreValue?)> Everything(WatchScope scope, Func<ClusterMap, string, bool> isWanted)
+    private List<(string, StoreValue?)> Everything(WatchScope scope)
     {
-        List<(string, StoreValue?)> entries = new(scope.View.SeesAll ? store.Count - store.Map.Snapshots.Count : 0);
+        List<(string, StoreValue?)> entries = new(store.Count - store.Map.Snapshots.Count);
         foreach ((string key, StoreValue value) in store.Values)
         {
             if (MapKeys.IsSnap(key) && !scope.Wants(key)) { break; } // no later key is watched
-            bool isSent = scope.Wants(key) && isWanted(store.Map, key) && scope.Shows(store.Map, key);
+            bool isSent = scope.Wants(key) && scope.Shows(store.Map, key);
             if (isSent) { entries.Add((key, scope.View.PartOf(key, value))); }
         }
         return entries;

@@ -131,8 +131,8 @@ internal sealed class MonChanges(MonStore store)
     /// <param name="first">The first number ever.</param>
     public ulong Take(string counter, ulong first, ulong count = 1)
     {
-        ulong next = _changes.TryGetValue(counter, out byte[]? changed) && changed is not null
-            ? BitConverter.ToUInt64(changed) : store.Counter(counter);
+        byte[]? changed = _changes.GetValueOrDefault(counter) ?? store.Earlier?._changes.GetValueOrDefault(counter);
+        ulong next = changed is not null ? BitConverter.ToUInt64(changed) : store.Counter(counter);
         next = Math.Max(next, first);
         Put(counter, BitConverter.GetBytes(next + count));
         return next;
@@ -165,6 +165,10 @@ internal sealed class MonChanges(MonStore store)
         ulong number = Take(StoreKeys.NextRequest, first: 1);
         Put(StoreKeys.Request(number), outcome.ToByteArray());
         if (number > kept && !Sabotage.Is(SabotageKind.OutcomesKept)) { Delete(StoreKeys.Request(number - kept)); }
+
+        // More may have been kept before a monitor with a small store came.
+        const ulong Most = MonLimits.ManyRememberedRequests;
+        if (kept < Most && number > Most) { Delete(StoreKeys.Request(number - Most)); }
     }
 
     public StoreTransaction ToTransaction()

@@ -38,6 +38,9 @@ internal sealed class MonStore
 
     public ClusterMap Map { get; private set; } = new();
 
+    /// <summary>Leader: the changes that the present decision will join. Its counters go on from theirs.</summary>
+    public MonChanges? Earlier { get; set; }
+
     public PoolLedger Ledger { get; private set; } = new();
 
     public BackupTable Backups { get; private set; } = new();

@@ -35,6 +35,9 @@ internal sealed class Watcher
     /// replace the proof of its age before the leader has seen that.</summary>
     public (ulong Epoch, ulong Era)? Awaited { get; set; }
 
+    /// <summary>Null unless the watch is narrow.</summary>
+    public WatchedImages? Images { get; init; }
+
     /// <summary>Continues with other rights. If the watcher may see more or less than before, it is sent everything
     /// again.</summary>
     public void Show(MapView view)
@@ -52,7 +55,7 @@ internal sealed class Watcher
 
     /// <summary>True if the watcher has everything up to that revision, or a newer map.</summary>
     public bool IsCurrent(ulong revision) => _change is null
-        && ((_revision != 0 && _revision >= revision)
+        && ((_revision != 0 && _revision >= revision && Images is not { IsBehind: true })
             || (revision < _leastRevision && !Sabotage.Is(SabotageKind.LaggingMonitorSendsMap)));
 
     /// <summary>True if the next thing to send is the whole map.</summary>
@@ -66,7 +69,16 @@ internal sealed class Watcher
         {
             return 0;
         }
-        if (_change is null) { (_change, _part) = (maps.ChangeSince(_revision, _scope), 0); }
+        if (_change is null)
+        {
+            (_change, _part) = (Images is null ? maps.ChangeSince(_revision, _scope)
+                : Images.ChangeSince(_revision, _scope, maps, nowNanos), 0);
+        }
+        if (_change is null)
+        {
+            _revision = maps.Revision;
+            return 0;
+        }
         ReadOnlySpan<byte> push = _change.PartAt(_part, out bool isLast);
         if (sender.TrySend(_session.Connection, _id, push) is not Errno.None) { return 0; }
         SentNanos = nowNanos;
@@ -75,6 +87,7 @@ internal sealed class Watcher
         {
             (_revision, _change) = (Sabotage.Is(SabotageKind.WatchersSkipChanges) ? maps.Revision
                 : _change.Revision, null);
+            Images?.OnSent(_revision, nowNanos);
         }
         return push.Length;
     }

@@ -66,10 +66,13 @@ internal sealed class ImagesToFree(MonFacts facts)
         int pending = 0;
         foreach (PgInfo? pg in Map.PgsOf(image.Pool))
         {
-            if (pg is not null && !IsFreed(image, facts.LeaderStat(pg))) { pending++; }
+            if (pg is not null && IsPending(pg, image)) { pending++; }
         }
         return pending;
     }
+
+    private bool IsPending(PgInfo pg, ImageInfo image) =>
+        Placement.Meets(Map, pg, image.Id) && !IsFreed(image, facts.LeaderStat(pg));
 
     /// <summary>True if the PG's leader has reported the image as freed.</summary>
     public static bool IsFreed(ImageInfo image, PgStat? leader)
@@ -95,7 +98,7 @@ internal sealed class ImagesToFree(MonFacts facts)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             int at = (first + i) % count;
             Looks++;
-            if (Map.PgsOf(image.Pool)[at] is not { } pg || IsFreed(image, facts.LeaderStat(pg))) { continue; }
+            if (Map.PgsOf(image.Pool)[at] is not { } pg || !IsPending(pg, image)) { continue; }
             _pendingAt[image.Id.Value] = at;
             return false;
         }

@@ -232,7 +232,7 @@ internal sealed class NvmfService
         {
             throw new OperatorException(ExitCode.Permission, $"image '{spec}' cannot be opened: {wrong}");
         }
-        string serial = snapshot == 0 ? $"image-{image.Id.Value}" : $"s{image.Id.Value:x}-{snapshot:x}";
+        string serial = snapshot == 0 ? $"image-{image.Id.Value}" : VolumeIds.SerialOf("s", image.Id, snapshot);
         string name = $"{spec.Pool}.{spec.NameInPool.Replace('@', '.')}";
         return new SubsystemInfo
         {

@@ -47,7 +47,8 @@ internal sealed partial class PgImages
         foreach (ImageInfo image in _shard.UnfreedImages)
         {
             if (_freeing.Count >= MostFreeing) { break; }
-            if (image.Pool != _pg.Id.Pool || _freeing.Contains(image.Id)) { continue; }
+            if (!Meets(image) || _freeing.Contains(image.Id)) { continue; }
+            if (_pg.Range.Depth > Band.Of(image.Id).Bits && Sabotage.Is(SabotageKind.FreeingSkipsChild)) { continue; }
             if (image.State == ImageState.Purging)
             {
                 if (_purged.BinarySearch(image.Id.Value) < 0) { ProposePurge(image.Id); }
@@ -76,10 +77,13 @@ internal sealed partial class PgImages
     /// <summary>Adds the finished removals and cuts that the monitors wait for.</summary>
     public void AddFreed(PgStat stat)
     {
-        stat.PurgedImages.AddRange(_purged);
+        foreach (ulong image in _purged)
+        {
+            if (!_pg.Splits.HasGiven(new ImageId(image))) { stat.PurgedImages.Add(image); }
+        }
         foreach (ImageInfo image in _shard.UnfreedImages)
         {
-            if (image.State == ImageState.Purging || image.Pool != _pg.Id.Pool || !IsCut(image)) { continue; }
+            if (image.State == ImageState.Purging || !Meets(image) || !IsCut(image)) { continue; }
             stat.CutImages.Add(new ImageCutStat { Image = image.Id.Value, SizeGeneration = image.SizeGeneration });
         }
     }

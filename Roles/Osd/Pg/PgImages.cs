@@ -18,6 +18,9 @@ internal sealed partial class PgImages(PgReplica replica, PgShard shard)
     private readonly PgReplica _pg = replica;
     private readonly PgShard _shard = shard;
 
+    /// <summary>True if the image may have objects in this PG.</summary>
+    public bool Meets(ImageInfo image) => image.Pool == _pg.Id.Pool && _pg.Range.Meets(image.Id);
+
     /// <summary>Looks up an image.</summary>
     /// <param name="asked">Epoch of the map that the client used.</param>
     /// <returns>Ok, or the status to answer.</returns>

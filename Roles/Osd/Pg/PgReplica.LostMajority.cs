@@ -50,7 +50,7 @@ internal sealed partial class PgReplica
     {
         foreach (ImageInfo image in _shard.Map.Images)
         {
-            if (image.Pool == Id.Pool && image.State == ImageState.Ready)
+            if (Images.Meets(image) && image.State == ImageState.Ready)
             {
                 // Even the present owner has to open the image again if its applied writes are not known.
                 ulong first = image.OwnerGeneration + (_isSalvaged ? 1UL : 0);

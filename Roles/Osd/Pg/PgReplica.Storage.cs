@@ -149,7 +149,12 @@ internal sealed partial class PgReplica : ILogListener
         {
             return Errno.Again;
         }
+        if (Received.Images is [.., { Image.Value: >= Band.FirstId }] && !_shard.Format.TryKeepSums())
+        {
+            return Errno.Again;
+        }
         _sessions.TakeOver(Received, from.Index.Value);
+        Splits.OnSessionsReplaced();
         Errno status = StoreAll(listener: null, cleaning: false, out _);
         if (status != Errno.None) { return status; }
         // The state and the new base go into the same log, the state first. Either both are durable, or only the state

@@ -112,7 +112,11 @@ internal sealed partial class PgReplica : IStateMachine
         {
             return !Splits.IsSound(in op) ? Errno.Invalid : _shard.Format.TryKeepDepths() ? Errno.None : Errno.Again;
         }
-        if (op.CarriesSums && Group is not null && !_shard.Format.TryKeepSums()) { return Errno.Again; }
+        // The feature of sums also keeps out the versions that would misplace the objects of a band.
+        if ((op.CarriesSums || op.Image >= Band.FirstId) && Group is not null && !_shard.Format.TryKeepSums())
+        {
+            return Errno.Again;
+        }
         bool isNewFormat = entry.Header.Length > PgOpHeader.SizeBytes;
         if (isNewFormat && Group is not null && !_shard.Format.TryKeepSnapshots()) { return Errno.Again; }
         if (op.Stamp != 0 && op.Kind != PgOpKind.Write && op.HasRange && Group is not null
@@ -181,6 +185,7 @@ internal sealed partial class PgReplica : IStateMachine
             return;
         }
         SessionVerdict verdict = _sessions.Apply(entry.Index.Value, in op, PgOpHeader.FellowsOf(entry.Header));
+        if (Splits.HasGiven(op.ImageId)) { _sessions.Remove(op.ImageId); } // the entry may have made a session
         Stamps.OnApplied(in op);
         // The entry that opened the session is lost.
         if (_isSalvaged && verdict == SessionVerdict.UnknownSession) { verdict = SessionVerdict.Fresh; }

@@ -446,8 +446,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
 
     /// <summary>True if a split has come first. The operation may have read holes, and its entry changes no data.
     /// </summary>
-    private bool IsGivenAway(WriteOp op) =>
-        op.Header.Blocks > 0 && _pg.Splits.HasGiven(op.Header.ObjectId) && !Sabotage.Is(SabotageKind.WriteBehindSplit);
+    private bool IsGivenAway(WriteOp op) => op.Header.Blocks == 0 ? _pg.Splits.HasGiven(op.Header.ImageId)
+        : _pg.Splits.HasGiven(op.Header.ObjectId) && !Sabotage.Is(SabotageKind.WriteBehindSplit);
 
     private void Finish(WriteOp op, DataStatus status, in ServerTimes times = default)
     {

@@ -135,12 +135,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                 break;
             case PgOpKind.PurgeImage:
                 PurgeEpoch = new Epoch(Math.Max(PurgeEpoch.Value, op.Sequence));
-                _recent = null;
-                if (_images.Remove(op.Image, out ImageSession? purged))
-                {
-                    if (purged.IsDirty) { _ = _dirty.Remove(purged); }
-                    _ = _gone.Add(op.Image);
-                }
+                Remove(op.ImageId);
                 break;
             case PgOpKind.CutImage:
                 if (verdict == SessionVerdict.Fresh)
@@ -176,6 +171,37 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
             MarkDirty(flat);
         }
         return verdict;
+    }
+
+    /// <summary>Forgets the session of an image, if there is one.</summary>
+    public void Remove(ImageId image)
+    {
+        _recent = null;
+        if (!_images.Remove(image.Value, out ImageSession? removed)) { return; }
+        if (removed.IsDirty) { _ = _dirty.Remove(removed); }
+        _ = _gone.Add(image.Value);
+    }
+
+    /// <summary>Forgets the sessions of the images that a range does not meet, and deletes their records.</summary>
+    /// <returns>False if the log has no room now. The call may be repeated.</returns>
+    public bool TryDropForeign(PgRange range, PgId pg, KvStore kv)
+    {
+        Span<byte> key = stackalloc byte[PgKeys.ImageBytes];
+        for (int end = Images.Count; end > 0 && Images[end - 1].Image.Value >= Band.FirstId;)
+        {
+            (KvBatch batch, List<ImageId> foreign) = (new(), []);
+            for (; end > 0; end--)
+            {
+                if (range.Meets(Images[end - 1].Image)) { continue; }
+                PgKeys.Image(pg, Images[end - 1].Image, key);
+                if (!batch.TryDelete(key)) { break; }
+                foreign.Add(Images[end - 1].Image);
+            }
+            if (foreign.Count > 0 && kv.CommitInParts(batch, null, out _) is not Errno.None) { return false; }
+            foreign.ForEach(Remove);
+            foreign.ForEach(image => _gone.Remove(image.Value));
+        }
+        return true;
     }
 
     /// <summary>Applies a write, a discard or a Fill that its session allows.</summary>
@@ -291,12 +317,14 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
 
     /// <summary>Returns the state of a PG that begins behind <paramref name="applied"/>. None of it is stored.
     /// </summary>
-    public PgSessions Copy(ulong applied)
+    public PgSessions Copy(ulong applied, PgRange range = default)
     {
         PgSessions copy = new(blocksPerObject) { Applied = applied, PurgeEpoch = PurgeEpoch };
         Span<byte> bytes = stackalloc byte[ImageSession.MaxStoredBytes];
         foreach (ImageSession session in Images)
         {
+            bool isMissed = !Band.Of(session.Image).IsWide && Sabotage.Is(SabotageKind.ChildMissesSession);
+            if (!range.Meets(session.Image) || isMissed) { continue; }
             bool isSound = ImageSession.TryLoad(bytes[..session.Store(bytes, applied)], out ImageSession twin);
             Invariant.Require(isSound);
             copy.LoadImage(twin);

@@ -85,7 +85,7 @@ internal sealed class ImageRights(NodeKeys? keys, PeerIdentity? peer)
         {
             Follow(known);
         }
-        ref (ImageId Image, PoolId Pool, AuthLevel Level) granted = ref _granted[image.Value % Places];
+        ref (ImageId Image, PoolId Pool, AuthLevel Level) granted = ref _granted[Band.SerialOf(image) % Places];
         if (level <= granted.Level && image == granted.Image && pool == granted.Pool) { return true; }
         if (!Find(level, pool, image)) { return false; }
         granted = (image, pool, level);

@@ -74,6 +74,7 @@ internal static class RequestRules
         Case.ImageRenew => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
         // The right to answer for a gate is checked for each report.
+        Case.ImagesRenew => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.Gates => new(Right.None, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.SnapshotCreate => new(Right.Backup, By.Leader, Needs.Snapshots, TakesId: true, ListsPeers: false),
         Case.SnapshotList => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

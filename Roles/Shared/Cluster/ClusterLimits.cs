@@ -30,6 +30,9 @@ internal static class ClusterLimits
     /// <summary>Maximum PGs of one pool: more would make heartbeats and the map unwieldy.</summary>
     public const int MaxPgsPerPool = 16384;
 
+    /// <summary>Fewest PGs to which an image is limited. Fewer would make it slow, and its OSDs uneven.</summary>
+    public const int MinStrands = 64;
+
     public const int MaxReplicas = 5;
 
     /// <summary>Maximum weight of an OSD: an exabyte in MiB. Products of weights and PG
@@ -40,7 +43,13 @@ internal static class ClusterLimits
     public const long MaxDeviceBytes = 1024 * Units.TiB;
 
     /// <summary>Maximum images with their names in the map, including those being purged.</summary>
-    public const int MaxImages = 100_000;
+    public const int MaxImages = 250_000;
+
+    /// <summary>Maximum images of one request that renews them.</summary>
+    public const int MaxRenewals = 1024;
+
+    /// <summary>Maximum images of a narrow watch. A client that needs more takes the whole map.</summary>
+    public const int MaxWatchedImages = 4096;
 
     /// <summary>Maximum number of cuts of one image that the map remembers. A cut is forgotten after a later one to a
     /// smaller size.</summary>

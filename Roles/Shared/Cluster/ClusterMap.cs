@@ -47,7 +47,21 @@ internal sealed class ClusterMap
     public List<OsdInfo> Osds => _osds.Values;
 
     /// <summary>Images by ascending id, including those being purged.</summary>
-    public SortedDictionary<ulong, ImageInfo>.ValueCollection Images => _images.Values;
+    public SortedDictionary<ulong, ImageInfo>.ValueCollection Images
+    {
+        get
+        {
+            Invariant.Require(!IsNarrow);
+            return _images.Values;
+        }
+    }
+
+    /// <summary>True if the map has only the images that its client has asked for, and no <see cref="Fabrics"/>.
+    /// </summary>
+    public bool IsNarrow { get; set; }
+
+    /// <summary>Ids of the images that this map has, also if it is narrow.</summary>
+    public IEnumerable<ulong> ImageIds => _images.Keys;
 
     /// <summary>Images that were removed or cut and are not freed everywhere yet, by ascending id. There are few,
     /// however many images exist.</summary>

@@ -45,7 +45,11 @@ internal sealed record ImageInfo
     public HelloFeatures ClientsNeed => (Encryption is null ? HelloFeatures.None : HelloFeatures.EncryptedImages)
         | (Unfinished is null && Trash is null && !IsRetired && !WasCloned && Writers.Most == 1 ? HelloFeatures.None
             : HelloFeatures.Snapshots)
-        | (IsStandby ? HelloFeatures.Sites : HelloFeatures.None);
+        | (IsStandby ? HelloFeatures.Sites : HelloFeatures.None)
+        | (ReadsBands && !Sabotage.Is(SabotageKind.BandShownToOld) ? HelloFeatures.Bands : HelloFeatures.None);
+
+    private bool ReadsBands => !Band.Of(Id).IsWide || (!Sabotage.Is(SabotageKind.AncestorsBandIgnored)
+        && Array.Exists(Ancestors, static one => !Band.Of(new ImageId(one.Image)).IsWide));
 
     /// <summary>The image's own limits; see <see cref="IoLimits.Of"/>.</summary>
     public IoLimits Limits { get; init; } = IoLimits.None;

@@ -23,11 +23,19 @@ internal static class Placement
         return count;
     }
 
+    /// <summary>True if a PG may have a session and data of an image of its pool.</summary>
+    public static bool Meets(ClusterMap map, PgInfo pg, ImageId image) => Band.Of(image).IsWide
+        || !map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) || pool.RangeOf(pg).Meets(image);
+
+    /// <summary>Returns the number of PGs that meet an image, without those that are still forking.</summary>
+    public static int CountPgs(ClusterMap map, ImageInfo image) =>
+        int.Min(map.CountPgs(image.Pool), Band.Of(image.Id).Strands);
+
     /// <summary>Returns the PGs that objects of an image belong to, each once.</summary>
     public static IEnumerable<PgId> PgsOf(ClusterMap map, PoolInfo pool, ImageInfo image)
     {
         HashSet<PgId> seen = []; // never iterated
-        int all = CountPgs(map, pool);
+        int all = int.Min(CountPgs(map, pool), Band.Of(image.Id).Strands);
         for (uint index = 0; (long)index * pool.ObjectBytes < image.SizeBytes && seen.Count < all; index++)
         {
             PgId id = map.PgOf(pool, new ObjectId(image.Id, index));

@@ -46,6 +46,9 @@ internal sealed record PoolInfo
     /// <summary>True if only clients that know splits and own shards can use the pool.</summary>
     public bool NeedsSplits { get; init; }
 
+    /// <summary>True if new images get a <see cref="Band"/>, unless their creator decides otherwise.</summary>
+    public bool HasBands { get; init; }
+
     /// <summary>Shards of the PGs on each OSD; null = each PG has the same shard on all OSDs.</summary>
     public ShardDeals? Deals { get; init; }
 
@@ -117,6 +120,7 @@ internal sealed record PoolInfo
             HasAutoPgs = record.AutoPgs,
             IsHeld = !record.Unheld,
             NeedsSplits = record.NeedsSplits,
+            HasBands = record.Bands,
             ObjectBytes = (int)record.ObjectBytes,
             FailureDomain = (FailureDomain)record.FailureDomain,
             DeviceClass = record.DeviceClass,
@@ -163,6 +167,7 @@ internal sealed record PoolInfo
         AutoPgs = HasAutoPgs,
         Unheld = !IsHeld,
         NeedsSplits = NeedsSplits,
+        Bands = HasBands,
         ObjectBytes = (uint)ObjectBytes,
         FailureDomain = (FailureDomainKind)FailureDomain,
         DeviceClass = DeviceClass,

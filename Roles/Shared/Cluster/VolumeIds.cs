@@ -37,6 +37,11 @@ internal static class VolumeIds
         return new Guid(bytes, bigEndian: true);
     }
 
+    /// <summary>Returns the serial number of a subsystem with one image or snapshot. NVMe allows 20 characters, so a
+    /// long id leaves room for only one letter of the prefix, and the low 32 bits of the snapshot.</summary>
+    public static string SerialOf(string prefix, ImageId image, ulong snapshot) => image.Value < Band.FirstId
+        ? $"{prefix}{image.Value:x}-{snapshot:x}" : $"{prefix[0]}{image.Value:x}{snapshot & uint.MaxValue:x8}";
+
     /// <summary>Returns the name under /dev/disk/by-id that every Linux gives the volume: udev's rules take it from the
     /// kernel's "wwid", which is the UUID if there is one.</summary>
     public static string LinkOf(Guid uuid) => $"nvme-uuid.{uuid}";

@@ -17,21 +17,22 @@ internal static class Loads
     /// <summary>Returns a copy of a peer's figures, without negative, infinite or undefined numbers.</summary>
     public static IoLoad Checked(IoLoad told)
     {
+        IoLoad load = new();
+        CopyChecked(told, load);
+        return load;
+    }
+
+    /// <summary>As <see cref="Checked"/>, but overwrites earlier figures.</summary>
+    public static void CopyChecked(IoLoad told, IoLoad into)
+    {
         static float Rate(float rate) => rate is >= 1e-9f and <= RateMax ? rate : 0;
 
-        return new IoLoad
-        {
-            Reads = Rate(told.Reads),
-            Writes = Rate(told.Writes),
-            ReadBytes = Rate(told.ReadBytes),
-            WriteBytes = Rate(told.WriteBytes),
-            ReadWait = Rate(told.ReadWait),
-            WriteWait = Rate(told.WriteWait),
-            Throttled = Rate(told.Throttled),
-            InFlight = told.InFlight,
-            Stalled = told.Stalled,
-            CutOff = { System.Linq.Enumerable.Take(told.CutOff, CutOffMax) },
-        };
+        (into.Reads, into.Writes) = (Rate(told.Reads), Rate(told.Writes));
+        (into.ReadBytes, into.WriteBytes) = (Rate(told.ReadBytes), Rate(told.WriteBytes));
+        (into.ReadWait, into.WriteWait) = (Rate(told.ReadWait), Rate(told.WriteWait));
+        (into.Throttled, into.InFlight, into.Stalled) = (Rate(told.Throttled), told.InFlight, told.Stalled);
+        into.CutOff.Clear();
+        if (told.CutOff.Count > 0) { into.CutOff.Add(System.Linq.Enumerable.Take(told.CutOff, CutOffMax)); }
     }
 
     public static void Add(IoLoad sum, IoLoad? more)

@@ -273,7 +273,7 @@ internal sealed class VhostRpc : IRpcMethods
     private async ReactorTask RequireImageAsync(ImageSpec spec, long? poolId, long? size, long? objectBytes,
         long? timeoutNanos)
     {
-        ClusterMap map = await _server.Session.MapAsync(timeoutNanos ?? MonitorNanos);
+        ClusterMap map = await _server.Session.MapOfAsync(spec, timeoutNanos ?? MonitorNanos);
         if (!map.TryGetPool(spec.Pool, out PoolInfo? pool))
         {
             throw new OperatorException(ExitCode.NotFound,
@@ -297,7 +297,7 @@ internal sealed class VhostRpc : IRpcMethods
         }
         await AskAsync(new ControlRequest
         {
-            ImageCreate = new ImageCreateRequest { Pool = spec.Pool, Name = spec.Image, SizeBytes = size.Value },
+            ImageCreate = new() { Pool = spec.Pool, Name = spec.Image, SizeBytes = size.Value, KnowsBands = true },
         }, $"image '{spec}' was not made", timeoutNanos);
     }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using System.Text;
 using System.Threading.Tasks;
 using Fastblock.Native.Base;
@@ -95,6 +96,10 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
     public async ReactorTask CreateVolumeAsync(VolumeSpec spec, long? timeoutNanos)
     {
         _ = ImageSpec.ParseName(spec.Name, "volume");
+        if (_volumes.Values.FirstOrDefault(other => other.Spec.Image == spec.Image) is { } twin)
+        {
+            _ = await WatchAsync(twin.Spec); // it may be open on another core
+        }
         if (_volumes.ContainsKey(spec.Name))
         {
             throw new OperatorException(ExitCode.Exists, $"there is a volume '{spec.Name}' already");
@@ -329,11 +334,15 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         }
     }
 
+    private async ReactorTask<bool> WatchAsync(VolumeSpec spec) => session.Mon.IsConnected
+        && await session.Mon.WatchImageAsync(new ImageId(spec.ImageId), session.Reactor.NowNanos + OpenNanos);
+
     /// <summary>Finds the image or snapshot of a volume by its id.</summary>
     /// <returns>Its present name; null if that is the known one, or if the monitors give none.</returns>
     private async ReactorTask<ImageSpec?> FindRenamedAsync(VolumeSpec spec)
     {
-        if (!session.Mon.Map.TryGetImage(new ImageId(spec.ImageId), out ImageInfo? image) || !image.IsNamed)
+        if (!await WatchAsync(spec) || !session.Mon.Map.TryGetImage(new ImageId(spec.ImageId), out ImageInfo? image)
+            || !image.IsNamed)
         {
             return null;
         }

@@ -198,6 +198,10 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private async ReactorTask<string?> TakeAsync()
     {
         if (Spec.IsLost) { return "another client has taken it over"; }
+        if (!await Core.Authority.WatchImageAsync(new ImageId(Spec.ImageId), Core.Reactor.NowNanos + TakeNanos))
+        {
+            return "no monitor tells who has it open";
+        }
         if (InfoNow() is { } image)
         {
             WriterRecord[] others = Array.FindAll(image.ListWriters(), one => !IsOurs(image, one));

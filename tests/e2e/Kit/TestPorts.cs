@@ -4,6 +4,7 @@ using System.Linq;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Vstart;
 
 namespace Fastblock.Tests.E2e.Kit;

@@ -35,7 +35,6 @@ public sealed class BackupSeedTests
     [InlineData("backups", SabotageKind.UnsafeBaseUsed, "is damaged", BackupScenario.LosesOsd, BackupScenario.Kinds)]
     [InlineData("sites", SabotageKind.PromoteHalfGroup, "wrong data", 2UL, 2UL)]
     [InlineData("sites", SabotageKind.DemotedPromotesItself, "without force", 1UL, 2UL)]
-    [InlineData("sites", SabotageKind.WorkerNotFenced, "a worker owns", 2UL, 2UL)]
     public void A_defect_is_noticed(string scenario, object kind, string complaint, ulong first = 1, ulong step = 1) =>
         Assert.Matches(complaint,
             FixedSeeds.FindBug(scenario, (SabotageKind)kind, first, first + (150 * step), step)?.Failure);

@@ -25,9 +25,11 @@ internal sealed class SiteClient
     private const string Pool = ClusterScenario.PoolName;
 
     private readonly List<CopyImage> _open = [];
+    private readonly Site _site;
 
     public SiteClient(Site site, SimHost host)
     {
+        _site = site;
         Seat = host.Start(1, [(4096, 64), (16 << 10, 32), (68 << 10, 16), (256 << 10, 4), ImageCopier.BufferClass])
             .Seats[0];
         MonClientOptions options = site.ClientOptions();
@@ -101,8 +103,9 @@ internal sealed class SiteClient
     public async ReactorTask<ulong> CreateAsync(string name, int sectors)
     {
         long bytes = sectors * Units.SectorBytes;
+        ImageCreateRequest plain = new() { Pool = Pool, Name = name, SizeBytes = bytes, Spread = _site.NextSpread() };
         return (await AskAsync(name == Contents.Secret ? Contents.Keyring.CreateImage(Pool, name, bytes)
-            : new() { ImageCreate = new() { Pool = Pool, Name = name, SizeBytes = bytes } })).ImageCreateResult.Id;
+            : new() { ImageCreate = plain })).ImageCreateResult.Id;
     }
 
     public async ReactorTask ResizeAsync(string name, long bytes) => await AskAsync(

@@ -5,6 +5,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
+using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
 using Xunit;
 
@@ -36,6 +37,45 @@ public sealed class WorkerStoryTests
     [Fact]
     public void Monitors_that_have_forgotten_a_promotion_do_not_announce_a_standby() =>
         SitesStory.Tell("forgotten", world => new ForgottenPromotion(world));
+
+    [Fact]
+    public void A_worker_that_wakes_after_a_promotion_does_not_own_the_image()
+    {
+        (LateWorker? undisturbed, SabotageKind defect) = (null, Sabotage.InUse);
+        SitesStory.Tell("lateworker", world => undisturbed = new LateWorker(world, long.MaxValue));
+        foreach (int earlier in (int[])[1, 2, 3])
+        {
+            Sabotage.Use(defect); // each run switches it off
+            SitesStory.Tell("lateworker", world => new LateWorker(world, undisturbed!.Requests - earlier));
+        }
+    }
+
+    [Fact]
+    public void A_worker_that_is_not_fenced_is_noticed() => Defect.MustBeNoticed(SabotageKind.WorkerNotFenced,
+        "a worker owns", A_worker_that_wakes_after_a_promotion_does_not_own_the_image);
+
+    /// <summary>Freezes the standby's workers when one owns an image, or earlier, at a request to the monitor. Then it
+    /// promotes that site.</summary>
+    private sealed class LateWorker(SimWorld world, long lastRequest) : SitesStory(world)
+    {
+        /// <summary>Number of the monitor's requests at the freeze.</summary>
+        public long Requests { get; private set; }
+
+        public override void Run()
+        {
+            Build();
+            Site site = Sites[1];
+            bool IsOwned() => site.Watch.Store.Map.Images.Any(image => image.Owned);
+            Until("an idle standby", () => Standby.Base is null || IsOwned() ? "it is in a cycle" : null);
+            Await("the next cycle",
+                () => (Requests = site.Mons[0].Server!.Counters.Requests) >= lastRequest || IsOwned(),
+                30 * Units.NanosPerSecond);
+            site.Workers.ForEach(worker => worker.Host.Process?.Pause(500 * Units.NanosPerMilli));
+            WasForced = Sides[1].Guest.Rests = true;
+            site.Admin.Do(() => Sides[1].PromoteAsync(force: true));
+            World.RunFor(2 * Units.NanosPerSecond);
+        }
+    }
 
     private sealed class ForgottenPromotion(SimWorld world) : SitesStory(world)
     {

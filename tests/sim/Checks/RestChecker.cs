@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -24,6 +25,11 @@ internal static class RestChecker
             if (shard.WriteOps.InUse > 0) { left += $"{where} has {shard.WriteOps.InUse} writes"; }
             if (shard.ReadOps.InUse > 0) { left += $"{where} has {shard.ReadOps.InUse} reads"; }
             if (shard.Copies.IsRemoved) { continue; } // its replicas stay as they are
+            foreach (PgReplica pg in shard.Pgs)
+            {
+                if (pg.Sessions.Images.Find(one => !pg.Range.Meets(one.Image)) is not { } foreign) { continue; }
+                left += $"{where} has a foreign session in pg {pg.Id}, of image {foreign.Image.Value}";
+            }
             if (shard.Host.UnappliedBytes > 0) { left += $"{where} has {shard.Host.UnappliedBytes} bytes not applied"; }
         }
         foreach (SimSeat seat in osd.Host.Process!.Seats)

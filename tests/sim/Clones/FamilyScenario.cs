@@ -53,7 +53,7 @@ internal abstract class FamilyScenario(SimWorld world, Func<ClusterDraw, Cluster
         (string name, long bytes) = ($"v{_made++}", (long)sectors * Units.SectorBytes);
         ImageCreateRequest request = key is null ? new() { Pool = pool, Name = name, SizeBytes = bytes }
             : new OneImageKey(key).CreateImage(pool, name, bytes).ImageCreateEncrypted;
-        request.Writers = writers;
+        (request.Writers, request.Spread) = (writers, NextSpread());
         request.Parent = parent is null ? null : new() { Image = parent.Volume.Id.Value, Snapshot = parent.Id };
         if (parent?.Volume.Key is { } its) { request.Parent!.WrappedKey = ParentKey.Wrap(its, key!, Secrets); }
         ControlReply made =

@@ -149,6 +149,7 @@ internal sealed class ClientNode : ISimNode
         if (_shared is { } made) { return made; }
         MonClientOptions options = _scenario.ClientOptions();
         var mon = new MonClient(seat.Reactor, seat.Transport, options, _scenario.World.Prng.Fork());
+        _scenario.MaybeNarrow(mon);
         var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance) { OwnFeatures = Features };
         mon.Start();
         _shared = (options, mon, new OsdLinks(seat.Reactor, seat.Transport, authority,
@@ -194,6 +195,7 @@ internal sealed class ClientNode : ISimNode
             Prng prng = _scenario.World.Prng;
             MonClientOptions options = _scenario.ClientOptions();
             var mon = new MonClient(seat.Reactor, seat.Transport, options, prng.Fork());
+            _scenario.MaybeNarrow(mon);
             var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance) { OwnFeatures = Features };
             mon.Start();
             var client = new ImageClient(seat.Reactor, seat.Transport, authority, Options(options), prng.Fork());

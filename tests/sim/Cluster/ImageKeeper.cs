@@ -134,6 +134,7 @@ internal sealed class ImageKeeper
                 Pool = ClusterScenario.PoolName,
                 Name = _image.Name,
                 SizeBytes = _image.NewBytes,
+                Spread = _scenario.NextSpread(),
             },
         }, ControlStatus.StatusExists);
         _ = await _mon.WaitForEpochAsync(new Epoch(made.Revision), long.MaxValue / 4);

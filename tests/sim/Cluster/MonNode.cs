@@ -144,6 +144,7 @@ internal sealed class MonNode : ISimNode
     private MonOptions Options() => new()
     {
         OwnerTtlNanos = 3 * Units.NanosPerSecond,
+        MinStrands = 1,
         BeginsWithSums = _scenario.BeginsWithSums,
         Backups = _scenario.BackupTimes,
         Secrets = _scenario.SecretsOf(Host),

@@ -15,6 +15,7 @@ using Fastblock.Tests.Sim.Pairs;
 using Fastblock.Tests.Sim.Protocol;
 using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.Room;
+using Fastblock.Tests.Sim.Scale;
 using Fastblock.Tests.Sim.Shards;
 using Fastblock.Tests.Sim.Shares;
 using Fastblock.Tests.Sim.Snapshots;
@@ -93,6 +94,8 @@ internal static class FixedSeeds
         ["splits"] = new Entry(26, SplitScenarios.Create, TakesShortRoom: false),
         ["pairs"] = new Entry(PairScenarios.Kinds, PairScenarios.Create, TakesShortRoom: false),
         ["hardsplits"] = new Entry(17, SplitScenarios.CreateHard, TakesShortRoom: false),
+        ["bands"] = new Entry(BandScenarios.Kinds, BandScenarios.Create, TakesShortRoom: false),
+        ["crowd"] = new Entry(4, world => new CrowdScenario(world), TakesShortRoom: false),
         ["backups"] = new Entry(8, world => new BackupScenario(world), TakesShortRoom: false),
         ["sites"] = new Entry(6, world => new SitesScenario(world), TakesShortRoom: false),
         ["growth"] = new Entry(4, world => new GrowthScenario(world), TakesShortRoom: false),

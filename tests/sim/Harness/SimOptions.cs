@@ -14,10 +14,13 @@ internal sealed record SimOptions
     /// <summary>True if OSDs differ in their number of shards.</summary>
     public bool HasOwnShards { get; init; }
 
+    /// <summary>True if half of the seeds have bands and narrow watches.</summary>
+    public bool HasBands { get; init; }
+
     /// <summary>These options as the runner takes them, each after a space. The defect is left out.</summary>
     public string Arguments =>
         $"{(TroubleSeconds == 0 ? "" : $" --virtual-seconds {TroubleSeconds}")}{(IsRoomShort ? " --full" : "")}"
-        + (HasOwnShards ? " --own-shards" : "");
+        + (HasOwnShards ? " --own-shards" : "") + (HasBands ? " --bands" : "");
 
     /// <summary>The defect that is switched on.</summary>
     public SabotageKind Sabotage { get; init; }

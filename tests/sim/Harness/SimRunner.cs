@@ -77,6 +77,7 @@ internal static class SimRunner
             TroubleSeconds = options.TroubleSeconds,
             IsRoomShort = options.IsRoomShort,
             HasOwnShards = options.HasOwnShards,
+            HasBands = options.HasBands && Mix.Bits(seed) % 2 == 0,
         };
         WriteLog(
             $"{name} {seed} begins{(sabotage == SabotageKind.None ? "" : $" with {sabotage}")}{Environment.NewLine}");

@@ -18,6 +18,7 @@ internal sealed record RunnerOptions
           --minutes N           stop after so many minutes of real time (default: when the seeds are done)
           --jobs N              processes that simulate (default: one for each core)
           --virtual-seconds N   trouble lasts so long in every seed, e.g. 300 (default: some seconds, as the seed says)
+          --bands               in half of the seeds, images have bands and clients narrow watches
           --own-shards          each OSD has one to four shards
           --full                the devices of OSDs are nearly full, and no write may be refused for that
           --sabotage KIND       with this deliberate defect; seeds that notice it are then no failures
@@ -58,6 +59,9 @@ internal sealed record RunnerOptions
     /// <summary>True if OSDs differ in their number of shards.</summary>
     public bool HasOwnShards { get; private init; }
 
+    /// <inheritdoc cref="SimOptions.HasBands"/>
+    public bool HasBands { get; private init; }
+
     /// <summary>Options of each seed, without its trace.</summary>
     public SimOptions OfSeed => new()
     {
@@ -65,6 +69,7 @@ internal sealed record RunnerOptions
         TroubleSeconds = TroubleSeconds,
         IsRoomShort = IsRoomShort,
         HasOwnShards = HasOwnShards,
+        HasBands = HasBands,
     };
 
     /// <summary>Its seeds are clusters that live long.</summary>
@@ -83,7 +88,7 @@ internal sealed record RunnerOptions
         for (int i = 0; i < arguments.Count; i++)
         {
             string name = arguments[i];
-            bool isFlag = name is "--trace" or "--full" or "--own-shards" or "--worker";
+            bool isFlag = name is "--trace" or "--full" or "--own-shards" or "--bands" or "--worker";
             if (!isFlag && i + 1 == arguments.Count)
             {
                 wrong = $"{name} needs a value";
@@ -115,6 +120,7 @@ internal sealed record RunnerOptions
         "--log" => this with { LogPath = value },
         "--hashes" => this with { HashPath = value },
         "--trace" => this with { IsTraced = true },
+        "--bands" => this with { HasBands = true },
         "--own-shards" => this with { HasOwnShards = true },
         "--full" => this with { IsRoomShort = true },
         "--worker" => this with { IsWorker = true },

@@ -78,6 +78,7 @@ internal sealed class WorkerProcess : IDisposable
             Add("--virtual-seconds", _options.TroubleSeconds.ToString(CultureInfo.InvariantCulture));
         }
         if (_options.Sabotage != 0) { Add("--sabotage", _options.Sabotage.ToString()); }
+        if (_options.HasBands) { start.ArgumentList.Add("--bands"); }
         if (_options.HasOwnShards) { start.ArgumentList.Add("--own-shards"); }
         if (_options.IsRoomShort) { start.ArgumentList.Add("--full"); }
         if (_options.IsTraced) { start.ArgumentList.Add("--trace"); }

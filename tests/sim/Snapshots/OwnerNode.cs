@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Monitors;
@@ -19,7 +20,7 @@ internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<
     /// <summary>Makes an owner of given volumes. In one life of four it has a version without snapshots.</summary>
     public OwnerNode(VolumeScenario scenario, string name, List<Volume> volumes) : this(scenario, name,
         volumes.ConvertAll<Func<VolumeUse?>>(one => () => new(one, ImageOpenMode.TakeOver, 8000))) =>
-        _mayBeOlder = true;
+        _mayBeOlder = volumes.TrueForAll(one => Band.Of(one.Id).IsWide);
 
     /// <summary>A command that the machine keeps giving, and that dies with it.</summary>
     public Func<ClientSeat, ReactorTask>? Chore { get; init; }
@@ -39,6 +40,8 @@ internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<
         if (isOlder && scenario.Splitter is not null) { UpgradeLate(process); }
         ClientSeat first = new(scenario, process.Seats[0], options, isOlder);
         ClientSeat second = new(scenario, process.Seats[1], options, isOlder);
+        if (Chore is null) { scenario.MaybeNarrow(first.Mon); }
+        scenario.MaybeNarrow(second.Mon);
         _working = users.Count + (Chore is null ? 0 : 1);
         foreach (Func<VolumeUse?> user in users) { first.Seat.Do(() => OwnAsync(first, second, user).Start()); }
         if (Chore is not null) { second.Seat.Do(() => RepeatAsync().Start()); }

@@ -49,6 +49,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         for (int i = 0; i < 3; i++)
         {
             ImageCreateRequest request = new() { Pool = PoolName, Name = $"v{i}", SizeBytes = Draw.ImageBytes };
+            request.Spread = NextSpread();
             ControlReply made = admin.Command("image create", new ControlRequest { ImageCreate = request });
             Volumes.Add(new Volume(request.Name, new ImageId(made.ImageCreateResult.Id), request.SizeBytes));
         }

@@ -47,6 +47,9 @@ internal sealed class SimWorld : IDisposable
     /// <summary>True if pools have two replicas, whatever the scenario has drawn.</summary>
     public bool HasPairs { get; set; }
 
+    /// <summary>True if most images have bands, and most clients narrow watches.</summary>
+    public bool HasBands { get; set; }
+
     /// <summary>Returns the keys of processes on a host; null = no process has any, unless it makes its own.</summary>
     public Func<SimHost, IKeyRing?>? KeysOf { get; set; }
 

@@ -3,6 +3,7 @@ using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Vstart;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;

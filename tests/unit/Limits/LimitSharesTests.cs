@@ -41,7 +41,8 @@ public sealed class LimitSharesTests
         for (int renewal = 0; renewal < 5 * all.Length; renewal++)
         {
             int writer = renewal % all.Length;
-            all[writer] = new(default, 1, "", renewal >= 3 * all.Length && writer < busy ? Hungry : new IoLoad(), 0);
+            all[writer] = new(default, 1, "");
+            all[writer]!.Take(renewal >= 3 * all.Length && writer < busy ? Hungry : new IoLoad(), 0);
             _ = LimitShares.Grant(ThrottleTests.Of((LimitKind.Iops, 1000)), writer, all);
             Assert.InRange(all.Sum(one => one?.Share ?? 0), 0, 1.001);
         }

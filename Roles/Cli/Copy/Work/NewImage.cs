@@ -54,8 +54,12 @@ internal static class NewImage
             Pool = spec.Pool,
             Name = spec.Image,
             SizeBytes = sizeBytes,
+            Spread = SpreadOption.Of(run.Parsed),
             Unfinished = TargetImage.WithLosses(mark, cuts: 0, run.RecoveredAt(spec.Pool)),
         };
+        // A stream tells its size only at its end, and might outgrow any band.
+        if (create.Spread == 0 && sizeBytes == Units.SectorBytes) { create.Spread = (uint)Band.Wide.Strands; }
+        await SpreadOption.CheckAsync(run.Step(), create.Spread);
         (IImageKeys? keys, NewImageKey? first) = (plainKeys, null);
         if (run.Parsed.GetValue(CopyOptions.Encrypt))
         {

@@ -24,6 +24,15 @@ internal interface IImageAuthority
     /// <summary>Waits until a map as new as the monitors' has been received.</summary>
     ReactorTask<Errno> WaitForMapAsync(long deadlineNanos);
 
+    /// <inheritdoc cref="Monitors.MonClient.WatchImageAsync(ImageId, long)"/>
+    async ReactorTask<bool> WatchImageAsync(ImageId id, long deadlineNanos) => true;
+
+    /// <inheritdoc cref="Monitors.MonClient.WatchImageAsync(ImageId, long)"/>
+    async ReactorTask<bool> WatchImageAsync(string pool, string name, long deadlineNanos) => true;
+
+    /// <inheritdoc cref="Monitors.MonClient.AskForEpoch"/>
+    void AskForEpoch(Epoch epoch) { }
+
     /// <summary>Why no monitor is connected, in words; empty = one is, or nothing is known.</summary>
     string Refusal => "";
 
@@ -58,6 +67,9 @@ internal interface IImageAuthority
     /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
     ReactorTask<OwnershipGrant> AcquireAsync(ImageId image, string description, ImageOpenMode mode, Guid onlyFrom,
         ImageClientOptions options, long deadlineNanos);
+
+    /// <summary>Returns the time for a renewal: the latest one, or an earlier one of other images.</summary>
+    long RenewalDue(long latestNanos) => latestNanos;
 
     /// <summary>Renews the ownership, and reports the recent I/O.</summary>
     /// <returns>None; Stale = another client owns the image now; anything else: the outcome is unknown, ask

@@ -291,7 +291,8 @@ internal sealed class ImageOwnership
     private void ArmRenewal()
     {
         long pause = _ttlNanos / (_image.Fellows is not null && _image.Limiter.IsActive ? 10 : 3);
-        _reactor.Arm(_renewTimer, _reactor.NowNanos + Math.Max(pause, Units.NanosPerMilli));
+        long latest = _reactor.NowNanos + Math.Max(pause, Units.NanosPerMilli);
+        _reactor.Arm(_renewTimer, _image.Fellows is null ? _authority.RenewalDue(latest) : latest);
     }
 
     /// <summary>Renews the ownership. Unreachable monitors do no harm: data I/O does not depend on them.</summary>

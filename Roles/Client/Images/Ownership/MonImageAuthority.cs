@@ -21,6 +21,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     private readonly MonClient _mons;
     private readonly Guid _instance;
     private readonly GateReporter _gates;
+    private readonly RenewalBatcher _renewals;
     private readonly List<IRouteListener> _listeners = [];
 
     /// <param name="instance">Uuid of this client process: the same that the MonClient
@@ -31,6 +32,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         _mons = mons;
         _instance = instance;
         _gates = new GateReporter(reactor, mons, new GatesRequest { Instance = UuidBytes.ToBytes(instance) });
+        _renewals = new RenewalBatcher(reactor, mons);
         mons.AddListener(this);
     }
 
@@ -76,6 +78,14 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             : _mons.IsConnected ? Errno.TimedOut : Errno.NotConnected;
     }
 
+    public void AskForEpoch(Epoch epoch) => _mons.AskForEpoch(epoch);
+
+    public ReactorTask<bool> WatchImageAsync(ImageId id, long deadlineNanos) =>
+        _mons.WatchImageAsync(id, deadlineNanos);
+
+    public ReactorTask<bool> WatchImageAsync(string pool, string name, long deadlineNanos) =>
+        _mons.WatchImageAsync(pool, name, deadlineNanos);
+
     public async ReactorTask<(Errno Status, ImageKeyRecord? Slots, string Text)> KeysAsync(ImageId image,
         long deadlineNanos)
     {
@@ -106,6 +116,11 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     }
 
     public void Report(GateReport report) => _gates.Add(report);
+
+    public long RenewalDue(long latestNanos) => SharesRenewals ? _renewals.Align(latestNanos) : latestNanos;
+
+    /// <summary>True if several images are open on this core.</summary>
+    private bool SharesRenewals => _listeners.Count > 1;
 
     private ReactorTask<bool> WaitForMapOfAsync(ControlReply reply, long deadlineNanos) =>
         _mons.WaitForEpochAsync(new Epoch(reply.Revision), deadlineNanos - _reactor.NowNanos);
@@ -150,18 +165,15 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     public async ReactorTask<(Errno Status, float LimitShare)> RenewAsync(ImageId image, ulong generation, IoLoad load,
         long deadlineNanos)
     {
-        ControlReply reply = await _mons.RequestAsync(new ControlRequest
+        ControlReply reply = await _renewals.RenewAsync(new ImageRenewRequest
         {
-            ImageRenew = new ImageRenewRequest
-            {
-                Image = image.Value,
-                Version = ThisAssembly.Version,
-                Instance = UuidBytes.ToBytes(_instance),
-                Generation = generation,
-                Features = (ulong)OwnFeatures,
-                Load = load,
-            },
-        }, deadlineNanos - _reactor.NowNanos);
+            Image = image.Value,
+            Version = ThisAssembly.Version,
+            Instance = UuidBytes.ToBytes(_instance),
+            Generation = generation,
+            Features = (ulong)OwnFeatures,
+            Load = load,
+        }, deadlineNanos, SharesRenewals);
         // From a monitor that accepts this client, it means that another client owns the image. Monitors that refuse
         // this client say nothing about the image.
         return (reply.Status == ControlStatus.StatusPermission && !_mons.IsRefused ? Errno.Stale
@@ -171,20 +183,17 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     public async ReactorTask<OwnershipGrant> AnnounceReaderAsync(ImageId image, ulong snapshot, string description,
         bool isOpen, IoLoad load, long deadlineNanos)
     {
-        ControlReply reply = await _mons.RequestAsync(new ControlRequest
+        ControlReply reply = await _renewals.RenewAsync(new ImageRenewRequest
         {
-            ImageRenew = new ImageRenewRequest
-            {
-                Image = image.Value,
-                Version = ThisAssembly.Version,
-                Instance = UuidBytes.ToBytes(_instance),
-                Description = description,
-                Closed = !isOpen,
-                Features = (ulong)OwnFeatures,
-                Snapshot = snapshot,
-                Load = load,
-            },
-        }, deadlineNanos - _reactor.NowNanos);
+            Image = image.Value,
+            Version = ThisAssembly.Version,
+            Instance = UuidBytes.ToBytes(_instance),
+            Description = description,
+            Closed = !isOpen,
+            Features = (ulong)OwnFeatures,
+            Snapshot = snapshot,
+            Load = load,
+        }, deadlineNanos, SharesRenewals);
         long ttlNanos = (reply.ImageAcquireResult?.TtlMs ?? 0) * Units.NanosPerMilli;
         return new OwnershipGrant(StatusOf(reply.Status), 0, ttlNanos, reply.Text);
     }

@@ -30,7 +30,8 @@ internal sealed class SessionRound
     private int Pending => _router.Pgs.Length - _agreed;
 
     /// <summary>Names one PG that has not opened the session, and the OSD that it was waiting for.</summary>
-    public string WaitingText => $"{Pending} of {_router.Pgs.Length} PGs of the pool did not answer in time: "
+    public string WaitingText => $"{Pending} of {_router.Pgs.Length} PGs of the "
+        + $"{(Band.Of(_router.Image.Id).IsWide ? "pool" : "image")} did not answer in time: "
         + _router.WithoutSession?.Describe();
 
     public async ReactorTask<Errno> AskAllAsync(DataOp op, long deadlineNanos)

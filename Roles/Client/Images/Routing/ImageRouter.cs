@@ -51,7 +51,7 @@ internal sealed class ImageRouter
     /// <inheritdoc cref="PgTable.All"/>
     public ReadOnlySpan<PgRequests> Pgs => _pgs.All;
 
-    /// <summary>The windows of the PGs that the pool was made with.</summary>
+    /// <summary>The windows of the image's PGs, among those that the pool was made with.</summary>
     public SequenceWindow[] Windows { get; private set; } = [];
 
     /// <summary>A PG that has not opened the session; null = all have.</summary>
@@ -90,7 +90,7 @@ internal sealed class ImageRouter
         Windows = windows ?? MakeWindows();
         for (uint number = 0; number < Windows.Length; number++)
         {
-            PgRange range = new(number, PgRange.DepthOf(Windows.Length));
+            PgRange range = PgRange.OfStrand(Image.Id, number, PgRange.DepthOf(pool.FirstPgCount));
             _pgs.Add(new PgRequests(this, range, Windows[number]) { IsOpen = areOpen });
         }
         _links.WatchKey();
@@ -102,7 +102,7 @@ internal sealed class ImageRouter
 
     private SequenceWindow[] MakeWindows()
     {
-        SequenceWindow[] windows = new SequenceWindow[Pool!.FirstPgCount];
+        SequenceWindow[] windows = new SequenceWindow[Math.Min(Pool!.FirstPgCount, Band.Of(Image.Id).Strands)];
         for (int i = 0; i < windows.Length; i++)
         {
             windows[i] = Options.IsShared ? new SharedSequenceWindow() : new SequenceWindow();
@@ -125,32 +125,44 @@ internal sealed class ImageRouter
     public void OnSplit(PgRequests pg, int depth)
     {
         int first = Pgs.Length;
-        Deepen(pg, depth);
+        if (!StaysInPg(pg, depth)) { FollowRecord(pg); }
         FollowRecords(first);
     }
 
-    private void Deepen(PgRequests pg, int depth)
+    /// <summary>Follows the splits of a PG up to a depth.</summary>
+    /// <returns>False if its requests now go to a child, which has a depth of its own.</returns>
+    private bool StaysInPg(PgRequests pg, int depth)
     {
-        while (pg.Range.Depth < depth) { _pgs.Add(pg.Split()); }
+        PgId id = pg.Id;
+        while (pg.Range.Depth < depth && pg.Id == id)
+        {
+            if (pg.Range.Depth < Band.Of(Image.Id).Bits) { _pgs.Add(pg.Split()); } else { pg.FollowStrand(); }
+        }
+        return pg.Id == id;
     }
 
     /// <summary>Applies the map to the PGs from <paramref name="first"/> on.</summary>
     private void FollowRecords(int first)
     {
-        bool wasRecovered = Map.TryGetPool(Pool!.Id, out PoolInfo? pool) && pool.RecoveredAt != 0;
         // A request that ends here may let the image close, which must take no link after that.
-        for (int i = first; i < Pgs.Length && Image.Fault == Errno.None; i++)
+        for (int i = first; i < Pgs.Length && Image.Fault == Errno.None; i++) { FollowRecord(Pgs[i]); }
+    }
+
+    private void FollowRecord(PgRequests pg)
+    {
+        if (Map.TryGetPg(pg.Id, out PgInfo? info) && !StaysInPg(pg, info.Depth))
         {
-            PgRequests pg = Pgs[i];
-            if (Map.TryGetPg(pg.Id, out PgInfo? info)) { Deepen(pg, info.Depth); }
-            pg.OnRoutesChanged(info ?? RecordOfAncestor(pg.Id), wasRecovered || info?.Recovery is not null);
+            FollowRecord(pg);
+            return;
         }
+        bool wasRecovered = Map.TryGetPool(Pool!.Id, out PoolInfo? pool) && pool.RecoveredAt != 0;
+        pg.OnRoutesChanged(info ?? RecordOfAncestor(pg.Id), wasRecovered || info?.Recovery is not null);
     }
 
     /// <summary>A child that the map lacks began on the OSDs of its parent.</summary>
     private PgInfo? RecordOfAncestor(PgId id)
     {
-        while (id.Number >= Windows.Length)
+        while (id.Number >= Pool!.FirstPgCount)
         {
             id = new PgId(id.Pool, PgRange.ParentOf(id.Number));
             if (Map.TryGetPg(id, out PgInfo? info)) { return info; }

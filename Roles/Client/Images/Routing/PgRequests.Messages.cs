@@ -13,6 +13,9 @@ namespace Fastblock.Roles.Client.Images.Routing;
 /// <summary>Sends the requests of a PG and handles the replies.</summary>
 internal sealed partial class PgRequests
 {
+    /// <summary>Mask of the epochs that a narrow watch follows closely after a refusal.</summary>
+    private const ulong EpochsAhead = 255;
+
     /// <summary>Sends one request, and gives it a sequence if it needs one and has none yet.</summary>
     private Errno Send(ObjectOp op, OsdLink link, long now)
     {
@@ -197,6 +200,9 @@ internal sealed partial class PgRequests
             && reply.Epoch > _image.DeniedAt)
         {
             _image.DeniedAt = reply.Epoch;
+
+            // A clone repeats the read until its map is as new as the OSD's, which goes on changing meanwhile.
+            _router.Links.Authority.AskForEpoch(new Epoch(reply.Epoch.Value | EpochsAhead));
         }
         switch (reply.Status)
         {

@@ -57,21 +57,26 @@ internal sealed partial class PgRequests : TimerEntry
     public PgRequests(ImageRouter router, PgRange range, SequenceWindow window)
     {
         (_router, _image) = (router, router.Image);
-        (Id, Range, FirstDepth) = (new PgId(router.Pool!.Id, range.Number), range, range.Depth);
+        (Id, Range) = (new PgId(router.Pool!.Id, range.Number), range);
+        FirstDepth = Strands.Depth;
         Window = window;
         _timeoutNanos = router.Options.RequestTimeoutNanos;
         _lostNanos = router.Options.RequestLostNanos;
     }
 
-    public PgId Id { get; }
+    /// <summary>Changes when the only strand moves to a child.</summary>
+    public PgId Id { get; private set; }
 
     /// <summary>The objects that this client sends here. The PG may have split further.</summary>
     public PgRange Range { get; private set; }
 
-    /// <summary>Depth with which the PG began.</summary>
+    /// <summary>The image's strands in the PG. They stay the same in splits beyond its band.</summary>
+    public PgRange Strands => Band.Of(_image.Id).StrandsIn(Range);
+
+    /// <summary>Depth with which <see cref="Strands"/> began.</summary>
     public int FirstDepth { get; }
 
-    private int KnownSplits => Range.Depth - FirstDepth;
+    private int KnownSplits => Strands.Depth - FirstDepth;
 
     /// <summary>Numbers the writes. Each ownership has a window of its own.</summary>
     public SequenceWindow Window { get; set; }
@@ -217,6 +222,26 @@ internal sealed partial class PgRequests : TimerEntry
         HandOver(_queue, child);
         HandOver(_parked, child);
         return child;
+    }
+
+    /// <summary>Follows a split that leaves the only strand whole. If the child gets it, all requests go there, with
+    /// their sequences. Sends nothing.</summary>
+    public void FollowStrand()
+    {
+        Range = PgRange.OfStrand(_image.Id, Range.Number, Range.Depth + 1);
+        if (Range.Number == Id.Number) { return; }
+        (Id, _forksUntilNanos) = (new PgId(Id.Pool, Range.Number), _router.Reactor.NowNanos + ForkNanos);
+        RequeueAll();
+        foreach (ObjectOpList list in (ReadOnlySpan<ObjectOpList>)[_queue, _parked])
+        {
+            for (ObjectOp? op = list.First; op is not null; op = op.Next)
+            {
+                op.Generation = unchecked(op.Generation + 1); // replies of the parent no longer count
+                if (Sabotage.Is(SabotageKind.MoveResetsWindow)) { EndSequence(op); }
+            }
+        }
+        if (Sabotage.Is(SabotageKind.MoveResetsWindow) && KnownSplits == 0) { Window = new SequenceWindow(); }
+        Aim(_target);
     }
 
     /// <summary>Moves the child's requests. Each sequence ends in the other half's window, so that neither PG waits for

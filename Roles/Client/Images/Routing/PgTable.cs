@@ -6,12 +6,12 @@ using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Client.Images.Routing;
 
-/// <summary>The PGs of a pool as one client knows them. Their ranges cover each object once.</summary>
+/// <summary>The PGs of an image as one client knows them. Their ranges cover each object once.</summary>
 internal sealed class PgTable
 {
     private readonly List<PgRequests> _all = [];
 
-    /// <summary>By as many low bits of a hash as the deepest PG has. Other PGs fill several places.</summary>
+    /// <summary>By as many low bits of a hash as tell the PGs apart. Some fill several places.</summary>
     private PgRequests[] _byHash = new PgRequests[1];
 
     /// <summary>In the order in which they became known. A walk by index so meets the children that come
@@ -23,18 +23,18 @@ internal sealed class PgTable
     /// <summary>Adds a first PG of the pool, or a child.</summary>
     public void Add(PgRequests pg)
     {
-        int step = 1 << pg.Range.Depth;
+        int step = 1 << pg.Strands.Depth;
         while (_byHash.Length < step) { _byHash = [.. _byHash, .. _byHash]; }
-        for (int at = (int)pg.Id.Number; at < _byHash.Length; at += step) { _byHash[at] = pg; }
+        for (int at = (int)pg.Strands.Number; at < _byHash.Length; at += step) { _byHash[at] = pg; }
         _all.Add(pg);
     }
 
-    /// <param name="first">One window for each PG that the pool was made with. The others descend from these.</param>
+    /// <param name="first">One window for each of the first PGs. The others descend from these.</param>
     public void UseWindows(SequenceWindow[] first)
     {
         foreach (PgRequests pg in _all)
         {
-            uint number = pg.Id.Number;
+            uint number = pg.Strands.Number;
             PgRequests? parent = number < first.Length ? null : _byHash[PgRange.ParentOf(number)];
             pg.Window = parent?.Window.ChildAfter(BitOperations.Log2(number) - parent.FirstDepth) ?? first[number];
         }

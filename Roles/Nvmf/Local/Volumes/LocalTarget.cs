@@ -116,7 +116,7 @@ internal sealed class LocalTarget : IVolumeBackend
         _gateway.Serve([.. Volumes.Where(one => !one.IsDenied).Select(one => new SubsystemInfo
         {
             Nqn = one.Entry.Nqn,
-            Serial = $"map-{one.Entry.Volume.Image.Value:x}-{one.Entry.Volume.Snapshot:x}",
+            Serial = VolumeIds.SerialOf("map-", one.Entry.Volume.Image, one.Entry.Volume.Snapshot),
             Model = $"{VolumeIds.Model} {(one.Entry.Guest ? "guest" : "map")}",
             AnyHost = true,
             Namespaces = [one.Entry.Volume],

@@ -31,10 +31,10 @@ internal sealed class LossMarker(PgReplica pg, PgShard shard, ulong version)
     public async ReactorTask<Errno> MarkAsync()
     {
         if (Sabotage.Is(SabotageKind.LostBlocksUnmarked)) { return Errno.None; }
-        if (!shard.Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool)) { return Errno.Again; }
+        if (!shard.Map.TryGetPool(pg.Id.Pool, out _)) { return Errno.Again; }
         foreach (ImageInfo image in new List<ImageInfo>(shard.Map.Images))
         {
-            if (image.Pool != pool.Id || image.State != ImageState.Ready || !image.MayHaveData) { continue; }
+            if (!pg.Images.Meets(image) || image.State != ImageState.Ready || !image.MayHaveData) { continue; }
             long blocks = Units.BlocksRoundedUp(image.SizeBytes);
             LostImage lost = new(new ImageKey(pg.Id, image.Id), pg.Range.Depth, version, blocks, pg.BlocksPerObject);
             Errno status = await MarkAsync(image.Id, lost, isSmall: blocks <= MostObjects * pg.BlocksPerObject);

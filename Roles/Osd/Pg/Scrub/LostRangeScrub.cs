@@ -98,7 +98,7 @@ internal sealed class LostRangeScrub(PgShard shard, PgReplica pg)
         ImageId id = new(image.Key.Image);
         uint from = mark.After is { } after ? IndexBehind(after, id) : 0;
         uint to = mark.UpTo is { } last ? IndexBehind(last, id) : ObjectId.MaskBit;
-        if (from >= to) { return runs; }
+        if (from >= to || !pg.Range.Meets(id)) { return runs; }
         List<ObjectVersion> changed = stored.FindAll(obj => obj.Object.Image == id && obj.Version > image.Version);
         for (int place = 0, next = 0; place < image.RangeCount; place++)
         {

@@ -9,6 +9,7 @@ using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 
@@ -38,6 +39,9 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
 
     /// <summary>Depth of a new PG of the pool; -1 until the map has told it.</summary>
     private int _firstDepth = -1;
+
+    /// <summary>Depth for which the replica is known to keep nothing of images that it does not meet.</summary>
+    private int _tidyDepth;
 
     /// <summary>The newest split, from the start of its fork on. It has no child.</summary>
     public ForkRecord Newest { get; private set; }
@@ -89,6 +93,12 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     /// <summary>True if a split has given the object away. The store then shows holes in its place.</summary>
     public bool HasGiven(ObjectId obj) => Depth > 0 && !Range.Covers(obj);
 
+    /// <summary>True if a split has given the image's strand away, or the PG has never had one.</summary>
+    public bool HasGiven(ImageId image) => Depth > 0 && !Range.Meets(image);
+
+    /// <summary>Called after a state transfer. Its leader may not have split yet.</summary>
+    public void OnSessionsReplaced() => _tidyDepth = 0;
+
     /// <summary>Takes the replica's record. An unfinished fork goes on with <see cref="Tend"/>.</summary>
     public void Load(ForkRecord record)
     {
@@ -115,6 +125,7 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
         _fork?.Start();
         if (IsForking || pg.IsRemoved) { return; }
         if (HasLostDepth) { RestoreDepth(); }
+        if (_tidyDepth < Depth && shard.Host.IsStarted) { DropForeign(); }
         if (!TryFindChild(out PgInfo? child)) { return; }
         bool appliesNothing = pg.Group!.IsSuspended || pg.Group.IsRecovering;
         bool isPassed = _offered.Depth > Depth && !pg.Group.IsLeader; // a leader has the entry
@@ -186,6 +197,19 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
 
     /// <summary>True if damage has taken the record of a PG that a split has made.</summary>
     private bool HasLostDepth => !Range.Covers(pg.Id.Number);
+
+    /// <summary>Forgets the images whose strands have left: their removal will never be logged here. That must wait for
+    /// the end of the fork, which copies these records.</summary>
+    private void DropForeign()
+    {
+        if (Sabotage.Is(SabotageKind.ForeignSessionsKept)) { return; }
+        foreach (LostImage lost in shard.Objects.LostRanges.Of(pg.Id))
+        {
+            ImageId image = new(lost.Key.Image);
+            if (HasGiven(image)) { shard.Objects.LostRanges.Remove(pg.Id, image); }
+        }
+        if (pg.Sessions.TryDropForeign(Range, pg.Id, shard.Kv)) { _tidyDepth = Depth; }
+    }
 
     /// <summary>Goes back to the depth at which the PG was made. The later splits then count as missed.</summary>
     private void RestoreDepth()

@@ -97,7 +97,7 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
         {
             await MoveHomeAsync(objects);
             PgSessions sessions = Sabotage.Is(SabotageKind.ForkWithoutSessions) ? new PgSessions()
-                : parent.Sessions.Copy(Group.Applied.Value);
+                : parent.Sessions.Copy(Group.Applied.Value, Range);
             if (!await UntilAsync(() => TryStore(sessions) && TryRecord(_child))) { return null; }
         }
         if (await objects.RenameAsync(dropsUnhomed: !_child.IsWhole) is not Errno.None) { return null; }

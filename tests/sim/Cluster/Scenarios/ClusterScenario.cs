@@ -169,6 +169,16 @@ internal partial class ClusterScenario : Scenario
         Cluster = ClusterUuid,
     };
 
+    /// <summary>Draws the spread of a new image: one, two or four PGs, or all.</summary>
+    public uint NextSpread() => World.HasBands && BeginsWithSums && ClientFeatures.HasFlag(HelloFeatures.Bands)
+        ? (1U << World.Prng.Below(4)) % 8 : 0;
+
+    /// <summary>Draws whether a client watches only its own images.</summary>
+    public void MaybeNarrow(MonClient mon)
+    {
+        if (World.HasBands && World.Prng.Below(4) > 0) { mon.Narrow(); }
+    }
+
     /// <summary>The middle of a place that I/O crowds around.</summary>
     public virtual long HotSpot(ImageHistory image, int spot)
     {
@@ -278,7 +288,8 @@ internal partial class ClusterScenario : Scenario
             string name = $"image{i}";
             ControlReply made = admin.Command("image create", new ControlRequest
             {
-                ImageCreate = new ImageCreateRequest { Pool = PoolName, Name = name, SizeBytes = Draw.ImageBytes },
+                ImageCreate =
+                    new() { Pool = PoolName, Name = name, SizeBytes = Draw.ImageBytes, Spread = NextSpread() },
             });
             var image = new SimImage(name, Draw.ImageBytes);
             OnImageMade(image.Life(made.ImageCreateResult.Id));

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Net.Sockets;
 using Fastblock.Native.Linux;
 
-namespace Fastblock.Roles.Vstart;
+namespace Fastblock.Roles.Shared.Hosting;
 
 /// <summary>Chooses TCP ports on 127.0.0.1 and holds each until the end of the start. So no other server of this
 /// cluster, and no other vstart, gets the port before its server listens.</summary>

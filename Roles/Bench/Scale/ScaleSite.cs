@@ -1,0 +1,10 @@
+namespace Fastblock.Roles.Bench.Scale;
+
+/// <summary>The size of the cluster that <see cref="ScaleBench"/> plays.</summary>
+internal sealed record ScaleSite(int Osds, int Clients, int Images, int Pgs, int Seconds)
+{
+    public int OwnedByEach => Images / 2 / Clients;
+
+    /// <summary>Leaves three hosts when one goes out.</summary>
+    public int OsdsPerHost => int.Min(24, Osds / 4);
+}

@@ -1,0 +1,44 @@
+using System.CommandLine;
+using System.Globalization;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Images;
+
+/// <summary><c>--spread</c>: the band of a new image.</summary>
+internal static class SpreadOption
+{
+    public static Option<string?> Option { get; } = new("--spread")
+    {
+        Description = $"Most PGs in which the image will ever lie: a power of two from {ClusterLimits.MinStrands}. "
+            + "By default all, or in a pool with bands as many as suit its size.",
+        HelpName = "N|all",
+    };
+
+    /// <returns>The value of <see cref="ImageCreateRequest.Spread"/>.</returns>
+    public static uint Of(ParseResult parsed) => parsed.GetValue(Option) switch
+    {
+        null => 0,
+        "all" => (uint)Band.Wide.Strands,
+        var text when uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint pgs)
+            && uint.IsPow2(pgs) && pgs is >= ClusterLimits.MinStrands and <= ClusterLimits.MaxPgsPerPool => pgs,
+        var text => throw new OperatorException(ExitCode.Usage, $"--spread '{text}': must be a power of two from "
+            + $"{ClusterLimits.MinStrands} to {ClusterLimits.MaxPgsPerPool}, or all"),
+    };
+
+    /// <summary>Refuses a spread that an older monitor would ignore.</summary>
+    public static ReactorTask CheckAsync(ClusterSession session, uint spread) =>
+        spread == 0 || spread == Band.Wide.Strands ? ReactorTask.Completed : RequireBandsAsync(session);
+
+    public static async ReactorTask RequireBandsAsync(ClusterSession session)
+    {
+        if ((await session.MapOfAsync(image: null)).Cluster!.Has(ClusterFlag.Sums)) { return; }
+        throw new OperatorException(ExitCode.WrongState,
+            "servers before 0.4.0 know no bands: upgrade all, then run 'fastblock upgrade checksums'")
+        { Reason = ErrorCode.UpgradeNeeded };
+    }
+}

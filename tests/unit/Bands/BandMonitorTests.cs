@@ -1,0 +1,149 @@
+using System;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
+using Fastblock.Roles.Cli.Images;
+using Fastblock.Roles.Mon;
+using Fastblock.Roles.Mon.Reports;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Mon;
+using Xunit;
+
+namespace Fastblock.Tests.Unit.Bands;
+
+/// <summary>Goal: the monitors' decisions on bands. Method: a fixture with 256 PGs on shards of 512 MiB.</summary>
+public sealed class BandMonitorTests
+{
+    private readonly MonFixture _mon = Make(seed: 1);
+
+    [Theory]
+    [InlineData(1, 64)]
+    [InlineData(256, 64)]
+    [InlineData(257, 128)]
+    [InlineData(65_536, 16_384)]
+    [InlineData(65_537, 32_768)]
+    public void The_band_grows_with_the_size(long mib, int strands) =>
+        Assert.Equal(strands, Band.Of(Create(_mon, "a", mib)).Strands);
+
+    [Fact]
+    public void Older_clients_and_pools_without_bands_get_wide_images_and_ids_ascend()
+    {
+        ImageId early = new(_mon.CreateImage("early").ImageCreateResult.Id), banded = Create(_mon, "banded");
+        ImageId older = new(_mon.CreateImage("older").ImageCreateResult.Id);
+        _ = SetBands(_mon, false);
+        ImageId[] ids = [early, banded, older, Create(_mon, "off"), Create(_mon, "asked", spread: 128)];
+        Assert.Equal([15, 6, 15, 15, 7], ids.Select(id => Band.Of(id).Bits));
+        Assert.Equal(ids, ids.OrderBy(id => id.Value));
+        Assert.Equal(1UL, early.Value);
+    }
+
+    [Theory]
+    [InlineData(32)]
+    [InlineData(100)]
+    [InlineData(65_536)]
+    public void A_wrong_spread_is_refused(uint spread) =>
+        Assert.Equal(ControlStatus.StatusInvalid, _mon.Do(Request("a", 1, spread)).Status);
+
+    [Fact]
+    public void A_cluster_that_admits_older_servers_gets_no_bands()
+    {
+        MonFixture old = new MonFixture().WithOsds(3).WithPool();
+        Assert.Equal(ErrorCode.UpgradeNeeded, SetBands(old, true).Code);
+        Assert.Equal(ErrorCode.UpgradeNeeded, old.Do(Request("a", 1, spread: 64)).Code);
+    }
+
+    [Fact]
+    public void Two_copies_of_a_store_jump_to_different_ids() =>
+        Assert.NotEqual(Create(_mon, "a"), Create(Make(seed: 2), "a"));
+
+    [Fact]
+    public void A_fixed_jump_is_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.JumpNotRandom, "NotEqual", Two_copies_of_a_store_jump_to_different_ids);
+
+    [Fact]
+    public void Older_clients_see_neither_a_banded_image_nor_its_wide_clone()
+    {
+        ImageId banded = Create(_mon, "banded");
+        _ = _mon.CreateImage("wide");
+        _ = _mon.CreateImage("clone");
+        MonChanges changes = new(_mon.Store);
+        AncestorRecord parent = new() { Image = banded.Value, Snapshot = 1, SizeBytes = Units.MiB };
+        changes.Put(_mon.Map.Images.Last() with { Ancestors = [parent] });
+        _mon.Apply(changes);
+        WatchScope older = new(new WatchRequest(), MapView.All, AnnouncedFeatures.OfClient & ~HelloFeatures.Bands);
+        Assert.Equal(["wide"],
+            _mon.Map.Images.Where(one => older.Shows(_mon.Map, MapKeys.Image(one.Id))).Select(one => one.Name));
+        Assert.Equal(ControlStatus.StatusPermission, _mon.Acquire(banded.Value, _mon.Client).Status);
+    }
+
+    [Theory]
+    [InlineData(SabotageKind.BandShownToOld)]
+    [InlineData(SabotageKind.AncestorsBandIgnored)]
+    public void A_shown_image_is_noticed(object kind) =>
+        Defect.MustBeNoticed((SabotageKind)kind, "Equal", Older_clients_see_neither_a_banded_image_nor_its_wide_clone);
+
+    [Theory]
+    [InlineData(512, false)]
+    [InlineData(513, true)]
+    public void An_image_that_outgrows_its_band_is_reported(long mib, bool isNarrow)
+    {
+        _ = Create(_mon, "a");
+        string text = _mon.Do(new() { ImageResize = new() { Pool = "vol", Name = "a", SizeBytes = mib << 20 } }).Text;
+        Assert.Equal((isNarrow, isNarrow),
+            (text.Contains("in 64 of 256 PGs", StringComparison.Ordinal), _mon.HasHealth("IMAGE_NARROW")));
+    }
+
+    [Fact]
+    public void Usage_and_removal_wait_only_for_the_band()
+    {
+        ImageId image = Create(_mon, "a");
+        Assert.Equal((64, 0), UsageGaps.Find(_mon.Map, _mon.Map.Pools.Single(), [], image));
+        _ = _mon.Do(new() { ImageRemove = new() { Pool = "vol", Name = "a" } });
+        Assert.Equal(64, _mon.Upkeep.Images.CountPending(_mon.Map.Images.Single()));
+    }
+
+    [Fact]
+    public void Recovered_monitors_give_no_id_that_a_recovered_PG_takes_for_removed()
+    {
+        ImageId next = Band.LeastIdOf(Band.FirstSerial + 5);
+        MonChanges changes = new(_mon.Store);
+        changes.Put(_mon.Map.Pgs.First() with { Recovery = new PgRecovery(1, 1) { NextImage = next } });
+        _mon.Apply(changes);
+        MonMapCopy.Of(_mon.Store).TakeNumbers(changes = new(_mon.Store), 1, 1, 1);
+        _mon.Apply(changes);
+        Assert.True(_mon.CreateImage().ImageCreateResult.Id > next.Value);
+    }
+
+    [Fact]
+    public void Bands_are_proposed_for_many_images()
+    {
+        for (int i = 0; i < BandHealth.ManyImages; i++) { _ = _mon.CreateImage($"i{i}"); }
+        Assert.False(_mon.HasHealth("POOL_WITHOUT_BANDS"));
+        _ = SetBands(_mon, false);
+        Assert.True(_mon.HasHealth("POOL_WITHOUT_BANDS"));
+    }
+
+    private static MonFixture Make(ulong seed)
+    {
+        MonFixture mon = new MonFixture(seed: seed).WithOsds(3).WithPool(pgs: 256);
+        MonChanges changes = new(mon.Store);
+        changes.Put(MapKeys.Cluster, (mon.Map.Cluster! with { Flags = (ulong)ClusterFlag.Sums }).ToBytes());
+        mon.Apply(changes);
+        Assert.Equal("", SetBands(mon, true).Text);
+        return mon;
+    }
+
+    private static ControlReply SetBands(MonFixture mon, bool isOn) =>
+        mon.Do(new() { PoolSet = new() { Name = "vol", Bands = isOn } });
+
+    private static ControlRequest Request(string name, long mib, uint spread) => new()
+    {
+        ImageCreate = new() { Pool = "vol", Name = name, SizeBytes = mib << 20, Spread = spread, KnowsBands = true },
+    };
+
+    private static ImageId Create(MonFixture mon, string name, long mib = 1, uint spread = 0) =>
+        new(mon.Do(Request(name, mib, spread)).ImageCreateResult.Id);
+}
