@@ -34,6 +34,9 @@ internal readonly record struct PgRange(uint Number, int Depth)
     /// <summary>True if the PG has a strand of the image, whatever size that has.</summary>
     public bool Meets(ImageId image) => Depth <= Band.Of(image).Bits || OfStrand(image, Number, Depth).Covers(Number);
 
+    /// <summary>The generated text would include both halves, and so never end.</summary>
+    public override string ToString() => $"{Number:x} at depth {Depth}";
+
     public bool Covers(ObjectId target) => Covers(HashOf(target));
 
     /// <summary>True for the hashes of its objects, its own number, and the PGs that later splits make of it.</summary>

@@ -918,4 +918,13 @@ internal enum SabotageKind
 
     /// <summary>A client does not name its images when its narrow watch moves to another monitor.</summary>
     UnaskedIsRemoved,
+
+    /// <summary>A PG confirms the session of an image whose strand has left it.</summary>
+    ForeignOpenAgreed,
+
+    /// <summary>A parent forgets the sessions of moving strands before its child has them.</summary>
+    SessionsDroppedBeforeFork,
+
+    /// <summary>A PG reports the cut of an image whose strand has left it.</summary>
+    ForeignReportsCut,
 }

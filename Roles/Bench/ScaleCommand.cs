@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
 using System.IO;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Bench.Scale;
@@ -28,16 +29,22 @@ internal static class ScaleCommand
             Description = "Another fastblock executable, for the monitors and the commands.",
             HelpName = "FILE",
         };
+        Option<string?> run = new("--run")
+        {
+            Description = "A shell command to run once all images are open. FASTBLOCK_CONFIG names the cluster.",
+            HelpName = "COMMAND",
+        };
         return new ManualCommand("scale",
             "Start three monitors in a temporary folder, and load them as a large cluster would. No data are stored.",
             "fastblock bench scale", "fastblock bench scale --osds 50 --clients 100 --images 20000 --pgs 1024 --json")
         {
-            osds, clients, images, pgs, time, program,
+            osds, clients, images, pgs, time, program, run,
         }.Does(parsed =>
         {
             ScaleSite site = new(Get(osds, 4, ClusterLimits.MaxOsds), Get(clients, 1, 4000),
                 Get(images, 2 * ScaleBench.FewImages, ClusterLimits.MaxImages - 1000),
-                Get(pgs, 64, ClusterLimits.MaxPgsPerPool), Get(time, 1, 3600));
+                Get(pgs, 64, ClusterLimits.MaxPgsPerPool), Get(time, 1, 3600))
+            { Command = parsed.GetValue(run) };
             if (site.OwnedByEach is 0 or > ClusterLimits.MaxRenewals)
             {
                 throw new OperatorException(ExitCode.Usage,
@@ -62,7 +69,8 @@ internal static class ScaleCommand
         using ScaleMonitors mons = new(Path.GetFullPath(program));
         using EndSignals signals = new(_ => mons.Dispose(), hasTerminal: true);
         mons.Start();
-        using ClientReactor thread = ClientReactor.Create(WaitStrategy.Sleep);
+        using ClientReactor thread = ClientReactor.Create(WaitStrategy.Sleep,
+            tcp: new() { MaxArrivingBytes = 4 * Units.GiB }); // all played peers may get a long change at once
         return thread.RunToEnd(new ScaleBench(new Stage(thread.Reactor, thread.Transport, mons.Addresses), mons, site)
             .RunAsync);
     }

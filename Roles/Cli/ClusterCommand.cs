@@ -59,7 +59,7 @@ internal static class ClusterCommand
     {
         _ = await session.AskAsync(new ControlRequest { ClusterFlags = request }, $"cluster {name}");
         bool isPartial = (request.Set & (ulong)ClusterFlag.Encrypt) != 0
-            && (await session.MapAsync()).Cluster is { Auth: AuthMode.AuthOptional };
+            && (await session.LayoutAsync()).Cluster is { Auth: AuthMode.AuthOptional };
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();

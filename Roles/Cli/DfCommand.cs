@@ -21,7 +21,7 @@ internal static class DfCommand
     private static async ReactorTask<ExitCode> RunAsync(ClusterSession session)
     {
         ControlReply reply = await session.AskAsync(new ControlRequest { Df = new DfRequest() }, "df");
-        if (reply.DfResult.Osds.Count == 0 && (await session.MapAsync()).Osds.Count > 0)
+        if (reply.DfResult.Osds.Count == 0 && (await session.LayoutAsync()).Osds.Count > 0)
         {
             if (session.Mon.Tenant is null)
             {

@@ -55,7 +55,7 @@ internal static class LogCommand
 
     private static async ReactorTask<ExitCode> SetAsync(ClusterSession session, string server, LogLevelRequest request)
     {
-        NetAddress address = Find(await session.MapAsync(), server);
+        NetAddress address = Find(await session.LayoutAsync(), server);
         ControlReply reply = await OsdCall.AskAsync(session, NodeKeys.TryParseName(server, out _, out _) ? server : "",
             address, new ControlRequest { LogLevel = request });
         ClusterSession.Require(reply, $"the log level of {server} was not changed");

@@ -45,11 +45,11 @@ internal static class OsdAdminSubcommands
             foreach (string id in parsed.GetRequiredValue(ids)) { request.ClearRestored.Add(OsdName.Parse(id)); }
             return ClusterSession.Run(parsed, async session =>
             {
-                ClusterMap map = await session.MapAsync();
+                ClusterMap map = await session.LayoutAsync();
                 List<uint> marked = [.. request.ClearRestored];
                 _ = marked.RemoveAll(id => !map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.IsRestored);
                 _ = await session.AskAsync(new ControlRequest { OsdMark = request }, "osd clear-mark");
-                map = await session.MapAsync();
+                map = await session.LayoutAsync();
                 foreach (uint id in request.ClearRestored)
                 {
                     if (!map.TryGetOsd(new OsdId(id), out OsdInfo? osd) || !osd.IsRestored) { continue; }
@@ -88,7 +88,7 @@ internal static class OsdAdminSubcommands
             {
                 ControlReply reply = await session.AskAsync(new ControlRequest { OsdMark = request }, $"osd {name}");
                 if (reply.Text.Length > 0) { Console.Error.WriteLine($"fastblock: {reply.Text}"); }
-                ClusterMap map = await session.MapAsync();
+                ClusterMap map = await session.LayoutAsync();
                 // an OSD that has been silent for too long stays out
                 bool IsIn(uint id) => map.TryGetOsd(new OsdId(id), out OsdInfo? osd) && osd!.In;
                 CommandOutput.Print(session.Json, json =>
@@ -195,7 +195,7 @@ internal static class OsdAdminSubcommands
     private static async ReactorTask<ExitCode> MoveAsync(ClusterSession session, OsdMoveRequest request)
     {
         _ = await session.AskAsync(new ControlRequest { OsdMove = request }, "osd move");
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.LayoutAsync();
         List<OsdInfo> moved = [];
         foreach (uint id in request.Ids)
         {

@@ -59,7 +59,7 @@ internal static class PgCommand
 
     private static async ReactorTask<ExitCode> ListAsync(ClusterSession session, string? poolName)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.LayoutAsync();
         PoolInfo? pool = null;
         if (poolName is not null && !map.TryGetPool(poolName, out pool))
         {
@@ -131,11 +131,11 @@ internal static class PgCommand
         bool isImage = target.Contains('/', StringComparison.Ordinal);
         ImageSpec? spec = isImage ? ImageSpec.Parse(target) : null;
         PgId id = isImage ? default : ParsePg(target);
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.LayoutAsync();
         uint objectIndex = 0;
         if (spec is not null)
         {
-            (PoolInfo pool, ImageInfo image) = ImageShowCommands.Find(session, map, spec);
+            (PoolInfo pool, ImageInfo image) = await ImageShowCommands.FindAsync(session, spec);
             if (offset >= image.SizeBytes)
             {
                 throw new OperatorException(ExitCode.Usage,

@@ -132,7 +132,7 @@ internal static class PgRecoverCommand
             (List<PgRecoverPlan> parents, round) = (round, []);
             _ = ClusterSession.Run(parsed, async session =>
             {
-                ClusterMap map = await session.MapAsync();
+                ClusterMap map = await session.LayoutAsync();
                 List<PgId> waiting = plans.FindAll(plan => plan is { Outcome: null, Refusal.Length: > 0 })
                     .ConvertAll(plan => plan.Pg);
                 if (pgs.Count == 0)
@@ -174,7 +174,7 @@ internal static class PgRecoverCommand
 
     private static async ReactorTask<List<PgId>> ChosenAsync(ClusterSession session, List<PgId> pgs, Wish wish)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.LayoutAsync();
         if (pgs.Count > 0) { return pgs; }
         if (!wish.Discards) { return await PgRecoverSearch.FindAsync(session.Mon, session.Reactor, session.LeftNanos); }
         List<PgId> diverged = [];
@@ -247,7 +247,7 @@ internal static class PgRecoverCommand
 
     private static async ReactorTask<ExitCode> ClearAsync(ClusterSession session, List<PgId> pgs)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.LayoutAsync();
         if (pgs.Count == 0)
         {
             foreach (PgInfo pg in map.Pgs)

@@ -52,7 +52,7 @@ internal static class PgScrubCommand
 
     private static async ReactorTask<ExitCode> RunAsync(ClusterSession session, PgId? pg, bool waits)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.LayoutAsync();
         if (pg is { } one && !map.TryGetPg(one, out _))
         {
             throw new OperatorException(ExitCode.NotFound, $"there is no PG {one}{session.Mon.Unseen("--may admin")}");

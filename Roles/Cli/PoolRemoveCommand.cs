@@ -29,7 +29,7 @@ internal static class PoolRemoveCommand
             uint id = 0;
             ExitCode looked = ClusterSession.Run(parsed, async session =>
             {
-                id = ImageShowCommands.FindPool(session, await session.MapAsync(), pool, "--read").Id.Value;
+                id = ImageShowCommands.FindPool(session, await session.LayoutAsync(), pool, "--read").Id.Value;
                 Describe(pool, await StepAsync(session, pool, new() { Pool = id, CheckOnly = true }));
                 return ExitCode.Ok;
             });

@@ -14,7 +14,7 @@ internal sealed partial class MonServer
     private const long ReviewNanos = 2 * Units.NanosPerSecond;
 
     /// <summary>Pause after a look that took long, as a multiple of its duration.</summary>
-    private const int RestPerReview = 20;
+    private const int RestPerReview = 50;
 
     private readonly EventLog _events;
     private long _nextReviewAt;

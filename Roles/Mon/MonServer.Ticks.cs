@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
@@ -11,7 +12,11 @@ internal sealed partial class MonServer
     /// <summary>Pause after a tick that took long, as a multiple of its duration.</summary>
     private const int RestPerTick = 3;
 
+    /// <summary>Pause for each PG after a tick that has changed nothing, unless an OSD reports news.</summary>
+    private const long IdleNanosPerPg = 60 * Units.NanosPerMicro;
+
     private long _nextTickAt;
+    private long _idleUntil;
 
     /// <summary>Queues a tick. It runs immediately if there was none for a while. Otherwise it waits, and also covers
     /// what heartbeats report until then.</summary>
@@ -36,6 +41,7 @@ internal sealed partial class MonServer
         MonChanges? changes = FollowGroup() ?? MakeAuthorityLater()
             ?? await _commands.ExpireAsync(_reactor.Clock.WallMillis) ?? await _upkeep.TickAsync(began);
         _nextTickAt = Math.Max(_nextTickAt, _reactor.NowNanos + (RestPerTick * (_reactor.NowNanos - began)));
+        _idleUntil = changes is null ? began + Math.Min(IdleNanosPerPg * _store.Map.PgCount, Units.NanosPerSecond) : 0;
         return changes;
     }
 

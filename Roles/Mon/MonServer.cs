@@ -314,7 +314,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         ReviewPeers(nowNanos);
         TendMetricsNotice(nowNanos);
         if (Group.IsLeader || !Group.LeaderHint.IsNone) { _leaderSeen = nowNanos; }
-        if (Group.IsReady) { EnqueueTickSoon(); }
+        if (Group.IsReady && nowNanos >= _idleUntil) { EnqueueTickSoon(); }
         TendEvents(nowNanos);
         _snapshots.OnTick(nowNanos);
         _queue.Pump();

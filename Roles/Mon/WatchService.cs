@@ -42,7 +42,8 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
             return;
         }
         (session.Tag as Watcher)?.Images?.End();
-        session.Reply(id, new ControlReply { Revision = store.Revision });
+        session.Reply(id,
+            new ControlReply { Revision = store.Revision, ManyImages = store.Map.ImageCount >= MonLimits.ManyImages });
         MapView view = ViewOf(session);
         ref readonly Hello peer = ref session.Connection.PeerHello;
         WatchScope scope = new(request, view, peer.Role is PeerRole.Client ? peer.Features
@@ -50,7 +51,7 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         session.Tag = new Watcher(session, id, request.FromRevision, scope, hasScope: request.View == view.Number)
         {
             Awaited = peer.Role is PeerRole.Osd && !leadership.IsReady ? known : null,
-            Images = request.Narrow ? new WatchedImages(store, session, request.Images) : null,
+            Images = request.Narrow ? new WatchedImages(store, session, request) : null,
         };
         PumpSoon(0);
     }

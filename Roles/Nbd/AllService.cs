@@ -26,6 +26,7 @@ internal static class AllService
         StreamAddress[] sockets, bool readOnly, bool isProxied)
     {
         ClusterSession session = process.Session;
+        session.Mon.Widen();
         (session.ImageKeys.ServesManyImages, session.ImageKeys.PatienceNanos) = (true, session.TimeoutNanos);
         process.Follow(("nbd.tls_clients", _ => { })); // this server has no TLS
         process.StartReports("all");

@@ -47,7 +47,6 @@ internal sealed class NbdService : IImageFaultListener
     {
         Reactor reactor = _session.Reactor;
         Log log = _process.Log;
-        _session.Mon.Narrow();
         _tls = NbdTls.TryCreate(_options, _session.Config.Nbd.TlsClients, log);
         _process.Follow(("nbd.tls_clients", config => _tls?.Change(config.Nbd.TlsClients)));
         _process.StartReports(_options.Image.ToString());

@@ -178,6 +178,8 @@ internal static class OsdMetrics
             registry.AddGauge("fastblock_osd_log_record_bytes",
                 "Log that live records take. Above a third of the log the shard is full.",
                 () => shard.Kv.LogBytes, labels);
+            registry.AddGauge("fastblock_osd_sessions", "Sessions of images, summed over the replicas here.",
+                () => shard.LastRecords.Sessions, labels);
             registry.AddGauge("fastblock_osd_pgs", "Placement groups with a replica here.",
                 () => shard.Pgs.Count, labels);
         }

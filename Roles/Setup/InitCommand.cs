@@ -106,7 +106,8 @@ internal static class InitCommand
         File.Delete(store);
         File.Delete(key);
         string[] more = shards is { } count ? ["--shards", count.ToString(CultureInfo.InvariantCulture)] : [];
-        host.Run(["mon", "mkfs", "--device", store, "--mons", host.State.MonAddress, .. more]);
+        host.Run(["mon", "mkfs", "--device", store, "--mons", host.State.MonAddress, "--size", files.NewMonStoreSize,
+            .. more]);
         string address = FreeAddress();
         servers.Spawn(Server.Mon, [.. mark, "--listen", address, "--metrics", "127.0.0.1:0"]);
         try

@@ -18,6 +18,7 @@ internal static class WorkerService
     public static async ReactorTask<ExitCode> RunAsync(FrontEndProcess process, FrontEndOptions options)
     {
         ClusterSession session = process.Session;
+        session.Mon.Widen();
         session.Reactor.Strategy = WaitStrategy.Sleep;
         using ClientCores cores = new(session, options);
         WorkerContext context = new(session.Mon, cores.First.Images.Links, process.Log,

@@ -281,9 +281,12 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
             _switch!.OnFailed("the peer takes no messages");
             return;
         }
+        // A client leaves the pings to its server, which sends them to a tenth of its peers at a time.
+        bool isPinged = _ownHello.Role is PeerRole.Client && _pingedNanos > _answeredNanos;
         // if the queue is full, its data asks for an answer, too
-        if (_silentTicks > 0) { _ = SendFrame(FrameType.Ping, default, default, 0); }
-        _transport.Reactor.Arm(this, nowNanos + _transport.Options.PingIntervalNanos);
+        if (_silentTicks > (isPinged ? 1 : 0)) { _ = SendFrame(FrameType.Ping, default, default, 0); }
+        long interval = _transport.Options.PingIntervalNanos;
+        _transport.Reactor.Arm(this, nowNanos + interval - (nowNanos % (interval / 10)));
     }
 
     private void OnGreeting(in Frame frame)

@@ -84,6 +84,7 @@ internal sealed class PlayedOsd(Stage stage, ClusterMap map)
                 SizeBytes = DeviceBytes,
                 UsedBytes = _stats.Count * Units.GiB,
                 Full = _isFullDue || beat % BeatsPerFullReport == 0,
+                WritesOnce = true,
                 HeardPeers = { _peers },
             };
             if (request.Full) { request.Pgs.AddRange(_stats); }

@@ -46,6 +46,7 @@ internal sealed class ScaleBench(Stage stage, ScaleMonitors mons, ScaleSite site
         await OpenAsync("open_all_s", clients, site.OwnedByEach);
         await IdleAsync();
         await TimeCommandsAsync("many", site.Images);
+        if (site.Command is { } shell) { _ = await BlockingWork.RunAsync(stage.Reactor, () => mons.RunShell(shell)); }
         await TimeAsync("plan_s", $"a host of {site.OsdsPerHost} OSDs goes out, until PGs move, s", TakeHostOutAsync);
         await stage.Reactor.Delay(site.Seconds * Units.NanosPerSecond / 2);
         Add("renewal_gap_s", "longest time without a renewal, s", clients.Max(one => one.LongestGapNanos) / 1e9);

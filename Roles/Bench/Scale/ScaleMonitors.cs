@@ -44,7 +44,7 @@ internal sealed class ScaleMonitors(string program) : IDisposable
         {
             string device = Path.Combine(_folder.FullName, $"mon{i}");
             _ = Time("mon", "mkfs", "--device", device, "--id", $"{i}", "--mons", string.Join(',', Addresses),
-                "--cluster", $"{cluster}", "--size", "2G");
+                "--cluster", $"{cluster}", "--size", "1G");
             lock (_gate)
             {
                 Errno status = ChildProcess.TryStart(program, ["mon", "--config", Config, "--device", device],
@@ -57,20 +57,29 @@ internal sealed class ScaleMonitors(string program) : IDisposable
 
     /// <summary>Runs a command of the program, which must succeed. It blocks.</summary>
     /// <returns>Its duration in milliseconds.</returns>
-    public double Time(params string[] arguments)
+    public double Time(params string[] arguments) =>
+        Time(new ProcessStartInfo(program, [.. arguments, "--config", Config]), string.Join(' ', arguments));
+
+    private static double Time(ProcessStartInfo start, string name)
     {
         long began = Stopwatch.GetTimestamp();
-        ProcessStartInfo start = new(program, [.. arguments, "--config", Config]) { RedirectStandardOutput = true };
+        start.RedirectStandardOutput = true;
         try
         {
             using Process command = Process.Start(start)!;
             _ = command.StandardOutput.ReadToEnd();
             command.WaitForExit();
             return command.ExitCode == 0 ? Stopwatch.GetElapsedTime(began).TotalMilliseconds
-                : throw new OperatorException(ExitCode.Failed, $"'{string.Join(' ', arguments)}' has failed");
+                : throw new OperatorException(ExitCode.Failed, $"'{name}' has failed");
         }
         catch (Win32Exception error) { throw new OperatorException(ExitCode.Failed, error.Message); }
     }
+
+    /// <summary>Runs a shell command with the settings of this cluster, which must succeed. It blocks.</summary>
+    public double RunShell(string command) => Time(new ProcessStartInfo("/bin/sh", ["-c", $"exec >&2; {command}"])
+    {
+        Environment = { ["FASTBLOCK_CONFIG"] = Config },
+    }, command);
 
     /// <summary>Returns the processor time that each monitor has used.</summary>
     public long[] CpuNanos() => [.. _running.Select(id => ProcessMeter.TimeOf(id.Pid))];

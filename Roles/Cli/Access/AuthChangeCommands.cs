@@ -87,7 +87,7 @@ internal static class AuthChangeCommands
         _ = await session.AskAsync(request, doing);
         IReadOnlyList<uint> behind = await WaitForOsdsAsync(session, doing);
         int up = 0;
-        foreach (OsdInfo osd in (await session.MapAsync()).Osds) { up += osd.Up ? 1 : 0; }
+        foreach (OsdInfo osd in (await session.LayoutAsync()).Osds) { up += osd.Up ? 1 : 0; }
         if (behind.Count > 0)
         {
             throw new OperatorException(ExitCode.Timeout,

@@ -113,7 +113,7 @@ internal static class AuthModeSubcommands
                     + "'fastblock auth optional' lets clients without one in");
         }
         KeyFile? there = plan.File != NewKey.Output && File.Exists(plan.File) ? KeyReader.Read(plan.File, out _) : null;
-        if (there is not null && there.Cluster != (await session.MapAsync()).Cluster!.Uuid)
+        if (there is not null && there.Cluster != (await session.LayoutAsync()).Cluster!.Uuid)
         {
             throw KeyReader.Exists(plan.File);
         }

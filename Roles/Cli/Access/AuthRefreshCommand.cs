@@ -26,7 +26,7 @@ internal static class AuthRefreshCommand
         return refresh.Does(parsed => ClusterSession.Run(ConfigOf(parsed, parsed.GetRequiredValue(files)[0]),
             parsed.GetValue(CommonOptions.Json), CommonOptions.TimeoutOf(parsed), async session =>
         {
-            ClusterInfo cluster = (await session.MapAsync()).Cluster!;
+            ClusterInfo cluster = (await session.LayoutAsync()).Cluster!;
             List<(string Path, KeyFile Key)> keys = [];
             foreach (string path in parsed.GetRequiredValue(files))
             {

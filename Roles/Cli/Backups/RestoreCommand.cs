@@ -48,6 +48,7 @@ internal sealed class RestoreCommand(CopyRun run, ChosenBackup backup, ImageSpec
             ulong? series = RepoArguments.SeriesOf(parsed);
             return CopyRun.Run(parsed, run => RepoSession.UseAsync(run.Step(), parsed, async repo =>
             {
+                _ = await run.Step().MapAsync();
                 BackupChooser chooser = new(repo, from, series, Notice.Tell) { PrefersImage = parsed.GetValue(Member) };
                 ChosenBackup backup = await chooser.ChooseAsync();
                 BackupPin pin = backup.Pin(Notice.Tell);

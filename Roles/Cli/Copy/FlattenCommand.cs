@@ -35,7 +35,7 @@ internal static class FlattenCommand
         ImageInfo before = await run.FindAsync(spec, "--manage");
         if (!before.WasCloned) { throw new OperatorException(ExitCode.WrongState, $"image '{spec}' is no clone"); }
         long bytes = before.FlattenedAt == 0 ? await FlattenAsync(run, spec, before) : 0;
-        int older = (await run.Step().MapAsync()).TryGetImage(before.Id, out ImageInfo? now)
+        int older = (await run.Step().LayoutAsync()).TryGetImage(before.Id, out ImageInfo? now)
             ? now.Snapshots.Live.Count(id => now.AncestorsOf(id).Length > 0) : 0;
         if (before.AncestorsOf(0) is [{ } parent, ..] && new PoolId(parent.Pool) != before.Pool)
         {

@@ -178,7 +178,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
 
     private async ReactorTask<(TargetImage Target, UnfinishedRecord Mark, bool IsNew)> OpenAsync()
     {
-        bool makes = !(await run.Step().MapAsync()).TryGetImage(spec.Pool, spec.Image, out _);
+        bool makes = !(await run.Step().MapOfAsync(spec)).TryGetImage(spec.Pool, spec.Image, out _);
         if (makes && from is not null) // no similar name is offered: the diff might fit that image, and ruin it
         {
             throw new OperatorException(ExitCode.NotFound, $"there is no image '{spec}', and {name} begins at "

@@ -18,7 +18,7 @@ internal sealed class CloneCounts(ClusterSession session)
     /// <param name="search">Names a pool or an image.</param>
     public async ReactorTask AskAsync(FindRequest search)
     {
-        if (!MapKeys.HidesImages(session.Mon.View)) { return; }
+        if (!MapKeys.HidesImages(session.Mon.View) && !session.Mon.Map.IsNarrow) { return; }
         search = new(search) { Snapshots = true, Cloned = true };
         ControlReply reply = await session.Images.FindAsync(search);
         ClusterSession.Require(reply, "the clones were not counted");

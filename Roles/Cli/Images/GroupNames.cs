@@ -16,6 +16,7 @@ internal static class GroupNames
         ControlReply reply = await AskAsync(session, spec);
         if (reply.Status is ControlStatus.StatusNotFound)
         {
+            await session.WatchAsync(spec);
             throw new OperatorException(ExitCode.NotFound, reply.Text
                 + (IsImage(session, spec) ? $"; '{spec.Live}' is an image: see 'fastblock snap --help'" : "")
                 + session.Mon.Unseen($"{right} POOL/IMAGE", "see each of its images"));
@@ -27,6 +28,7 @@ internal static class GroupNames
     /// <summary>Throws if a name that should be an image's is only a group's.</summary>
     public static async ReactorTask RefuseAsImageAsync(ClusterSession session, ImageSpec spec)
     {
+        await session.WatchAsync(spec);
         if (IsImage(session, spec) || (await AskAsync(session, spec)).Status is not ControlStatus.StatusOk) { return; }
         throw new OperatorException(ExitCode.NotFound, $"'{spec.Live}' is a group, not an image: use 'fastblock group "
             + "snap', --group for a schedule, or each image that 'fastblock group ls' lists")

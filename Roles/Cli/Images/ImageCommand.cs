@@ -100,7 +100,6 @@ internal static class ImageCommand
             }
             return ClusterSession.Run(parsed, async session =>
             {
-                session.Mon.Narrow();
                 await SpreadOption.CheckAsync(session, asked.Spread);
                 return await (parsed.GetValue(encrypt) ? ImageKeySubcommands.CreateImageAsync(session, image, asked)
                     : CreateAsync(session, image, asked));
@@ -160,12 +159,9 @@ internal static class ImageCommand
                 AllowShrink = parsed.GetValue(shrink),
                 Id = RepeatOptions.IdOf(parsed),
             };
-            return ClusterSession.Run(parsed, async session =>
-            {
-                session.Mon.Narrow();
-                return PrintChange(session, image, "resized", await session.Images.ResizeAsync(request),
-                    json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}");
-            });
+            return ClusterSession.Run(parsed, async session => PrintChange(session, image, "resized",
+                await session.Images.ResizeAsync(request),
+                json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}"));
         });
     }
 
@@ -275,7 +271,6 @@ internal static class ImageCommand
 
     private static async ReactorTask<ExitCode> RemoveAsync(ClusterSession session, ImageSpec image, ulong id)
     {
-        session.Mon.Narrow();
         string repos = await SavedKeys.ReposAsync(session, image);
         ControlReply reply = await session.Images.RemoveAsync(new() { Pool = image.Pool, Name = image.Image, Id = id });
         ClusterSession.Require(reply, $"image '{image}' was not removed");

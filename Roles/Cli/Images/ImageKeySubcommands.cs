@@ -84,14 +84,15 @@ internal static class ImageKeySubcommands
     internal static async ReactorTask<bool> NeedsKeyAsync(ClusterSession session, ImageCreateRequest create)
     {
         create.Cipher = ImageCipherInfo.AesXts;
-        return !create.IfMissing || !(await session.MapAsync()).TryGetImage(create.Pool, create.Name, out _);
+        return !create.IfMissing
+            || !(await session.MapOfAsync(new(create.Pool, create.Name))).TryGetImage(create.Pool, create.Name, out _);
     }
 
     /// <summary>Throws unless the secret opens an image that --if-missing has found.</summary>
     internal static async ReactorTask RequireOpensAsync(ClusterSession session, ImageSpec spec, SecretPlace place)
     {
         session.RenewTimeout();
-        ImageInfo image = ImageShowCommands.Find(session, await session.MapAsync(), spec).Image;
+        ImageInfo image = (await ImageShowCommands.FindAsync(session, spec)).Image;
         _ = await UnlockAsync(session, spec, image, place, "; the image exists already");
     }
 
@@ -142,7 +143,7 @@ internal static class ImageKeySubcommands
         {
             ClusterSession.Require(trial, refused);
         }
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.MapOfAsync(image);
         if (map.TryGetImage(ImageShowCommands.FindPool(session, map, image.Pool).Id, image.Image, out _))
         {
             throw new OperatorException(ExitCode.Exists, $"{refused}: there is an image {image} already");
@@ -333,7 +334,7 @@ internal static class ImageKeySubcommands
     private static async ReactorTask<(ImageInfo Image, ImageKeyRecord Slots)> SlotsAsync(ClusterSession session,
         ImageSpec spec, string right = "--read")
     {
-        (_, ImageInfo image) = ImageShowCommands.Find(session, await session.MapAsync(), spec, right);
+        (_, ImageInfo image) = await ImageShowCommands.FindAsync(session, spec, right);
         if (image.Encryption is null)
         {
             throw new OperatorException(ExitCode.WrongState, $"image '{spec}' is not encrypted");

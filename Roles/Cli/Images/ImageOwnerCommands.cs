@@ -76,14 +76,7 @@ internal static class ImageOwnerCommands
     private static async ReactorTask<List<SessionStatus>> SessionsOfAsync(ClusterSession session, ImageSpec spec)
     {
         (_, ImageInfo image) = await ImageShowCommands.FindAsync(session, spec);
-        ControlReply reply = await session.AskAsync(new ControlRequest { SessionList = new SessionListRequest() },
-            "sessions");
-        List<SessionStatus> sessions = [];
-        foreach (SessionStatus one in reply.SessionListResult.Sessions)
-        {
-            if (one.Image == image.Id.Value) { sessions.Add(one); }
-        }
-        return sessions;
+        return await session.Images.RequireSessionsAsync(image.Id);
     }
 
     /// <summary>Becomes a writer for a moment. The new sessions in every PG shut the others out. This is also done if
@@ -106,7 +99,7 @@ internal static class ImageOwnerCommands
             Processes = OwnerProcesses.Instance,
         };
         ulong generation = await ReachAllPgsAsync(session, spec, authority, endsAll: only is null && !onlyLifts);
-        ImageInfo after = (await session.MapOfAsync(null)).TryGetImage(before.Id, out ImageInfo? now) ? now : before;
+        ImageInfo after = (await session.LayoutAsync()).TryGetImage(before.Id, out ImageInfo? now) ? now : before;
         WriterRecord[] ended = Array.FindAll(before.ListWriters(), one => after.FindWriter(one.Generation) is null),
             left = Array.FindAll(after.ListWriters(), one => one.Generation != generation);
         string away = how.Tell(after, authority.Ban);

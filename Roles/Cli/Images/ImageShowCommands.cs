@@ -69,11 +69,12 @@ internal static class ImageShowCommands
         if (!map.TryGetImage(pool.Id, spec.Image, out ImageInfo? image))
         {
             List<string> names = [];
-            foreach (ImageInfo known in map.Images)
+            IReadOnlyCollection<ImageInfo> others = map.IsNarrow ? [] : map.Images;
+            foreach (ImageInfo known in others)
             {
                 if (known.Pool == pool.Id && known.IsNamed) { names.Add(known.Name); }
             }
-            string hint = map.Images.Any(one => one.Trash is not null && (one.Pool, one.Name) == (pool.Id, spec.Image))
+            string hint = others.Any(one => one.Trash is not null && (one.Pool, one.Name) == (pool.Id, spec.Image))
                 ? $": 'fastblock trash restore {spec.Live}' brings it back" : NearestName.Hint(spec.Image, names);
             throw new OperatorException(ExitCode.NotFound,
                 $"there is no image '{spec}'{(hint.Length > 0 ? hint : $": 'fastblock image ls {spec.Pool}' lists them")}"
@@ -84,13 +85,13 @@ internal static class ImageShowCommands
     }
 
     /// <summary>As <see cref="Find"/>, for a command that needs no other image. Only the hint for a missing one needs
-    /// the whole map.</summary>
+    /// the whole map, so a large cluster gives none.</summary>
     internal static async ReactorTask<(PoolInfo Pool, ImageInfo Image)> FindAsync(ClusterSession session,
         ImageSpec spec, string right = "--read")
     {
         ClusterMap map = await session.MapOfAsync(spec);
-        if (map.IsNarrow && !map.TryGetImage(spec.Pool, spec.Image, out _)) { map = await session.MapAsync(); }
-        return Find(session, map, spec, right);
+        bool wantsHint = map.IsNarrow && !session.Mon.HasManyImages && !map.TryGetImage(spec.Pool, spec.Image, out _);
+        return Find(session, wantsHint ? await session.MapAsync() : map, spec, right);
     }
 
     /// <summary>As <see cref="Find"/>, but also finds an image that is retired or in the trash, by its former name or
@@ -286,7 +287,7 @@ internal static class ImageShowCommands
             {
                 if (reply.Status is ControlStatus.StatusOk) { answers.Add(reply.ImageUsageResult); }
                 return true;
-            }, timeoutNanos);
+            }, timeoutNanos, ShardsOf(map, pool, new ImageId(request.Image)));
             (int missing, int unsettled) = UsageGaps.Find(map, pool, answers, new ImageId(request.Image));
             bool mayPass = unsettled > 0 || (missing > 0 && map.CountPgs(pool.Id, withForking: true) > before);
             if (!mayPass || session.Reactor.NowNanos >= end)
@@ -298,9 +299,15 @@ internal static class ImageShowCommands
         }
     }
 
+    /// <returns>The shards that hold a banded image; null = any may.</returns>
+    private static HashSet<(OsdId, int)>? ShardsOf(ClusterMap map, PoolInfo pool, ImageId image) =>
+        Band.Of(image).IsWide ? null : [.. map.Pgs.Where(pg => pg.Id.Pool == pool.Id && pool.RangeOf(pg).Meets(image))
+            .SelectMany(pg => pg.Holders.Select(holder => (holder.Osd, map.ShardOf(pg, holder.Osd))))];
+
     private static async ReactorTask<ExitCode> UsageAsync(ClusterSession session, ImageSpec spec)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.MapOfAsync(spec);
+        if (!map.TryGetImage(spec.Pool, spec.Image, out _)) { map = await session.MapAsync(); }
         (PoolInfo pool, ImageInfo image) = FindKept(session, map, spec);
         long allocated = 0, kept = 0;
         int missing = await AskUsageAsync(session, pool, image.Id, usage =>

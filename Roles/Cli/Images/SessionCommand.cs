@@ -25,9 +25,7 @@ internal static class SessionCommand
 
     private static async ReactorTask<ExitCode> ListAsync(ClusterSession session)
     {
-        ControlReply reply = await session.AskAsync(new ControlRequest { SessionList = new SessionListRequest() },
-            "sessions");
-        Print(session, reply.SessionListResult.Sessions);
+        Print(session, await session.Images.RequireSessionsAsync());
         return ExitCode.Ok;
     }
 

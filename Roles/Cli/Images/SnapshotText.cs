@@ -16,7 +16,7 @@ internal static class SnapshotText
     /// <summary><c>fastblock image info POOL/IMAGE@SNAP</c>.</summary>
     public static async ReactorTask<ExitCode> ShowAsync(ClusterSession session, ImageSpec spec)
     {
-        ImageInfo image = ImageShowCommands.Find(session, await session.MapAsync(), spec.Live).Image;
+        ImageInfo image = (await ImageShowCommands.FindAsync(session, spec.Live)).Image;
         ControlReply reply = await session.Snapshots.FindAsync(image.Id, spec.Snapshot!);
         ClusterSession.Require(reply, "image info");
         SnapshotStatus status = reply.SnapshotListResult.Snapshots[0];

@@ -36,7 +36,7 @@ internal static class SpreadOption
 
     public static async ReactorTask RequireBandsAsync(ClusterSession session)
     {
-        if ((await session.MapOfAsync(image: null)).Cluster!.Has(ClusterFlag.Sums)) { return; }
+        if ((await session.LayoutAsync()).Cluster!.Has(ClusterFlag.Sums)) { return; }
         throw new OperatorException(ExitCode.WrongState,
             "servers before 0.4.0 know no bands: upgrade all, then run 'fastblock upgrade checksums'")
         { Reason = ErrorCode.UpgradeNeeded };

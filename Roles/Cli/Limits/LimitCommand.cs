@@ -59,7 +59,7 @@ internal static class LimitCommand
                 $"the limits of {subject} were not changed");
             if (reply.Text.Length > 0) { Console.Error.WriteLine($"fastblock: {reply.Text}"); }
         }
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.MapOfAsync(isPool ? null : new ImageSpec(request.Pool, request.Image));
         ImageInfo? image = null;
         if (!map.TryGetPool(request.Pool, out PoolInfo? pool)
             || (!isPool && !map.TryGetImage(pool.Id, request.Image, out image)))

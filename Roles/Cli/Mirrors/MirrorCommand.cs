@@ -108,6 +108,7 @@ internal static class MirrorCommand
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(name));
             return CopyRun.Run(parsed, async run =>
             {
+                _ = await run.Step().MapAsync();
                 MirrorRun mirror = new(run, spec);
                 await mirror.RequireRightAsync();
                 await body(mirror);

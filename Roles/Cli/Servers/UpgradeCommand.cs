@@ -22,7 +22,7 @@ internal static class UpgradeCommand
 
     private static async ReactorTask<ExitCode> SwitchAsync(ClusterSession session)
     {
-        bool changes = !(await session.MapAsync()).Cluster!.Has(ClusterFlag.Sums);
+        bool changes = !(await session.LayoutAsync()).Cluster!.Has(ClusterFlag.Sums);
         ControlRequest request = new() { UpgradeChecksums = new UpgradeChecksumsRequest() };
         _ = await session.AskAsync(request, "upgrade checksums");
         CommandOutput.Print(session.Json, json =>

@@ -48,7 +48,7 @@ internal static class SnapCommand
             ImageSpec spec = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(name));
             SnapshotRemoveRequest request =
                 new() { Name = spec.Snapshot, Force = parsed.GetValue(force), Id = RepeatOptions.IdOf(parsed) };
-            return SnapSession.Run(parsed, async session =>
+            return SnapSession.Run(parsed, hasAllImages: false, async session =>
             {
                 (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--backup");
                 SnapshotRecord[] parts = await FindAsync(session, request);
@@ -75,7 +75,7 @@ internal static class SnapCommand
         {
             string text = parsed.GetRequiredValue(name);
             ImageSpec spec = isGroup ? SnapSession.ParseGroup(text) : ImageSpec.Parse(text);
-            return SnapSession.Run(parsed, async session =>
+            return SnapSession.Run(parsed, hasAllImages: false, async session =>
             {
                 SnapshotRemoveRequest request = new() { All = !isGroup, Force = parsed.GetValue(force) };
                 (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--manage");
@@ -101,7 +101,9 @@ internal static class SnapCommand
     {
         ControlReply reply = await session.Cluster.Snapshots.ListAsync(
             new() { Image = request.Image, Group = request.Group, Name = request.Name });
-        return [.. reply.SnapshotListResult?.Snapshots.Select(one => one.Record) ?? []];
+        SnapshotRecord[] found = [.. reply.SnapshotListResult?.Snapshots.Select(one => one.Record) ?? []];
+        foreach (SnapshotRecord one in found) { await session.Cluster.WatchAsync(new ImageId(one.Image)); }
+        return found;
     }
 
     /// <summary>Names the images that keep one of these removed snapshots for clones.</summary>
@@ -157,7 +159,7 @@ internal static class SnapCommand
             }
             SnapshotRenameRequest request =
                 new() { Name = spec.Snapshot, NewName = renamed.Snapshot, Id = RepeatOptions.IdOf(parsed) };
-            return SnapSession.Run(parsed, async session =>
+            return SnapSession.Run(parsed, hasAllImages: false, async session =>
             {
                 (request.Image, _) = await session.FindAsync(spec, isGroup: false, "--manage");
                 _ = await session.Cluster.AskAsync(new() { SnapshotRename = request },
@@ -191,7 +193,7 @@ internal static class SnapCommand
                 throw new OperatorException(ExitCode.Usage, "snap lock: give either --until DATE or --for TIME");
             }
             if (parsed.GetValue(until) is { } date) { request.UntilMs = ParseDate(date); }
-            return SnapSession.Run(parsed, async session =>
+            return SnapSession.Run(parsed, hasAllImages: false, async session =>
             {
                 (request.Image, request.Group) = await session.FindAsync(spec, isGroup, "--manage");
                 _ = await session.Cluster.AskAsync(new() { SnapshotLock = request },

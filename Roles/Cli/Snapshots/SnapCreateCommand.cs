@@ -39,7 +39,8 @@ internal static class SnapCreateCommand
             SnapshotCreateRequest request =
                 new() { Labels = { LabelText.Of(parsed) }, IfMissing = parsed.GetValue(RepeatOptions.IfMissing) };
             using FreezeHooks? hooks = FreezeHooks.Of(parsed);
-            return SnapSession.Run(parsed, session => RunAsync(session, specs, isGroup, hooks, request));
+            return SnapSession.Run(parsed, hasAllImages: false,
+                session => RunAsync(session, specs, isGroup, hooks, request));
         });
     }
 

@@ -60,7 +60,7 @@ internal static class SnapListCommand
                     return ExitCode.Ok;
                 });
             }
-            return SnapSession.Run(parsed, session => spec is null
+            return SnapSession.Run(parsed, hasAllImages: spec is null, session => spec is null
                 ? ListPoolAsync(session, new(search) { Pool = text, Snapshots = true })
                 : ListImageAsync(session, spec, withRemoved, search));
         });
@@ -106,7 +106,7 @@ internal static class SnapListCommand
         FindRequest search, CopyRun? exact = null)
     {
         await GroupNames.RefuseAsImageAsync(session.Cluster, spec);
-        (PoolInfo pool, ImageInfo image) = ImageShowCommands.Find(session.Cluster, session.Map, spec);
+        (PoolInfo pool, ImageInfo image) = await ImageShowCommands.FindAsync(session.Cluster, spec);
         IList<SnapshotStatus> all = await session.Cluster.Snapshots.RequireListAsync(new() { Image = image.Id.Value });
         all = [.. all.Concat(image.Snapshots.Hidden.Select(id => new SnapshotStatus { Record = new() { Id = id } }))
             .OrderBy(one => one.Record.Id)];

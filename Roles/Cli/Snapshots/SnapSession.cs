@@ -21,9 +21,13 @@ internal sealed class SnapSession(ClusterSession session)
     public bool Json => session.Json;
 
     public static ExitCode Run(ParseResult parsed, Func<SnapSession, ReactorTask> body) =>
+        Run(parsed, hasAllImages: true, body);
+
+    /// <param name="hasAllImages">False if the map needs only the images that the command finds by name.</param>
+    public static ExitCode Run(ParseResult parsed, bool hasAllImages, Func<SnapSession, ReactorTask> body) =>
         ClusterSession.Run(parsed, async session =>
         {
-            _ = await session.MapAsync();
+            _ = await (hasAllImages ? session.MapAsync() : session.LayoutAsync());
             await body(new SnapSession(session));
             return ExitCode.Ok;
         });
@@ -55,6 +59,6 @@ internal sealed class SnapSession(ClusterSession session)
     {
         if (isGroup) { return (0, (await GroupNames.FindAsync(session, spec, right)).Id); }
         await GroupNames.RefuseAsImageAsync(session, spec);
-        return (ImageOf(spec, right), 0);
+        return ((await ImageShowCommands.FindAsync(session, spec.Live, right)).Image.Id.Value, 0);
     }
 }

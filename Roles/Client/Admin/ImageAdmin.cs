@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -43,6 +44,24 @@ internal sealed class ImageAdmin(MonCalls calls)
         { Cipher: not 0 } => new() { ImageCreateEncrypted = create },
         _ => new() { ImageCreate = create },
     };
+
+    /// <summary>Lists the writers, then the readers. Throws a refusal.</summary>
+    /// <param name="only">Default = of all images.</param>
+    public async ReactorTask<List<SessionStatus>> RequireSessionsAsync(ImageId only = default)
+    {
+        (List<SessionStatus> writers, List<SessionStatus> readers) = ([], []);
+        _ = MonCalls.Accepted(await calls.PagesAsync(PageFrom(1), reply =>
+        {
+            foreach (SessionStatus one in reply.SessionListResult.Sessions)
+            {
+                if (only == default || one.Image == only.Value) { (one.Reader ? readers : writers).Add(one); }
+            }
+            return reply.SessionListResult.Next is > 0 and var next ? PageFrom(next) : null;
+        }), "sessions");
+        return [.. writers, .. readers];
+
+        ControlRequest PageFrom(ulong image) => new() { SessionList = new() { Image = only.Value, From = image } };
+    }
 
     public ReactorTask<ControlReply> ResizeAsync(ImageResizeRequest request) =>
         calls.TryAsync(request.Id == 0 ? new() { ImageResize = request } : new() { ImageResizeById = request });

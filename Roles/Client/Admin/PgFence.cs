@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
@@ -34,6 +35,10 @@ internal sealed class PgFence : IRequestListener, IRouteListener
     public static async ReactorTask<ControlReply> TellAsync(OsdLinks links, ImageId id, FenceOrder? order,
         long deadlineNanos)
     {
+        if (!await links.Authority.WatchImageAsync(id, deadlineNanos))
+        {
+            return ControlCodec.Reply(ControlStatus.StatusTimeout, "the image's record did not come in time");
+        }
         if (order is not { Fellows.Count: <= DataLimits.MaxFellows } || !links.Map.TryGetImage(id, out ImageInfo? image)
             || !links.Map.TryGetPool(image.Pool, out PoolInfo? pool))
         {
@@ -54,7 +59,7 @@ internal sealed class PgFence : IRequestListener, IRouteListener
         if (!_router.TryStart()) { return new ImageOpenResult(Errno.NoBuffers, "no buffer is free"); }
         _router.UsePool(pool, areOpen: false);
         _links.Authority.AddListener(this);
-        _router.OnMapChanged(imagesOnly: false);
+        _router.OnMapChanged(pgs: null);
         Errno status = await _round.AskAllAsync(DataOp.OpenSession, deadlineNanos);
         string text = status is Errno.TimedOut ? _round.WaitingText : ErrnoText.Of(status);
         await _links.Reactor.Delay(1); // the round may have ended inside the handler of a link
@@ -66,7 +71,7 @@ internal sealed class PgFence : IRequestListener, IRouteListener
         return new ImageOpenResult(status is Errno.NotFound ? Errno.None : status, text);
     }
 
-    void IRouteListener.OnRoutesChanged(bool imagesOnly) => _router.OnMapChanged(imagesOnly);
+    void IRouteListener.OnRoutesChanged(IReadOnlyList<PgId>? pgs) => _router.OnMapChanged(pgs);
 
     void IRequestListener.OnFinished(ObjectOp op, Errno status)
     {

@@ -187,7 +187,7 @@ internal sealed partial class ImageClient
     {
         if (!_ownership.Follow(open)) { return; }
         if (Info.FlattenedAt != 0) { open.Stored.Invalidate(); } // as in a join
-        FollowMap(imagesOnly: true); // this core may know of a newer owner
+        FollowMap(pgs: []); // this core may know of a newer owner
     }
 
     /// <summary>Waits for the I/O in flight, closes the sessions and gives the ownership back, each within a time
@@ -288,7 +288,7 @@ internal sealed partial class ImageClient
         _image.Cipher = _key is null ? null : new ImageCipher(_key);
         _router.UsePool(pool, areOpen, windows);
         _authority.AddListener(this);
-        FollowMap(imagesOnly: false); // the map may have changed during the wait, and the size with it
+        FollowMap(pgs: null); // the map may have changed during the wait, and the size with it
     }
 
     /// <summary>Ends all I/O, and gives the ownership back if it is asked to.</summary>

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
@@ -292,14 +293,14 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         foreach (PgRequests pg in _router.Pgs) { pg.EndAllButReads(status); }
     }
 
-    void IRouteListener.OnRoutesChanged(bool imagesOnly) => FollowMap(imagesOnly);
+    void IRouteListener.OnRoutesChanged(IReadOnlyList<PgId>? pgs) => FollowMap(pgs);
 
-    private void FollowMap(bool imagesOnly)
+    private void FollowMap(IReadOnlyList<PgId>? pgs)
     {
         if (_router.Pool is null || _image.Fault != Errno.None) { return; }
         if (_image.Heir != default)
         {
-            _router.OnMapChanged(imagesOnly); // the clone's record has all the rest
+            _router.OnMapChanged(pgs); // the clone's record has all the rest
             return;
         }
         if (!Map.TryGetImage(ImageId, out ImageInfo? image) || image.State == ImageState.Purging || image.IsRetired)
@@ -329,7 +330,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
                 : $"another client owns the image now: {image.OwnerDescription}");
             if (_image.Fault != Errno.None) { return; }
         }
-        bool areLimitsOld = !imagesOnly || image.Limits != Info.Limits;
+        bool areLimitsOld = pgs is null || image.Limits != Info.Limits;
         _image.Follow(image);
         if (areLimitsOld && !_image.HasJoined && !_options.IgnoresLimits) { Limiter.OfMap = IoLimits.Of(Map, Info); }
         _rounds.Follow();
@@ -338,7 +339,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             _holes.OnFlattened();
             Parent.Close();
         }
-        _router.OnMapChanged(imagesOnly);
+        _router.OnMapChanged(pgs);
         _held.Resume();
     }
 

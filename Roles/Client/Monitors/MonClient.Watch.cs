@@ -49,6 +49,12 @@ internal sealed partial class MonClient
     /// changed.</summary>
     public ulong View { get; private set; }
 
+    /// <summary>True if the whole map takes long to fetch.</summary>
+    public bool HasManyImages { get; private set; }
+
+    /// <summary>The machine whose mapped images a narrow watch gets unasked. Set before the watch begins.</summary>
+    public string Machine { get; set; } = "";
+
     /// <summary>Pools in which the view hides no image.</summary>
     private List<uint> WholePools { get; set; } = [];
 
@@ -134,7 +140,8 @@ internal sealed partial class MonClient
     private async ReactorTask WatchAsync(ControlChannel channel)
     {
         (_received, _askedEpoch) = (null, default);
-        _isNarrow = _isNarrow is true && channel.PeerHello.Features.HasFlag(HelloFeatures.NarrowWatches);
+        _isNarrow = _isNarrow is true && channel.PeerHello.Features.HasFlag(HelloFeatures.NarrowWatches)
+            && Map.ImageCount < ClusterLimits.MaxWatchedImages;
         // A map from before this client had a key may name false ones.
         _needFull |= _options.Keys is not null && channel.PeerHello.Identity is not null && !_isMapProved;
         _needFull |= SendsLabels(channel) && !Map.Labels.IsComplete;
@@ -144,7 +151,7 @@ internal sealed partial class MonClient
         };
         if (_isNarrow is true)
         {
-            request.Watch.Narrow = true;
+            (request.Watch.Narrow, request.Watch.Machine) = (true, Machine);
             if (!Sabotage.Is(SabotageKind.UnaskedIsRemoved)) { request.Watch.Images.AddRange(Map.ImageIds); }
         }
         else if (Map.IsNarrow) { request.Watch.View = ulong.MaxValue; } // no view has it, so all is sent again
@@ -161,7 +168,7 @@ internal sealed partial class MonClient
         if (channel != _home) { return; }
         if (reply.Status is ControlStatus.StatusOk)
         {
-            _watchedRevision = reply.Revision;
+            (_watchedRevision, HasManyImages) = (reply.Revision, reply.ManyImages);
             WakeWaiters();
             return;
         }

@@ -28,12 +28,12 @@ internal sealed class ClientReactor : IDisposable
     private readonly BufferPool _buffers;
     private readonly UringEventSource _source;
 
-    private ClientReactor(BufferPool buffers, UringEventSource source, Reactor reactor)
+    private ClientReactor(BufferPool buffers, UringEventSource source, Reactor reactor, TcpTransportOptions? tcp)
     {
         _buffers = buffers;
         _source = source;
         Reactor = reactor;
-        Transport = new TcpTransport(reactor);
+        Transport = new TcpTransport(reactor, tcp);
     }
 
     public Reactor Reactor { get; }
@@ -41,8 +41,8 @@ internal sealed class ClientReactor : IDisposable
 
     /// <summary>Creates the reactor. Without io_uring it throws an <see cref="OperatorException"/>.</summary>
     /// <param name="classes">Size classes of the buffer pool, if the default is too small.</param>
-    public static ClientReactor Create(
-        WaitStrategy strategy = WaitStrategy.Adaptive, (int Bytes, int Count)[]? classes = null)
+    public static ClientReactor Create(WaitStrategy strategy = WaitStrategy.Adaptive,
+        (int Bytes, int Count)[]? classes = null, TcpTransportOptions? tcp = null)
     {
         BootClock clock = new();
         BufferPool buffers = new(classes ?? PoolSizes.Fit(BufferClasses, reactors: 1, MemoryLimit.Own));
@@ -57,7 +57,7 @@ internal sealed class ClientReactor : IDisposable
         // Need not be secret, only different: two commands must not draw the same sequence numbers and back-offs.
         ulong seed = unchecked((ulong)clock.NowNanos ^ ((ulong)Environment.ProcessId << 32));
         Reactor reactor = new(0, clock, new Prng(seed), source, buffers, new ReactorOptions { Strategy = strategy });
-        return new ClientReactor(buffers, source, reactor);
+        return new ClientReactor(buffers, source, reactor, tcp);
     }
 
     /// <summary>Runs the loop on this thread until the task has ended, then returns its result or throws

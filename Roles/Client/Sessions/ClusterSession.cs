@@ -59,6 +59,7 @@ internal sealed class ClusterSession
             Instance = Instance,
             Keys = keys,
         }, reactor.Prng);
+        Mon.Narrow();
     }
 
     public FastblockConfig Config { get; }
@@ -176,21 +177,28 @@ internal sealed class ClusterSession
         return CatchUpAsync(timeoutNanos);
     }
 
-    /// <summary>The same, but the map may lack all other images. That saves time only if the command has not waited
-    /// for anything yet, or has called <see cref="MonClient.Narrow"/> before.</summary>
+    /// <summary>The same, but the map may lack all other images, and the records of NVMe over Fabrics.</summary>
     /// <param name="image">Null = none is needed.</param>
     public async ReactorTask<ClusterMap> MapOfAsync(ImageSpec? image, long? timeoutNanos = null)
     {
         long deadline = Reactor.NowNanos + (timeoutNanos ?? LeftNanos);
-        Mon.Narrow();
         ClusterMap map = await CatchUpAsync(deadline - Reactor.NowNanos);
         return image is null || await Mon.WatchImageAsync(image.Pool, image.Image, deadline) ? map : throw NoMap();
     }
 
+    /// <summary>The same, for a command that needs only monitors, OSDs, pools and PGs.</summary>
+    public ReactorTask<ClusterMap> LayoutAsync() => CatchUpAsync(LeftNanos);
+
     /// <summary>Adds an image to a narrow map, if it exists.</summary>
-    public async ReactorTask WatchAsync(ImageId image)
+    public async ReactorTask WatchAsync(ImageId image, long? timeoutNanos = null)
     {
-        if (!await Mon.WatchImageAsync(image, _deadlineNanos)) { throw NoMap(); }
+        if (!await Mon.WatchImageAsync(image, Reactor.NowNanos + timeoutNanos ?? _deadlineNanos)) { throw NoMap(); }
+    }
+
+    /// <inheritdoc cref="WatchAsync(ImageId, long?)"/>
+    public async ReactorTask WatchAsync(ImageSpec image)
+    {
+        if (!await Mon.WatchImageAsync(image.Pool, image.Image, _deadlineNanos)) { throw NoMap(); }
     }
 
     private OperatorException NoMap() => Mon.IsConnected

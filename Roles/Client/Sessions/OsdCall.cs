@@ -56,9 +56,10 @@ internal sealed class OsdCall : IControlChannelOwner
     /// <summary>Asks every shard of the OSDs that are up now, one after the other.</summary>
     /// <param name="onReply">Gets each reply; returns false to stop asking.</param>
     /// <param name="timeoutNanos">Limit for each reply.</param>
+    /// <param name="only">The shards that are asked; null = all.</param>
     public static async ReactorTask AskAllAsync(
         ClusterSession session, ControlRequest request, Func<ControlReply, bool> onReply,
-        long timeoutNanos = long.MaxValue)
+        long timeoutNanos = long.MaxValue, HashSet<(OsdId, int)>? only = null)
     {
         List<OsdInfo> osds = [.. session.Mon.Map.Osds]; // the map keeps changing during the wait for answers
         foreach (OsdInfo osd in osds)
@@ -66,6 +67,7 @@ internal sealed class OsdCall : IControlChannelOwner
             if (!osd.Up || osd.PublicAddress is null) { continue; }
             for (int shard = 0; shard < osd.Shards; shard++)
             {
+                if (only?.Contains((osd.Id, shard)) is false) { continue; }
                 // An OSD that does not answer leaves time for the others.
                 long patience = Math.Min(timeoutNanos, session.LeftNanos / 2);
                 ControlReply reply = await AskAsync(session, NodeKeys.NameOf(PeerRole.Osd, osd.Id.Value),

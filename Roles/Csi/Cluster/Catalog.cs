@@ -24,7 +24,7 @@ internal sealed class Catalog(ClusterLink cluster)
                 found = new KnownVolume(spec.Live, it, pool, []);
             }
             else { RequireSeen(spec.Pool); }
-        });
+        }, spec);
         if (found is null) { return null; }
         ControlReply reply = cluster.Ask($"{found.Spec}", () => cluster.Images.LabelsAsync(found.Image.Id));
         return found with { Labels = reply.FindResult.Items[0].Labels };

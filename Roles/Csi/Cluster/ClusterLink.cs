@@ -8,6 +8,7 @@ using Fastblock.Roles.Client.Images.Routing;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Csi.Cluster;
 
@@ -52,7 +53,12 @@ internal sealed class ClusterLink
     }
 
     /// <summary>Reads a map that is as new as the cluster is now.</summary>
-    public void Look(Action<ClusterMap> read) => Do(async () => read(await Session.MapAsync(TimeoutNanos)));
+    /// <param name="image">The only image that it must have.</param>
+    public void Look(Action<ClusterMap> read, ImageSpec? image = null) =>
+        Do(async () => read(await Session.MapOfAsync(image, TimeoutNanos)));
+
+    /// <summary>The same, with all images and subsystems.</summary>
+    public void LookAtAll(Action<ClusterMap> read) => Do(async () => read(await Session.MapAsync(TimeoutNanos)));
 
     public string Uuid()
     {

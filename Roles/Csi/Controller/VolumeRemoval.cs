@@ -120,8 +120,8 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
             throw Refusal.WrongState($"{volume.Spec} is being read by {reader.Description}: it stays until that ends");
         }
 
-        SessionListResult AskUsers() =>
-            cluster.Ask($"{volume.Spec} stays", new ControlRequest { SessionList = new() }).SessionListResult;
+        SessionListResult AskUsers() => cluster.Ask($"{volume.Spec} stays",
+            new ControlRequest { SessionList = new() { Image = volume.Id } }).SessionListResult;
     }
 
     /// <summary>Marks an image that snapshots or clones keep, and frees the blocks that only the volume had. A pool
@@ -130,7 +130,7 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
     private void Empty(KnownVolume volume, VolumeKeys keys, ControlReply? attempt)
     {
         bool isServed = false; // hosts may use a volume that no gateway owns at present
-        cluster.Look(map => isServed = map.Fabrics.TryFindImage(volume.Image.Id, out _, out _));
+        cluster.LookAtAll(map => isServed = map.Fabrics.TryFindImage(volume.Image.Id, out _, out _));
         if (isServed) { throw Refusal.WrongState($"{volume.Spec} is a volume of an NVMe subsystem"); }
         using VolumeContents? contents = volume.Pool.GraceMillis == 0 && volume.Image.MayHaveData ? Open() : null;
         if (contents is not null && !volume.Image.IsEmptied) { RequireNoReader(volume); }

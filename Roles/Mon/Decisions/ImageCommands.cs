@@ -19,6 +19,8 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// (<see cref="ImagesToFree"/>).</summary>
 internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshIds ids, CloneCommands clones)
 {
+    private ((Epoch, PoolId) Of, BandRule Rule) _bandRule;
+
     private ClusterMap Map => facts.Map;
 
     /// <summary>Decides the four kinds of request that make an image. Each later kind has fields that older monitors
@@ -102,8 +104,15 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             return Invalid($"a spread is a power of two from {least} to {ClusterLimits.MaxPgsPerPool}, or all");
         }
         if (spread != 0) { band = new Band(PgRange.DepthOf((int)spread)); }
-        else if (request.KnowsBands && pool.HasBands) { band = new BandRule(Map, pool).For(request.SizeBytes); }
+        else if (request.KnowsBands && pool.HasBands) { band = BandRuleOf(pool).For(request.SizeBytes); }
         return band.IsWide ? null : RequestChecks.WhyNoBands(facts);
+    }
+
+    /// <summary>The creations of one commit share a rule, which looks at every OSD.</summary>
+    private BandRule BandRuleOf(PoolInfo pool)
+    {
+        if (_bandRule.Of != (Map.Epoch, pool.Id)) { _bandRule = ((Map.Epoch, pool.Id), new BandRule(Map, pool)); }
+        return _bandRule.Rule;
     }
 
     public MonVerdict Resize(ImageResizeRequest request)

@@ -34,7 +34,7 @@ internal sealed class ImageSearch(MonFacts facts, SnapshotCommands snapshots, Fi
         _ = Map.TryGetPool(request.Pool, out PoolInfo? pool);
         _ = Map.TryGetImage(new ImageId(request.Image), out ImageInfo? only);
         if (WhyNot(pool, only) is { } refusal) { return refusal; }
-        foreach (ImageInfo image in only is null ? Map.Images : (IEnumerable<ImageInfo>)[only])
+        foreach (ImageInfo image in only is null ? Map.Images : [only])
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             bool isInPool = pool is null || image.Pool == pool.Id;

@@ -181,9 +181,9 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             return "is a volume of a subsystem: take it out first; 'fastblock subsystem ls' names it";
         }
         Guid owner = image.OwnerInstance;
-        foreach (ImageReader reader in facts.ImageUsers.Readers(nowNanos))
+        foreach (ImageReader reader in facts.ImageUsers.ReadersOf(image.Id, nowNanos))
         {
-            if ((reader.Image, reader.Snapshot) != (image.Id, 0) || reader.Instance == owner) { continue; }
+            if (reader.Snapshot != 0 || reader.Instance == owner) { continue; }
             // A tenant must not hold up the owner of a template, who may write to it at any time anyway.
             if (reader.IsGuest) { continue; }
             return $"is being read by {reader.Description}: stop that first";

@@ -208,8 +208,11 @@ internal sealed class RequestDispatcher
                 {
                     PgStatsResult = await _reports.PgStatsAsync(request.PgStats, View(rights), nowNanos),
                 }),
-            ControlRequest.CommandOneofCase.SessionList => Answer(
-                new ControlReply { SessionListResult = await _reports.SessionsAsync(ViewOfUsers(rights), nowNanos) }),
+            ControlRequest.CommandOneofCase.SessionList => Answer(new ControlReply
+            {
+                SessionListResult =
+                    await new SessionReport(_facts, ViewOfUsers(rights), nowNanos).MakeAsync(request.SessionList),
+            }),
             ControlRequest.CommandOneofCase.Events => Answer(
                 new ControlReply { EventsResult = await EventStore.ListAsync(_facts, request.Events, View(rights)) }),
             ControlRequest.CommandOneofCase.TopImages => Answer(new ControlReply

@@ -43,8 +43,8 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
             return WrongState("its bans would end: lift them first, with 'fastblock image fence "
                 + $"{Map.FullName(image.Id)} --for 0'");
         }
-        if (image.Writers.Most == 1 && facts.ImageUsers.Readers(nowNanos)
-            .FirstOrDefault(one => one.Image == image.Id && one.Snapshot == 0) is { } reader)
+        if (image.Writers.Most == 1 && facts.ImageUsers.ReadersOf(image.Id, nowNanos)
+            .FirstOrDefault(one => one.Snapshot == 0) is { } reader)
         {
             return WrongState($"{Map.FullName(image.Id)} is in use by {reader.Description}: stop it first")
                 .With(ErrorCode.InUse);

@@ -120,7 +120,7 @@ internal sealed class CopyRoom
     {
         if (PgMembership.Contains(pg.Voters, member) || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return false; }
         if (pg.IsLeftBehind(member)) { return false; }
-        if (!pg.IsTarget(member)) { return LeftOn(osd, pg, beside) < _facts.BytesTo(pg, member); }
+        if (!pg.IsTarget(member)) { return LeftOn(osd, pg, _facts.BytesOf(pg), beside) < _facts.BytesTo(pg, member); }
         return CannotGoOn(pg, member, osd);
     }
 
@@ -155,13 +155,14 @@ internal sealed class CopyRoom
             _takenDomains.Add(PlannerInput.DomainOf(osd, pool.FailureDomain));
         }
         OsdInfo? best = null;
-        (long mostLeft, int seen) = (_facts.BytesOf(pg) - 1, 0);
+        long bytes = _facts.BytesOf(pg);
+        (long mostLeft, int seen) = (bytes - 1, 0);
         for (int i = 0; i < places.Count && (best is null || seen < Compared); i++, _work++)
         {
             (OsdInfo osd, string domain) = places[(int)((((long)pg.Id.Number * Compared) + i) % places.Count)];
             if (_takenDomains.Contains(domain) || !may(osd)) { continue; }
             seen++;
-            long left = LeftOn(osd, pg, beside);
+            long left = LeftOn(osd, pg, bytes, beside);
             if (left > mostLeft) { (best, mostLeft) = (osd, left); }
         }
         hasPlaces = seen > 0;
@@ -170,30 +171,30 @@ internal sealed class CopyRoom
 
     /// <summary>Returns the bytes of the PG that may begin to move to the OSD; negative = not even an empty
     /// PG.</summary>
-    private long LeftOn(OsdInfo osd, PgInfo pg, List<PgMember> beside)
+    private long LeftOn(OsdInfo osd, PgInfo pg, long pgBytes, List<PgMember> beside)
     {
         bool isMarked = osd.Full || osd.NearFull;
         if (SpacesOf(osd.Id) is not { } spaces) { return isMarked ? -1 : MostBytes; }
         Space shard = ShardOf(spaces, pg);
         long left = isMarked ? -1 : shard.Left;
-        if (left < _facts.BytesOf(pg))
+        if (left < pgBytes)
         {
             foreach (Space peer in PeersOf(pg, osd)) { left = Math.Max(left, shard.LeftLike(peer)); }
-            left = Math.Min(left, _facts.BytesOf(pg)); // ranks below each OSD that stays below "nearly full"
+            left = Math.Min(left, pgBytes); // ranks below each OSD that stays below "nearly full"
         }
         if (spaces.Source is not { } source) { return left; }
         long unbooked = 0;
         foreach (PgMember other in beside)
         {
             // Newcomers that begin together are not booked yet.
-            if (!pg.Has(other.Osd) && SpacesOf(other.Osd)?.Source == source) { unbooked += _facts.BytesOf(pg); }
+            if (!pg.Has(other.Osd) && SpacesOf(other.Osd)?.Source == source) { unbooked += pgBytes; }
         }
         long shared = source.Left - unbooked;
-        if (shared < _facts.BytesOf(pg))
+        if (shared < pgBytes)
         {
             foreach (Space peer in PeersOf(pg, osd, source))
             {
-                shared = Math.Clamp(source.LeftLike(peer) - unbooked, shared, _facts.BytesOf(pg));
+                shared = Math.Clamp(source.LeftLike(peer) - unbooked, shared, pgBytes);
             }
         }
         return Math.Min(left, shared);

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
@@ -26,14 +27,16 @@ internal sealed class LoadReport(MonFacts facts)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (!facts.ImageLoads.IsFresh(entry, nowNanos) || !Map.TryGetImage(entry.Image, out ImageInfo? image)
                 || image.State is not ImageState.Ready || !view.Sees(image.Pool, image.Id)
-                || (entry.Generation != 0 && image.FindWriter(entry.Generation) is null))
+                || (entry.Generation != 0 && !image.HasWriter(entry.Generation)))
             {
                 continue;
             }
             if (row is null || row.Id != image.Id.Value)
             {
                 if (row is not null) { best.Offer(row, row.Load); }
-                row = RowOf(image, entry);
+                string first = entry.Generation == 0 ? entry.Description
+                    : image.Owned ? image.OwnerDescription : image.FindWriter(entry.Generation)!.Description;
+                row = new ImageLoad { Id = image.Id.Value, Load = new IoLoad(), Host = first };
                 result.Count++;
             }
             row.Clients++;
@@ -41,6 +44,10 @@ internal sealed class LoadReport(MonFacts facts)
             Loads.Add(result.Total, entry.Load);
         }
         if (row is not null) { best.Offer(row, row.Load); }
+        foreach (ImageLoad shown in best.Rows)
+        {
+            (shown.Name, shown.Host) = (Map.FullName(new ImageId(shown.Id)), ClientDescription.HostIn(shown.Host));
+        }
         result.Images.AddRange(best.Rows);
         return result;
     }
@@ -76,14 +83,6 @@ internal sealed class LoadReport(MonFacts facts)
             UsedBytes = report?.UsedBytes ?? 0,
         };
     }
-
-    private ImageLoad RowOf(ImageInfo image, ImageLoads.Entry first) => new()
-    {
-        Id = image.Id.Value,
-        Name = $"{(Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "")}/{image.Name}",
-        Load = new IoLoad(),
-        Host = ClientDescription.HostIn(image.FindWriter(first.Generation)?.Description ?? first.Description),
-    };
 
     /// <summary>Keeps the rows with the highest ranks. Equal ones stay in the order of their offers.</summary>
     private sealed class Ranking<T>(TopRequest request, int rowsMax) where T : class

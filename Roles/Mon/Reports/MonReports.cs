@@ -149,51 +149,6 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
         return result;
     }
 
-    /// <inheritdoc cref="StatusAsync"/>
-    public async ReactorTask<SessionListResult> SessionsAsync(MapView view, long nowNanos)
-    {
-        // Readers renew three times within their time to live.
-        SessionListResult result =
-            new() { MayLackReaders = nowNanos - facts.Began.Nanos < facts.Options.OwnerTtlNanos / 2 };
-        foreach (ImageInfo image in Map.Images)
-        {
-            if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (!image.HasWriters || !image.IsNamed || !view.Sees(image.Pool, image.Id)) { continue; }
-            result.Sessions.AddRange(image.ListWriters().Select(one => new SessionStatus
-            {
-                Image = image.Id.Value,
-                ImageName = image.Name,
-                PoolName = Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "",
-                Generation = one.Generation,
-                Instance = one.Instance,
-                Description = one.Description,
-                AcquiredMs = one.AcquiredMs,
-                RenewedMsAgo =
-                    facts.ImageUsers.RenewedAgoNanos(image.Id, one.Generation, nowNanos) / Units.NanosPerMilli,
-                Alive = facts.ImageUsers.IsAlive(image, one.Generation, nowNanos),
-            }));
-        }
-        foreach (ImageReader reader in facts.ImageUsers.Readers(nowNanos))
-        {
-            bool isShown = Map.TryGetImage(reader.Image, out ImageInfo? image) && image.State is ImageState.Ready
-                && view.Sees(image.Pool, image.Id);
-            if (!isShown) { continue; }
-            result.Sessions.Add(new SessionStatus
-            {
-                Image = image!.Id.Value,
-                ImageName = Map.Snapshots.Find(image.Id, reader.Snapshot) is { } snapshot
-                    ? $"{image.Name}@{snapshot.Name}" : image.Name,
-                PoolName = Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool.Name : "",
-                Instance = UuidBytes.ToBytes(reader.Instance),
-                Description = reader.Description,
-                RenewedMsAgo = Math.Max(0, nowNanos - reader.HeardNanos) / Units.NanosPerMilli,
-                Alive = true,
-                Reader = true,
-            });
-        }
-        return result;
-    }
-
     /// <summary>Sets the metrics of recovery, and counts the PGs by their health.</summary>
     public async ReactorTask CountRecoveryAsync(MonCounters counters, long nowNanos)
     {

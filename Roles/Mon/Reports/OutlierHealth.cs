@@ -114,7 +114,7 @@ internal sealed class OutlierHealth(MonFacts facts, MonUpkeep upkeep, PgConditio
         foreach (ImageLoads.Entry client in facts.ImageLoads.All)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            if (client.Load.CutOff.Count == 0 || !facts.ImageLoads.IsFresh(client, nowNanos)
+            if (!client.IsCutOff || !facts.ImageLoads.IsFresh(client, nowNanos)
                 || !Map.TryGetImage(client.Image, out ImageInfo? image)
                 || (client.Generation != 0 && image.FindWriter(client.Generation) is null))
             {

@@ -16,6 +16,10 @@ internal sealed class RoomChecks(MonFacts facts, PgPlanner planner)
     /// reports.</summary>
     internal const long ForecastNanos = 2 * Units.NanosPerSecond;
 
+    /// <summary>Each such number of PGs lets it hold for that time, whatever changes. Commands wait for a new one.
+    /// </summary>
+    private const int ManyPgs = 512;
+
     private readonly RoomForecast _forecast = new(facts);
     private List<string> _losses = [];
     private (ulong Epoch, long Nanos) _made = (0, long.MinValue);
@@ -39,6 +43,7 @@ internal sealed class RoomChecks(MonFacts facts, PgPlanner planner)
     {
         if (_made.Nanos < facts.SinceNanos) { _losses = []; }
         else if (_made.Epoch == facts.Map.Epoch.Value && nowNanos - _made.Nanos < ForecastNanos) { return _losses; }
+        else if (nowNanos - _made.Nanos < facts.Map.PgCount / ManyPgs * ForecastNanos) { return _losses; }
         if (!_forecast.IsPossible) { return _losses; }
         _losses = (await _forecast.FindLossesAsync()).ConvertAll(host => $"host {host}");
         _made = (facts.Map.Epoch.Value, nowNanos);

@@ -100,7 +100,13 @@ internal static class MonLimits
     public const long CatchUpNanos = 10 * Units.NanosPerSecond;
 
     /// <summary>Maximum number of readers of images that are remembered.</summary>
-    public const int Readers = 4096;
+    public const int Readers = 65_536;
+
+    /// <summary>Owners and readers after which a page of their list takes no further image.</summary>
+    public const int SessionsListed = 4096;
+
+    /// <summary>Images from which commands do not fetch the whole map for a hint.</summary>
+    public const int ManyImages = 10_000;
 
     /// <summary>Maximum number of front ends and other clients whose versions are remembered.</summary>
     public const int ClientsListed = 4096;

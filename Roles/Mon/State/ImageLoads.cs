@@ -17,16 +17,15 @@ internal sealed class ImageLoads(long ttlNanos)
     private const ulong Owner = 0;
 
     /// <summary>Writers that share an image are told apart by their generations; all others have 0 there.</summary>
-    private readonly SortedDictionary<(ulong Image, ulong Source, ulong Writer), Entry> _entries = [];
+    private readonly SortedTable<(ulong Image, ulong Source, ulong Writer), Entry> _entries = new();
 
     /// <summary>The same entries. A renewal finds its own here several times as fast.</summary>
     private readonly Dictionary<(ulong Image, ulong Source, ulong Writer), Entry> _index = []; // its order never counts
     private readonly TenantSeats<(ulong, ulong)> _readers = new(MonLimits.Readers);
     private long _nextSweepNanos;
 
-    /// <summary>All entries by image, the owner's first. Some may be too old: see <see cref="IsFresh"/>. It is a copy,
-    /// since renewals arrive between the steps of a decision.</summary>
-    public IEnumerable<Entry> All => [.. _entries.Values];
+    /// <summary>All entries by image, the owner's first. Some may be too old: see <see cref="IsFresh"/>.</summary>
+    public IEnumerable<Entry> All => _entries;
 
     public bool IsFresh(Entry entry, long nowNanos) => nowNanos - entry.HeardNanos < ttlNanos;
 
@@ -55,11 +54,11 @@ internal sealed class ImageLoads(long ttlNanos)
         if (isReader && (renewal.Closed || !_readers.TryTake((renewal.Image, load.Source), part))) { return; }
         Entry entry = new(new ImageId(renewal.Image), renewal.Generation, isReader ? renewal.Description : "");
         entry.Take(load, nowNanos);
-        _entries[key] = _index[key] = entry;
+        _entries.Set(key, _index[key] = entry);
     }
 
     /// <summary>Returns the figures of one of several writers.</summary>
-    public Entry? Find(ImageId image, ulong generation) => _entries.GetValueOrDefault((image.Value, Owner, generation));
+    public Entry? Find(ImageId image, ulong generation) => _index.GetValueOrDefault((image.Value, Owner, generation));
 
     private void Remove((ulong Image, ulong Source, ulong Writer) key)
     {
@@ -87,6 +86,9 @@ internal sealed class ImageLoads(long ttlNanos)
 
         public long HeardNanos { get; private set; }
 
+        /// <summary>True if the client does not reach some OSDs.</summary>
+        public bool IsCutOff { get; private set; }
+
         /// <summary>The part of the image's limits that a writer got for these figures.</summary>
         public float Share { get; set; }
 
@@ -95,7 +97,7 @@ internal sealed class ImageLoads(long ttlNanos)
         public void Take(IoLoad told, long nowNanos)
         {
             Loads.CopyChecked(told, Load);
-            HeardNanos = nowNanos;
+            (HeardNanos, IsCutOff) = (nowNanos, Load.CutOff.Count > 0);
         }
     }
 }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
@@ -19,10 +20,10 @@ internal sealed class ImageUsers(long ttlNanos)
     /// <summary>Images that may have a writer that only OSDs hear.</summary>
     private readonly SortedSet<ulong> _heardByOsds = [];
 
-    private readonly SortedDictionary<(ulong Image, Guid Instance, ulong Snapshot), ImageReader> _readers = [];
+    private readonly SortedTable<(ulong Image, Guid Instance, ulong Snapshot), ImageReader> _readers = new();
     private readonly TenantSeats<(ulong, Guid, ulong)> _seats = new(MonLimits.Readers);
     private long _sinceNanos;
-    private long _sweptNanos;
+    private long _nextSweepNanos;
 
     /// <inheritdoc cref="MonFacts.Reset"/>
     public void Reset(long nowNanos)
@@ -113,8 +114,14 @@ internal sealed class ImageUsers(long ttlNanos)
     private long SilenceOf(ImageInfo image, long nowNanos) => !image.HasWriters ? ttlNanos
         : image.ListWriters().Min(one => RenewedAgoNanos(image.Id, one.Generation, nowNanos));
 
-    private Heard Find(ImageId image, ulong generation) =>
-        _renewed.GetValueOrDefault(image.Value)?.Find(one => one.Generation == generation) ?? default;
+    private Heard Find(ImageId image, ulong generation)
+    {
+        foreach (Heard one in CollectionsMarshal.AsSpan(_renewed.GetValueOrDefault(image.Value)))
+        {
+            if (one.Generation == generation) { return one; }
+        }
+        return default;
+    }
 
     private void Note(ImageInfo image, Heard heard)
     {
@@ -138,37 +145,39 @@ internal sealed class ImageUsers(long ttlNanos)
     /// <returns>False if there are too many readers.</returns>
     public bool TryNoteReader(ImageReader reader, TenantPart part)
     {
-        (ImageId image, Guid instance, _, long nowNanos, ulong snapshot, _, _) = reader;
-        (ulong, Guid, ulong) key = (image.Value, instance, snapshot);
-        if (!_seats.TryTake(key, part))
-        {
-            ForgetReaders(nowNanos);
-            if (!_seats.TryTake(key, part)) { return false; }
-        }
-        _readers[key] = reader;
+        Sweep(reader.HeardNanos);
+        (ulong, Guid, ulong) key = (reader.Image.Value, reader.Instance, reader.Snapshot);
+        if (!_seats.TryTake(key, part)) { return false; }
+        _readers.Set(key, reader);
         return true;
     }
 
     public void ForgetReader(ImageId image, Guid instance, ulong snapshot) => Remove((image.Value, instance, snapshot));
 
-    /// <summary>Returns the readers that were heard within their time to live, by image. It is a copy, since
-    /// renewals arrive between the steps of a decision.</summary>
-    public IReadOnlyCollection<ImageReader> Readers(long nowNanos)
+    /// <summary>Returns the readers that were heard within their time to live, by image.</summary>
+    public IEnumerable<ImageReader> Readers(long nowNanos) => Living(_readers, nowNanos);
+
+    /// <summary>Returns those of an image, and of its snapshots.</summary>
+    public IEnumerable<ImageReader> ReadersOf(ImageId image, long nowNanos) => _readers.Count == 0 ? []
+        : Living(_readers.From((image.Value, Guid.Empty, 0)).TakeWhile(one => one.Image == image), nowNanos);
+
+    private IEnumerable<ImageReader> Living(IEnumerable<ImageReader> readers, long nowNanos)
     {
-        ForgetReaders(nowNanos);
-        return [.. _readers.Values];
+        Sweep(nowNanos);
+        return readers.Where(one => IsAlive(one, nowNanos));
     }
 
-    private void ForgetReaders(long nowNanos)
+    private bool IsAlive(ImageReader reader, long nowNanos) =>
+        nowNanos - Math.Max(reader.HeardNanos, _sinceNanos) < ttlNanos;
+
+    private void Sweep(long nowNanos)
     {
-        if (nowNanos == _sweptNanos) { return; }
-        _sweptNanos = nowNanos;
-        List<(ulong, Guid, ulong)>? gone = null;
-        foreach (((ulong, Guid, ulong) key, ImageReader reader) in _readers)
+        if (nowNanos < _nextSweepNanos) { return; }
+        _nextSweepNanos = nowNanos + (ttlNanos / 10);
+        foreach (ImageReader reader in _readers)
         {
-            if (nowNanos - Math.Max(reader.HeardNanos, _sinceNanos) >= ttlNanos) { (gone ??= []).Add(key); }
+            if (!IsAlive(reader, nowNanos)) { ForgetReader(reader.Image, reader.Instance, reader.Snapshot); }
         }
-        foreach ((ulong, Guid, ulong) key in gone ?? []) { Remove(key); }
     }
 
     private void Remove((ulong, Guid, ulong) key)

@@ -21,7 +21,7 @@ internal sealed class MonStore
     private int _historyKeys;
     private ulong _historyFrom;
 
-    /// <summary>The keys that one revision changed.</summary>
+    /// <summary>The keys that one revision changed, but for outcomes, which nobody watches.</summary>
     /// <param name="Before">For records that concern images, where these may differ since: the images before the
     /// change.</param>
     private readonly record struct Step(ulong Revision, string[] Keys, Dictionary<string, ImageOf[]>? Before);
@@ -42,6 +42,8 @@ internal sealed class MonStore
     public MonChanges? Earlier { get; set; }
 
     public PoolLedger Ledger { get; private set; } = new();
+
+    public MappedImages Mapped { get; private set; } = new();
 
     public BackupTable Backups { get; private set; } = new();
 
@@ -114,7 +116,9 @@ internal sealed class MonStore
     /// <returns>False if this version cannot read the record; nothing was changed.</returns>
     public bool TryLoad(string key, StoreValue value)
     {
+        ImageInfo? before = ImageAt(key);
         if (IsOfMap(key) && !Map.TryPut(key, value.Bytes, new Epoch(value.Revision))) { return false; }
+        Mapped.Replace(before, ImageAt(key));
         if (!Backups.TryPut(key, value.Bytes)) { return false; }
         if (_values.TryGetValue(key, out StoreValue old)) { Forget(key, old); }
         Ledger.Count(key, value.Bytes, 1);
@@ -160,7 +164,7 @@ internal sealed class MonStore
         _outcomes.Clear();
         _history.Clear();
         _historyKeys = 0;
-        (Map, Ledger, Backups) = (new ClusterMap(), new PoolLedger(), new BackupTable());
+        (Map, Ledger, Backups, Mapped) = (new ClusterMap(), new PoolLedger(), new BackupTable(), new MappedImages());
         Revision = 0;
     }
 
@@ -198,10 +202,14 @@ internal sealed class MonStore
     private void Remove(string key)
     {
         if (!_values.Remove(key, out StoreValue old)) { return; }
+        Mapped.Replace(ImageAt(key), null);
         if (IsOfMap(key)) { Map.Remove(key, new Epoch(Revision)); }
         Backups.Remove(key);
         Forget(key, old);
     }
+
+    private ImageInfo? ImageAt(string key) =>
+        MapKeys.TryParseImage(key, out ImageId id) && Map.TryGetImage(id, out ImageInfo? image) ? image : null;
 
     private void Forget(string key, StoreValue old)
     {
@@ -223,6 +231,7 @@ internal sealed class MonStore
 
     private void Remember(string[] keys, Dictionary<string, ImageOf[]>? before)
     {
+        keys = Array.FindAll(keys, static key => !key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal));
         _history.Enqueue(new Step(Revision, keys, before));
         _historyKeys += keys.Length;
         while (_history.Count > MonLimits.HistoryRevisions

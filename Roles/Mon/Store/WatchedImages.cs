@@ -9,12 +9,13 @@ namespace Fastblock.Roles.Mon.Store;
 /// <summary>The images of a narrow watch (docs/design/monitors.md, "Narrow watches").
 /// <para>Invariants: a request for more images is answered after their records are sent. An image that the watcher
 /// may not see is treated like one that does not exist.</para></summary>
-internal sealed class WatchedImages(MonStore store, ControlSession session, IEnumerable<ulong> first)
+internal sealed class WatchedImages(MonStore store, ControlSession session, WatchRequest first)
 {
     /// <summary>Longest time for which a watcher misses an epoch that has changed none of its records.</summary>
     private const long EpochNanos = Units.NanosPerSecond;
 
-    private readonly HashSet<ulong> _ids = [.. first]; // its order never counts
+    private readonly HashSet<ulong> _ids = [.. first.Images]; // its order never counts
+    private readonly string _machine = first.Machine.Length <= ClusterLimits.MaxTextChars ? first.Machine : "";
 
     /// <summary>At most <see cref="RpcLimits.MaxOutstanding"/>.</summary>
     private readonly List<(ulong Id, WatchRequest Request)> _unanswered = [];
@@ -55,7 +56,15 @@ internal sealed class WatchedImages(MonStore store, ControlSession session, IEnu
             || nowNanos - _sent.Nanos >= EpochNanos;
         if (revision == store.Revision && !isDue) { return null; }
         ChangeGroups? changes = maps.NeedsWhole(revision, scope) ? null : maps.GroupsSince(revision);
-        SortedSet<ulong> due = changes is null || _sent.Revision == 0 ? [.. _ids] : changes.ImagesAmong(_ids);
+        SortedSet<ulong> due = DueAmong(_ids);
+        if (store.Mapped.Of(_machine) is { } mapped)
+        {
+            foreach (ulong image in DueAmong(mapped))
+            {
+                if (!scope.Shows(store.Map, MapKeys.Image(new ImageId(image)))) { continue; }
+                if (_ids.Count < ClusterLimits.MaxWatchedImages && _ids.Add(image)) { _ = due.Add(image); }
+            }
+        }
         if (!isDue && due.Count == 0 && changes is { SharedKeys.Count: 0 }) { return null; }
         for (_covered = 0; _covered < _unanswered.Count; _covered++)
         {
@@ -68,6 +77,9 @@ internal sealed class WatchedImages(MonStore store, ControlSession session, IEnu
             }
         }
         return maps.NarrowChange(changes, scope, TakeRecords(due, scope));
+
+        SortedSet<ulong> DueAmong(HashSet<ulong> images) =>
+            changes is null || _sent.Revision == 0 ? [.. images] : changes.ImagesAmong(images);
     }
 
     public void OnSent(ulong revision, long nowNanos)

@@ -29,7 +29,7 @@ internal sealed class HostCalls(ClusterSession session, MapServeOptions options,
     /// <summary>Describes an image or a snapshot by its name.</summary>
     public async ReactorTask<DeviceEntry> FindAsync(ImageSpec spec)
     {
-        ClusterMap map = await session.MapAsync(CallNanos);
+        ClusterMap map = await session.MapOfAsync(spec, CallNanos);
         if (!map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? image))
         {
             throw map.TryGetPool(spec.Pool, out _) ? Missing($"image '{spec.Live}'", spec.Pool, ErrorCode.NoImage)
@@ -41,8 +41,9 @@ internal sealed class HostCalls(ClusterSession session, MapServeOptions options,
     /// <summary>Describes the volume of an old entry, whatever its name is now.</summary>
     public async ReactorTask<DeviceEntry> FindAsync(DeviceEntry old)
     {
-        ClusterMap map = await session.MapAsync(CallNanos);
+        ClusterMap map = await session.MapOfAsync(image: null, CallNanos);
         RequireCluster(old.Cluster.ToString(), map.Cluster?.Uuid);
+        await session.WatchAsync(old.Volume.Image, CallNanos);
         if (!map.TryGetImage(old.Volume.Image, out ImageInfo? image) || !image.IsNamed)
         {
             throw Missing($"image with id {old.Volume.Image.Value}", "POOL", ErrorCode.NoImage);

@@ -168,7 +168,7 @@ internal static class MapCommand
         if (!NamesCluster(parsed) && parsed.GetValue(CommonOptions.ImageKey) is null) { return request; }
         _ = ClusterSession.Run(parsed, async session =>
         {
-            ClusterMap map = await session.MapAsync();
+            ClusterMap map = await session.MapOfAsync(spec);
             request = request with { Cluster = map.Cluster?.Uuid.ToString() };
             if (session.Config.Client.IsImageKeyGiven && map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? image))
             {

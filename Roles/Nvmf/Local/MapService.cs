@@ -56,6 +56,7 @@ internal sealed class MapService : IMapListener
     {
         ClusterSession session = process.Session;
         MapService? service = null;
+        session.Mon.Machine = options.Machine;
         (session.Reactor.Strategy, session.WhenFull) = (options.Settings.Poll, FullPolicy.Wait);
         (session.ImageKeys.ServesManyImages, session.ImageKeys.PatienceNanos) = (true, KeyAttempt.HungNanos);
         process.Start(session.Config.Map.MetricsKeys,
@@ -80,7 +81,7 @@ internal sealed class MapService : IMapListener
 
     void IMapListener.OnMapChanged(ClusterMap map, MapDelta delta)
     {
-        HashSet<ImageId> changed = [.. delta.Full ? map.Images.Select(image => image.Id) : delta.Images];
+        HashSet<ImageId> changed = [.. delta.Full ? map.ImageIds.Select(id => new ImageId(id)) : delta.Images];
         _mapper.Strays.UnionWith(changed.Select(id => new NamespaceInfo(1, id))
             .Where(volume => _calls.OwnAttachment(volume) is not null));
         bool hasGrown = false;

@@ -50,6 +50,7 @@ internal sealed class NvmfService
     private async ReactorTask<ExitCode> RunAsync()
     {
         Log log = _process.Log;
+        _session.Mon.Widen();
         _session.Reactor.Strategy = _options.Poll;
         _process.OnEnding = () => _registration?.GiveUp();
         _process.Start(_session.Config.Nvmf.MetricsKeys, Health);

@@ -180,7 +180,7 @@ internal static class OsdMkfsCommand
     private static async ReactorTask<Guid> RefuseTooSmallAsync(ClusterSession session, long sizeBytes, int shards,
         string path)
     {
-        ClusterMap map = await session.MapAsync();
+        ClusterMap map = await session.LayoutAsync();
         FormatOptions planned = new()
         {
             Cluster = map.Cluster!.Uuid,

@@ -83,7 +83,8 @@ internal sealed partial class PgImages
         }
         foreach (ImageInfo image in _shard.UnfreedImages)
         {
-            if (image.State == ImageState.Purging || !Meets(image) || !IsCut(image)) { continue; }
+            if (image.State == ImageState.Purging) { continue; }
+            if (!(Meets(image) ? IsCut(image) : Sabotage.Is(SabotageKind.ForeignReportsCut))) { continue; }
             stat.CutImages.Add(new ImageCutStat { Image = image.Id.Value, SizeGeneration = image.SizeGeneration });
         }
     }

@@ -150,7 +150,11 @@ internal abstract class PgShard
         }
         if (IsOutside(pg, in request) || (pg.Splits.Depth > 0 && !link.KnowsSplits))
         {
-            pg.Answer(link, request.Tag, DataStatus.WrongPg, default);
+            if (request.Op is DataOp.OpenSession && link.KnowsSplits && Sabotage.Is(SabotageKind.ForeignOpenAgreed))
+            {
+                link.Answer(new DataReply { Tag = request.Tag, Pg = request.Pg, Epoch = Map.Epoch });
+            }
+            else { pg.Answer(link, request.Tag, DataStatus.WrongPg, default); }
             return;
         }
         if (pg.Info is not null && request.Epoch < pg.Info.Changed && (request.Flags & DataFlags.OldMap) == 0)

@@ -15,6 +15,9 @@ namespace Fastblock.Roles.Osd.Shard;
 /// and from time to time all.</summary>
 internal sealed partial class OsdShard
 {
+    /// <summary>The figures of the newest report. Any thread may read them.</summary>
+    public ShardRecords LastRecords { get; private set; } = new();
+
     private readonly List<PgId> _removedPgs = [];
     private readonly SortedSet<(ulong Image, ulong Generation)> _ownerSigns = [];
     private long _nextFullReport;
@@ -130,7 +133,7 @@ internal sealed partial class OsdShard
             HasNoRoom = hasNoRoom,
             WritesOnce = Objects.WritesOnce,
             KeepsSums = Format.KeepsSums,
-            Records = RecordMeter.Measure(this, Replicas.Values, hasNoRoom),
+            Records = LastRecords = RecordMeter.Measure(this, Replicas.Values, hasNoRoom),
             Room = Space.Device,
             LargestImages = ImageRoom.CountOn(LedPgs),
             Position = Copies.Own.Now,

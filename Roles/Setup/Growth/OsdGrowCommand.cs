@@ -48,7 +48,7 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
         OsdGrowResult before = new();
         _ = ClusterSession.Run(cluster.Config(), json: false, cluster.Timeout, async session =>
         {
-            Find(await session.MapAsync());
+            Find(await session.LayoutAsync());
             before = _osd.Up ? await AskAsync(session, restart: false)
                 : throw new OperatorException(ExitCode.WrongState, $"osd grow: {_name} is down: start it first");
             return ExitCode.Ok;

@@ -91,7 +91,7 @@ internal sealed class OsdRemake(
             runner?.Stop(osd.Id.Value);
             WithDevice(async (session, device) =>
             {
-                ClusterMap map = await session.MapAsync();
+                ClusterMap map = await session.LayoutAsync();
                 DeviceLabel? label = (await LabelledDevice.ReadLabelAsync(device)).Label;
                 bool isBegun = await MkfsMark.ReadAsync(device, NodeKind.Osd) == osd.Device;
                 bool isWanted = map.TryGetOsd(osd.Id, out OsdInfo? now) && now.Boots == 0;

@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -34,6 +35,10 @@ internal sealed record HostLayout(string Root)
     public string MetricsToken => Path.Combine(Etc, "metrics.token");
     public string State => Path.Combine(Etc, "host.state");
     public string MonStore => Path.Combine(Lib, MonDevice.FileName);
+
+    /// <summary>Room for the most images, with labels, unless the file system is small.</summary>
+    public string NewMonStoreSize => new DriveInfo(Lib).AvailableFreeSpace >= 32 * Units.GiB ? "1G" : "256M";
+
 
     /// <summary>The store of a removed monitor, after a new one has replaced it.</summary>
     public string OldMonStore => $"{MonStore}.old";

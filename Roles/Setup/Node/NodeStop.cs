@@ -37,6 +37,7 @@ internal sealed class NodeStop(HostLayout files, string node, ClusterCalls clust
     private async ReactorTask<string?> WhyNotAsync(ClusterSession session, RestartTurn turn)
     {
         if (_servers.Running().Count == 0) { return null; } // a shutdown signals all processes
+        session.Mon.Widen();
         ClusterMap map = await cluster.MapAsync(session);
         OkToStopRequest request = new();
         foreach (OsdInfo osd in map.Osds.FindAll(one => one.Host == node)) { request.Osds.Add(osd.Id.Value); }

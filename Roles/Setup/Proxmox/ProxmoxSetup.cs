@@ -97,7 +97,7 @@ internal sealed class ProxmoxSetup(SetupWishes wishes, PveCluster pve, Founding 
 
     private void AddStorage(ClusterCalls cluster, PveStorage storage)
     {
-        ClusterMap map = cluster.Map();
+        ClusterMap map = cluster.Read(session => session.MapAsync());
         if (pve.Storages().Contains(storage)) { return; }
         string[] add = ["pvesm", "add", storage.Type, storage.Name, "--pool", storage.Pool,
             "--content", "images,rootdir"];

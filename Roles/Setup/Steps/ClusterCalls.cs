@@ -87,16 +87,19 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
         return reply;
     }
 
-    /// <summary>Returns the map as it is now.</summary>
-    public ClusterMap Map()
+    /// <summary>Returns the monitors, OSDs, pools and PGs as they are now.</summary>
+    public ClusterMap Map() => Read(session => session.LayoutAsync());
+
+    /// <summary>Returns what a session of its own finds.</summary>
+    public T Read<T>(Func<ClusterSession, ReactorTask<T>> read) where T : class
     {
-        ClusterMap map = new();
+        T? found = null;
         _ = ClusterSession.Run(Config(), json: false, Timeout, async session =>
         {
-            map = await session.MapAsync();
+            found = await read(session);
             return ExitCode.Ok;
         });
-        return map;
+        return found!;
     }
 
     /// <summary>Waits for a condition, and says why while it takes long. Monitors that do not answer are waited for,
@@ -142,7 +145,7 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
     public async ReactorTask<ControlReply> AskAsync(ClusterSession session, ControlRequest request) =>
         MonCalls.Accepted(await TryAsync(session, request), Doing);
 
-    /// <summary>Returns the map as it is now, within a wait.</summary>
+    /// <summary>Returns the session's map as it is now, within a wait.</summary>
     public async ReactorTask<ClusterMap> MapAsync(ClusterSession session)
     {
         ControlReply reply = await AskAsync(session, new ControlRequest { ClusterFlags = new ClusterFlagsRequest() });

@@ -169,7 +169,7 @@ internal sealed class HostRemoval(ThisHost host)
                 return $"{osd.Name} is here, but counts for {other.Host}: 'fastblock osd move {osd.Id} --host {_name}'";
             }
         }
-        if (WhyInUse(map) is { } used) { return used; }
+        if (WhyInUse() is { } used) { return used; }
         // Later, the room would count data that have been copied already.
         if (State.Leaving.Length > 0) { return null; }
         ControlRequest usage = new() { Df = new DfRequest { LeavingHost = _name } };
@@ -177,10 +177,10 @@ internal sealed class HostRemoval(ThisHost host)
     }
 
     /// <returns>Null unless an image is open with this host's key, or by one of its front ends.</returns>
-    private string? WhyInUse(ClusterMap map)
+    private string? WhyInUse()
     {
-        SessionListResult sessions = Cluster.Ask(new ControlRequest { SessionList = new() }).SessionListResult;
-        foreach (SessionStatus session in sessions.Sessions)
+        ClusterMap map = Cluster.Read(asking => asking.MapAsync());
+        foreach (SessionStatus session in Cluster.Read(asking => asking.Images.RequireSessionsAsync()))
         {
             bool hasOurKey = !session.Reader && map.TryGetImage(new ImageId(session.Image), out ImageInfo? image)
                 && image.OwnerClient == HostClients.NameOf(_name);
@@ -303,7 +303,7 @@ internal sealed class HostRemoval(ThisHost host)
     private void RemoveServers()
     {
         // The data may have moved for hours.
-        if (WhyInUse(Cluster.Map()) is { } used) { throw Refusal(used); }
+        if (WhyInUse() is { } used) { throw Refusal(used); }
         host.Servers.Stop(Server.Worker);
         host.Servers.Stop(Server.Vhost);
         host.Servers.Stop(Server.Nvmf);

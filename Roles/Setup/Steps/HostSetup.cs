@@ -182,7 +182,7 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
             try
             {
                 host.Run("mon", "add", "--device", HostLayout.DraftOf(Files.MonStore), "--address", State.MonAddress,
-                    "--key", Files.HostKey);
+                    "--size", Files.NewMonStoreSize, "--key", Files.HostKey);
                 HostLayout.Complete(Files.MonStore);
             }
             catch (OperatorException) when (attempt < MonitorAttempts)

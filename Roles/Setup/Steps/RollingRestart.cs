@@ -213,6 +213,7 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         int gateways = 0;
         Cluster.Until($"the moment to stop {server.Name}", async session =>
         {
+            session.Mon.Widen(); // for the gateways
             ClusterMap map = await Cluster.MapAsync(session);
             uint? id = IdOf(server, map);
             boots = server.IsOsd && map.TryGetOsd(new OsdId(id!.Value), out OsdInfo? osd) ? osd.Boots : 0;

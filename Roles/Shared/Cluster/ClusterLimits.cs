@@ -103,7 +103,7 @@ internal static class ClusterLimits
     /// <summary>Longest text that a peer can have stored: hosts, racks, descriptions.</summary>
     public const int MaxTextChars = 128;
 
-    public const int MaxSubsystems = 256;
+    public const int MaxSubsystems = 2048;
 
     /// <summary>Maximum volumes of a subsystem, and the highest number of one.</summary>
     public const int MaxNamespaces = 1024;

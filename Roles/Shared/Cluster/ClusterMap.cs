@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -14,10 +15,12 @@ internal sealed class ClusterMap
 {
     private OrderedTable<uint, OsdInfo> _osds = new();
     private SortedDictionary<uint, PoolPgs> _pools = [];
-    private SortedDictionary<ulong, ImageInfo> _images = [];
+    private SortedTable<ulong, ImageInfo> _images = new();
     private SortedDictionary<ulong, ImageInfo> _freeing = [];
     private SortedDictionary<uint, long> _provisioned = [];
-    private Dictionary<(uint Pool, string Name), ImageInfo> _imagesByName = []; // looked up, never iterated
+
+    /// <summary>Null until an image is sought by its name, which OSDs never do. Never iterated.</summary>
+    private Dictionary<(uint Pool, string Name), ImageInfo>? _imagesByName;
     private int _pgCount;
 
     /// <summary>Revision of the newest change; 0 = empty.</summary>
@@ -47,12 +50,12 @@ internal sealed class ClusterMap
     public List<OsdInfo> Osds => _osds.Values;
 
     /// <summary>Images by ascending id, including those being purged.</summary>
-    public SortedDictionary<ulong, ImageInfo>.ValueCollection Images
+    public IReadOnlyCollection<ImageInfo> Images
     {
         get
         {
             Invariant.Require(!IsNarrow);
-            return _images.Values;
+            return _images;
         }
     }
 
@@ -61,7 +64,10 @@ internal sealed class ClusterMap
     public bool IsNarrow { get; set; }
 
     /// <summary>Ids of the images that this map has, also if it is narrow.</summary>
-    public IEnumerable<ulong> ImageIds => _images.Keys;
+    public IEnumerable<ulong> ImageIds => _images.Select(image => image.Id.Value);
+
+    /// <summary>Returns <see cref="Images"/> from an id on.</summary>
+    public IEnumerable<ImageInfo> ImagesFrom(ulong id) => _images.From(id);
 
     /// <summary>Images that were removed or cut and are not freed everywhere yet, by ascending id. There are few,
     /// however many images exist.</summary>
@@ -180,8 +186,15 @@ internal sealed class ClusterMap
         _images.TryGetValue(id.Value, out image);
 
     /// <summary>Finds an image by name, except for those being purged or in the trash.</summary>
-    public bool TryGetImage(PoolId pool, string name, [NotNullWhen(true)] out ImageInfo? image) =>
-        _imagesByName.TryGetValue((pool.Value, name), out image);
+    public bool TryGetImage(PoolId pool, string name, [NotNullWhen(true)] out ImageInfo? image)
+    {
+        if (_imagesByName is null)
+        {
+            _imagesByName = new(_images.Count);
+            foreach (ImageInfo one in _images) { AddName(one); }
+        }
+        return _imagesByName.TryGetValue((pool.Value, name), out image);
+    }
 
     /// <summary>Finds an image by pool and image name.</summary>
     public bool TryGetImage(string pool, string name, [NotNullWhen(true)] out ImageInfo? image)
@@ -305,7 +318,7 @@ internal sealed class ClusterMap
     /// <summary>Like <see cref="Follow"/>, but only for images.</summary>
     public void FollowImages(ClusterMap source, MapDelta delta)
     {
-        foreach (ImageId id in delta.Images) { Set(id, source._images.GetValueOrDefault(id.Value)); }
+        foreach (ImageId id in delta.Images) { Set(id, source._images.Find(id.Value)); }
     }
 
     /// <summary>Takes the contents of <paramref name="other"/>, which must no longer be used.</summary>
@@ -358,15 +371,20 @@ internal sealed class ClusterMap
             if (image is null) { _ = _images.Remove(id.Value); }
             if (old.IsFreeing) { _ = _freeing.Remove(id.Value); }
             (uint, string) name = (old.Pool.Value, old.Name);
-            if (_imagesByName.TryGetValue(name, out ImageInfo? named) && named.Id == id) { _imagesByName.Remove(name); }
+            if (_imagesByName?.GetValueOrDefault(name)?.Id == id) { _ = _imagesByName.Remove(name); }
         }
         Clones.Replace(old, image);
         Provision(old, -1);
         Provision(image, 1);
         if (image is null) { return; }
-        _images[id.Value] = image;
+        _images.Set(id.Value, image);
         if (image.IsFreeing) { _freeing[id.Value] = image; }
-        if (image.IsNamed) { _imagesByName[(image.Pool.Value, image.Name)] = image; }
+        AddName(image);
+    }
+
+    private void AddName(ImageInfo image)
+    {
+        if (image.IsNamed) { _imagesByName?[(image.Pool.Value, image.Name)] = image; }
     }
 
     private PoolPgs PoolOf(PoolId id)

@@ -253,6 +253,8 @@ internal sealed record ImageInfo
         new BanRecord { UntilMs = BannedUntilMillis, Host = BannedHost, Instance = UuidBytes.ToBytes(BannedInstance) },
     ], one => one.UntilMs > wallMillis);
 
+    public bool HasWriter(ulong generation) => Owned ? generation == OwnerGeneration : Writers.IndexOf(generation) >= 0;
+
     /// <summary>Finds the owner, or one of several writers.</summary>
     public WriterRecord? FindWriter(ulong generation) => Array.Find(ListWriters(), one => one.Generation == generation);
 

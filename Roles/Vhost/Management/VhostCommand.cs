@@ -66,11 +66,7 @@ internal static class VhostCommand
                 Reload = reload,
                 MetricsAddress = parsed.GetValue(metrics) ?? config.Vhost.MetricsAddress,
             };
-            return FrontEndProcess.Run(parsed, options, process =>
-            {
-                process.Session.Mon.Narrow();
-                return VhostService.RunAsync(process, options);
-            });
+            return FrontEndProcess.Run(parsed, options, process => VhostService.RunAsync(process, options));
         });
     }
 

@@ -318,7 +318,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     }
 
     // the image handles the new map first
-    void IRouteListener.OnRoutesChanged(bool imagesOnly) => Core.Reactor.Enqueue(this);
+    void IRouteListener.OnRoutesChanged(IReadOnlyList<PgId>? pgs) => Core.Reactor.Enqueue(this);
 
     void IRunnable.Run()
     {

@@ -48,6 +48,8 @@ public sealed class ScaleTests
         JsonElement figures = JsonElement.Parse(Shell.Fastblock("bench", "scale", "--osds", "50", "--clients", "100",
             "--images", "20000", "--pgs", "1024", "--time", "1", "--json").Ok().Output);
 
+        Assert.Equal(0, figures.GetProperty("watches_ended").GetDouble());
+
         // The records of all 10,000 opens have 2 MiB.
         Assert.InRange(figures.GetProperty("client_map_kib").GetDouble(), 10, 500);
     }

@@ -168,6 +168,8 @@ internal static class FixedSeeds
     public static SimResult? FindBug(string name, SabotageKind kind, ulong first, ulong last, ulong step = 1) =>
         SimRunner.FindBug(name, kind, first, last, Scenarios[name].Create, seed => Run(name, seed), step);
 
+    public static Scenario Create(string name, SimWorld world) => Scenarios[name].Create(world);
+
     /// <summary>Runs a seed, whether that was done before or not.</summary>
     public static SimResult RunAnew(string name, ulong seed, SimOptions options) =>
         SimRunner.Run(name, seed, Scenarios[name].Create,

@@ -20,7 +20,7 @@ internal class FailoverScenario(SimWorld world, int mons = 3, int osds = 2)
     private long _longestNanos;
     private string _story = "";
 
-    private enum Failure { Stop, Kill, PowerCut, WithMonitor, Isolation, OneWay, Link, Hang, Emptied, OldCopy }
+    protected enum Failure { Stop, Kill, PowerCut, WithMonitor, Isolation, OneWay, Link, Hang, Emptied, OldCopy }
 
     protected ClusterMap? Map => LeadingMon?.Server!.Store.Map;
 
@@ -82,7 +82,7 @@ internal class FailoverScenario(SimWorld world, int mons = 3, int osds = 2)
         World.RunFor(2 * Units.NanosPerSecond);
     }
 
-    private void Survive(Failure failure, OsdNode victim)
+    protected void Survive(Failure failure, OsdNode victim)
     {
         byte[]?[]? copy = failure is Failure.OldCopy ? victim.Disk.Copy() : null;
         if (copy is not null) { Work(); }

@@ -3,6 +3,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -111,6 +112,29 @@ public sealed class NarrowWatchTests : IDisposable
     }
 
     [Fact]
+    public void A_map_service_gets_the_visible_images_that_its_machine_has_attached()
+    {
+        void Attach(string image, string machine)
+        {
+            ulong id = Create(image).ImageCreateResult.Id;
+            Change(new() { ImageAttach = new() { Image = id, Host = machine, Machine = machine } });
+        }
+        OsdHeartbeatRequest beat = new() { WritesOnce = true, Features = (ulong)AnnouncedFeatures.OfOsd };
+        beat.DeviceUuid = MonWorld.BootOf(0).DeviceUuid;
+        beat.Boots = _world.Ask(new() { OsdBoot = MonWorld.BootOf(0) }).OsdBootResult.Boots;
+        Change(new() { OsdHeartbeat = beat });
+        Attach("c", "here");
+        Attach("d", "there");
+        Use(_world.NewClient("map", keys: null), machine: "here");
+        Attach("e", "here");
+        Attach("f", "there");
+        Assert.Equal("ce", Names);
+        AuthGrantName right = new() { Level = AuthLevel.Read, Pool = "vol", Image = "e" };
+        Use(MonKeysTests.NewClient(_world, "vm", 0, right), machine: "here");
+        Assert.Equal("e", Names);
+    }
+
+    [Fact]
     public void A_key_gets_no_image_beyond_its_rights()
     {
         static AuthGrantName Read(string image) => new() { Level = AuthLevel.Read, Pool = "vol", Image = image };
@@ -125,9 +149,10 @@ public sealed class NarrowWatchTests : IDisposable
         Assert.Equal("b", Names);
     }
 
-    private void Use((SimSeat, MonClient) client)
+    private void Use((SimSeat, MonClient) client, string machine = "")
     {
         (_seat, _client) = client;
+        _client.Machine = machine;
         _client.Narrow();
         CatchUp();
     }

@@ -20,10 +20,35 @@ public sealed class ScaleSeedTests
     public void Many_clients_open_together(ulong seed) => FixedSeeds.Check("crowd", seed);
 
     [Theory]
+    [InlineData("snapshots")]
+    [InlineData("clones")]
+    [InlineData("backups")]
+    [InlineData("sites")]
+    [InlineData("pairs")]
+    [InlineData("splits")]
+    [InlineData("writers")]
+    [InlineData("oldmonitor")]
+    public void Banded_and_wide_images_work_side_by_side(string scenario)
+    {
+        List<uint> spreads = [];
+        for (ulong seed = 1; !spreads.Contains(0) || spreads.TrueForAll(one => one == 0); seed++)
+        {
+            Assert.InRange(seed, 1UL, 20UL);
+            Assert.Null(SimRunner.Run($"{scenario} with bands", seed, world =>
+            {
+                (world.HasBands, spreads) = (true, world.Spreads);
+                return FixedSeeds.Create(scenario, world);
+            }, new SimOptions()).Failure);
+        }
+    }
+
+    [Theory]
     [InlineData("bands", SabotageKind.ForeignSessionsKept, "foreign session")]
     [InlineData("bands", SabotageKind.ChildMissesSession, ".")]
     [InlineData("bands", SabotageKind.MoveResetsWindow, ".")]
     [InlineData("bands", SabotageKind.FreeingSkipsChild, ".")]
+    [InlineData("bands", SabotageKind.ForeignOpenAgreed, ".")]
+    [InlineData("bands", SabotageKind.SessionsDroppedBeforeFork, ".")]
     [InlineData("crowd", SabotageKind.BatchRepeatsImage, "two owners")]
     public void A_defect_is_noticed(string scenario, object kind, string complaint) =>
         Assert.Matches(complaint, FixedSeeds.FindBug(scenario, (SabotageKind)kind, 1, 13)?.Failure);

@@ -50,6 +50,9 @@ internal sealed class SimWorld : IDisposable
     /// <summary>True if most images have bands, and most clients narrow watches.</summary>
     public bool HasBands { get; set; }
 
+    /// <summary>The spreads that were drawn for new images; 0 = wide.</summary>
+    public List<uint> Spreads { get; } = [];
+
     /// <summary>Returns the keys of processes on a host; null = no process has any, unless it makes its own.</summary>
     public Func<SimHost, IKeyRing?>? KeysOf { get; set; }
 

@@ -158,7 +158,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     public void NotifyMapChanged()
     {
-        foreach (IRouteListener listener in _listeners.ToArray()) { listener.OnRoutesChanged(imagesOnly: false); }
+        foreach (IRouteListener listener in _listeners.ToArray()) { listener.OnRoutesChanged(pgs: null); }
     }
 
     /// <summary>A new map in which one OSD holds nothing.</summary>

@@ -290,6 +290,26 @@ public sealed class MonImageTests
     }
 
     [Fact]
+    public void Sessions_are_listed_for_one_image_or_in_pages()
+    {
+        foreach (string name in (string[])["a", "b", "c"])
+        {
+            _ = _mon.Acquire(_mon.CreateImage(name).ImageCreateResult.Id, ClientA);
+        }
+        for (int i = 2; i < MonLimits.SessionsListed; i++) { _ = Read(MonFixture.Device((uint)i)); }
+        Assert.Equal((1, 0UL), List(image: 2, from: 1));
+        Assert.Equal((MonLimits.SessionsListed, 3UL), List(image: 0, from: 1));
+        Assert.Equal((1, 0UL), List(image: 0, from: 3));
+        Assert.Equal((MonLimits.SessionsListed + 1, 0UL), List(image: 0, from: 0));
+
+        (int, ulong) List(ulong image, ulong from)
+        {
+            ControlReply reply = _mon.Do(new() { SessionList = new() { Image = image, From = from } });
+            return (reply.SessionListResult.Sessions.Count, reply.SessionListResult.Next);
+        }
+    }
+
+    [Fact]
     public void Readers_beyond_the_limit_are_not_remembered_before_others_have_gone()
     {
         _mon.CreateImage();

@@ -110,7 +110,7 @@ internal sealed class CopyRun
     /// <summary>Throws if a recovery since the start may have changed data that was read or written.</summary>
     public async ReactorTask RequireNoRecoveryAsync()
     {
-        ClusterMap map = await Step().MapAsync();
+        ClusterMap map = await Step().LayoutAsync();
         foreach (string name in _images.All.SelectMany(PoolsOf))
         {
             if (!map.TryGetPool(name, out PoolInfo? pool) || pool.RecoveredAt == RecoveredAt(name)) { continue; }
@@ -121,9 +121,9 @@ internal sealed class CopyRun
     /// <param name="right">The option of 'auth rights' that a missing image may need.</param>
     public async ReactorTask<ImageInfo> FindAsync(ImageSpec spec, string right = "--read")
     {
-        ClusterMap map = await Step().MapAsync();
+        _ = await Step().LayoutAsync();
         await GroupNames.RefuseAsImageAsync(_session, spec);
-        return ImageShowCommands.Find(_session, map, spec.Live, right).Image;
+        return (await ImageShowCommands.FindAsync(_session, spec.Live, right)).Image;
     }
 
     /// <returns>Null if the image has no such snapshot.</returns>
@@ -203,7 +203,7 @@ internal sealed class CopyRun
         OnTick();
         try
         {
-            ClusterMap map = await _session.MapAsync();
+            ClusterMap map = await _session.LayoutAsync();
             foreach (PoolInfo pool in map.Pools) { _recoveredAt[pool.Name] = pool.RecoveredAt; }
             return await body(this);
         }

@@ -37,7 +37,8 @@ internal static class NewImage
     /// <returns>Null if the name is free.</returns>
     public static async ReactorTask<ImageInfo?> FindUnfinishedAsync(CopyRun run, ImageSpec spec, UnfinishedKind kind)
     {
-        if (!(await run.Step().MapAsync()).TryGetImage(spec.Pool, spec.Image, out ImageInfo? info)) { return null; }
+        ClusterMap map = await run.Step().MapOfAsync(spec);
+        if (!map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? info)) { return null; }
         if (info.Unfinished?.Kind != kind) { throw Exists(spec); }
         bool isEncrypted = info.Encryption is not null;
         return isEncrypted == run.Parsed.GetValue(CopyOptions.Encrypt) ? info

@@ -66,7 +66,7 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
     public async ReactorTask RequireStillAsync()
     {
         if (snapshot is not null) { return; }
-        ClusterMap map = await run.Step().MapAsync();
+        ClusterMap map = await run.Step().LayoutAsync();
         if (!map.TryGetImage(before.Id, out ImageInfo? now) || now.State == ImageState.Purging || now.IsRetired)
         {
             throw new OperatorException(ExitCode.NotFound, $"image '{image.Spec}' was removed");

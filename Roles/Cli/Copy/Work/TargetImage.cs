@@ -31,7 +31,7 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     public static async ReactorTask<TargetImage> OwnAsync(CopyRun run, ImageSpec spec, ImageId id, IImageKeys? keys)
     {
         CopyImage image = await run.OpenAsync(spec, id, ImageOpenMode.Write, keys);
-        _ = await run.Step().MapAsync(); // the mark must be the last one of the previous owner
+        _ = await run.Step().LayoutAsync(); // the mark must be the last one of the previous owner
         return new TargetImage(run, image, keys);
     }
 
@@ -122,7 +122,7 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
         {
             ImageResize = new() { Pool = Spec.Pool, Name = Spec.Image, SizeBytes = bytes, AllowShrink = true },
         }, $"image '{Spec}' was not resized");
-        _ = await run.Step().MapAsync();
+        _ = await run.Step().LayoutAsync();
         if (bytes != image.SizeBytes) { throw Changed(); }
 
         OperatorException Changed() => new(ExitCode.WrongState, $"another command has changed image '{Spec}'");

@@ -215,12 +215,11 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     void IMapListener.OnMapChanged(ClusterMap map, MapDelta delta)
     {
-        bool imagesOnly = !delta.Full && !delta.Cluster && delta.Osds.Count == 0 && delta.Pools.Count == 0
-            && delta.Pgs.Count == 0;
+        List<PgId>? pgs = delta is { Full: false, Cluster: false, Osds: [], Pools: [] } ? delta.Pgs : null;
         // A listener may remove itself, or add another, during the call.
         for (int i = _listeners.Count - 1; i >= 0; i--)
         {
-            if (i < _listeners.Count) { _listeners[i].OnRoutesChanged(imagesOnly); }
+            if (i < _listeners.Count) { _listeners[i].OnRoutesChanged(pgs); }
         }
     }
 

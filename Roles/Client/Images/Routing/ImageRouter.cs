@@ -11,8 +11,9 @@ namespace Fastblock.Roles.Client.Images.Routing;
 /// links that it uses. It follows the map, and reports outcomes to its listener.</summary>
 internal sealed class ImageRouter
 {
-    /// <summary>Time for which requests wait for a map that an OSD has asked for.</summary>
-    private const long MapWaitNanos = Units.NanosPerSecond;
+    /// <summary>Time for which requests wait for a map that an OSD has asked for. It adds to the pause of a
+    /// failover if the client's monitor was on the failed host.</summary>
+    private const long MapWaitNanos = 250 * Units.NanosPerMilli;
 
     private readonly OsdLinks _links;
     private readonly PgTable _pgs = new();
@@ -23,6 +24,9 @@ internal sealed class ImageRouter
     /// <summary>Epoch that a PG waits for before it sends again.</summary>
     private Epoch _awaitedEpoch;
     private long _awaitedSinceNanos;
+
+    /// <summary>True if a PG may lack a record of its own, so that the changes of others concern it.</summary>
+    private bool _followsAncestor;
 
     /// <param name="prng">Randomises the pauses.</param>
     public ImageRouter(OsdLinks links, ImageClientOptions options, Prng prng, OpenImage image,
@@ -155,6 +159,7 @@ internal sealed class ImageRouter
             FollowRecord(pg);
             return;
         }
+        _followsAncestor |= info is null;
         bool wasRecovered = Map.TryGetPool(Pool!.Id, out PoolInfo? pool) && pool.RecoveredAt != 0;
         pg.OnRoutesChanged(info ?? RecordOfAncestor(pg.Id), wasRecovered || info?.Recovery is not null);
     }
@@ -170,11 +175,22 @@ internal sealed class ImageRouter
         return null;
     }
 
-    /// <param name="imagesOnly">True if PGs, OSDs and pools have not changed.</param>
-    public void OnMapChanged(bool imagesOnly)
+    /// <inheritdoc cref="IRouteListener.OnRoutesChanged"/>
+    public void OnMapChanged(IReadOnlyList<PgId>? pgs)
     {
         // Every open of an image anywhere changes the map, and there may be many PGs.
-        if (imagesOnly && (_awaitedEpoch == default || Map.Epoch < _awaitedEpoch)) { return; }
+        if (pgs is { Count: 0 } && (_awaitedEpoch == default || Map.Epoch < _awaitedEpoch)) { return; }
+        if (pgs is not null && _awaitedEpoch == default && !_followsAncestor)
+        {
+            int known = Pgs.Length;
+            for (int i = 0; i < pgs.Count && Image.Fault == Errno.None; i++)
+            {
+                if (_pgs.Find(pgs[i]) is { } pg) { FollowRecord(pg); }
+            }
+            FollowRecords(first: known);
+            return;
+        }
+        _followsAncestor = false;
         _awaitedEpoch = default;
         foreach (OsdLink link in _used) { link.OnMapChanged(); }
         FollowRecords(first: 0);

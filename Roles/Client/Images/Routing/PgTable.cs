@@ -20,6 +20,9 @@ internal sealed class PgTable
 
     public PgRequests Find(ObjectId target) => _byHash[PgRange.HashOf(target) & (uint)(_byHash.Length - 1)];
 
+    /// <returns>Null if the PG has nothing of the image.</returns>
+    public PgRequests? Find(PgId id) => _byHash[id.Number & (_byHash.Length - 1)] is { } pg && pg.Id == id ? pg : null;
+
     /// <summary>Adds a first PG of the pool, or a child.</summary>
     public void Add(PgRequests pg)
     {

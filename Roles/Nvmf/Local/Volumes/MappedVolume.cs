@@ -192,7 +192,8 @@ internal sealed class MappedVolume : IVolume, IImageFaultListener
 
     private async ReactorTask<ImageOpenResult> OpenAsync()
     {
-        if (await _mon.CatchUpAsync(OpenNanos) != ControlStatus.StatusOk)
+        if (await _mon.CatchUpAsync(OpenNanos) != ControlStatus.StatusOk
+            || !await _mon.WatchImageAsync(Entry.Volume.Image, Home.NowNanos + OpenNanos))
         {
             return new(Errno.NotConnected, _mon.IsConnected ? "the monitors send no map" : _mon.NoConnectionText());
         }

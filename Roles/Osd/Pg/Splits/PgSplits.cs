@@ -123,6 +123,7 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     public void Tend()
     {
         _fork?.Start();
+        if (IsForking && Sabotage.Is(SabotageKind.SessionsDroppedBeforeFork)) { DropForeign(); }
         if (IsForking || pg.IsRemoved) { return; }
         if (HasLostDepth) { RestoreDepth(); }
         if (_tidyDepth < Depth && shard.Host.IsStarted) { DropForeign(); }

@@ -170,8 +170,12 @@ internal partial class ClusterScenario : Scenario
     };
 
     /// <summary>Draws the spread of a new image: one, two or four PGs, or all.</summary>
-    public uint NextSpread() => World.HasBands && BeginsWithSums && ClientFeatures.HasFlag(HelloFeatures.Bands)
-        ? (1U << World.Prng.Below(4)) % 8 : 0;
+    public uint NextSpread()
+    {
+        if (!World.HasBands || !BeginsWithSums || !ClientFeatures.HasFlag(HelloFeatures.Bands)) { return 0; }
+        World.Spreads.Add((1U << World.Prng.Below(4)) % 8);
+        return World.Spreads[^1];
+    }
 
     /// <summary>Draws whether a client watches only its own images.</summary>
     public void MaybeNarrow(MonClient mon)

@@ -40,12 +40,16 @@ public sealed class TenantRuleTests
     public void Other_pools_leave_the_tenants_their_parts()
     {
         Refused(_world.SetPart("bob", 900), StatusWrongState, "leaves 89.5%");
-        Refused(_world.SetPart("bob", 5), StatusOk, "it has 2 subsystems of 1");
+        for (int i = 0; i < 9; i++)
+        {
+            _ = Ok(_world.Ask("bob", new() { SubsystemCreate = new() { Subsystem = $"bob.s{i}" } }));
+        }
+        Refused(_world.SetPart("bob", 5), StatusOk, "it has 11 subsystems of 10");
         Assert.DoesNotContain("auth rights", _world.Ask("alice", new() { PoolParts = new() { Name = "bob" } }).Text,
             StringComparison.Ordinal);
         _ = Ok(_world.SetPart("bob", 895));
-        for (int i = 0; i < 25; i++) { _ = Ok(Admin(new() { SubsystemCreate = new() { Subsystem = $"s{i}" } })); }
-        Refused(Admin(new() { SubsystemCreate = new() { Subsystem = "x" } }), StatusWrongState, "leave 25");
+        for (int i = 0; i < 204; i++) { _ = Ok(Admin(new() { SubsystemCreate = new() { Subsystem = $"s{i}" } })); }
+        Refused(Admin(new() { SubsystemCreate = new() { Subsystem = "x" } }), StatusWrongState, "leave 204");
         _ = Ok(_world.Ask("bob", new() { SubsystemCreate = new() { Subsystem = "bob.x" } }));
     }
 

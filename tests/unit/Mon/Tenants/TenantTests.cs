@@ -136,15 +136,16 @@ public sealed class TenantTests
     {
         string[] before = Foreign(world);
         uint fresh = 100_000;
-        foreach (uint seed in seeds.TakeWhile(_ => fresh < 102_000))
+        int inMemory = kind.Name.EndsWith("_renew", StringComparison.Ordinal) ? 1600 : 100; // twice its tables there
+        foreach (uint seed in seeds.TakeWhile(_ => fresh < 100_000 + (20 * inMemory)))
         {
-            for (int i = 0; i < 700; i++)
+            for (int i = 0; i < int.Max(700, inMemory); i++)
             {
                 ulong revision = world.Mon.Store.Revision;
                 RequestMaker maker = new(_model, "alice", "bob", seed, fresh++);
                 ControlReply reply = world.Ask(Keys[seed % Keys.Length], maker.Make(kind));
                 if (reply.Status is not StatusOk || maker.Fresh == 0) { break; }
-                if (world.Mon.Store.Revision == revision && i > 100) { break; } // twice the tables in memory
+                if (world.Mon.Store.Revision == revision && i > inMemory) { break; }
             }
         }
         Assert.Equal(before, Foreign(world));
@@ -184,13 +185,13 @@ public sealed class TenantTests
         List<KeyValuePair<string, StoreValue>> own =
             [.. world.Mon.Store.Values.Where(one => IsOfAlice(world, one.Key))];
         foreach ((string prefix, int most) in ((string, int)[])[(MapKeys.Images, 115), (MapKeys.Groups, 120),
-            (MapKeys.Schedules, 12), (MapKeys.Subsystems, 3), ("req/", 128), ("event/", 256), ("nsid/", 3 * 64)])
+            (MapKeys.Schedules, 12), (MapKeys.Subsystems, 24), ("req/", 128), ("event/", 256), ("nsid/", 3 * 64)])
         {
             Assert.InRange(own.Count(one => one.Key.StartsWith(prefix, StringComparison.Ordinal)), 0, most);
         }
         Assert.InRange(Bytes(MapKeys.Images, MapKeys.Snapshots, MapKeys.Groups, "user/", "key/"), 0, 50_331);
         Assert.InRange(Bytes(""), 0, 256 * Units.KiB);
-        Assert.InRange(world.Mon.Facts.ImageUsers.Readers(world.Mon.Now).Count, 0, 49 + 1);
+        Assert.InRange(world.Mon.Facts.ImageUsers.Readers(world.Mon.Now).Count(), 0, 786 + 1);
         Assert.InRange(world.Mon.Facts.Servers.Clients(world.Mon.Now).Count, 0, 49 + 1);
         Assert.InRange(world.Mon.Upkeep.Rounds.Images, 0, 49);
         Assert.InRange(world.Map.Freeing.Count, 0, 12);
