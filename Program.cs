@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Runtime;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Bench;
 using Fastblock.Roles.Cli;
@@ -43,7 +43,7 @@ internal static class Program
         // Answered before the command tree is built: scripts ask for it often, and it must work on a broken host.
         if (VersionOutput.TryPrint(args) || MapCommand.TryRunAsChild(args)) { return (int)ExitCode.Ok; }
         ResourceLimits.RaiseOpenFiles();
-        GCSettings.LatencyMode = GCLatencyMode.Batch; // takes the least memory; ServerProcess changes it
+        GarbageMode.UseForSmallHeap();
         return (int)new CommandRun(args).Run(CreateRoot());
     }
 

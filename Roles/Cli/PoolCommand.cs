@@ -143,7 +143,7 @@ internal static class PoolCommand
     private static void WriteText(TextWriter output, ClusterMap map)
     {
         TextTable table = new("POOL", ">ID", ">REPLICAS", ">PGS", ">OBJECT SIZE", "FAILURE DOMAIN", ">IMAGES",
-            "CLASS", ">GRACE", ">MAX LOCK", ">MAX PROVISIONED", ">MAX USED", "SPLITS", ">TENANT");
+            "CLASS", ">GRACE", ">MAX LOCK", ">MAX PROVISIONED", ">MAX USED", "SPLITS", ">TENANT", "BANDS");
         foreach (PoolInfo pool in map.Pools)
         {
             table.Add(pool.Name, pool.Id.Value.ToString(CultureInfo.InvariantCulture),
@@ -154,7 +154,8 @@ internal static class PoolCommand
                 PeriodText.Format(pool.MaxLockMillis), LimitText.OfQuota(pool.MaxProvisionedBytes),
                 LimitText.OfQuota(pool.MaxUsedBytes) + (pool.IsFull ? ", full" : ""),
                 pool.IsSplitting ? $"to {pool.WantedPgCount}" : !pool.HasAutoPgs ? "-"
-                    : pool.IsHeld ? "held" : "auto", pool.IsTenant ? TenantPart.Format(pool.TenantPerMille) : "-");
+                    : pool.IsHeld ? "held" : "auto", pool.IsTenant ? TenantPart.Format(pool.TenantPerMille) : "-",
+                pool.HasBands ? "on" : "off");
         }
         table.WriteTo(output);
     }

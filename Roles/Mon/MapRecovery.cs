@@ -58,6 +58,9 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     /// <summary>True while a request is being carried out.</summary>
     private bool _isRunning;
 
+    /// <summary>The leadership whose queue has steps of a recovery; null = none.</summary>
+    private ulong? _queuedBy;
+
     /// <summary>The last answer, for a repetition: the work takes as long as a client waits for one attempt.</summary>
     private (ControlRequest Request, ControlReply Reply)? _overdue;
     private long _waitEndNanos = long.MinValue;
@@ -133,13 +136,18 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             session.Reply(id, overdue.Reply);
             return;
         }
-        if (_isRunning)
+        if (_isRunning || (_queuedBy == leadership.Number && queue.IsBusy))
         {
             session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain, "'mon recover' is still under way"));
             return;
         }
         (_isRunning, _overdue) = (true, null);
-        ControlReply reply = await TakeNewestMapAsync(request.MonRecover);
+        ControlReply reply;
+        try { reply = await TakeNewestMapAsync(request.MonRecover); }
+        catch (OperationCanceledException)
+        {
+            reply = ControlCodec.Reply(ControlStatus.StatusAgain, "the monitors have changed during 'mon recover'");
+        }
         _isRunning = false;
         if (reply.MonRecoverResult is not { Done: true })
         {
@@ -190,8 +198,9 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
                 return ControlCodec.Reply(ControlStatus.StatusWrongState,
                     $"the map of the monitors lacks what the OSDs have, and they would delete it: {unknown}");
             }
-            newest = MonMapCopy.Of(_store);
+            newest = await MonMapCopy.OfAsync(_store, NewSteps());
         }
+        newest.Steps = NewSteps();
         if (!request.Force && !leadership.Group!.CanAll(HelloFeatures.RaisedRevisions))
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState,
@@ -216,24 +225,35 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState, $"{mixed}; --force continues, and lists all");
         }
+        await newest.RestAsync();
         if (!request.Force && WhyLossy(newest) is { } loss)
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState, loss);
         }
+        await newest.RestAsync();
         List<OsdInfo> kept = _store.Map.Osds.FindAll(osd => request.KeepOsds.Contains(osd.Id.Value));
         if (WhyOsdsSuffer(newest, request) is { } doubt)
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState, doubt);
         }
         kept.ForEach(newest.Keep);
-        MonRecoverResult result = newest.Compare(_store.Map);
+        MonRecoverResult result = await newest.CompareAsync(_store.Map);
         result.KeepsOsds = true;
         result.LostKeys.AddRange(newest.WithoutKeys(_store, onlyLocked: false));
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
         ControlReply reply = new() { Revision = _store.Revision, MonRecoverResult = result };
-        if (!request.CheckOnly) { EnqueueMap(newest, kept); }
+        if (!request.CheckOnly) { await EnqueueMapAsync(newest, kept); }
         return reply;
+    }
+
+    /// <summary>Comparing large maps takes seconds, which would cost the leadership. The work ends if the store changes
+    /// meanwhile.</summary>
+    private WorkSteps NewSteps()
+    {
+        (ulong, ulong) began = (leadership.Number, _store.Revision);
+        return new WorkSteps(reactor, facts.Options.ItemsPerStep, facts.Options.StepRestNanos,
+            () => leadership is { IsRunning: true, IsReady: true } && began == (leadership.Number, _store.Revision));
     }
 
     /// <summary>An OSD that only the store has was added by these monitors, which may have moved replicas to it. Or the
@@ -364,7 +384,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         && copy.Epoch >= epoch && copy.Era == _store.Counter(StoreKeys.RecoversEra)
         && !Sabotage.Is(SabotageKind.BegunRecoveryForgotten);
 
-    private void EnqueueMap(MonMapCopy newest, List<OsdInfo> kept)
+    private async ReactorTask EnqueueMapAsync(MonMapCopy newest, List<OsdInfo> kept)
     {
         if (newest.Osd is { } osd)
         {
@@ -377,13 +397,14 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         ulong era = reactor.Prng.Next() | 1;
         LeaderTime now = new(reactor.NowNanos, reactor.Clock.WallMillis);
         List<(string Key, byte[]? Value)> records =
-            newest.RecordsFor(_store, raised, snapshot => facts.Locks.IsLocked(snapshot, now));
+            await newest.RecordsForAsync(_store, raised, snapshot => facts.Locks.IsLocked(snapshot, now));
         ulong generation = newest.NewestGeneration(_store.Map) + GenerationMargin;
+        _queuedBy = leadership.Number;
         // First, because the records have to be newer than those that replicas followed.
         Enqueue(() => new MonChanges(_store) { RaiseTo = Sabotage.Is(SabotageKind.EpochNotRaised) ? 0 : raised },
             changes =>
         {
-            changes.Put(StoreKeys.Behind, BitConverter.GetBytes(raised));
+            changes.Put(StoreKeys.Behind, BitConverter.GetBytes(guard.KnownEpoch));
             changes.Put(StoreKeys.RecoversEpoch, BitConverter.GetBytes(newest.Osd is null ? 0 : newest.Epoch));
             changes.Put(StoreKeys.RecoversEra, BitConverter.GetBytes(newest.Era));
             // what was known before, of either store, is settled
@@ -425,6 +446,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             facts.Reset(reactor.NowNanos);
             _refusedOsds.Clear();
             _comeOsds.Clear();
+            _queuedBy = null;
         });
     }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.Store;
@@ -33,28 +34,30 @@ internal sealed class MonMapCopy(uint? osd)
 
     public ulong Era { get; private set; }
 
+    /// <summary>Splits the work on a large map.</summary>
+    public WorkSteps Steps { get; set; } = WorkSteps.None;
+
     public string LastKey { get; private set; } = "";
 
     /// <summary>Makes a copy from the store itself, because nothing newer exists.</summary>
-    public static MonMapCopy Of(MonStore store)
+    public static async ReactorTask<MonMapCopy> OfAsync(MonStore store, WorkSteps steps)
     {
-        OsdMapResult whole = new() { Epoch = store.Revision };
+        MonMapCopy copy = new(osd: null);
         foreach ((string key, StoreValue value) in store.Values)
         {
+            if (steps.IsDue()) { await steps.RestAsync(); }
             bool isOfMap = key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal)
                 || MapKeys.TryParseClient(key, out _) || MapKeys.IsSnap(key);
             if (!isOfMap || key == MapKeys.Eras) { continue; }
-            whole.Entries.Add(new MapEntry
-            {
-                Key = key,
-                Value = UnsafeByteOperations.UnsafeWrap(value.Bytes),
-                Revision = value.Revision,
-            });
+            MapEntry entry =
+                new() { Key = key, Value = UnsafeByteOperations.UnsafeWrap(value.Bytes), Revision = value.Revision };
+            Invariant.Require(copy.TryAdd(new OsdMapResult { Epoch = store.Revision, Entries = { entry } }));
         }
-        MonMapCopy copy = new(osd: null);
-        Invariant.Require(copy.TryAdd(whole));
         return copy;
     }
+
+    /// <summary>Follows work that has looked at every image once.</summary>
+    public ReactorTask RestAsync() => Steps.IsDue(_map.ImageCount) ? Steps.RestAsync() : ReactorTask.Completed;
 
     /// <returns>False if the page makes no sense, or if the copy has changed since the first page.</returns>
     public bool TryAdd(OsdMapResult page)
@@ -151,18 +154,20 @@ internal sealed class MonMapCopy(uint? osd)
     /// <summary>Returns the records to put, and with null those to delete.</summary>
     /// <param name="revision">The raised revision of the store.</param>
     /// <param name="isLocked">Tells whether a snapshot of the store is locked now.</param>
-    public List<(string Key, byte[]? Value)> RecordsFor(MonStore store, ulong revision,
+    public async ReactorTask<List<(string Key, byte[]? Value)>> RecordsForAsync(MonStore store, ulong revision,
         Predicate<SnapshotRecord> isLocked)
     {
-        RecoveredSnapshots.Complete(_records, _map, store.Map, revision);
+        await RecoveredSnapshots.CompleteAsync(_records, _map, store.Map, revision, Steps);
         List<(string, byte[]?)> records = [];
-        new DroppedImages(_map, store, isLocked).AddTo(_records, records);
+        await new DroppedImages(_map, store, isLocked).AddToAsync(_records, records, Steps);
         foreach ((string key, byte[] value) in _records)
         {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
             records.Add((key, key == MapKeys.Cluster ? ClusterFor(store.Map.Cluster!).ToBytes() : value));
         }
         foreach ((string key, StoreValue _) in store.Values)
         {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
             bool isOfMap = key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal)
                 || (NeedsKeys && MapKeys.TryParseClient(key, out _)) || MapKeys.IsSnap(key);
             if (isOfMap && key != MapKeys.Eras
@@ -171,7 +176,7 @@ internal sealed class MonMapCopy(uint? osd)
                 records.Add((key, null));
             }
         }
-        AddLabels(store, records);
+        await AddLabelsAsync(store, records);
         if (ClusterFor(store.Map.Cluster!).Has(ClusterFlag.Sites))
         {
             records.AddRange([(BackupKeys.Rewound, [1]), (BackupKeys.Lost, [1])]);
@@ -181,21 +186,24 @@ internal sealed class MonMapCopy(uint? osd)
 
     /// <summary>Adds the changes of labels. Those of the store stay if the copy has none, unless their owner goes.
     /// </summary>
-    private void AddLabels(MonStore store, List<(string, byte[]?)> records)
+    private async ReactorTask AddLabelsAsync(MonStore store, List<(string, byte[]?)> records)
     {
         HashSet<string> owned = []; // looked up only
         foreach (ImageInfo image in _map.Images.Where(one => one is { State: ImageState.Ready, IsRetired: false }))
         {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
             owned.UnionWith(image.Snapshots.Live.Where(image.Snapshots.IsReadable).Append(0UL)
                 .Select(id => StoreKeys.Labels(image.Id.Value, id)));
         }
         foreach (string key in store.Values.Select(one => one.Key).Where(MapKeys.IsLabels))
         {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
             bool isGone = !owned.Contains(key) || (_hasLabels && !_map.Labels.Records.ContainsKey(key));
             if (isGone) { records.Add((key, null)); }
         }
         foreach ((string key, byte[] value) in _map.Labels.Records)
         {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (owned.Contains(key)) { records.Add((key, value)); }
         }
         if (!_map.Labels.Records.IsEmpty) { records.Add((StoreKeys.HadLabels, [1])); }
@@ -241,18 +249,19 @@ internal sealed class MonMapCopy(uint? osd)
     }
 
     /// <summary>Describes for people what the store lacks, and what only the store has.</summary>
-    public MonRecoverResult Compare(ClusterMap store)
+    public async ReactorTask<MonRecoverResult> CompareAsync(ClusterMap store)
     {
         MonRecoverResult result = new() { Osd = Osd ?? 0, OsdEpoch = Osd is null ? 0 : Epoch };
         result.Mixed.AddRange(Mixed(store));
+        await RestAsync();
         result.Losses.AddRange(Losses());
         if (_map.Cluster!.Has(ClusterFlag.Sites))
         {
             result.Losses.Add("no OSD has the repositories, backup plans and mirrors: they go back to those of the "
                 + "monitors' store, so add the missing ones again");
         }
-        Describe(_map, store, result.Missing);
-        Describe(store, _map, result.Gone);
+        await DescribeAsync(_map, store, result.Missing);
+        await DescribeAsync(store, _map, result.Gone);
         return result;
     }
 
@@ -264,7 +273,7 @@ internal sealed class MonMapCopy(uint? osd)
         .Select(image => $"image {_map.FullName(image.Id)} has the id that the old store gave to "
             + $"{store.FullName(image.Id)}, and may show its data: remove it, and restore it from a backup");
 
-    private static void Describe(ClusterMap of, ClusterMap than, RepeatedField<string> lines)
+    private async ReactorTask DescribeAsync(ClusterMap of, ClusterMap than, RepeatedField<string> lines)
     {
         int more = 0, withSnapshots = 0;
         foreach (OsdInfo osd in of.Osds)
@@ -287,6 +296,7 @@ internal sealed class MonMapCopy(uint? osd)
         }
         foreach (ImageInfo image in of.Images)
         {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
             bool isThere = than.TryGetImage(image.Id, out ImageInfo? other)
                 && other.CreatedMillis == image.CreatedMillis;
             int snapshots = isThere ? image.Snapshots.Live.Except(other!.Snapshots.Live).Count() : 0;

@@ -80,6 +80,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     /// <returns>True if the caller has to ask again, because the store may be old.</returns>
     public bool HoldsBack(ControlRequest request, Caller caller)
     {
+        _hasToldMark = false;
         // older OSDs name an epoch only in the heartbeat
         ulong known = Math.Max(request.KnownEpoch, request.OsdHeartbeat?.Epoch ?? 0);
         return HearsOfOther(known, known == request.KnownEpoch ? request.KnownEra : 0, caller)
@@ -126,7 +127,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     {
         changes.Delete(StoreKeys.Behind);
         if (_store.TryGet(StoreKeys.Restored, out _)) { changes.Delete(StoreKeys.Restored); }
-        (_newestNamed, _hasToldMark) = (0, false);
+        _newestNamed = 0;
     }
 
     /// <summary>Returns the answer of an old store to nearly every request.</summary>

@@ -43,7 +43,7 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         }
         (session.Tag as Watcher)?.Images?.End();
         session.Reply(id,
-            new ControlReply { Revision = store.Revision, ManyImages = store.Map.ImageCount >= MonLimits.ManyImages });
+            new ControlReply { Revision = store.Revision, ManyImages = store.Map.ImageCount >= ClusterMap.ManyImages });
         MapView view = ViewOf(session);
         ref readonly Hello peer = ref session.Connection.PeerHello;
         WatchScope scope = new(request, view, peer.Role is PeerRole.Client ? peer.Features

@@ -106,7 +106,7 @@ internal static class InitCommand
         File.Delete(store);
         File.Delete(key);
         string[] more = shards is { } count ? ["--shards", count.ToString(CultureInfo.InvariantCulture)] : [];
-        host.Run(["mon", "mkfs", "--device", store, "--mons", host.State.MonAddress, "--size", files.NewMonStoreSize,
+        host.Run(["mon", "mkfs", "--device", store, "--mons", host.State.MonAddress, .. files.NewMonStoreSize,
             .. more]);
         string address = FreeAddress();
         servers.Spawn(Server.Mon, [.. mark, "--listen", address, "--metrics", "127.0.0.1:0"]);

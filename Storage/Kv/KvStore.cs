@@ -108,6 +108,10 @@ internal sealed unsafe class KvStore : IKvLogClient, IDisposable
     /// <summary>Pairs whose key begins with <paramref name="prefix"/>, in order of their bytes.</summary>
     public KvScan Scan(ReadOnlySpan<byte> prefix) => new(_index, _index.LowerBound(prefix, out _), prefix);
 
+    /// <summary>The same, from a key with that prefix on.</summary>
+    public KvScan Scan(ReadOnlySpan<byte> prefix, scoped ReadOnlySpan<byte> first) =>
+        new(_index, _index.LowerBound(first, out _), prefix);
+
     public bool OnReplayKv(ReadOnlySpan<byte> operations, ulong segment)
     {
         if (!KvRecordReader.IsSound(operations)) { return false; }

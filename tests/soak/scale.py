@@ -21,7 +21,8 @@ from pathlib import Path
 from cluster import BINARY
 
 FEW = ["--images", "400", "--clients", "100"]
-SITES = {"4 OSDs, 400 images": ["--osds", "4", "--pgs", "64", *FEW], "500 OSDs, 400 images": FEW, "full size": []}
+SITES: dict[str, list[str]] = {
+    "4 OSDs, 400 images": ["--osds", "4", "--pgs", "64", *FEW], "500 OSDs, 400 images": FEW, "full size": []}
 COMMANDS = ["status", "health", "df", "osd ls", "image watchers vol/volume-1", "snap ls real/one", "image du real/one",
             "top --once", "session ls", "image ls vol", "pool ls"]
 

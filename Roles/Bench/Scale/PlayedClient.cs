@@ -47,6 +47,7 @@ internal sealed class PlayedClient
             MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
         };
         _generations[i] = 0;
+        _ = await _mons.AskRevisionAsync(_stage.Reactor.NowNanos + Stage.PatienceNanos);
         ImageAcquireResult grant = (await Stage.AskAsync(_mons, new() { ImageAcquire = request })).ImageAcquireResult;
         (_generations[i], _heardNanos[i]) = (grant.Generation, _stage.Reactor.NowNanos);
         RenewAsync(i, grant.TtlMs * Units.NanosPerMilli).Forget();

@@ -70,7 +70,8 @@ internal sealed class DiffOrigins(CopyRun run)
     /// <returns>Null unless the snapshot is in this cluster, and this command can read it.</returns>
     private async ReactorTask<CopyImage?> TryOpenAsync(TargetImage target, SnapshotOrigin origin)
     {
-        ClusterMap map = await run.Step().MapAsync();
+        ClusterMap map = await run.Step().LayoutAsync();
+        await run.Step().WatchAsync(new ImageId(origin.Image));
         if (origin.Cluster != Cluster || !map.TryGetImage(new ImageId(origin.Image), out ImageInfo? info)
             || origin.IsRecovered || !info.IsNamed || (info.Encryption is not null && info.Id != target.Id)
             || !ImageSpec.TryParse(map.FullName(info.Id), out ImageSpec? spec))

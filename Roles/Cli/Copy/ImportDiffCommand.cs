@@ -10,6 +10,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Cli.Copy.Formats;
 using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -49,7 +50,8 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
             "fastblock image import-diff tuesday.diff vol/restored",
             "fastblock image import-diff /backup/vm1 vol/restored --to tuesday");
         return import.With([file, image], To, CopyOptions.Encrypt, CopyOptions.Plain, CopyOptions.DataKeyFile,
-            CopyOptions.WithoutRoom, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+            CopyOptions.WithoutRoom, CommonOptions.ImageKey, SpreadOption.Option, CopyOptions.Rate,
+            CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
             CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, CopyOptions.DataKeyFile);

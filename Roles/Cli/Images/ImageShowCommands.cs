@@ -217,6 +217,7 @@ internal static class ImageShowCommands
         {
             output.WriteLine($"    spread:      at most {band.Strands} PGs");
         }
+        else if (pool.HasBands) { output.WriteLine("    spread:      all PGs"); }
         output.WriteLine($"    replicas:    {pool.Replicas}");
         output.WriteLine($"    created:     {Time(image.CreatedMillis)}");
         WriterText.WriteLines(output, image, $"{pool.Name}/{image.Name}");
@@ -278,7 +279,7 @@ internal static class ImageShowCommands
     {
         const long PatienceNanos = 5 * Units.NanosPerSecond, PauseNanos = 100 * Units.NanosPerMilli;
         long end = session.Reactor.NowNanos + Math.Min(PatienceNanos, Math.Min(timeoutNanos, session.LeftNanos / 2));
-        ClusterMap map = session.Mon.Map;
+        (ClusterMap map, ImageId only) = (session.Mon.Map, UsageGaps.OnlyImageOf(request));
         while (true)
         {
             List<ImageUsageResult> answers = [];
@@ -287,8 +288,8 @@ internal static class ImageShowCommands
             {
                 if (reply.Status is ControlStatus.StatusOk) { answers.Add(reply.ImageUsageResult); }
                 return true;
-            }, timeoutNanos, ShardsOf(map, pool, new ImageId(request.Image)));
-            (int missing, int unsettled) = UsageGaps.Find(map, pool, answers, new ImageId(request.Image));
+            }, timeoutNanos, ShardsOf(map, pool, only));
+            (int missing, int unsettled) = UsageGaps.Find(map, pool, answers, only);
             bool mayPass = unsettled > 0 || (missing > 0 && map.CountPgs(pool.Id, withForking: true) > before);
             if (!mayPass || session.Reactor.NowNanos >= end)
             {

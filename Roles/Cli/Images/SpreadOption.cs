@@ -14,8 +14,8 @@ internal static class SpreadOption
 {
     public static Option<string?> Option { get; } = new("--spread")
     {
-        Description = $"Most PGs in which the image will ever lie: a power of two from {ClusterLimits.MinStrands}. "
-            + "By default all, or in a pool with bands as many as suit its size.",
+        Description = $"Most PGs in which the image will ever lie: a power of two from {ClusterLimits.MinStrands} to "
+            + $"{ClusterLimits.MaxPgsPerPool}. By default all, or in a pool with bands as many as suit its size.",
         HelpName = "N|all",
     };
 

@@ -9,6 +9,9 @@ namespace Fastblock.Roles.Cli.Images;
 /// between two answers.</summary>
 internal static class UsageGaps
 {
+    /// <returns>Default if the request is about several images, whose bands differ.</returns>
+    public static ImageId OnlyImageOf(ImageUsageRequest request) => new(request.Images.Count > 1 ? 0 : request.Image);
+
     /// <param name="image">Only the PGs of this image count; default = all.</param>
     /// <returns>Numbers of the PGs that no answer has, and of those that were counted in part or twice.</returns>
     public static (int Missing, int Unsettled) Find(ClusterMap map, PoolInfo pool, List<ImageUsageResult> answers,

@@ -47,6 +47,10 @@ internal sealed partial class MonClient : IControlChannelOwner
     private ulong _knownEpoch;
     private ulong _knownEra;
 
+    /// <summary>Questions for the leader's revision: so far, and under way.</summary>
+    private long _questions, _asking;
+    private (long Number, ControlReply Reply) _answer;
+
     public MonClient(Reactor reactor, ITransport transport, MonClientOptions options, Prng prng)
     {
         Invariant.Require(options.Mons.Count > 0 || options.Names is not null);
@@ -146,17 +150,18 @@ internal sealed partial class MonClient : IControlChannelOwner
         return reply;
     }
 
-    /// <summary>Lets the next acquisition go, from the reactor's loop: thousands may end at once.</summary>
+    /// <summary>Lets the next acquisition go.</summary>
     private void EndTurn(ControlRequest request)
     {
         bool wasFull = _acquiring.Count >= MaxAcquiring;
         if (_acquiring.RemoveAll(one => ReferenceEquals(one, request)) > 0 && wasFull) { WakeAsync().Forget(); }
+    }
 
-        async ReactorTask WakeAsync()
-        {
-            await _reactor.Delay(1);
-            WakeWaiters();
-        }
+    /// <summary>Resumes waiters from the reactor's loop: thousands may end at once.</summary>
+    private async ReactorTask WakeAsync()
+    {
+        await _reactor.Delay(1);
+        WakeWaiters();
     }
 
     private async ReactorTask<ControlReply> RepeatAsync(ControlRequest request, long deadline)
@@ -251,9 +256,7 @@ internal sealed partial class MonClient : IControlChannelOwner
         long deadline = _reactor.NowNanos + timeoutNanos;
         while (true)
         {
-            // Changes nothing. Only the revision of the leader's answer counts.
-            ControlReply reply = await RequestAsync(new ControlRequest { ClusterFlags = new ClusterFlagsRequest() },
-                deadline - _reactor.NowNanos);
+            ControlReply reply = await AskRevisionAsync(deadline);
             if (reply.Status is not ControlStatus.StatusOk)
             {
                 WhyNoMap = reply.Text;
@@ -265,6 +268,23 @@ internal sealed partial class MonClient : IControlChannelOwner
             if (await WaitForEpochAsync(new Epoch(reply.Revision), patience)) { return ControlStatus.StatusOk; }
             if (_reactor.NowNanos >= deadline) { return ControlStatus.StatusTimeout; }
         }
+    }
+
+    /// <summary>Returns an answer of the leader to a question that was sent after this call began. Only its revision
+    /// counts. Every open asks that, so callers beyond <see cref="MaxAcquiring"/> share the next question.</summary>
+    public async ReactorTask<ControlReply> AskRevisionAsync(long deadline)
+    {
+        long number = _questions + 1;
+        if (!await WaitAsync(it => it._asking < MaxAcquiring || it._answer.Number >= number, deadline) && IsConnected)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusTimeout, TimeoutText());
+        }
+        if (_answer.Number >= number) { return _answer.Reply; }
+        (number, _asking) = (++_questions, _asking + 1);
+        ControlReply reply = await RepeatAsync(new ControlRequest { ClusterFlags = new() }, deadline);
+        if (reply.Status is ControlStatus.StatusOk && number > _answer.Number) { _answer = (number, reply); }
+        if (_asking-- >= MaxAcquiring) { WakeAsync().Forget(); }
+        return reply;
     }
 
     /// <summary>Reason of the monitors for not serving the map; empty = they did not refuse.</summary>

@@ -37,11 +37,7 @@ internal static class MonAddCommand
             HelpName = "ADDR:PORT",
             Required = true,
         };
-        Option<string?> size = new("--size")
-        {
-            Description = "Size of a file that is made; 256M by default.",
-            HelpName = "SIZE",
-        };
+        Option<string?> size = MonMkfsCommand.NewSizeOption();
         Option<bool> force = new("--force")
         {
             Description = "Overwrite a device that belongs to a cluster, for example that of a removed monitor, or "
@@ -56,19 +52,18 @@ internal static class MonAddCommand
         {
             string path = parsed.GetRequiredValue(device);
             NetAddress own = CommonOptions.Address(parsed.GetRequiredValue(address), MonNames.PortDefault, "--address");
-            long bytes = parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text)
-                : MonMkfsCommand.DefaultFileBytes;
+            long? bytes = parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : null;
             return ClusterSession.Run(parsed, session => RunAsync(session, path, own, bytes, parsed.GetValue(force)));
         });
     }
 
     private static async ReactorTask<ExitCode> RunAsync(ClusterSession session, string path, NetAddress address,
-        long newBytes, bool force)
+        long? newBytes, bool force)
     {
         Guid store = Guid.NewGuid();
         // A refusal leaves the device as it was, and no id is spent.
-        _ = await AskAsync(session, store, address, null, checkOnly: true);
-        bool made = MonMkfsCommand.MakeFile(path, newBytes);
+        long records = (await AskAsync(session, store, address, null, checkOnly: true)).MonAddResult?.RecordBytes ?? 0;
+        bool made = MonMkfsCommand.MakeFile(path, newBytes ?? MonMkfsCommand.FileBytesFor(records));
         try
         {
             using UringFile opened = DeviceFile.Open(path, "mon add");

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
-using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -92,6 +91,8 @@ internal static class MonBackupCommands
         restore.Arguments.Add(file);
         restore.Options.Add(device);
         restore.Options.Add(address);
+        Option<string?> size = MonMkfsCommand.NewSizeOption();
+        restore.Options.Add(size);
         return restore.Does(parsed =>
         {
             string path = parsed.GetRequiredValue(file);
@@ -115,17 +116,20 @@ internal static class MonBackupCommands
                     + "store that still works, 'fastblock mon alone' loses less; otherwise move it away");
             }
             RefuseLiving([.. MonsFile.MembersOf(cluster), .. CommonOptions.ConfigOf(parsed).Cluster.Mons]);
-            MonMkfsCommand.Run(store, StoreBytesFor(backup.CalculateSize()), what, force: false, asJson, "mon restore");
+            long bytes = MonMkfsCommand.FileBytesFor(backup.CalculateSize());
+            if (parsed.GetValue(size) is { } wish)
+            {
+                bytes = DeviceFile.ParseSize(wish) is var wanted && wanted >= bytes ? wanted
+                    : throw new OperatorException(ExitCode.Usage,
+                        $"mon restore: --size {wish}: this backup needs {SizeText.Format(bytes)}");
+            }
+            MonMkfsCommand.Run(store, bytes, what, force: false, asJson, "mon restore");
             if (asJson) { return ExitCode.Ok; }
             Console.Out.WriteLine($"It has the store of {WallTime.Format(backup.CreatedMs)}. Start it; 'fastblock mon "
                 + "recover --force' then takes the newer map over from the OSDs.");
             return ExitCode.Ok;
         });
     }
-
-    /// <summary>Returns the size of a store that the records of a backup fill to an eighth at most.</summary>
-    internal static long StoreBytesFor(long backupBytes) =>
-        Math.Min(Units.RoundUp(8 * backupBytes, MonMkfsCommand.DefaultFileBytes), 4 * Units.GiB);
 
     /// <summary>A restored monitor beside one that runs would give the cluster two maps.</summary>
     private static void RefuseLiving(List<string> mons)

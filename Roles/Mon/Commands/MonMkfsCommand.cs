@@ -130,6 +130,17 @@ internal static class MonMkfsCommand
             : throw new OperatorException(ExitCode.Usage, $"mon mkfs: --cluster '{text}' is not a uuid");
     }
 
+    /// <summary>For a monitor that takes existing records.</summary>
+    public static Option<string?> NewSizeOption() => new("--size")
+    {
+        Description = "Size of a file that is made; by default 256M, or more if the cluster needs it.",
+        HelpName = "SIZE",
+    };
+
+    /// <summary>Returns the size of a store that existing records fill to an eighth at most.</summary>
+    public static long FileBytesFor(long recordBytes) =>
+        Units.RoundUp(8 * Math.Clamp(recordBytes, 1, 512 * Units.MiB), DefaultFileBytes);
+
     /// <summary>Prepares the device, and says so.</summary>
     public static void Run(string path, long newBytes, MonMkfs what, bool force, bool json, string who)
     {

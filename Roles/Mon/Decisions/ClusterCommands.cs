@@ -151,6 +151,7 @@ internal sealed class ClusterCommands(MonFacts facts)
     {
         MonAddResult result = new()
         {
+            RecordBytes = facts.MeasureStore().RecordBytes,
             Id = id,
             ClusterUuid = UuidBytes.ToBytes(Map.Cluster!.Uuid),
             Shards = (uint)Map.Cluster.Shards,

@@ -53,7 +53,7 @@ internal sealed class CommandAccess(MonFacts facts)
     /// <summary>Returns the part of the map that a peer may see.</summary>
     public MapView ViewOf(Caller caller) =>
         Find(caller, out ClientInfo? client) is not null ? MapView.Nothing : client is null ? MapView.All
-            : MapView.Of(client, Map.Clones);
+            : MapView.Of(client, Map);
 
     /// <returns>Null if the command may be carried out, otherwise the refusal.</returns>
     /// <param name="client">As in <see cref="Find"/>.</param>

@@ -50,8 +50,10 @@ internal sealed class FastRenewals(MonFacts facts, OwnerCommands owners)
         return true;
     }
 
-    /// <summary>A reader without splits changes the record of its pool.</summary>
+    /// <summary>A reader without splits changes the record of its pool. One for which the table has no room
+    /// would gain nothing by asking again.</summary>
     private bool TryReader(ImageInfo image, ImageRenewRequest renewal, string keyName, long nowNanos) =>
         !image.IsStandby && ((HelloFeatures)renewal.Features).HasFlag(HelloFeatures.Splits)
-        && owners.Renew(renewal, keyName, nowNanos).Reply.Status is ControlStatus.StatusOk;
+        && owners.Renew(renewal, keyName, nowNanos).Reply.Status
+            is ControlStatus.StatusOk or ControlStatus.StatusFailed;
 }

@@ -40,7 +40,7 @@ internal sealed class ImageSearch(MonFacts facts, SnapshotCommands snapshots, Fi
             bool isInPool = pool is null || image.Pool == pool.Id;
             if (!isInPool || !view.Sees(image.Pool, image.Id)) { continue; }
             if (request.Cloned) { ConsiderCloned(image); }
-            if (request.Cloned || !image.IsNamed) { continue; }
+            if (request.Cloned || !image.IsNamed || (request.Snapshots && image.Snapshots.Count == 0)) { continue; }
             string name = Map.FullName(image.Pool, image.Name);
             if (!request.Snapshots) { Consider(new Match(name, image.Id.Value, null)); }
             foreach (SnapshotRecord one in request.Snapshots ? Map.Snapshots.Of(image.Id) : [])

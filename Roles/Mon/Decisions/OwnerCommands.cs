@@ -175,9 +175,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
     /// hosts have them mounted.</summary>
     public string? WhyInUse(ImageInfo image, long nowNanos)
     {
-        foreach (SubsystemInfo subsystem in Map.Fabrics.Subsystems)
+        if (Map.Fabrics.Has(image.Id, isSnapshot: false))
         {
-            if (!subsystem.Namespaces.Any(volume => volume.Image == image.Id && volume.Snapshot == 0)) { continue; }
             return "is a volume of a subsystem: take it out first; 'fastblock subsystem ls' names it";
         }
         Guid owner = image.OwnerInstance;

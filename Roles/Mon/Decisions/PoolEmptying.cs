@@ -18,7 +18,7 @@ namespace Fastblock.Roles.Mon.Decisions;
 internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, SubsystemCommands subsystems,
     ImageRemoval removal)
 {
-    /// <summary>Images of one step, and the records after which it takes no further one.</summary>
+    /// <summary>Images of one step in a small map, and the records after which it takes no further one.</summary>
     private const int ImagesOfStep = 16, RecordsOfStep = 1024;
 
     private ClusterMap Map => facts.Map;
@@ -89,7 +89,7 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
     /// <summary>Frees the newest images, so that clones go before their parents.</summary>
     private MonVerdict Free(MonChanges changes, List<ImageInfo> images, LeaderTime now)
     {
-        foreach (ImageInfo image in Enumerable.Reverse(images).Take(ImagesOfStep))
+        foreach (ImageInfo image in Enumerable.Reverse(images).Take(ImagesOfStep + (Map.ImageCount / 1024)))
         {
             MonVerdict freed = removal.Free(image with { Attachments = image.Attachments.Without(_ => true) }, now);
             if (freed.Changes is null)

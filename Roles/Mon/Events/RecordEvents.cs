@@ -193,6 +193,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         {
             Add("POOL_CHANGED", $"pool {now.Name} is to have {now.WantedPgCount} PGs");
         }
+        if (now.HasBands != old.HasBands)
+        {
+            Add("POOL_CHANGED", $"new images of pool {now.Name} get {(now.HasBands ? "bands" : "no bands")}");
+        }
         if (now.NeedsSplits && !old.NeedsSplits)
         {
             Add("POOL_CHANGED", $"pool {now.Name} is hidden from clients of older versions");

@@ -59,8 +59,8 @@ internal sealed class HealthCode
         "give new images a band, once all clients of the pool run 0.4.0 or later");
 
     public static readonly HealthCode ImageNarrow = new("IMAGE_NARROW", HealthLevel.HealthOk,
-        "{0} image[|s] [has|have] grown too large for [its|their] PGs, and can fill some OSDs early",
-        "'fastblock image cp' makes a copy that lies in more PGs");
+        "{0} image[|s] [is|are] too large for [its|their] PGs, and can fill some OSDs early",
+        "'fastblock image cp' makes a copy that lies in more PGs, without snapshots, limits and rights");
 
     public static readonly HealthCode OsdUneven = new("OSD_UNEVEN", HealthLevel.HealthOk,
         "{0} OSD[|s] fill[s|] [its|their] shards unevenly, and will be full early",

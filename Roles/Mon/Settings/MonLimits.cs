@@ -105,9 +105,6 @@ internal static class MonLimits
     /// <summary>Owners and readers after which a page of their list takes no further image.</summary>
     public const int SessionsListed = 4096;
 
-    /// <summary>Images from which commands do not fetch the whole map for a hint.</summary>
-    public const int ManyImages = 10_000;
-
     /// <summary>Maximum number of front ends and other clients whose versions are remembered.</summary>
     public const int ClientsListed = 4096;
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
@@ -19,15 +20,18 @@ internal sealed class DroppedImages(ClusterMap copy, MonStore store, Predicate<S
 {
     /// <param name="records">The records of the new map.</param>
     /// <param name="deleted">Gets the keys of other records that go, each with null.</param>
-    public void AddTo(SortedDictionary<string, byte[]> records, List<(string, byte[]?)> deleted)
+    public async ReactorTask AddToAsync(SortedDictionary<string, byte[]> records, List<(string, byte[]?)> deleted,
+        WorkSteps steps)
     {
         ClusterMap old = store.Map;
         HashSet<ulong> spared = [.. old.Images.Where(one => old.Snapshots.Of(one.Id).Exists(isLocked))
             .SelectMany(one => one.Ancestors.Select(older => older.Image).Append(one.Id.Value))]; // looked up only
         int freeing = copy.Freeing.Count;
         // The highest ids come first: this store has made those, while the lost monitors have freed the others.
-        foreach (ImageInfo image in old.Images.Reverse().Where(IsDropped))
+        foreach (ImageInfo image in old.Images.Reverse())
         {
+            if (steps.IsDue()) { await steps.RestAsync(); }
+            if (!IsDropped(image)) { continue; }
             ImageInfo removed = image.EndWriters() with
             {
                 State = ImageState.Ready,

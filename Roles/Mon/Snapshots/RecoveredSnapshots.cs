@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
@@ -18,8 +19,8 @@ internal static class RecoveredSnapshots
     /// <summary>Changes the records of a copy, so that each live snapshot has one, and no other has.</summary>
     /// <param name="old">The map of the monitors' store.</param>
     /// <param name="revision">Above all ids so far.</param>
-    public static void Complete(SortedDictionary<string, byte[]> records, ClusterMap copy, ClusterMap old,
-        ulong revision)
+    public static async ReactorTask CompleteAsync(SortedDictionary<string, byte[]> records, ClusterMap copy,
+        ClusterMap old, ulong revision, WorkSteps steps)
     {
         if (!copy.Cluster!.Has(ClusterFlag.Snapshots)) { return; }
         // Changes after the copy's epoch are lost. One may have removed a snapshot, whose blocks are freed by now.
@@ -29,10 +30,12 @@ internal static class RecoveredSnapshots
         }
         foreach (string key in copy.Snapshots.Keys(_ => true))
         {
+            if (steps.IsDue()) { await steps.RestAsync(); }
             if (MapKeys.TryParseSnapshot(key, out _, out _)) { _ = records.Remove(key); }
         }
         foreach (ImageInfo image in copy.Images)
         {
+            if (steps.IsDue(1 + image.Snapshots.Count)) { await steps.RestAsync(); }
             // Another lost change may have given the image an owner. Leaders are its gates until it is closed again.
             ImageSnapshots live = image.Snapshots.WithoutRound();
             ImageWriters writers = image.Writers with { StraysUpTo = image.OwnerGeneration };

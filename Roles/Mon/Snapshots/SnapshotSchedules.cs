@@ -13,7 +13,8 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Mon.Snapshots;
 
 /// <summary>Makes the jobs of schedules. A target is due if its newest snapshot of the schedule is not from the present
-/// period. So no progress is stored, missed runs become one, and a clock may jump either way.</summary>
+/// period. So no progress is stored, missed runs become one, and a clock may jump either way. Schedules and images
+/// take turns, so that jobs which always fail cannot keep all places.</summary>
 internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
 {
     /// <summary>The periods of different schedules begin up to this much after the full hour or day.</summary>
@@ -26,11 +27,18 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
     private readonly Dictionary<PoolId, string?> _fullPools = [];
 
     private SortedDictionary<ulong, Pass> _passes = [];
+    private long _jobs;
 
     /// <summary>The last look at the targets of a schedule.</summary>
     private sealed record Pass(ScheduleRecord Schedule, long Period)
     {
         public long NextNanos { get; set; } = long.MaxValue;
+
+        /// <summary>The first image that found no place. The next look begins there, and wraps around.</summary>
+        public ulong? FirstWaiting { get; set; }
+
+        /// <summary>Number of the schedule's newest job. The schedule with the lowest gets free places first.</summary>
+        public long LastJob { get; set; }
 
         /// <summary>Reason why a target has missed two periods, or is in a full pool; null = none is.</summary>
         public string? Late { get; set; }
@@ -75,15 +83,16 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
     {
         SortedDictionary<ulong, Pass> passes = [];
         _fullPools.Clear();
-        foreach (ScheduleRecord schedule in Map.Snapshots.Schedules.Values)
+        foreach (ScheduleRecord schedule in
+            Map.Snapshots.Schedules.Values.OrderBy(one => _passes.GetValueOrDefault(one.Id)?.LastJob))
         {
             if (schedule.Paused) { continue; }
             long period = PeriodOf(schedule, now.WallMillis);
             Pass? pass = _passes.GetValueOrDefault(schedule.Id);
             if (pass?.Schedule != schedule || pass.Period != period || now.Nanos >= pass.NextNanos)
             {
-                string? late = pass?.Late;
-                await LookAsync(pass = new Pass(schedule, period), late, now);
+                Pass? before = pass;
+                await LookAsync(pass = new Pass(schedule, period) { LastJob = before?.LastJob ?? 0 }, before, now);
             }
             passes.Add(schedule.Id, pass);
         }
@@ -94,14 +103,16 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
         (wallMillis - (long)(Mix.Bits(schedule.Id) % (ulong)Math.Min(schedule.EveryMs, SpreadMillis)))
             / schedule.EveryMs;
 
-    /// <param name="lateBefore">Of the pass before. A new job for a late target does not end the warning.</param>
-    private async ReactorTask LookAsync(Pass pass, string? lateBefore, LeaderTime now)
+    /// <summary>The first look of a period sees all targets. A later one ends early if many wait.</summary>
+    private async ReactorTask LookAsync(Pass pass, Pass? before, LeaderTime now)
     {
+        string? lateBefore = before?.Late; // a new job for a late target does not end the warning
+        int waiting = 0;
         ScheduleRecord schedule = pass.Schedule;
         ImageGroupRecord? group = Map.Snapshots.Groups.GetValueOrDefault(schedule.Group);
         ILookup<ulong, SnapshotJob> jobs =
             rounds.Jobs.Where(job => job.Schedule == schedule).ToLookup(job => group is null ? job.Parts[0].Image : 0);
-        foreach (ImageInfo image in TargetsOf(schedule, group))
+        foreach (ImageInfo image in TargetsOf(schedule, group, before?.FirstWaiting ?? 0))
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (image.IsStandby) { continue; }
@@ -127,9 +138,16 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
                 ?? (isCrowded ? "too many snapshots are due at once" : null);
             string? refusal = why is null ? await StartAsync(schedule, group, image, now) : null;
             pass.Refusal ??= refusal;
+            if (isCrowded) { pass.FirstWaiting ??= image.Id.Value; }
+            else if ((why ?? refusal) is null) { pass.LastJob = ++_jobs; }
             pass.NextNanos = Math.Min(pass.NextNanos, now.Nanos + (refusal is null ? 0 : RetryNanos));
             long since = newest?.CreatedMs ?? Math.Max(schedule.CreatedMs, image.CreatedMillis);
             if (pass.Period - PeriodOf(schedule, since) > 2) { pass.Late ??= why ?? refusal ?? lateBefore; }
+            if (isCrowded && before?.Period == pass.Period && ++waiting > MonLimits.ImagesScheduled)
+            {
+                pass.Late ??= lateBefore;
+                return;
+            }
         }
     }
 
@@ -152,11 +170,12 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
     }
 
     /// <summary>Returns the images to look at. The first member stands for a group.</summary>
-    private IEnumerable<ImageInfo> TargetsOf(ScheduleRecord schedule, ImageGroupRecord? group)
+    private IEnumerable<ImageInfo> TargetsOf(ScheduleRecord schedule, ImageGroupRecord? group, ulong from)
     {
         ImageId id = new(group?.Images.FirstOrDefault() ?? schedule.Image);
         IEnumerable<ImageInfo> one = Map.TryGetImage(id, out ImageInfo? image) ? [image] : [];
-        return schedule is { Image: 0, Group: 0 } ? Map.Images : one;
+        return schedule is not { Image: 0, Group: 0 } ? one
+            : Map.ImagesFrom(from).Concat(Map.Images.TakeWhile(early => early.Id.Value < from));
     }
 
     /// <returns>Null, or the reason why the target can have no snapshot now.</returns>

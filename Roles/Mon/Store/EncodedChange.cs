@@ -26,6 +26,7 @@ internal sealed class EncodedChange(string prefixes, string signature, ulong fro
     public string Signature => signature;
     public ulong From => from;
     public ulong Revision => revision;
+    public int Count => entries.Count;
     public bool IsWhole => from == 0;
 
     /// <summary>Returns serialized ControlPush number <paramref name="part"/>. Parts are asked for in order.</summary>

@@ -20,6 +20,9 @@ internal sealed class MapEncoder(MonStore store)
     /// <summary>Number of revisions after which a whole map is encoded again.</summary>
     private const ulong MostBehind = 256;
 
+    /// <summary>Size from which a change is kept like a whole map. Hundreds of OSDs may need it after one.</summary>
+    private const int ManyRecords = 2048;
+
     /// <summary>Begins the signature of the shared part of whole maps.</summary>
     private const string Shared = "pools ";
 
@@ -120,7 +123,8 @@ internal sealed class MapEncoder(MonStore store)
     }
 
     private bool IsUsable(EncodedChange change) => change.Revision == store.Revision
-        || (change.IsWhole && !NeedsWhole(change.Revision) && store.Revision - change.Revision <= MostBehind);
+        || ((change.IsWhole || change is { Signature: "all", Count: >= ManyRecords })
+            && !NeedsWhole(change.Revision) && store.Revision - change.Revision <= MostBehind);
 
     /// <summary>Returns a whole map in two parts. The first has OSDs, pools and PGs, which thousands of clients have in
     /// common. The second has the images of this view, and what has changed since the first part was made.</summary>

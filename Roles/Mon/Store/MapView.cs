@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
@@ -66,9 +65,8 @@ internal sealed class MapView
     /// <summary>True if all images of some pool are seen.</summary>
     public bool SeesWholePools => SeesAll || _allImages || _wholePools.Count > 0;
 
-    /// <param name="clones">Adds the pools from which clones of the client's pools inherit, without their
-    /// images.</param>
-    public static MapView Of(ClientInfo client, CloneIndex? clones = null)
+    /// <param name="map">Adds the pools from which the client's clones inherit, without their images.</param>
+    public static MapView Of(ClientInfo client, ClusterMap? map = null)
     {
         if (client.IsAdmin) { return All; }
         bool isHost = client.Has(AuthRight.Host) && HostClients.HostOf(client.Name) is not null;
@@ -90,10 +88,7 @@ internal sealed class MapView
             if (grant.Image is { } image) { view._images[image.Value] = pool.Value; }
             else { _ = view._wholePools.Add(pool.Value); }
         }
-        foreach ((_, uint pool) in Array.FindAll(clones?.PoolLinks ?? [], link => view._pools.Contains(link.Pool)))
-        {
-            _ = view._pools.Add(pool);
-        }
+        if (map is not null) { view.AddPoolsOfAncestors(map); }
         view.Sign();
         return view;
     }
@@ -131,6 +126,21 @@ internal sealed class MapView
         OsdRecord osd = OsdRecord.Parser.ParseFrom(value.Bytes);
         (osd.Disk, osd.PlacedOn, osd.RunsOn, osd.FormerHosts, osd.DownReason) = (null, "", "", "", "");
         return value with { Bytes = osd.ToByteArray() };
+    }
+
+    /// <summary>An image gains no ancestors after its creation. So only new rights or new links between pools widen a
+    /// view.</summary>
+    private void AddPoolsOfAncestors(ClusterMap map)
+    {
+        foreach ((uint pool, uint ancestors) in map.Clones.PoolLinks)
+        {
+            if (_wholePools.Contains(pool)) { _ = _pools.Add(ancestors); }
+        }
+        foreach (ulong id in _images.Keys)
+        {
+            if (!map.TryGetImage(new ImageId(id), out ImageInfo? image)) { continue; }
+            foreach (AncestorRecord ancestor in image.Ancestors) { _ = _pools.Add(ancestor.Pool); }
+        }
     }
 
     private void Sign()

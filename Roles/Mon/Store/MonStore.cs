@@ -234,7 +234,8 @@ internal sealed class MonStore
         keys = Array.FindAll(keys, static key => !key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal));
         _history.Enqueue(new Step(Revision, keys, before));
         _historyKeys += keys.Length;
-        while (_history.Count > MonLimits.HistoryRevisions
+        // A large map takes seconds to send, and its receivers then need the changes of that time.
+        while (_history.Count > Math.Max(MonLimits.HistoryRevisions, Map.ImageCount / 16)
             || (_historyKeys > MonLimits.HistoryKeys && _history.Count > 1))
         {
             Step oldest = _history.Dequeue();

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
@@ -13,7 +14,7 @@ namespace Fastblock.Roles.Mon.Upkeep;
 /// long time. So each search continues where it stopped, and a tick checks a limited number of PGs.</summary>
 internal sealed class ImagesToFree(MonFacts facts)
 {
-    /// <summary>Number of the PG that was pending at the last check, by image.</summary>
+    /// <summary>Place of the PG that was pending at the last check, by image.</summary>
     private readonly Dictionary<ulong, int> _pendingAt = []; // looked up only
 
     /// <summary>The image with which the next tick continues.</summary>
@@ -64,11 +65,29 @@ internal sealed class ImagesToFree(MonFacts facts)
     public int CountPending(ImageInfo image)
     {
         int pending = 0;
-        foreach (PgInfo? pg in Map.PgsOf(image.Pool))
+        for (int place = CountPlaces(image) - 1; place >= 0; place--)
         {
-            if (pg is not null && IsPending(pg, image)) { pending++; }
+            if (PgAt(image, place) is { } pg && IsPending(pg, image)) { pending++; }
         }
         return pending;
+    }
+
+    /// <returns>The number of PGs that the pool has completed; 0 unless the image lies in fewer.</returns>
+    private int PgsBeyondBand(ImageInfo image) =>
+        Map.TryGetPool(image.Pool, out PoolInfo? pool) && pool.PgCount > Band.Of(image.Id).Strands ? pool.PgCount : 0;
+
+    /// <summary>Counts the PGs that may meet an image: those of its strands and their children, or else all.</summary>
+    private int CountPlaces(ImageInfo image) => PgsBeyondBand(image) is > 0 and int pgs
+        ? (Map.PgsOf(image.Pool).Length + pgs - 1) / pgs * Band.Of(image.Id).Strands : Map.PgsOf(image.Pool).Length;
+
+    private PgInfo? PgAt(ImageInfo image, int place)
+    {
+        (uint number, Band band) = ((uint)place, Band.Of(image.Id));
+        if (PgsBeyondBand(image) is > 0 and int pgs)
+        {
+            number = (uint)((place / band.Strands * pgs) + (band.HashOfStrand(image.Id, number) % pgs));
+        }
+        return Map.TryGetPg(new PgId(image.Pool, number), out PgInfo? pg) ? pg : null;
     }
 
     private bool IsPending(PgInfo pg, ImageInfo image) =>
@@ -91,14 +110,14 @@ internal sealed class ImagesToFree(MonFacts facts)
     /// already reported, but one of them may have been made again meanwhile.</summary>
     private async ReactorTask<bool> IsFreedEverywhereAsync(ImageInfo image)
     {
-        int count = Map.PgsOf(image.Pool).Length;
+        int count = CountPlaces(image);
         int first = _pendingAt.GetValueOrDefault(image.Id.Value);
         for (int i = 0; i < count; i++)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             int at = (first + i) % count;
             Looks++;
-            if (Map.PgsOf(image.Pool)[at] is not { } pg || !IsPending(pg, image)) { continue; }
+            if (PgAt(image, at) is not { } pg || !IsPending(pg, image)) { continue; }
             _pendingAt[image.Id.Value] = at;
             return false;
         }

@@ -56,12 +56,12 @@ internal sealed class MonUpkeep(MonFacts facts)
         await _forks.ActivateAsync(changes, nowNanos);
         await Planner.FinishRecoveriesAsync(changes);
         await Leaderless.NoteAsync(nowNanos);
-        await Images.FinishAsync(changes);
         facts.RestoreMarks.Store(changes);
         // Rebalancing needs a map that does not change meanwhile, so it waits until the steps above change nothing.
         if (changes.IsEmpty && facts.Options.MovesPgs) { await Planner.RebalanceAsync(changes); }
         if (changes.IsEmpty) { await Splitter.SplitAsync(changes, nowNanos); }
         if (changes.IsEmpty) { await AutoPgs.RaiseAsync(changes, nowNanos); }
+        await Images.FinishAsync(changes); // behind them, so that a long run of removals delays no repair
         await Planned.NoteAsync(changes, nowNanos);
         await _permits.SettleAsync(changes);
         await Planner.Progress.MeasureAsync(nowNanos);

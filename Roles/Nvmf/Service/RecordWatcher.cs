@@ -40,8 +40,9 @@ internal sealed class RecordWatcher(Reactor reactor, MonClient mon, Gateway gate
         {
             foreach (GatewayVolume volume in gateway.Volumes) { SetReservation(map, volume.Image); }
         }
-        bool concerns = delta.Full || delta.Subsystems.Count > 0 || delta.Gateways.Count > 0 || delta.Images.Count > 0
-            || delta.Pools.Count > 0;
+        bool concerns = delta.Full || delta.Subsystems.Count > 0 || delta.Gateways.Count > 0 || delta.Pools.Count > 0
+            || delta.Images.Exists(id => only is not null || map.Fabrics.Has(id, isSnapshot: false)
+                || map.Fabrics.Has(id, isSnapshot: true));
         if (concerns) { RunSoon(); }
     }
 

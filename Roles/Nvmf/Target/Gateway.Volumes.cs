@@ -27,6 +27,7 @@ internal sealed partial class Gateway
     private IReadOnlyList<PortRecord> _ports = [];
     private string _discovery = ""; // all that the log depends on
     private ulong _discoveryChanges;
+    private bool _areFailuresDue;
     private volatile string _trouble = "";
 
     /// <summary>Any thread: one line about the volumes that cannot be opened; empty = there are none.</summary>
@@ -316,12 +317,26 @@ internal sealed partial class Gateway
         if (fromNanos >= volume.RefuseNanos) { return; }
         volume.RefuseNanos = fromNanos;
         await First.Reactor.Delay(Math.Max(0, fromNanos - First.Reactor.NowNanos));
-        if (!_isStopping) { FollowFailures(); }
+        FollowFailuresSoon();
     }
+
+    /// <summary>Thousands of volumes may fail, or open again, in one turn of the reactor.</summary>
+    private void FollowFailuresSoon()
+    {
+        if (_areFailuresDue) { return; }
+        _areFailuresDue = true;
+        First.Reactor.Enqueue(new Posted(() =>
+        {
+            _areFailuresDue = false;
+            if (!_isStopping) { FollowFailures(); }
+        }));
+    }
+
+    private bool IsServed(GatewayVolume volume) => _volumes.GetValueOrDefault((volume.Image, volume.Variant)) == volume;
 
     private async ReactorTask OpenAsync(GatewayVolume volume, NamespaceInfo info)
     {
-        while (!_isStopping && _volumes.ContainsValue(volume))
+        while (!_isStopping && IsServed(volume))
         {
             long began = First.Reactor.NowNanos;
             (IVolume? opened, ImageOpenResult result) = await _backend.OpenAsync(info);
@@ -336,7 +351,7 @@ internal sealed partial class Gateway
                 _log.Warn($"volume {volume.Name} cannot be opened, and is tried again: {result.Text}");
                 volume.Failure = result;
                 if (IsOwnFault(result)) { RefuseAsync(volume, result.MayPass ? began + KeyProgramNanos : 0).Start(); }
-                FollowFailures();
+                FollowFailuresSoon();
             }
             await First.Reactor.Delay(ReopenNanos);
         }
@@ -344,7 +359,7 @@ internal sealed partial class Gateway
 
     private async ReactorTask UseAsync(GatewayVolume volume, IVolume opened)
     {
-        if (_isStopping || !_volumes.ContainsValue(volume)) // removed meanwhile
+        if (_isStopping || !IsServed(volume)) // removed meanwhile
         {
             await opened.CloseAsync();
             return;
@@ -361,7 +376,7 @@ internal sealed partial class Gateway
         if (volume.Failure is null) { return; }
         _log.Info($"volume {volume.Name} is open");
         (volume.Failure, volume.RefuseNanos) = (null, long.MaxValue);
-        FollowFailures();
+        FollowFailuresSoon();
     }
 
     private async ReactorTask CloseAsync(GatewayVolume volume)

@@ -175,7 +175,7 @@ internal sealed class MapCopy
         OsdMapResult result = new() { Epoch = Epoch.Value, Era = Era };
         byte[] last = KeyOf(after);
         int bytes = 0;
-        KvScan scan = _shard.Kv.Scan(Prefix);
+        KvScan scan = _shard.Kv.Scan(Prefix, last);
         while (scan.Next())
         {
             if (scan.Key.SequenceCompareTo(last) <= 0 || scan.Value.Length < 8) { continue; }

@@ -36,8 +36,9 @@ internal sealed record HostLayout(string Root)
     public string State => Path.Combine(Etc, "host.state");
     public string MonStore => Path.Combine(Lib, MonDevice.FileName);
 
-    /// <summary>Room for the most images, with labels, unless the file system is small.</summary>
-    public string NewMonStoreSize => new DriveInfo(Lib).AvailableFreeSpace >= 32 * Units.GiB ? "1G" : "256M";
+    /// <summary>Options that give a new monitor room for 200,000 images with labels, unless the file system is
+    /// small.</summary>
+    public string[] NewMonStoreSize => new DriveInfo(Lib).AvailableFreeSpace >= 32 * Units.GiB ? ["--size", "1G"] : [];
 
 
     /// <summary>The store of a removed monitor, after a new one has replaced it.</summary>

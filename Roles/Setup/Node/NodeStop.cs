@@ -37,14 +37,17 @@ internal sealed class NodeStop(HostLayout files, string node, ClusterCalls clust
     private async ReactorTask<string?> WhyNotAsync(ClusterSession session, RestartTurn turn)
     {
         if (_servers.Running().Count == 0) { return null; } // a shutdown signals all processes
-        session.Mon.Widen();
         ClusterMap map = await cluster.MapAsync(session);
         OkToStopRequest request = new();
         foreach (OsdInfo osd in map.Osds.FindAll(one => one.Host == node)) { request.Osds.Add(osd.Id.Value); }
         Guid? store = ThisHost.LabelOf(files.MonStore)?.Device;
         if (map.Cluster!.FindMon(mon => mon.Store == store) is { } own) { request.Mons.Add(own.Id.Value); }
         if (map.PoolCount == 0 || request.Osds.Count + request.Mons.Count == 0) { return null; }
-        if (request.Osds.Count == map.OsdCount) { return WhyInUse(map); }
+        if (request.Osds.Count == map.OsdCount)
+        {
+            session.Mon.Widen();
+            return WhyInUse(await cluster.MapAsync(session));
+        }
         // A node that must wait takes no turn: the node that it waits for may need one. The answer counts only if
         // this node has had the turn all the while.
         return await WhyNeededAsync(session, request) ?? await turn.WhyNotAsync(session)

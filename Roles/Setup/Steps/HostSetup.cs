@@ -181,8 +181,8 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
             HostLayout.Delete(Files.MonStore);
             try
             {
-                host.Run("mon", "add", "--device", HostLayout.DraftOf(Files.MonStore), "--address", State.MonAddress,
-                    "--size", Files.NewMonStoreSize, "--key", Files.HostKey);
+                host.Run(["mon", "add", "--device", HostLayout.DraftOf(Files.MonStore), "--address", State.MonAddress,
+                    .. Files.NewMonStoreSize, "--key", Files.HostKey]);
                 HostLayout.Complete(Files.MonStore);
             }
             catch (OperatorException) when (attempt < MonitorAttempts)

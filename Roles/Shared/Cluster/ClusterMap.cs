@@ -13,6 +13,9 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// as a snapshot. One thread.</summary>
 internal sealed class ClusterMap
 {
+    /// <summary>Number of images from which the whole map is a burden for a process.</summary>
+    public const int ManyImages = 10_000;
+
     private OrderedTable<uint, OsdInfo> _osds = new();
     private SortedDictionary<uint, PoolPgs> _pools = [];
     private SortedTable<ulong, ImageInfo> _images = new();
@@ -378,6 +381,7 @@ internal sealed class ClusterMap
         Provision(image, 1);
         if (image is null) { return; }
         _images.Set(id.Value, image);
+        if (old is null && _images.Count == ManyImages) { GarbageMode.UseForLargeHeap(); }
         if (image.IsFreeing) { _freeing[id.Value] = image; }
         AddName(image);
     }

@@ -13,6 +13,9 @@ internal sealed class FabricsMap
     private readonly SortedDictionary<uint, GatewayInfo> _gateways = [];
     private readonly SortedDictionary<ulong, ReservationInfo> _reservations = [];
 
+    /// <summary>Numbers of volumes. Null until one is sought, which OSDs never do. Never iterated.</summary>
+    private Dictionary<(ImageId Image, bool IsSnapshot), int>? _volumes;
+
     /// <summary>Subsystems in the order of their NQNs.</summary>
     public IReadOnlyCollection<SubsystemInfo> Subsystems => _subsystems.Values;
 
@@ -80,7 +83,9 @@ internal sealed class FabricsMap
     public bool TryFindImage(ImageId image, [NotNullWhen(true)] out SubsystemInfo? subsystem, out NamespaceInfo found,
         ulong? snapshot = null)
     {
-        foreach (SubsystemInfo one in _subsystems.Values)
+        bool mayHave = (snapshot is null or 0 && Has(image, isSnapshot: false))
+            || (snapshot != 0 && Has(image, isSnapshot: true));
+        foreach (SubsystemInfo one in mayHave ? Subsystems : [])
         {
             foreach (NamespaceInfo volume in one.Namespaces)
             {
@@ -93,6 +98,27 @@ internal sealed class FabricsMap
         }
         (subsystem, found) = (null, default);
         return false;
+    }
+
+    /// <summary>True if a subsystem has the image itself, or any of its snapshots.</summary>
+    public bool Has(ImageId image, bool isSnapshot)
+    {
+        if (_volumes is null)
+        {
+            _volumes = [];
+            foreach (SubsystemInfo one in Subsystems) { CountVolumes(one, 1); }
+        }
+        return _volumes.ContainsKey((image, isSnapshot));
+    }
+
+    private void CountVolumes(SubsystemInfo? subsystem, int step)
+    {
+        if (_volumes is null || subsystem is null) { return; }
+        foreach (NamespaceInfo volume in subsystem.Namespaces)
+        {
+            (ImageId, bool) key = (volume.Image, volume.Snapshot != 0);
+            if ((_volumes[key] = _volumes.GetValueOrDefault(key) + step) == 0) { _ = _volumes.Remove(key); }
+        }
     }
 
     /// <returns>Epoch of the last change of a record, and a function that returns its bytes; null = there is no such
@@ -137,7 +163,8 @@ internal sealed class FabricsMap
             {
                 return false;
             }
-            _subsystems[nqn] = subsystem;
+            CountVolumes(_subsystems.GetValueOrDefault(nqn), -1);
+            CountVolumes(_subsystems[nqn] = subsystem, 1);
         }
         else if (MapKeys.TryParseGateway(key, out uint number))
         {
@@ -161,7 +188,10 @@ internal sealed class FabricsMap
 
     internal void Remove(string key)
     {
-        if (MapKeys.TryParseSubsystem(key, out string nqn)) { _ = _subsystems.Remove(nqn); }
+        if (MapKeys.TryParseSubsystem(key, out string nqn))
+        {
+            if (_subsystems.Remove(nqn, out SubsystemInfo? old)) { CountVolumes(old, -1); }
+        }
         else if (MapKeys.TryParseGateway(key, out uint number)) { _ = _gateways.Remove(number); }
         else if (MapKeys.TryParseReservation(key, out ImageId image)) { _ = _reservations.Remove(image.Value); }
     }
@@ -169,6 +199,7 @@ internal sealed class FabricsMap
     /// <inheritdoc cref="ClusterMap.Follow"/>
     internal void Follow(FabricsMap source, MapDelta delta)
     {
+        _volumes = null;
         if (delta.Full)
         {
             Replace(_subsystems, source._subsystems);

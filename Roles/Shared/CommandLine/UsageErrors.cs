@@ -137,7 +137,7 @@ internal static class UsageErrors
         return $"unknown {kind} '{token}' for '{CommandText.PathOf(command)}'{hint}";
     }
 
-    /// <summary>Returns the way to do what a word of rbd does; null for other words.</summary>
+    /// <summary>Returns the way to do what a word of rbd, or of another command, does; null for other words.</summary>
     private static string? InsteadOf(string token, Command command) => (CommandText.PathOf(command), token) switch
     {
         ("fastblock snap" or "fastblock group snap", "protect") =>
@@ -148,6 +148,7 @@ internal static class UsageErrors
         ("fastblock image create" or "fastblock image clone", "--image-shared") => "write --writers N",
         ("fastblock", "du" or "info" or "cp" or "diff" or "export" or "import" or "export-diff" or "import-diff"
             or "merge-diff") => $"write 'fastblock image {token}'",
+        ("fastblock pool create", "--bands") => "make the pool, then run 'fastblock pool set POOL --bands on'",
         (_, "--snap") => "write POOL/IMAGE@SNAP",
         _ => null,
     };

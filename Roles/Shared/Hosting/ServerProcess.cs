@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Numerics;
-using System.Runtime;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Fastblock.Native.Base;
@@ -172,8 +171,6 @@ internal sealed class ServerProcess : IDisposable
 
     private void ServeUntilEnd(Action started, Func<ReactorTask> stop)
     {
-        // Beside 200,000 images, a full collection in the foreground takes nearly as long as an election time-out.
-        GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
         started();
         HasStarted = true;
         if (_shared is not null) { _seats.ForEach(seat => seat.Reactor.LeaveThread()); } // those without work, too

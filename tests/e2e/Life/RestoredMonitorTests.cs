@@ -30,7 +30,8 @@ public sealed class RestoredMonitorTests : IDisposable
         _cluster.Kill("osd.0");
         _ = _cluster.Cli("mon", "backup", $"{_cluster.Root}/backup").Ok();
         long alice = MakeNewerImage();
-        _ = _cluster.Cli("mon", "restore", $"{_cluster.Root}/backup", "--device", Store).Ok();
+        _ = _cluster.Cli("mon", "restore", $"{_cluster.Root}/backup", "--device", Store, "--size", "300M").Ok();
+        Assert.Equal(300L << 20, new FileInfo(Store).Length);
         Assert.InRange(MakeImageOnOldStore(), alice + 999_999, long.MaxValue);
         _ = _cluster.Cli("osd", "mkfs", "--device", $"{_cluster.Root}/osd.103.img", "--size", "256M").Ok();
         StartOsds(_cluster, 103);

@@ -24,12 +24,15 @@ public sealed class ScaleTests
         Run("snap", "create", "many/banded@s");
         Run("image", "clone", "many/banded@s", "many/clone", "--spread", "all");
         Run("image", "cp", "many/banded@s", "many/copy");
+        Run("image", "export-diff", "many/banded@s", $"{cluster.Root}/s.diff");
+        Run("image", "import-diff", $"{cluster.Root}/s.diff", "many/diff", "--spread", "256");
+        Assert.Contains("pool many get bands", cluster.Cli("events").Ok().Output, StringComparison.Ordinal);
         Run("pool", "set", "many", "--pgs", "128");
         Shell.Until("the splits", () => Array.Exists([.. Json("pool", "ls").EnumerateArray()],
             pool => pool.GetProperty("pgs").GetInt32() == 128));
         Run("image", "fence", "many/banded");
         foreach ((string name, string spread) in
-            new[] { ("older", "null"), ("banded", "64"), ("clone", "null"), ("copy", "128") })
+            new[] { ("older", "null"), ("banded", "64"), ("clone", "null"), ("copy", "128"), ("diff", "256") })
         {
             Assert.Equal(spread, Json("image", "info", $"many/{name}").GetProperty("spread").GetRawText());
             Run("image", "export", $"many/{name}", $"{cluster.Root}/{name}.raw");

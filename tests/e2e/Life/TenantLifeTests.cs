@@ -27,7 +27,8 @@ public sealed class TenantLifeTests
             fastblock image export alice/vm@s - --key alice.key | cmp - vm.raw
             fastblock subsystem create alice.db --allow any --key alice.key
             fastblock subsystem add alice.db alice/vm --key alice.key
-            fastblock pool parts alice --key alice.key | grep -E '^subsystems +1 +1$'
+            for n in $(seq 9); do fastblock subsystem create alice.s$n --key alice.key; done
+            fastblock pool parts alice --key alice.key | grep -E '^subsystems +10 +10$'
             """);
         rig.Try("fastblock pool set vol --tenant 90% --max-used 1M").Refused(5, "leaves 89.5%");
         Assert.DoesNotContain(" 1 MiB", rig.Try("fastblock pool ls").Output, StringComparison.Ordinal);

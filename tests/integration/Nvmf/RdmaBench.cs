@@ -63,6 +63,9 @@ internal sealed class RdmaBench : IVolumeBackend, IVolume, ILogOutput, IDisposab
         [new(1, new NetAddress(IPAddress.Loopback, Port)), new(2, new NetAddress(IPAddress.Loopback, Port), true)];
 
     public ManualClock Clock { get; } = new();
+
+    /// <summary>True if waiting for other threads takes no time, however busy the machine is.</summary>
+    public bool IsClockStopped { get; set; }
     public FakeVerbs Verbs { get; } = new() { IsLate = true };
     public byte[] Data { get; } = new byte[TargetBench.ImageBytes];
     public TargetCore[] Cores { get; }
@@ -118,7 +121,7 @@ internal sealed class RdmaBench : IVolumeBackend, IVolume, ILogOutput, IDisposab
             return;
         }
         Thread.Sleep(1);
-        Clock.NowNanos += Units.NanosPerMilli;
+        if (!IsClockStopped) { Clock.NowNanos += Units.NanosPerMilli; }
     }
 
     public void Until(Func<bool> condition)

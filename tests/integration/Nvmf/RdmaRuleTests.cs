@@ -185,7 +185,9 @@ public sealed class RdmaRuleTests : IDisposable
     public void A_flood_of_connections_fills_one_core_for_a_while()
     {
         RdmaWire[] wires = [.. Enumerable.Range(0, NvmfLimits.RdmaConnections + 1).Select(_ => _bench.Connect(1))];
+        _bench.IsClockStopped = true;
         Assert.Equal(NvmfLimits.RdmaConnections, wires.Count(wire => wire.Open(queue: 2, sendSize: 127)));
+        _bench.IsClockStopped = false;
         Assert.Equal([0, 0, 6, 0], _bench.Verbs.LastRefusal);
         _bench.UntilSaid("one core has 160 connections");
         _ = _bench.Host();

@@ -67,6 +67,8 @@ internal sealed class StallScenario(SimWorld world) : ClusterScenario(world, dra
 
     public override string Describe() => $"trouble {World.Seed % 6} of {_stalled.Length} PGs; {base.Describe()}";
 
+    protected override uint LeastSpread => PgCount;
+
     public override void Run()
     {
         Build();

@@ -233,6 +233,7 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
     {
         PoolId pool = PgOf(volume, new ObjectId(volume.Id, 0)).Pool;
         Require(OnePg.ShardOf(Small).Pgs.TrueForAll(pg => pg.Id.Pool != pool || pg.Group!.IsRecovering
+            || !pg.Range.Meets(volume.Id) // it refuses all reads of the image
             || pg.Sessions.Find(volume.Id) is not null || pg.Sessions.PurgeEpoch > before),
             "an older map would show a removed image as zeros");
         return true;

@@ -105,6 +105,22 @@ public sealed class BusyLeaderTests : IDisposable
     }
 
     [Fact]
+    public void Many_opens_share_their_question_for_the_newest_map()
+    {
+        (long requests, int done) = (_world.Leader!.Server!.Counters.Requests, 0);
+        for (int i = 0; i < 100; i++) { _world.Seat.Do(() => CatchUpAsync().Start()); }
+        _world.Require(() => done == 100, "all answers", seconds: 1);
+
+        // The first four were sent before the other callers began, and so do not count for them.
+        Assert.InRange(_world.Leader.Server.Counters.Requests - requests, 5, 8);
+
+        async ReactorTask CatchUpAsync()
+        {
+            if (await _world.Client.CatchUpAsync(Units.NanosPerSecond) is Ok) { done++; }
+        }
+    }
+
+    [Fact]
     public void Only_a_single_renewal_ends_an_owner() => Assert.Equal([Ok, Ok, Refused],
         Renew([Own("a"), Own("of-an-older-monitor", HelloFeatures.None), new(Own("c")) { Generation = 1 }]));
 

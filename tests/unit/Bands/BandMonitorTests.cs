@@ -4,7 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Cli.Images;
-using Fastblock.Roles.Mon;
+using Fastblock.Roles.Mon.Commands;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -101,8 +101,19 @@ public sealed class BandMonitorTests
     {
         ImageId image = Create(_mon, "a");
         Assert.Equal((64, 0), UsageGaps.Find(_mon.Map, _mon.Map.Pools.Single(), [], image));
+        ImageId several = UsageGaps.OnlyImageOf(new() { Image = image.Value, Images = { image.Value, 1 } });
+        Assert.Equal((256, 0), UsageGaps.Find(_mon.Map, _mon.Map.Pools.Single(), [], several));
         _ = _mon.Do(new() { ImageRemove = new() { Pool = "vol", Name = "a" } });
         Assert.Equal(64, _mon.Upkeep.Images.CountPending(_mon.Map.Images.Single()));
+        foreach (PgInfo pg in _mon.Map.Pgs.Where(one => Placement.Meets(_mon.Map, one, image)).ToList())
+        {
+            _ = Assert.Single(_mon.Map.Images);
+            _mon.Facts.LeaderStat(pg)!.PurgedImages.Add(image.Value);
+            long looks = _mon.Upkeep.Images.Looks;
+            _ = _mon.Tick();
+            Assert.InRange(_mon.Upkeep.Images.Looks - looks, 1, 64);
+        }
+        Assert.Empty(_mon.Map.Images);
     }
 
     [Fact]
@@ -112,9 +123,22 @@ public sealed class BandMonitorTests
         MonChanges changes = new(_mon.Store);
         changes.Put(_mon.Map.Pgs.First() with { Recovery = new PgRecovery(1, 1) { NextImage = next } });
         _mon.Apply(changes);
-        MonMapCopy.Of(_mon.Store).TakeNumbers(changes = new(_mon.Store), 1, 1, 1);
+        _mon.Store.Copy().TakeNumbers(changes = new(_mon.Store), 1, 1, 1);
         _mon.Apply(changes);
         Assert.True(_mon.CreateImage().ImageCreateResult.Id > next.Value);
+    }
+
+    [Theory]
+    [InlineData(0, 256)]
+    [InlineData(100, 1024)]
+    [InlineData(5000, 4096)]
+    public void A_new_monitor_gets_room_for_the_present_records(long recordMib, long fileMib)
+    {
+        _mon.Facts.MeasureStore = () => (recordMib << 20, 4 * Units.GiB);
+        MonAddRequest add = new() { Address = "10.9.0.1:7300", CheckOnly = true };
+        (add.StoreUuid, add.Features) = (UuidBytes.ToBytes(MonFixture.Device(9)), (ulong)AnnouncedFeatures.OfMon);
+        long told = _mon.Do(new() { MonAdd = add }).MonAddResult.RecordBytes;
+        Assert.Equal(fileMib << 20, MonMkfsCommand.FileBytesFor(told));
     }
 
     [Fact]

@@ -43,6 +43,7 @@ public sealed class LimitsTableTests
         ("series of backups", Number(BackupLimits.Series)),
         ("backups of a series", Number(FormatRules.MaxBackups)),
         ("workers", Number(BackupLimits.Workers)),
+        ("readers that the monitors know", Number(MonLimits.Readers)),
         ("images that wait to be freed", Number(MonLimits.ImagesFreeing)),
         ("subsystems of NVMe over Fabrics", Number(ClusterLimits.MaxSubsystems)),
         ("volumes of a subsystem", Number(ClusterLimits.MaxNamespaces)),

@@ -192,8 +192,7 @@ internal sealed class MappedVolume : IVolume, IImageFaultListener
 
     private async ReactorTask<ImageOpenResult> OpenAsync()
     {
-        if (await _mon.CatchUpAsync(OpenNanos) != ControlStatus.StatusOk
-            || !await _mon.WatchImageAsync(Entry.Volume.Image, Home.NowNanos + OpenNanos))
+        if (await _mon.CatchUpAsync(OpenNanos) != ControlStatus.StatusOk)
         {
             return new(Errno.NotConnected, _mon.IsConnected ? "the monitors send no map" : _mon.NoConnectionText());
         }
@@ -202,6 +201,10 @@ internal sealed class MappedVolume : IVolume, IImageFaultListener
             return new(Errno.Stale, $"the image belongs to cluster {Entry.Cluster}, and the monitors do not");
         }
         await FollowSnapshotAsync();
+        if (!await _mon.WatchImageAsync(Entry.Volume.Image, Home.NowNanos + OpenNanos))
+        {
+            return new(Errno.NotConnected, "the monitors send no map");
+        }
         Follow();
         ImageSpec spec = ImageSpec.ParseImageOrSnapshot(Entry.Name);
         if (!_mon.Map.TryGetImage(Entry.Volume.Image, out ImageInfo? info) || !info.IsNamed

@@ -292,8 +292,11 @@ class Hosts(unittest.TestCase):
                                    volume, invented)
         for one in service.cli("subsystem", "ls")["subsystems"]:
             service.cli("subsystem", "rm", one["name"], "--force")
-        service.cli("pool", "set", "vol", "--tenant", "0.5%", "--max-used", "512M")  # one subsystem
+        service.cli("pool", "set", "vol", "--tenant", "0.5%", "--max-used", "512M")  # ten subsystems
         self.addCleanup(service.cli, "pool", "set", "vol", "--tenant", "0")
+        for number in range(9):
+            driver._run("subsystem", "create", f"vol.other{number}")
+            self.addCleanup(service.cli, "subsystem", "rm", f"vol.other{number}")
         driver.initialize_connection(volume, invented)
         self.assertRaisesRegex(exception.CinderException, "subsystem", driver.initialize_connection, volume, new_host())
         with mock.patch("fastblock_cinder.HOSTS_OF_VOLUME", 1):
@@ -301,7 +304,7 @@ class Hosts(unittest.TestCase):
                                    volume, new_host())
         driver.terminate_connection(volume, invented)
         driver.initialize_connection(volume, new_host())
-        self.assertEqual(1, len(service.cli("subsystem", "ls")["subsystems"]))
+        self.assertEqual(10, len(service.cli("subsystem", "ls")["subsystems"]))
 
     def test_a_transfer_ends_connections_without_a_record(self) -> None:
         volume, host = service.create(), new_host()

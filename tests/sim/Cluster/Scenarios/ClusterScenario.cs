@@ -169,11 +169,14 @@ internal partial class ClusterScenario : Scenario
         Cluster = ClusterUuid,
     };
 
+    /// <summary>More than 1 if each image must have objects in so many PGs.</summary>
+    protected virtual uint LeastSpread => 1;
+
     /// <summary>Draws the spread of a new image: one, two or four PGs, or all.</summary>
     public uint NextSpread()
     {
         if (!World.HasBands || !BeginsWithSums || !ClientFeatures.HasFlag(HelloFeatures.Bands)) { return 0; }
-        World.Spreads.Add((1U << World.Prng.Below(4)) % 8);
+        World.Spreads.Add((1U << World.Prng.Below(4)) % 8 * LeastSpread);
         return World.Spreads[^1];
     }
 

@@ -168,6 +168,8 @@ internal sealed class OldMonitorScenario(SimWorld world) : ClusterScenario(world
         if (World.Seed % 2 == 1) { CutAfterFirstStep(mon); }
         ControlReply reply = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
         Require(reply.MonRecoverResult is not null, "mon recover without a result");
+        Require(reply.MonRecoverResult!.KnownEpoch < reply.MonRecoverResult.OsdEpoch + 1_000_000,
+            "the recovery takes its own margin for lost maps");
         World.RunFor(Units.NanosPerSecond);
         ClusterMap map = mon.Server?.Store.Map ?? admin.Map;
         foreach ((string name, ulong id) in _made)

@@ -264,7 +264,7 @@ public sealed class HeldSnapshotTests : SeriesFixture
 
     private void Recover()
     {
-        MonMapCopy copy = MonMapCopy.Of(Mon.Store);
+        MonMapCopy copy = Mon.Store.Copy();
         Assert.Contains(copy.Compare(Mon.Map).Losses, line => line.Contains("backup plans", StringComparison.Ordinal));
         Store(changes => copy.RecordsFor(Mon.Store, Mon.Store.Revision, _ => false)
             .ForEach(record => changes.Put(record.Key, record.Value!)));

@@ -70,6 +70,22 @@ public sealed class WatcherRightsTests : IControlService
         Assert.Equal(ControlStatus.StatusOk,
             _mon.Do(new() { ImageRemove = new ImageRemoveRequest { Pool = pool, Name = name } }).Status);
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Only_readers_of_a_clone_see_the_pool_of_its_parent(ulong granted, bool sees)
+    {
+        MonFixture mon = new MonFixture().WithOsds(3).WithPool();
+        _ = (mon.CreateImage("plain"), mon.CreateImage("clone"));
+        MonChanges changes = new(mon.Store);
+        AncestorRecord parent = new() { Pool = 7, Image = 1, Snapshot = 1, SizeBytes = Units.MiB };
+        changes.Put(mon.Map.Images.Last() with { Ancestors = [parent] });
+        mon.Apply(changes);
+        AccessGrant grant = new(AuthLevel.Read, new PoolId(1), granted == 0 ? null : new ImageId(granted));
+        Assert.Equal(sees, MapView.Of(new() { Grants = [grant] }, mon.Map).Sees(new PoolId(7)));
+    }
+
     [Fact]
     public void A_client_gets_its_own_images_and_their_pool_whole_or_changed()
     {

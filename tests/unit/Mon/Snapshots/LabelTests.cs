@@ -106,7 +106,7 @@ public sealed class LabelTests : SnapFixture
     [Fact]
     public void A_recovery_drops_the_labels_of_all_that_it_drops()
     {
-        MonMapCopy copy = MonMapCopy.Of(Mon.Store);
+        MonMapCopy copy = Mon.Store.Copy();
         (ulong snapshot, ulong image) = (Take(Moment("v", A)), Ok(Make(Wish())).ImageCreateResult.Id);
         Ok(Label(A));
         Assert.Equal([StoreKeys.Labels(A, snapshot), StoreKeys.Labels(image, 0)],

@@ -131,6 +131,34 @@ public sealed class ScheduleTests : SnapFixture
     }
 
     [Fact]
+    public void Runs_that_continue_each_other_leave_out_no_image_in_any_period()
+    {
+        for (int i = 0; i < 3 * MonLimits.ImagesScheduled; i++) { Ok(Mon.CreateImage($"i{i}")); }
+        Ok(Add(new() { Last = 2 }, image: 0));
+        for (int period = 1; period <= 2; period++)
+        {
+            for (int run = 0; run < 4; run++) { Run(run == 0 ? Hour : 1000); }
+            Assert.All(Mon.Map.Images, image => Assert.Equal(period, image.Snapshots.Count));
+        }
+    }
+
+    [Theory]
+    [InlineData(1000)]
+    [InlineData(Hour)]
+    public void Images_whose_snapshots_fail_starve_no_later_image_or_schedule(long stepMillis)
+    {
+        for (int i = 0; i < 2 * MonLimits.ImagesScheduled; i++)
+        {
+            Ok(Own(Mon.CreateImage($"silent{i}").ImageCreateResult.Id));
+        }
+        ulong last = Mon.CreateImage("last").ImageCreateResult.Id;
+        Ok(Add(new() { Last = 1 }, image: 0));
+        Ok(Add(new() { Last = 1 }, last));
+        for (int run = 0; run < 45; run++) { Run(stepMillis); }
+        Assert.Equal((0, 2), (Of(last - 1).Count, Of(last).Count));
+    }
+
+    [Fact]
     public void The_snapshots_of_a_group_are_locked_and_go_as_a_whole_also_from_former_members()
     {
         ulong group = NewGroup(A, B);

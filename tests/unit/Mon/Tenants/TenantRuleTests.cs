@@ -40,6 +40,7 @@ public sealed class TenantRuleTests
     public void Other_pools_leave_the_tenants_their_parts()
     {
         Refused(_world.SetPart("bob", 900), StatusWrongState, "leaves 89.5%");
+        _ = Ok(_world.SetPart("bob", 10));
         for (int i = 0; i < 9; i++)
         {
             _ = Ok(_world.Ask("bob", new() { SubsystemCreate = new() { Subsystem = $"bob.s{i}" } }));
