@@ -58,7 +58,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     /// <summary>True while a request is being carried out.</summary>
     private bool _isRunning;
 
-    /// <summary>The leadership whose queue has steps of a recovery; null = none.</summary>
+    /// <summary>The last leadership that has queued steps of a recovery; null = none.</summary>
     private ulong? _queuedBy;
 
     /// <summary>The last answer, for a repetition: the work takes as long as a client waits for one attempt.</summary>
@@ -146,7 +146,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         try { reply = await TakeNewestMapAsync(request.MonRecover); }
         catch (OperationCanceledException)
         {
-            reply = ControlCodec.Reply(ControlStatus.StatusAgain, "the monitors have changed during 'mon recover'");
+            reply = ControlCodec.Reply(ControlStatus.StatusAgain, "the cluster has changed during 'mon recover'");
         }
         _isRunning = false;
         if (reply.MonRecoverResult is not { Done: true })
@@ -177,6 +177,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         {
             await reactor.Delay(100 * Units.NanosPerMilli);
         }
+        ulong offered = NewestRefused();
         MonMapCopy? newest = await FindCopyAsync(takesLater: request.WithoutOsds);
         if (leadership is not { IsRunning: true, IsReady: true }) { return leadership.Redirect(); }
         if (newest is null && !request.Force)
@@ -243,7 +244,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
         ControlReply reply = new() { Revision = _store.Revision, MonRecoverResult = result };
-        if (!request.CheckOnly) { await EnqueueMapAsync(newest, kept); }
+        if (!request.CheckOnly) { await EnqueueMapAsync(newest, kept, offered); }
         return reply;
     }
 
@@ -384,7 +385,8 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         && copy.Epoch >= epoch && copy.Era == _store.Counter(StoreKeys.RecoversEra)
         && !Sabotage.Is(SabotageKind.BegunRecoveryForgotten);
 
-    private async ReactorTask EnqueueMapAsync(MonMapCopy newest, List<OsdInfo> kept)
+    /// <param name="offered">Epoch of the newest map that OSDs had named when the copy was chosen.</param>
+    private async ReactorTask EnqueueMapAsync(MonMapCopy newest, List<OsdInfo> kept, ulong offered)
     {
         if (newest.Osd is { } osd)
         {
@@ -398,6 +400,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         LeaderTime now = new(reactor.NowNanos, reactor.Clock.WallMillis);
         List<(string Key, byte[]? Value)> records =
             await newest.RecordsForAsync(_store, raised, snapshot => facts.Locks.IsLocked(snapshot, now));
+        if (NewestRefused() > offered) { throw new OperationCanceledException(); }
         ulong generation = newest.NewestGeneration(_store.Map) + GenerationMargin;
         _queuedBy = leadership.Number;
         // First, because the records have to be newer than those that replicas followed.
@@ -446,7 +449,6 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             facts.Reset(reactor.NowNanos);
             _refusedOsds.Clear();
             _comeOsds.Clear();
-            _queuedBy = null;
         });
     }
 

@@ -63,7 +63,7 @@ internal static class MonAddCommand
         Guid store = Guid.NewGuid();
         // A refusal leaves the device as it was, and no id is spent.
         long records = (await AskAsync(session, store, address, null, checkOnly: true)).MonAddResult?.RecordBytes ?? 0;
-        bool made = MonMkfsCommand.MakeFile(path, newBytes ?? MonMkfsCommand.FileBytesFor(records));
+        bool made = MonMkfsCommand.MakeFile(path, MonMkfsCommand.FileBytesFor(records, newBytes));
         try
         {
             using UringFile opened = DeviceFile.Open(path, "mon add");

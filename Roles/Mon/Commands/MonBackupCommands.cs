@@ -116,13 +116,8 @@ internal static class MonBackupCommands
                     + "store that still works, 'fastblock mon alone' loses less; otherwise move it away");
             }
             RefuseLiving([.. MonsFile.MembersOf(cluster), .. CommonOptions.ConfigOf(parsed).Cluster.Mons]);
-            long bytes = MonMkfsCommand.FileBytesFor(backup.CalculateSize());
-            if (parsed.GetValue(size) is { } wish)
-            {
-                bytes = DeviceFile.ParseSize(wish) is var wanted && wanted >= bytes ? wanted
-                    : throw new OperatorException(ExitCode.Usage,
-                        $"mon restore: --size {wish}: this backup needs {SizeText.Format(bytes)}");
-            }
+            long bytes = MonMkfsCommand.FileBytesFor(backup.CalculateSize(),
+                parsed.GetValue(size) is { } wish ? DeviceFile.ParseSize(wish) : null);
             MonMkfsCommand.Run(store, bytes, what, force: false, asJson, "mon restore");
             if (asJson) { return ExitCode.Ok; }
             Console.Out.WriteLine($"It has the store of {WallTime.Format(backup.CreatedMs)}. Start it; 'fastblock mon "

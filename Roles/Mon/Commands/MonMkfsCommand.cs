@@ -133,13 +133,17 @@ internal static class MonMkfsCommand
     /// <summary>For a monitor that takes existing records.</summary>
     public static Option<string?> NewSizeOption() => new("--size")
     {
-        Description = "Size of a file that is made; by default 256M, or more if the cluster needs it.",
+        Description = "Size of a file that is made; 256M by default. It gets more if the cluster needs that.",
         HelpName = "SIZE",
     };
 
     /// <summary>Returns the size of a store that existing records fill to an eighth at most.</summary>
-    public static long FileBytesFor(long recordBytes) =>
-        Units.RoundUp(8 * Math.Clamp(recordBytes, 1, 512 * Units.MiB), DefaultFileBytes);
+    /// <param name="wish">Holds if it is enough. The smallest store limits the whole cluster.</param>
+    public static long FileBytesFor(long recordBytes, long? wish = null)
+    {
+        long needed = 8 * Math.Clamp(recordBytes, 1, 512 * Units.MiB);
+        return wish >= needed ? wish.Value : Units.RoundUp(needed, DefaultFileBytes);
+    }
 
     /// <summary>Prepares the device, and says so.</summary>
     public static void Run(string path, long newBytes, MonMkfs what, bool force, bool json, string who)

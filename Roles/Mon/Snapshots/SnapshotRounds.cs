@@ -77,17 +77,18 @@ internal sealed class SnapshotRounds(MonFacts facts)
     {
         List<SnapshotJob> jobs = Jobs;
         TenantPart part = TenantPart.OfImage(Map, job.Parts[0].Image);
-        // A group that is larger than the part runs alone.
-        if (ImagesOf(part) is > 0 and int images && images + job.Parts.Count > part.Of(MonLimits.ImagesInRounds))
-        {
-            return false;
-        }
+        if (!HasRoom(part, job.Parts.Count)) { return false; }
         job.Tenant = part.Pool;
         jobs.Add(job);
         _images[job.Tenant.Value] = ImagesOf(part) + job.Parts.Count;
         OnNews?.Invoke();
         return true;
     }
+
+    /// <summary>True if a job of so many images may be added. A group that is larger than the part runs alone.
+    /// </summary>
+    public bool HasRoom(TenantPart part, int images) =>
+        ImagesOf(part) == 0 || ImagesOf(part) + images <= part.Of(MonLimits.ImagesInRounds);
 
     /// <summary>Returns the number of images in the jobs of a tenant, or of the rest.</summary>
     public int ImagesOf(TenantPart part) => Jobs.Count == 0 ? 0 : _images.GetValueOrDefault(part.Pool.Value);

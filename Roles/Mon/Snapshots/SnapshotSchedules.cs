@@ -26,6 +26,9 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
     /// <summary>The cause for each pool that one run has looked at; null = it is not full.</summary>
     private readonly Dictionary<PoolId, string?> _fullPools = [];
 
+    /// <summary>Tenants with a large group that waits for places in this run. Later jobs must not take them.</summary>
+    private readonly HashSet<PoolId> _draining = []; // looked up only
+
     private SortedDictionary<ulong, Pass> _passes = [];
     private long _jobs;
 
@@ -83,6 +86,7 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
     {
         SortedDictionary<ulong, Pass> passes = [];
         _fullPools.Clear();
+        _draining.Clear();
         foreach (ScheduleRecord schedule in
             Map.Snapshots.Schedules.Values.OrderBy(one => _passes.GetValueOrDefault(one.Id)?.LastJob))
         {
@@ -133,9 +137,11 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
                 continue;
             }
             TenantPart part = TenantPart.OfPool(Map, image.Pool);
-            bool isCrowded = rounds.ImagesOf(part) >= part.Of(MonLimits.ImagesScheduled);
-            string? why = jobs[group is null ? image.Id.Value : 0].FirstOrDefault()?.Trouble
-                ?? (isCrowded ? "too many snapshots are due at once" : null);
+            SnapshotJob? running = jobs[group is null ? image.Id.Value : 0].FirstOrDefault();
+            if (running is null && !rounds.HasRoom(part, group?.Images.Count ?? 1)) { _ = _draining.Add(part.Pool); }
+            bool isCrowded =
+                _draining.Contains(part.Pool) || rounds.ImagesOf(part) >= part.Of(MonLimits.ImagesScheduled);
+            string? why = running?.Trouble ?? (isCrowded ? "too many snapshots are due at once" : null);
             string? refusal = why is null ? await StartAsync(schedule, group, image, now) : null;
             pass.Refusal ??= refusal;
             if (isCrowded) { pass.FirstWaiting ??= image.Id.Value; }
@@ -146,6 +152,7 @@ internal sealed class SnapshotSchedules(MonFacts facts, SnapshotRounds rounds)
             if (isCrowded && before?.Period == pass.Period && ++waiting > MonLimits.ImagesScheduled)
             {
                 pass.Late ??= lateBefore;
+                pass.Refusal ??= before.Refusal;
                 return;
             }
         }

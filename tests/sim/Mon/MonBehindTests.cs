@@ -54,6 +54,32 @@ public sealed class MonBehindTests
         Assert.Equal("the monitors did not answer in time", world.Ask(new() { MonRecover = new() }, seconds: 1).Text);
     }
 
+    [Fact]
+    public void A_request_that_is_repeated_during_the_last_commit_gets_the_first_report()
+    {
+        using MonWorld world = MakeOldStore();
+        ulong before = world.Leader!.Server!.Store.Revision;
+        world.Mons[0].Host.Disks[0].Faults = new() { WriteDelayNanos = 400 * Units.NanosPerMilli };
+        ControlReply reply = world.Ask(Forced(), asker: world.NewClient("operator", keys: null, 1700));
+        Assert.Equal((before, 100UL), (reply.MonRecoverResult.Epoch, reply.MonRecoverResult.KnownEpoch));
+    }
+
+    /// <summary>The monitor waits 1.5 s for OSDs, and then compares the maps in 27 steps of 50 ms.</summary>
+    [Fact]
+    public void An_OSD_that_comes_during_the_comparison_counts()
+    {
+        for (int millis = 1475; millis < 2850; millis += 50)
+        {
+            using MonWorld world = MakeOldStore(stepMillis: 50);
+            List<ControlReply> done = world.Begin(Forced());
+            world.Sim.RunFor(millis * Units.NanosPerMilli);
+            world.Seat.Do(() => world.Client.OnMapKnown(new Epoch(200), era: 5));
+            _ = world.Begin(new ControlRequest { OsdBoot = MonWorld.BootOf(0) });
+            world.Require(() => done.Count > 0, "the recovery");
+            Assert.Equal(200UL, done[0].MonRecoverResult.KnownEpoch);
+        }
+    }
+
     /// <summary>The operator restarts the OSDs, and asks before they are up.</summary>
     [Fact]
     public void Recovery_of_an_empty_store_waits_for_the_first_OSD_and_is_refused_without_one()
@@ -189,5 +215,19 @@ public sealed class MonBehindTests
         });
         world.Require(() => world.Leader is { Server.IsStoreOld: true },
             "the monitor notices a map that it has not made");
+    }
+
+    private static ControlRequest Forced() => new() { MonRecover = new() { Force = true, WithoutOsds = true } };
+
+    private static MonWorld MakeOldStore(int stepMillis = 1)
+    {
+        MonWorld world = new(5, mons: 1);
+        world.Options = world.Options with { StepRestNanos = stepMillis * Units.NanosPerMilli };
+        world.StartAll();
+        _ = world.BootOsd();
+        world.NewPool(pgs: 4);
+        world.Seat.Do(() => world.Client.OnMapKnown(new Epoch(100), era: 5));
+        Assert.Equal(ControlStatus.StatusWrongState, world.Ask(NewImage.Clone()).Status);
+        return world;
     }
 }

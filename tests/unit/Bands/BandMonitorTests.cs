@@ -139,6 +139,7 @@ public sealed class BandMonitorTests
         (add.StoreUuid, add.Features) = (UuidBytes.ToBytes(MonFixture.Device(9)), (ulong)AnnouncedFeatures.OfMon);
         long told = _mon.Do(new() { MonAdd = add }).MonAddResult.RecordBytes;
         Assert.Equal(fileMib << 20, MonMkfsCommand.FileBytesFor(told));
+        Assert.Equal(Math.Max(fileMib, 2000) << 20, MonMkfsCommand.FileBytesFor(told, wish: 2000 * Units.MiB));
     }
 
     [Fact]

@@ -159,6 +159,26 @@ public sealed class ScheduleTests : SnapFixture
     }
 
     [Fact]
+    public void A_group_that_needs_all_places_of_a_tenant_gets_its_turn()
+    {
+        ulong[] members = [.. Enumerable.Range(0, 40).Select(i => Mon.CreateImage($"i{i}").ImageCreateResult.Id)];
+        ulong group = NewGroup(members);
+        Mon.Facts.MeasureStore = () => (0, 1 << 30);
+        MonChanges changes = new(Mon.Store);
+        changes.Put(Mon.Map.Pools.Single() with { TenantPerMille = 10 });
+        Mon.Apply(changes);
+        foreach (ulong silent in (ulong[])[A, B])
+        {
+            Ok(Own(silent));
+            Ok(Add(new() { Last = 1 }, silent));
+            for (int run = 0; run < 5; run++) { Run(1000); }
+        }
+        Ok(Add(new() { Last = 1 }, image: 0, group));
+        for (int run = 0; run < 20; run++) { Run(1000); }
+        Assert.Equal((0, 1), (Of(A).Count, Of(members[0]).Count));
+    }
+
+    [Fact]
     public void The_snapshots_of_a_group_are_locked_and_go_as_a_whole_also_from_former_members()
     {
         ulong group = NewGroup(A, B);
