@@ -88,7 +88,7 @@ internal static class FixedSeeds
         ["oldsnapshots"] = WithSnapshots(4, SnapshotTrouble.OldMonitor),
         ["killedsnapshots"] = WithSnapshots(2, SnapshotTrouble.Kills),
         ["clones"] = new Entry(16, world => new CloneScenario(world), TakesShortRoom: false),
-        ["brim"] = new Entry(12, world => new BrimScenario(world), TakesShortRoom: false),
+        ["brim"] = new Entry(16, world => new BrimScenario(world), TakesShortRoom: false),
         ["writers"] = new Entry(12, world => new WriterScenario(world), TakesShortRoom: false),
         ["attachments"] = new Entry(8, world => new AttachmentScenario(world), TakesShortRoom: false),
         ["splits"] = new Entry(26, SplitScenarios.Create, TakesShortRoom: false),

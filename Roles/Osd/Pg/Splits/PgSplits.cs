@@ -123,7 +123,6 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     public void Tend()
     {
         _fork?.Start();
-        if (IsForking && Sabotage.Is(SabotageKind.SessionsDroppedBeforeFork)) { DropForeign(); }
         if (IsForking || pg.IsRemoved) { return; }
         if (HasLostDepth) { RestoreDepth(); }
         if (_tidyDepth < Depth && shard.Host.IsStarted) { DropForeign(); }
@@ -332,6 +331,7 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     private void Begin(ForkRecord record, ulong storable)
     {
         Narrow(record);
+        if (Sabotage.Is(SabotageKind.SessionsDroppedBeforeFork)) { DropForeign(); }
         _early?.Cancel();
         _fork = new ReplicaFork(pg, shard, record) { Storable = storable };
         _fork.Start();
