@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics;
 using System.Linq;
-using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -148,7 +147,8 @@ public sealed class ManyOpensTests(ITestOutputHelper output) : IDisposable
                 ClusterSession.Require(await session.Images.CreateAsync(new(image) { Spread = Strands }), image.Name);
             }
         }));
-        Thread.Sleep(3000); // leaders move to their places
+        Shell.Until("the preferred leaders", () => _cluster.Cli("pg", "ls", "--json").Json().EnumerateArray()
+            .All(pg => pg.GetProperty("leader").GetRawText() == pg.GetProperty("preferred_leader").GetRawText()));
     }
 
     private void Use(Func<ClusterSession, OsdLinks, ReactorTask> work)

@@ -193,7 +193,9 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         Blocks = request.Op == DataOp.Mask ? 1 : request.Blocks,
     };
 
-    /// <summary>Lets a repeated request wait for the outcome of the first attempt, if that is still pending.</summary>
+    /// <summary>Lets a repeated request wait for the outcome of the first attempt, if that is still pending.
+    /// The copy that waited so far is refused for now. Copies overtake each other, so it may be the client's newest,
+    /// and the other one may have come over a dead link.</summary>
     private bool JoinSameRequest(in PgOpHeader header, ClientLink link, ulong tag)
     {
         for (WriteOp? op = _first; op is not null; op = op.Next)
@@ -202,8 +204,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
                 && op.Header.OwnerGeneration == header.OwnerGeneration
                 && (header.Sequence != 0 || op.Header.Kind == header.Kind) && op.Link is not null)
             {
-                op.Link = link;
-                op.Tag = tag;
+                if (op.Link != link || op.Tag != tag) { _pg.Answer(op.Link, op.Tag, DataStatus.Again, header.ImageId); }
+                (op.Link, op.Tag) = (link, tag);
                 return true;
             }
         }

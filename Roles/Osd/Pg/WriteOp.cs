@@ -55,7 +55,7 @@ internal sealed class WriteOp
     /// <summary>Header of the log entry in the making.</summary>
     public PgOpHeader Header;
 
-    /// <summary>Connection that gets the answer; the newest one if the client repeated the request. Null if no client
+    /// <summary>Connection that gets the answer: that of the copy which arrived last. Null if no client
     /// waits (a purge or cut).</summary>
     public ClientLink? Link { get; set; }
 
