@@ -33,7 +33,8 @@ internal sealed class BandRule(ClusterMap map, PoolInfo pool)
     public string? WhyNarrow(ImageId image, long imageBytes)
     {
         int strands = Band.Of(image).Strands;
-        return strands >= pool.PgCount || ShardBytes == 0 || imageBytes / strands <= ShardBytes / NarrowParts ? null
+        long mostBytes = Math.Max(ShardBytes / NarrowParts, pool.ObjectBytes); // no band parts an object
+        return strands >= pool.PgCount || ShardBytes == 0 || imageBytes / strands <= mostBytes ? null
             : $"lies in {strands} of {pool.PgCount} PGs, with up to {SizeText.Format(imageBytes / strands)} in each";
     }
 

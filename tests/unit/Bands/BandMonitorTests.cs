@@ -5,6 +5,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Mon.Commands;
+using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -94,6 +95,15 @@ public sealed class BandMonitorTests
         string text = _mon.Do(new() { ImageResize = new() { Pool = "vol", Name = "a", SizeBytes = mib << 20 } }).Text;
         Assert.Equal((isNarrow, isNarrow),
             (text.Contains("in 64 of 256 PGs", StringComparison.Ordinal), _mon.HasHealth("IMAGE_NARROW")));
+    }
+
+    [Fact]
+    public void A_strand_of_one_object_is_never_too_large()
+    {
+        BandRule rule = new(_mon.Map, _mon.Map.Pools.Single() with { ObjectBytes = 16 << 20 });
+        ImageId image = Create(_mon, "a");
+        Assert.Null(rule.WhyNarrow(image, 64 * 16 * Units.MiB));
+        Assert.NotNull(rule.WhyNarrow(image, 65 * 16 * Units.MiB));
     }
 
     [Fact]
