@@ -41,11 +41,12 @@ internal sealed class ExportContext(OsdLinks links, Log log, long timeoutNanos)
     public ImageClient NewClient(IoLimiter limiter) =>
         new(links, links.Options, Reactor.Prng) { Stats = Stats, Limiter = limiter };
 
-    public async ReactorTask OpenAsync(ImageClient client, ImageSpec spec, ImageOpenMode mode, long deadline)
+    public async ReactorTask OpenAsync(ImageClient client, ImageSpec spec, ImageId id, ImageOpenMode mode,
+        long deadline)
     {
         if (IsStopping) { throw new OperatorException(ExitCode.Failed, "this server stops"); }
         ImageOpenResult opened =
-            await client.OpenAsync(spec.Pool, spec.NameInPool, mode, _description, deadline - Reactor.NowNanos);
+            await client.OpenAsync(spec.Pool, spec.NameInPool, mode, _description, deadline - Reactor.NowNanos, id);
         if (!opened.IsOk) { throw new OperatorException(OperatorException.CodeOf(opened.Status), opened.Text); }
     }
 

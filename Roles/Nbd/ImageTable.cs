@@ -127,8 +127,8 @@ internal sealed class ImageTable(ExportContext context)
         _images = [.. _images, image];
         try
         {
-            await context.OpenAsync(image.Reader, spec, ImageOpenMode.ReadOnly, deadline);
-            if (image.Reader.ImageId != image.Id || image.Reader.Snapshot != image.Snapshot)
+            await context.OpenAsync(image.Reader, spec, image.Id, ImageOpenMode.ReadOnly, deadline);
+            if (image.Reader.Snapshot != image.Snapshot)
             {
                 throw new OperatorException(ExitCode.WrongState, "it was replaced while it was being opened");
             }

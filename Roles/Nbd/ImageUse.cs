@@ -158,10 +158,9 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
             Seen = Seen with { ClosedGeneration = before.ClosedGeneration };
         }
         image.Writer = _writer = context.NewClient(image.Reader.Limiter);
-        await context.OpenAsync(_writer, spec, ImageOpenMode.Write, deadline);
+        await context.OpenAsync(_writer, spec, image.Id, ImageOpenMode.Write, deadline);
         // Commands may have come between the checks and the grant.
         ImageInfo after = _writer.Info;
-        if (after.Id != image.Id) { throw NotFree("it was replaced while it was being taken"); }
         RequireNoHost(after);
         if (Seen is { } read
             && (read.ClosedGeneration != after.ClosedGeneration || read.SizeGeneration != after.SizeGeneration))

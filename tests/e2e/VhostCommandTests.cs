@@ -78,10 +78,38 @@ public sealed class VhostCommandTests
         cluster.Cli("image", "rename", "vol/a", "vol/b").Ok();
         cluster.Cli("image", "create", "vol/a", "--size", "4M").Ok();
         cluster.Cli("snap", "create", "vol/a@s").Ok();
+        long generation = NumberOf(cluster, "vol/a", "owner_generation");
         vhost.KillAndStartAgain();
         Shell.Until("both disks to be back", () => IsSound(RowOf(vhost, "live")) && IsSound(RowOf(vhost, "old")));
         Assert.Equal(("vol/b", "vol/b@t"), (RowOf(vhost, "live").GetProperty("image").GetString(),
             RowOf(vhost, "old").GetProperty("image").GetString()));
+        Assert.Equal(generation, NumberOf(cluster, "vol/a", "owner_generation")); // it was never taken
+    }
+
+    [Fact]
+    public void Commands_tell_a_renamed_image_from_the_one_that_has_its_name()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "2", "--osds", "1");
+        using VhostProcess vhost = new(cluster, "--core-mask", "0x3");
+        foreach (string name in (string[])["a", "b"]) // one for each core
+        {
+            cluster.Cli("image", "create", $"vol/{name}", "--size", "8M").Ok();
+            vhost.Disk("create", name, $"vol/{name}").Ok();
+        }
+        foreach (string name in (string[])["a", "b"])
+        {
+            (string image, string old) = ($"vol/{name}", $"vol/old-{name}");
+            cluster.Cli("image", "rename", image, old).Ok();
+            cluster.Cli("image", "create", image, "--size", "4M").Ok();
+            Shell.Until("the new name", () => RowOf(vhost, name).GetProperty("image").GetString() == old);
+
+            vhost.Disk("resize", name, "--size", "16M").Ok();
+            Assert.Equal((16 << 20, 4 << 20),
+                (NumberOf(cluster, old, "size_bytes"), NumberOf(cluster, image, "size_bytes")));
+            Refused(4, $"writes to image '{old}' already", vhost.Disk("create", "twin", old));
+            vhost.Disk("create", $"new-{name}", image).Ok();
+            Assert.True(IsSound(RowOf(vhost, name)));
+        }
     }
 
     [Needs("setpriv")]
@@ -99,6 +127,9 @@ public sealed class VhostCommandTests
         Refused(8, "is not for this user",
             Shell.Run("setpriv", [.. asOther, "vhost", "disk", "ls", "--socket-dir", folder.File("")]));
     }
+
+    private static long NumberOf(VstartCluster cluster, string image, string field) =>
+        cluster.Cli("image", "info", image, "--json").Json().GetProperty(field).GetInt64();
 
     private static bool IsSound(JsonElement row) => row.GetProperty("problem").GetString() == "";
 

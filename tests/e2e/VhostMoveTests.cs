@@ -25,6 +25,7 @@ public sealed class VhostMoveTests
         SplitDriver driver = new(rig, 64, hasEventIndex: true);
         GuestLoad load = new(rig, driver, ImageBytes, seed: 71, serial: "vm");
         uint ringBase = driver.FirstBase;
+        cluster.Cli("image", "rename", "vol/vm", "renamed").Ok();
         foreach (VhostProcess host in (VhostProcess[])[here, there, there, here])
         {
             Shell.Until("the disk to be free", () => !Row(host).GetProperty("connected").GetBoolean()

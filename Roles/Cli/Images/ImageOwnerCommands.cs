@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Images;
@@ -98,7 +99,8 @@ internal static class ImageOwnerCommands
             Ban = only?.BanFor(named, how) ?? how.BanFor(before, spec),
             Processes = OwnerProcesses.Instance,
         };
-        ulong generation = await ReachAllPgsAsync(session, spec, authority, endsAll: only is null && !onlyLifts);
+        ulong generation =
+            await ReachAllPgsAsync(session, spec, before.Id, authority, endsAll: only is null && !onlyLifts);
         ImageInfo after = (await session.LayoutAsync()).TryGetImage(before.Id, out ImageInfo? now) ? now : before;
         WriterRecord[] ended = Array.FindAll(before.ListWriters(), one => after.FindWriter(one.Generation) is null),
             left = Array.FindAll(after.ListWriters(), one => one.Generation != generation);
@@ -119,14 +121,14 @@ internal static class ImageOwnerCommands
     }
 
     /// <returns>The generation of the fence.</returns>
-    private static async ReactorTask<ulong> ReachAllPgsAsync(ClusterSession session, ImageSpec spec,
+    private static async ReactorTask<ulong> ReachAllPgsAsync(ClusterSession session, ImageSpec spec, ImageId id,
         MonImageAuthority authority, bool endsAll)
     {
         ImageClient image = new(session.Reactor, session.Transport, authority,
             session.ImageOptions, session.Reactor.Prng);
         ImageOpenResult opened = await image.OpenAsync(spec.Pool, spec.Image,
             endsAll ? ImageOpenMode.Fence : ImageOpenMode.FenceSome, ClientDescription.Of("image fence"),
-            session.LeftNanos);
+            session.LeftNanos, id);
         ulong generation = image.Generation;
         if (!opened.IsOk)
         {

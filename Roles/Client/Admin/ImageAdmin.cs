@@ -66,6 +66,14 @@ internal sealed class ImageAdmin(MonCalls calls)
     public ReactorTask<ControlReply> ResizeAsync(ImageResizeRequest request) =>
         calls.TryAsync(request.Id == 0 ? new() { ImageResize = request } : new() { ImageResizeById = request });
 
+    /// <summary>Resizes an image whose name the caller has just checked. Monitors before 0.3.0 go by that name
+    /// alone.</summary>
+    public async ReactorTask<ControlReply> ResizeKnownAsync(ImageResizeRequest request)
+    {
+        ControlReply reply = await ResizeAsync(request);
+        return reply.Code is ErrorCode.UpgradeNeeded ? await ResizeAsync(new(request) { Id = 0 }) : reply;
+    }
+
     public ReactorTask<ControlReply> RenameAsync(ImageRenameRequest request) =>
         calls.TryAsync(request.Id == 0 ? new() { ImageRename = request } : new() { ImageRenameById = request });
 

@@ -39,7 +39,8 @@ internal sealed class CopyImages(OsdLinks links, string description, long timeou
             Finishes = mode is ImageOpenMode.Write or ImageOpenMode.TakeOver,
             KeepsCiphertext = options.Keys is null,
         }, links.Reactor.Prng);
-        ImageOpenResult opened = await client.OpenAsync(spec.Pool, spec.NameInPool, mode, description, timeoutNanos);
+        ImageOpenResult opened =
+            await client.OpenAsync(spec.Pool, spec.NameInPool, mode, description, timeoutNanos, id);
         if (!opened.IsOk)
         {
             throw new OperatorException(OperatorException.CodeOf(opened.Status), $"image '{spec}': {opened.Text}")
@@ -47,7 +48,7 @@ internal sealed class CopyImages(OsdLinks links, string description, long timeou
         }
         if (_open.Count == 0) { OnWatch(); }
         _open.Add(new CopyImage(client, spec));
-        return client.ImageId == id && client.Snapshot == snapshot ? _open[^1]
+        return client.Snapshot == snapshot ? _open[^1]
             : throw new OperatorException(ExitCode.WrongState, $"'{spec}' was replaced while it was opened");
     }
 

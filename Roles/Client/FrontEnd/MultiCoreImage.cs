@@ -46,9 +46,9 @@ internal sealed class MultiCoreImage : IImageFaultListener
 
     /// <inheritdoc cref="ImageClient.OpenAsync"/>
     public async ReactorTask<ImageOpenResult> OpenAsync(string pool, string image, ImageOpenMode mode,
-        string description, long timeoutNanos)
+        string description, long timeoutNanos, ImageId known = default)
     {
-        ImageOpenResult opened = await First.OpenAsync(pool, image, mode, description, timeoutNanos);
+        ImageOpenResult opened = await First.OpenAsync(pool, image, mode, description, timeoutNanos, known);
         if (opened.IsOk) { First.FaultListener = this; }
         return opened;
     }

@@ -32,8 +32,9 @@ internal sealed partial class ImageClient
     /// <see cref="ImageOpenMode.Fence"/>), and the client cannot be used again.</summary>
     /// <param name="image">IMAGE, or IMAGE@SNAPSHOT for reading only.</param>
     /// <param name="description">Names this client to other clients that are refused because of it.</param>
+    /// <param name="known">The image that the name must still mean; default = any.</param>
     public async ReactorTask<ImageOpenResult> OpenAsync(
-        string pool, string image, ImageOpenMode mode, string description, long timeoutNanos)
+        string pool, string image, ImageOpenMode mode, string description, long timeoutNanos, ImageId known = default)
     {
         Invariant.Require(_router.Pool is null);
         _image.Name = $"{pool}/{image}";
@@ -55,6 +56,7 @@ internal sealed partial class ImageClient
             return new ImageOpenResult(Errno.NotFound, $"there is no image '{image}' in pool '{pool}'{unseen}")
             { Code = _authority.CodeOfMissing(pool) };
         }
+        if (known != default && info.Id != known) { return ImageOpenResult.Replaced; }
         if (snapshot is not null)
         {
             (Errno status, SnapshotRecord? found, string text) =

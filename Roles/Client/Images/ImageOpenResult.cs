@@ -10,6 +10,9 @@ namespace Fastblock.Roles.Client.Images;
 /// success: a note, usually empty.</param>
 internal readonly record struct ImageOpenResult(Errno Status, string Text)
 {
+    /// <summary>The name belongs to another image than the caller knows. That one was not touched.</summary>
+    public static ImageOpenResult Replaced => new(Errno.Busy, "another image has its name now");
+
     public bool IsOk => Status == Errno.None;
 
     /// <summary>True if a key program has failed or is late, or the place of keys hangs. That may pass.</summary>

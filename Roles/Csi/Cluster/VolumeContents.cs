@@ -71,12 +71,12 @@ internal sealed class VolumeContents : IDisposable
         {
             ImageClient client = new(cluster.Links, options, cluster.Session.Reactor.Prng);
             ImageOpenResult opened = await client.OpenAsync(spec.Pool, spec.NameInPool, mode,
-                ClientDescription.Of(Role), cluster.TimeoutNanos);
-            if (!opened.IsOk)
+                ClientDescription.Of(Role), cluster.TimeoutNanos, volume.Image.Id);
+            if (!opened.IsOk && opened != ImageOpenResult.Replaced)
             {
                 throw new OperatorException(OperatorException.CodeOf(opened.Status), $"{spec}: {opened.Text}");
             }
-            if (client.ImageId == volume.Image.Id && client.Snapshot == id)
+            if (opened.IsOk && client.Snapshot == id)
             {
                 return new VolumeContents(cluster, new CopyImage(client, spec), since);
             }

@@ -25,9 +25,10 @@ internal sealed class ClusterVolume(IReadOnlyList<ImageCore> cores) : IVolume
     /// <summary>Opens the image for reading. Once; after a failure the volume cannot be used.</summary>
     /// <param name="description">Names this gateway to other clients.</param>
     public async ReactorTask<ImageOpenResult> OpenAsync(string pool, string image, string description,
-        long timeoutNanos)
+        long timeoutNanos, ImageId known = default)
     {
-        ImageOpenResult opened = await _image.OpenAsync(pool, image, ImageOpenMode.ReadOnly, description, timeoutNanos);
+        ImageOpenResult opened =
+            await _image.OpenAsync(pool, image, ImageOpenMode.ReadOnly, description, timeoutNanos, known);
         if (!opened.IsOk) { return opened; }
         for (int i = 1; i < cores.Count; i++)
         {

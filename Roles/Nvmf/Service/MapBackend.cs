@@ -136,7 +136,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
         }
         ClusterVolume opened = new(cores);
         ImageOpenResult result = await opened.OpenAsync(pool.Name, NameOf(image, snapshot),
-            ClientDescription.Of("nvmf"), OpenNanos);
+            ClientDescription.Of("nvmf"), OpenNanos, image.Id);
         if (result.IsOk && opened.Snapshot != volume.Snapshot)
         {
             await opened.CloseAsync();

@@ -121,15 +121,7 @@ internal sealed class VhostRpc : IRpcMethods
                 $"volume '{volume.Spec.Name}' has {SizeText.Format(volume.Device.SizeBytes)}; only 'fastblock image "
                     + $"resize --allow-shrink' makes an image smaller");
         }
-        await AskAsync(new ControlRequest
-        {
-            ImageResize = new ImageResizeRequest
-            {
-                Pool = volume.Spec.Image.Pool,
-                Name = volume.Spec.Image.Image,
-                SizeBytes = mib * MibBytes,
-            },
-        }, $"image '{volume.Spec.Image}' was not resized", given.TimeoutNanos);
+        await _server.ResizeAsync(volume.Spec, mib * MibBytes, given.TimeoutNanos ?? MonitorNanos);
         return True;
     }
 
@@ -295,14 +287,11 @@ internal sealed class VhostRpc : IRpcMethods
             if (known.SizeBytes != size) { throw Refused($"image '{spec}' has {known.SizeBytes} bytes, not {size}"); }
             return;
         }
-        await AskAsync(new ControlRequest
+        _ = await _server.Session.Calls.Within(timeoutNanos ?? MonitorNanos).AskAsync(new ControlRequest
         {
             ImageCreate = new() { Pool = spec.Pool, Name = spec.Image, SizeBytes = size.Value, KnowsBands = true },
-        }, $"image '{spec}' was not made", timeoutNanos);
+        }, $"image '{spec}' was not made");
     }
-
-    private async ReactorTask AskAsync(ControlRequest request, string doing, long? timeoutNanos) =>
-        await _server.Session.Calls.Within(timeoutNanos ?? MonitorNanos).AskAsync(request, doing);
 
     private bool IsOurs(string monitors)
     {

@@ -93,30 +93,21 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         _controllers.TryGetValue(name, out VhostController? controller) ? controller
         : throw new OperatorException(ExitCode.NotFound, $"there is no disk '{name}'");
 
+    /// <summary>Opens a new volume. The caller has fetched its image into the map.</summary>
     public async ReactorTask CreateVolumeAsync(VolumeSpec spec, long? timeoutNanos)
     {
         _ = ImageSpec.ParseName(spec.Name, "volume");
-        if (_volumes.Values.FirstOrDefault(other => other.Spec.Image == spec.Image) is { } twin)
-        {
-            _ = await WatchAsync(twin.Spec); // it may be open on another core
-        }
         if (_volumes.ContainsKey(spec.Name))
         {
             throw new OperatorException(ExitCode.Exists, $"there is a volume '{spec.Name}' already");
         }
-        foreach (VhostVolume other in _volumes.Values)
+        if (!spec.IsReadOnly && session.Mon.Map.TryGetImage(spec.Image.Pool, spec.Image.Image, out ImageInfo? info))
         {
-            // The monitors see one owner for the whole process, so only this check keeps the two volumes apart.
-            if (other.Spec.Image == spec.Image && !other.Spec.IsReadOnly && !spec.IsReadOnly
-                && !(session.Mon.Map.TryGetImage(new ImageId(other.Spec.ImageId), out ImageInfo? info)
-                    && info is { Owned: false, Writers.Most: > 1 }))
-            {
-                throw new OperatorException(ExitCode.Exists,
-                    $"volume '{other.Spec.Name}' writes to image '{spec.Image}' already")
-                { Reason = ErrorCode.InUse };
-            }
+            RequireNoWriter(spec.Image, info);
+            spec = spec with { ImageId = info.Id.Value };
         }
-        using Change name = Begin(spec.Name), image = Begin(spec.Image.ToString());
+        using Change name = Begin(spec.Name),
+            image = Begin(spec.ImageId == 0 ? spec.Image.ToString() : $"image {spec.ImageId}");
         VhostVolume volume = new(cores, NextCore(spec.CoreMask), log, spec, OnChangedAsync);
         if (await OnCoreAsync(volume.Core, () => volume.OpenAsync(timeoutNanos ?? OpenNanos)) is string wrong)
         {
@@ -126,6 +117,17 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         }
         Add(volume);
         await SaveAsync();
+    }
+
+    /// <summary>Enlarges the image of a volume, whatever its name is now.</summary>
+    public async ReactorTask ResizeAsync(VolumeSpec spec, long bytes, long timeoutNanos)
+    {
+        long deadline = session.Reactor.NowNanos + timeoutNanos;
+        _ = await session.MapOfAsync(null, timeoutNanos);
+        ImageSpec image = await FindRenamedAsync(spec) ?? spec.Image;
+        ControlReply reply = await new ImageAdmin(session.Calls.Within(deadline - session.Reactor.NowNanos))
+            .ResizeKnownAsync(new() { Pool = image.Pool, Name = image.Image, Id = spec.ImageId, SizeBytes = bytes });
+        _ = MonCalls.Accepted(reply, $"image '{image}' was not resized");
     }
 
     /// <inheritdoc cref="VhostVolume.Limit"/>
@@ -289,6 +291,16 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         return moved;
     }
 
+    /// <summary>The monitors see one owner for the whole process, so only this check keeps two volumes apart.</summary>
+    private void RequireNoWriter(ImageSpec name, ImageInfo image)
+    {
+        VolumeSpec? writer = _volumes.Values.Select(volume => volume.Spec).FirstOrDefault(other => !other.IsReadOnly
+            && (other.ImageId == 0 ? other.Image == name : other.ImageId == image.Id.Value));
+        if (writer is null || image is { Owned: false, Writers.Most: > 1 }) { return; }
+        throw new OperatorException(ExitCode.Exists, $"volume '{writer.Name}' writes to image '{name}' already")
+        { Reason = ErrorCode.InUse };
+    }
+
     private void Add(VhostVolume volume)
     {
         volume.Core.Disks++;
@@ -314,11 +326,10 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
             }
             if (await FindRenamedAsync(volume.Spec) is { } renamed)
             {
-                log.Info($"volume '{volume.Spec.Name}': image {volume.Spec.Image} has the name {renamed} now");
                 _ = await OnCoreAsync(volume.Core, async () =>
                 {
                     await ReactorTask.Completed;
-                    volume.Spec = volume.Spec with { Image = renamed };
+                    volume.Rename(renamed);
                     return null;
                 });
                 continue;

@@ -137,6 +137,13 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         _image?.First.Limiter.Local = Spec.Limits;
     }
 
+    /// <summary>Notes the name that the image or snapshot has now.</summary>
+    public void Rename(ImageSpec name)
+    {
+        _log.Info($"volume '{Spec.Name}': image {Spec.Image} has the name {name} now");
+        Spec = Spec with { Image = name };
+    }
+
     /// <inheritdoc cref="IImage.EndWaits"/>
     public void EndWaits() => _image?.First.EndWaits();
 
@@ -255,6 +262,14 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private ImageInfo? InfoNow() =>
         Core.Authority.Map.TryGetImage(new ImageId(Spec.ImageId), out ImageInfo? image) ? image : null;
 
+    private void FollowName()
+    {
+        if (InfoNow() is { IsNamed: true } image && image.Name != Spec.Image.Image)
+        {
+            Rename(Spec.Image with { Image = image.Name });
+        }
+    }
+
     /// <summary>Returns the owner or writer that the map lists for this volume.</summary>
     private WriterRecord? OursNow() =>
         InfoNow() is { } image ? Array.Find(image.ListWriters(), one => IsOurs(image, one)) : null;
@@ -268,11 +283,11 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     {
         MultiCoreImage image = new(_ports[0]!.Images, isShared: _cores.Count > 1);
         _opening = image;
+        FollowName();
         ImageOpenResult opened = await image.OpenAsync(Spec.Image.Pool, Spec.Image.NameInPool,
-            mode, ClientDescription.Of(ClientName), timeoutNanos);
+            mode, ClientDescription.Of(ClientName), timeoutNanos, new ImageId(Spec.ImageId));
         _opening = null;
-        if (opened.IsOk && Spec.ImageId != 0
-            && (image.First.ImageId.Value, image.First.Snapshot) != (Spec.ImageId, Spec.SnapshotId))
+        if (opened.IsOk && Spec.ImageId != 0 && image.First.Snapshot != Spec.SnapshotId)
         {
             await image.CloseAsync();
             opened = new ImageOpenResult(Errno.NotFound, $"image {Spec.Image} is another one than the guest had");
@@ -322,6 +337,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
 
     void IRunnable.Run()
     {
+        FollowName();
         if (_image is { } image && image.First.SizeBytes != Device.SizeBytes)
         {
             TakeSizeAsync(image.First.SizeBytes).Start();

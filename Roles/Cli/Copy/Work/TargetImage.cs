@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Images;
@@ -116,12 +117,10 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     public async ReactorTask ResizeAsync(long bytes)
     {
         if (bytes == image.SizeBytes) { return; }
-        // The request goes by name, which may be another image's by now.
         if ((await run.FindAsync(Spec)).Id != Id) { throw Changed(); }
-        _ = await run.Step().AskAsync(new ControlRequest
-        {
-            ImageResize = new() { Pool = Spec.Pool, Name = Spec.Image, SizeBytes = bytes, AllowShrink = true },
-        }, $"image '{Spec}' was not resized");
+        ImageResizeRequest request =
+            new() { Pool = Spec.Pool, Name = Spec.Image, Id = Id.Value, SizeBytes = bytes, AllowShrink = true };
+        _ = MonCalls.Accepted(await run.Step().Images.ResizeKnownAsync(request), $"image '{Spec}' was not resized");
         _ = await run.Step().LayoutAsync();
         if (bytes != image.SizeBytes) { throw Changed(); }
 

@@ -232,11 +232,11 @@ internal sealed class MappedVolume : IVolume, IImageFaultListener
         }
         MultiCoreImage image = _image = new(_cores[0] with { Options = options }, isShared: _cores.Count > 1);
         image.FaultListener = this;
-        ImageOpenResult result =
-            await image.OpenAsync(spec.Pool, spec.NameInPool, mode, ClientDescription.Of("map"), OpenNanos);
-        if (result.IsOk && (image.First.ImageId, image.First.Snapshot) != (Entry.Volume.Image, Entry.Volume.Snapshot))
+        ImageOpenResult result = await image.OpenAsync(spec.Pool, spec.NameInPool, mode, ClientDescription.Of("map"),
+            OpenNanos, Entry.Volume.Image);
+        if (result.IsOk && image.First.Snapshot != Entry.Volume.Snapshot)
         {
-            return new(Errno.Again, "another image has just got its name");
+            return new(Errno.Again, "another snapshot has just got its name");
         }
         for (int i = 1; i < _cores.Count && result.IsOk; i++)
         {
