@@ -88,7 +88,8 @@ internal sealed class NbdService : IImageFaultListener
             await StopAsync(server, others, image: null);
             await server.EndAsync();
             string option = opened.Status == Errno.Busy && Mode == ImageOpenMode.Shared
-                && image.First.Info.Writers.Open.Length == 0 ? "; --take-over fences it off and continues" : "";
+                && opened != ImageOpenResult.Replaced && image.First.Info.Writers.Open.Length == 0
+                ? "; --take-over fences it off and continues" : "";
             throw new OperatorException(OperatorException.CodeOf(opened.Status),
                 $"image '{_options.Image}' cannot be opened: {opened.Text}{option}")
             { Reason = opened.Code };
@@ -157,12 +158,13 @@ internal sealed class NbdService : IImageFaultListener
             _session.RenewTimeout(); // a slow key must not use up the time for the image
         }
         if (_process.IsEnding) { result = new ImageOpenResult(Errno.Canceled, "stopped"); }
-        if (result.IsOk) { result = await OpenAsync(image, _options.Image, Mode); }
+        if (result.IsOk) { result = await OpenAsync(image, _options.Image, Mode, _since?.First.ImageId ?? default); }
         if (!_opened.IsSet) { _opened.Set(result); }
     }
 
-    private ReactorTask<ImageOpenResult> OpenAsync(MultiCoreImage image, ImageSpec spec, ImageOpenMode mode) =>
-        image.OpenAsync(spec.Pool, spec.NameInPool, mode, ClientDescription.Of("nbd"), _session.LeftNanos);
+    private ReactorTask<ImageOpenResult> OpenAsync(MultiCoreImage image, ImageSpec spec, ImageOpenMode mode,
+        ImageId known = default) =>
+        image.OpenAsync(spec.Pool, spec.NameInPool, mode, ClientDescription.Of("nbd"), _session.LeftNanos, known);
 
     private ReactorTask<bool> StopInTimeAsync(NbdServer server, NbdCores others, MultiCoreImage? image) =>
         _process.StopInTimeAsync(StopAsync(server, others, image), StopNanos);

@@ -110,6 +110,10 @@ public sealed class VhostCommandTests
             vhost.Disk("create", $"new-{name}", image).Ok();
             Assert.True(IsSound(RowOf(vhost, name)));
         }
+        cluster.Cli("image", "fence", "vol/a").Ok();
+        cluster.Cli("image", "rm", "vol/a").Ok();
+        cluster.Cli("image", "rename", "vol/old-a", "vol/a").Ok();
+        Refused(3, "the image of volume 'new-a' was removed", vhost.Disk("resize", "new-a", "--size", "32M"));
     }
 
     [Needs("setpriv")]

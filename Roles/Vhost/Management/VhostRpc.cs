@@ -291,6 +291,7 @@ internal sealed class VhostRpc : IRpcMethods
         {
             ImageCreate = new() { Pool = spec.Pool, Name = spec.Image, SizeBytes = size.Value, KnowsBands = true },
         }, $"image '{spec}' was not made");
+        _ = await _server.Session.MapOfAsync(spec, timeoutNanos ?? MonitorNanos);
     }
 
     private bool IsOurs(string monitors)

@@ -106,8 +106,8 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
             RequireNoWriter(spec.Image, info);
             spec = spec with { ImageId = info.Id.Value };
         }
-        using Change name = Begin(spec.Name),
-            image = Begin(spec.ImageId == 0 ? spec.Image.ToString() : $"image {spec.ImageId}");
+        using Change name = Begin(spec.Name), image = Begin(spec.Image.ToString());
+        using Change? id = spec.ImageId == 0 ? null : Begin($"image {spec.ImageId}"); // it may be renamed meanwhile
         VhostVolume volume = new(cores, NextCore(spec.CoreMask), log, spec, OnChangedAsync);
         if (await OnCoreAsync(volume.Core, () => volume.OpenAsync(timeoutNanos ?? OpenNanos)) is string wrong)
         {
@@ -123,8 +123,19 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
     public async ReactorTask ResizeAsync(VolumeSpec spec, long bytes, long timeoutNanos)
     {
         long deadline = session.Reactor.NowNanos + timeoutNanos;
-        _ = await session.MapOfAsync(null, timeoutNanos);
-        ImageSpec image = await FindRenamedAsync(spec) ?? spec.Image;
+        ImageSpec image = spec.Image;
+        if (spec.ImageId != 0)
+        {
+            _ = await session.MapOfAsync(null, timeoutNanos);
+            await session.WatchAsync(new ImageId(spec.ImageId), deadline - session.Reactor.NowNanos);
+            if (!session.Mon.Map.TryGetImage(new ImageId(spec.ImageId), out ImageInfo? info) || !info.IsNamed)
+            {
+                throw new OperatorException(ExitCode.NotFound,
+                    $"the image of volume '{spec.Name}' was removed{session.Mon.Unseen($"--manage {image.Pool}")}")
+                { Reason = session.Mon.CodeOfMissing(image.Pool) };
+            }
+            image = image with { Image = info.Name };
+        }
         ControlReply reply = await new ImageAdmin(session.Calls.Within(deadline - session.Reactor.NowNanos))
             .ResizeKnownAsync(new() { Pool = image.Pool, Name = image.Image, Id = spec.ImageId, SizeBytes = bytes });
         _ = MonCalls.Accepted(reply, $"image '{image}' was not resized");
