@@ -94,10 +94,10 @@ public sealed class ComparisonTests
             client.Compare(shard, sequence: 4, expected: 7, written: 8);
             client.Write(shard, sequence: 6, Units.BlockBytes);
             client.Compare(shard, sequence: 7, expected: 6, written: 10);
-            client.Compare(shard, sequence: 7, expected: 6, written: 10, tag: 50); // waits with the first
+            client.Compare(shard, sequence: 7, expected: 6, written: 10, tag: 50); // takes the place of tag 8
         });
-        world.Require(() => client.Answers.Count == 6, "all are answered");
-        Assert.All(client.Answers.Values, status => Assert.Equal(DataStatus.Ok, status));
+        world.Require(() => client.Answers.Count == 7, "all are answered");
+        Assert.All(client.Answers, one => Assert.Equal(one.Key == 8 ? DataStatus.Again : DataStatus.Ok, one.Value));
         Assert.True(Read(world).AsSpan(0, Units.SectorBytes).IndexOfAnyExcept((byte)10) < 0);
     }
 }
