@@ -124,9 +124,13 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
     {
         long deadline = session.Reactor.NowNanos + timeoutNanos;
         ImageSpec image = spec.Image;
-        if (spec.ImageId != 0)
+        ImageResizeRequest request =
+            new() { Pool = image.Pool, Name = image.Image, Id = spec.ImageId, SizeBytes = bytes };
+        ControlReply reply = await new ImageAdmin(session.Calls.Within(timeoutNanos)).ResizeAsync(request);
+        if (spec.ImageId != 0
+            && ClusterSession.CodeOf(reply.Status) is not (ExitCode.Ok or ExitCode.Timeout or ExitCode.NoConnection))
         {
-            _ = await session.MapOfAsync(null, timeoutNanos);
+            _ = await session.MapOfAsync(null, deadline - session.Reactor.NowNanos);
             await session.WatchAsync(new ImageId(spec.ImageId), deadline - session.Reactor.NowNanos);
             if (!session.Mon.Map.TryGetImage(new ImageId(spec.ImageId), out ImageInfo? info) || !info.IsNamed)
             {
@@ -135,9 +139,9 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
                 { Reason = session.Mon.CodeOfMissing(image.Pool) };
             }
             image = image with { Image = info.Name };
+            reply = await new ImageAdmin(session.Calls.Within(deadline - session.Reactor.NowNanos))
+                .ResizeKnownAsync(new(request) { Name = info.Name });
         }
-        ControlReply reply = await new ImageAdmin(session.Calls.Within(deadline - session.Reactor.NowNanos))
-            .ResizeKnownAsync(new() { Pool = image.Pool, Name = image.Image, Id = spec.ImageId, SizeBytes = bytes });
         _ = MonCalls.Accepted(reply, $"image '{image}' was not resized");
     }
 
