@@ -105,7 +105,10 @@ internal sealed class ImageSession(ImageId image)
         bool isFirst = OwnerGeneration == 0 && SizeBytes == 0;
         if (ownerGeneration <= OwnerGeneration) { return JudgeOpen(ownerGeneration); }
         _fellows = fellows.IsEmpty ? [] : WindowsOf(fellows);
-        (OwnerGeneration, IsOpen, _newest) = (ownerGeneration, true, new SessionWindow(ownerGeneration));
+        (OwnerGeneration, IsOpen) = (ownerGeneration, true);
+
+        // A fellow may keep the last window. Otherwise it is reused: garbage between sessions is costly to collect.
+        if (fellows.IsEmpty) { _newest.Reset(ownerGeneration); } else { _newest = new(ownerGeneration); }
         if (isFirst) { SizeGeneration = sizeGeneration; } // nothing was written, so there is nothing to cut
         Grow(sizeBytes, sizeGeneration);
         return SessionVerdict.Fresh;

@@ -17,12 +17,15 @@ internal sealed class SessionWindow(ulong generation, ulong lowestUnfinished = 1
 
     private Words _applied;
 
-    public ulong Generation => generation;
+    public ulong Generation { get; private set; } = generation;
 
     public ulong LowestUnfinished { get; private set; } = lowestUnfinished;
 
     /// <summary>The bits as they are stored.</summary>
     public Span<byte> Bits => MemoryMarshal.AsBytes((Span<ulong>)_applied);
+
+    /// <summary>Empties the window for another writer.</summary>
+    public void Reset(ulong next) => (Generation, LowestUnfinished, _applied) = (next, 1, default);
 
     /// <inheritdoc cref="ImageSession.Judge"/>
     public SessionVerdict Judge(ulong sequence, ulong lowestUnfinished)

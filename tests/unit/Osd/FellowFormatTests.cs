@@ -42,6 +42,20 @@ public sealed class FellowFormatTests
         Assert.Equal(SessionVerdict.StaleOwner, session.JudgeOwner(3));
     }
 
+    [Theory]
+    [InlineData]
+    [InlineData(1ul)]
+    public void A_new_writer_inherits_no_applied_request(params ulong[] fellows)
+    {
+        ImageSession session = new(new ImageId(1));
+        _ = session.Open(1, 4096);
+        session.Record(sequence: 7, lowestUnfinished: 5, 4096);
+        _ = session.Open(2, 4096, 0, fellows);
+        _ = session.Open(3, 4096, 0, [.. fellows, 2]);
+        Assert.Equal((SessionVerdict.Fresh, SessionVerdict.Fresh), (session.Judge(2, 1, 1), session.Judge(2, 7, 1)));
+        Assert.Equal(fellows is [] ? SessionVerdict.StaleOwner : SessionVerdict.Duplicate, session.Judge(1, 7, 5));
+    }
+
     [Fact]
     public void The_largest_session_is_stored_whole_and_damage_never_throws()
     {
