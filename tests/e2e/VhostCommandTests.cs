@@ -116,6 +116,19 @@ public sealed class VhostCommandTests
         Refused(3, "the image of volume 'new-a' was removed", vhost.Disk("resize", "new-a", "--size", "32M"));
     }
 
+    [Fact]
+    public void A_resize_tells_a_hung_monitor_from_a_dead_one()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "2", "--osds", "1");
+        using VhostProcess vhost = new(cluster);
+        cluster.Cli("image", "create", "vol/a", "--size", "8M").Ok();
+        vhost.Disk("create", "a", "vol/a").Ok();
+        cluster.Signal("mon.0", Faults.SIGSTOP);
+        Refused(6, "was not resized", vhost.Disk("resize", "a", "--size", "16M", "--timeout", "2"));
+        cluster.Kill("mon.0");
+        Refused(7, "was not resized", vhost.Disk("resize", "a", "--size", "16M", "--timeout", "2"));
+    }
+
     [Needs("setpriv")]
     public void Who_cannot_reach_the_server_hears_why()
     {
