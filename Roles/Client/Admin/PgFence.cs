@@ -58,7 +58,7 @@ internal sealed class PgFence : IRequestListener, IRouteListener
     {
         if (!_router.TryStart()) { return new ImageOpenResult(Errno.NoBuffers, "no buffer is free"); }
         _router.UsePool(pool, areOpen: false);
-        _links.Authority.AddListener(this);
+        _links.Authority.AddListener(this, _image.Id);
         _router.OnMapChanged(pgs: null);
         Errno status = await _round.AskAllAsync(DataOp.OpenSession, deadlineNanos);
         string text = status is Errno.TimedOut ? _round.WaitingText : ErrnoText.Of(status);

@@ -289,7 +289,7 @@ internal sealed partial class ImageClient
     {
         _image.Cipher = _key is null ? null : new ImageCipher(_key);
         _router.UsePool(pool, areOpen, windows);
-        _authority.AddListener(this);
+        _authority.AddListener(this, ImageId);
         FollowMap(pgs: null); // the map may have changed during the wait, and the size with it
     }
 

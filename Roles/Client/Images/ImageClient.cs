@@ -308,11 +308,6 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             Fence(Errno.NotFound, "the image was removed" + _authority.Unseen(_image.RightTo(IsReadOnly)));
             return;
         }
-        if ((image.IsEmptied || image.IsStandby) && Snapshot == 0 && IsReadOnly)
-        {
-            Fence(Errno.NotFound, image.IsStandby ? $"it {ImageInfo.StandbyText}" : ImageInfo.EmptiedText);
-            return;
-        }
         if (Snapshot != 0 && Snapshot <= image.Snapshots.Taken && !image.Snapshots.IsReadable(Snapshot))
         {
             Fence(Errno.NotFound, "the snapshot was removed");
@@ -329,6 +324,11 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             _ownership.OnStale(!image.Owned ? ImageOwnership.FencedText + _ownership.OrNoRight
                 : $"another client owns the image now: {image.OwnerDescription}");
             if (_image.Fault != Errno.None) { return; }
+        }
+        if ((image.IsEmptied || image.IsStandby) && Snapshot == 0 && IsReadOnly) // also an owner that was just replaced
+        {
+            Fence(Errno.NotFound, image.IsStandby ? $"it {ImageInfo.StandbyText}" : ImageInfo.EmptiedText);
+            return;
         }
         bool areLimitsOld = pgs is null || image.Limits != Info.Limits;
         _image.Follow(image);

@@ -306,7 +306,8 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
         (image.FaultListener, _fault) = (this, Errno.None);
         (_image, _ports[0]!.Port.Image) = (image, client);
         Device.SizeBytes = client.SizeBytes;
-        Core.Authority.AddListener(this);
+        Core.Authority.AddListener(this, client.ImageId);
+        FollowName(); // it may have changed during the open
         Problem = "";
     }
 

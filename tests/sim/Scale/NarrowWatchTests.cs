@@ -1,9 +1,12 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Client.Images;
+using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -66,6 +69,26 @@ public sealed class NarrowWatchTests : IDisposable
         Run(() => _client.WaitForEpochAsync(made, 100 * Units.NanosPerMilli));
         made = new(Create("d").Revision);
         _world.Require(() => _client.Map.Epoch >= made, "the epoch", seconds: 2);
+    }
+
+    [Fact]
+    public void An_image_hears_of_changes_to_others_only_while_an_epoch_is_awaited()
+    {
+        Watch("a");
+        Watch("b");
+        MonImageAuthority authority = new(_seat.Reactor, _client, Guid.Empty);
+        CountingListener a = new();
+        authority.AddListener(a, new ImageId(_client.Map.ImageIds.First()));
+        Rename("a", "x");
+        Rename("b", "c");
+        Assert.Equal(1, a.Changes);
+        authority.NotifyAllUntil(new Epoch(_client.Map.Epoch.Value + 1));
+        Rename("c", "d");
+        Rename("d", "e");
+        Assert.Equal(2, a.Changes);
+        _ = _world.BootOsd();
+        CatchUp();
+        Assert.True(a.Changes > 2);
     }
 
     [Fact]
@@ -181,5 +204,12 @@ public sealed class NarrowWatchTests : IDisposable
         Assert.True(outcome);
 
         async ReactorTask RunAsync() => outcome = await work();
+    }
+
+    private sealed class CountingListener : IRouteListener
+    {
+        public int Changes { get; private set; }
+
+        public void OnRoutesChanged(IReadOnlyList<PgId>? pgs) => Changes++;
     }
 }

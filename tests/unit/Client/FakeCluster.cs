@@ -156,6 +156,11 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
             Snapshots = snapshots ?? ImageSnapshots.None,
         }.ToBytes(), at);
 
+    /// <summary>Null = that of the client's map.</summary>
+    public Epoch? EpochOfOsds { get; set; }
+
+    public Epoch AwaitedEpoch { get; private set; }
+
     public void NotifyMapChanged()
     {
         foreach (IRouteListener listener in _listeners.ToArray()) { listener.OnRoutesChanged(pgs: null); }
@@ -297,7 +302,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
             throw new InvalidOperationException("the client sent an unsound request");
         }
         Seen?.Add((request.Op, request.Stamp, request.Since));
-        DataReply reply = new() { Tag = request.Tag, Pg = request.Pg, Epoch = Map.Epoch };
+        DataReply reply = new() { Tag = request.Tag, Pg = request.Pg, Epoch = EpochOfOsds ?? Map.Epoch };
         if (Splits.Ignores(in request)) { return; }
         reply.Depth = Splits.DepthOf(request.Pg);
         DataStatus? scripted = Script?.Invoke(frame.Connection, request.Op, request.Sequence);
@@ -526,7 +531,9 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     // ---- IImageAuthority ----
 
-    public void AddListener(IRouteListener listener) => _listeners.Add(listener);
+    public void AddListener(IRouteListener listener, ImageId image) => _listeners.Add(listener);
+
+    public void NotifyAllUntil(Epoch epoch) => AwaitedEpoch = epoch;
 
     public void RemoveListener(IRouteListener listener) => _listeners.Remove(listener);
 

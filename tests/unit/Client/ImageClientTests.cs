@@ -300,6 +300,17 @@ public sealed class ImageClientTests
         Assert.True(bench.Client.Stats.TimedOut >= 3);
     }
 
+    [Fact]
+    public void Asks_to_hear_of_the_epoch_that_an_OSD_demands()
+    {
+        ClientBench bench = ClientBench.Opened();
+        int left = 1;
+        bench.Cluster.EpochOfOsds = new Epoch(99);
+        bench.Cluster.Script = (_, _, _) => left-- > 0 ? DataStatus.StaleEpoch : null;
+        Assert.Equal(Errno.None, bench.Write(0, new byte[4096]));
+        Assert.Equal(new Epoch(99), bench.Cluster.AwaitedEpoch);
+    }
+
     [Theory]
     [InlineData((byte)DataStatus.Again)]
     [InlineData((byte)DataStatus.StaleEpoch)]

@@ -17,7 +17,11 @@ internal interface IImageAuthority
     /// <summary>Features that the client announces and uses. With fewer, it acts like an older version.</summary>
     HelloFeatures OwnFeatures => AnnouncedFeatures.OfClient;
 
-    void AddListener(IRouteListener listener);
+    /// <param name="image">The listener hears of no change that only concerns other images.</param>
+    void AddListener(IRouteListener listener, ImageId image);
+
+    /// <summary>Lets all listeners hear of every change until the map has this epoch.</summary>
+    void NotifyAllUntil(Epoch epoch) { }
 
     void RemoveListener(IRouteListener listener);
 

@@ -22,7 +22,9 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     private readonly Guid _instance;
     private readonly GateReporter _gates;
     private readonly RenewalBatcher _renewals;
-    private readonly List<IRouteListener> _listeners = [];
+    private readonly List<(IRouteListener Listener, ImageId Image)> _listeners = [];
+    private readonly HashSet<ulong> _changedImages = [];
+    private Epoch _notifiesAllUntil;
 
     /// <param name="instance">Uuid of this client process: the same that the MonClient
     /// and the ImageClient carry.</param>
@@ -65,9 +67,11 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     public ErrorCode CodeOfMissing(string pool) => _mons.CodeOfMissing(pool);
 
-    public void AddListener(IRouteListener listener) => _listeners.Add(listener);
+    public void AddListener(IRouteListener listener, ImageId image) => _listeners.Add((listener, image));
 
-    public void RemoveListener(IRouteListener listener) => _listeners.Remove(listener);
+    public void RemoveListener(IRouteListener listener) => _listeners.RemoveAll(one => one.Listener == listener);
+
+    public void NotifyAllUntil(Epoch epoch) => _notifiesAllUntil = new(Math.Max(epoch.Value, _notifiesAllUntil.Value));
 
     public async ReactorTask<Errno> WaitForMapAsync(long deadlineNanos)
     {
@@ -216,10 +220,18 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     void IMapListener.OnMapChanged(ClusterMap map, MapDelta delta)
     {
         List<PgId>? pgs = delta is { Full: false, Cluster: false, Osds: [], Pools: [] } ? delta.Pgs : null;
+        bool concernsAll = pgs is not [] || _notifiesAllUntil != default;
+        if (map.Epoch >= _notifiesAllUntil) { _notifiesAllUntil = default; }
+        _changedImages.Clear();
+        foreach (ImageId image in delta.Images) { _ = _changedImages.Add(image.Value); }
+
         // A listener may remove itself, or add another, during the call.
         for (int i = _listeners.Count - 1; i >= 0; i--)
         {
-            if (i < _listeners.Count) { _listeners[i].OnRoutesChanged(pgs); }
+            if (i < _listeners.Count && (concernsAll || _changedImages.Contains(_listeners[i].Image.Value)))
+            {
+                _listeners[i].Listener.OnRoutesChanged(pgs);
+            }
         }
     }
 

@@ -178,7 +178,7 @@ internal sealed class ImageRouter
     /// <inheritdoc cref="IRouteListener.OnRoutesChanged"/>
     public void OnMapChanged(IReadOnlyList<PgId>? pgs)
     {
-        // Every open of an image anywhere changes the map, and there may be many PGs.
+        // Most changes concern no PG, and an image may have many.
         if (pgs is { Count: 0 } && (_awaitedEpoch == default || Map.Epoch < _awaitedEpoch)) { return; }
         if (pgs is not null && _awaitedEpoch == default && !_followsAncestor)
         {
@@ -201,6 +201,7 @@ internal sealed class ImageRouter
     {
         if (_awaitedEpoch == default) { _awaitedSinceNanos = Reactor.NowNanos; }
         _awaitedEpoch = epoch;
+        _links.Authority.NotifyAllUntil(epoch);
     }
 
     /// <summary>Same as <see cref="ClientLocation.DistanceTo"/>.</summary>
