@@ -135,7 +135,7 @@ internal sealed unsafe class UringFile : IDeviceFile
             error = Libc.LastErrno is Errno.Again or Errno.AccessDenied ? Errno.Busy : Libc.LastErrno;
             _ = Libc.close(fd);
             whyNot = error is Errno.Busy
-                ? $"{path} is in use by another fastblock process: stop that one first"
+                ? $"{path} is in use by another fastblock process: stop that one first ('fuser' names it)"
                 : $"{path} could not be locked: {ErrnoText.Of(error)}";
             return error;
         }

@@ -83,6 +83,24 @@ public sealed class SharedProcessTests : IDisposable
         _ = load.Finish(_cluster);
     }
 
+    [Fact]
+    public void An_osd_outlasts_a_pause_of_its_process_and_can_be_stopped_meanwhile()
+    {
+        ProcessId shared = ProcessOf("osd.0"), standIn = _cluster.ProcessOf("osd.0");
+        Assert.True(ChildProcess.TrySignal(shared, Faults.SIGSTOP));
+        try
+        {
+            Shell.Until("the report",
+                () => LogOf("osd.0").Contains($"process {shared.Pid} does not answer", StringComparison.Ordinal));
+            Stop("osd.1");
+        }
+        finally { _ = ChildProcess.TrySignal(shared, Faults.SIGCONT); }
+        Shell.Until("osd.1 to close its device", () =>
+            !Shell.Run("ls", "-l", $"/proc/{shared.Pid}/fd").Output.Contains("osd.1.img", StringComparison.Ordinal));
+        Restart("osd.1", _cluster.StartMissing);
+        Assert.Equal((shared, standIn), (ProcessOf("osd.1"), _cluster.ProcessOf("osd.0")));
+    }
+
     [Needs("python3", "losetup", "umount")]
     public void A_hung_disk_does_not_hold_up_its_neighbour()
     {

@@ -69,14 +69,15 @@ internal static class OsdSharedCommand
             string? value = parsed.GetValue(option) is null ? Environment.GetEnvironmentVariable(variable) : null;
             if (!string.IsNullOrWhiteSpace(value)) { arguments.InsertRange(0, [option.Name, value]); }
         }
-        OsdEnd end = standIn.Run([.. arguments]);
+        OsdEnd end = standIn.Run([.. arguments], log);
         if (end is not OsdEnd.RunAlone) { return end; }
         if (OsdDevice.IsInMemory(device))
         {
             throw new OperatorException(ExitCode.Failed,
                 $"the shared process {standIn.Pid} has died with the device in its memory: see {standIn.LogPlace}");
         }
-        log.Warn($"the shared process {standIn.Pid} has died, so this OSD goes on alone: see {standIn.LogPlace}");
+        log.Warn($"the shared process {standIn.Pid} has died, so this OSD goes on alone: see {standIn.LogPlace}, "
+            + "and 'dmesg' if it was killed");
         return end;
     }
 

@@ -21,8 +21,11 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
     /// <summary>Names a socket at which the service manager starts a shared process for each connection.</summary>
     private const string StarterVariable = "FASTBLOCK_STARTER";
 
-    /// <summary>A killed process keeps its sockets open while one of its threads waits for a disk.</summary>
-    private const int MostSilentLooks = 60;
+    /// <summary>Silence that is reported, and that a stop waits for. It exceeds the time that an OSD has to end. A
+    /// killed process is silent, too: it keeps its sockets open while one of its threads waits for a disk.</summary>
+    private const int MostSilentLooks = 25;
+
+    private const string SilenceAdvice = "kill it, unless 'dmesg' shows that it waits for a disk";
 
     private static readonly TimeSpan FindTime = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan StartAgainTime = TimeSpan.FromSeconds(3);
@@ -51,7 +54,7 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
         {
             using SharedFolder folder = new(place);
             string logPlace = starter.Length > 0 ? "'journalctl -u fastblock-osd-shared@\\*'" : folder.LogFile;
-            whyNot = $"no shared process has taken it in {FindTime.TotalSeconds} s: see {logPlace}";
+            whyNot = $"no shared process has taken it in {FindTime.TotalSeconds} s: it hangs, or {logPlace} says why";
             return Find(folder, starter, out string found) is { } taken ? new StandIn(taken, found, logPlace) : null;
         }
         catch (Exception failure) when (failure is OperatorException or IOException or UnauthorizedAccessException
@@ -62,19 +65,24 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
         }
     }
 
-    /// <summary>Has the OSD run to its end.</summary>
-    public OsdEnd Run(string[] arguments)
+    /// <summary>Has the OSD run to its end. A silent process is waited for: it holds the device, so no other one
+    /// could run the OSD.</summary>
+    public OsdEnd Run(string[] arguments, Log log)
     {
         link.Send(NoticeKind.Run, string.Join('\0', arguments));
         using EndSignals signals = new(OnSignal);
         using PosixSignalRegistration hangUp =
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, _ => link.Send(NoticeKind.Reload));
-        for (int silentLooks = 0; silentLooks < MostSilentLooks;)
+        for (int silentLooks = 0; silentLooks < MostSilentLooks || !_isStopping;)
         {
             NoticeKind notice = link.Receive(LookTime, out string text);
             silentLooks = notice is NoticeKind.None ? silentLooks + 1 : 0;
             switch (notice)
             {
+                case NoticeKind.None when silentLooks == MostSilentLooks && !_isStopping:
+                    log.Error($"the shared process {pid} does not answer, so this OSD is down: {SilenceAdvice}");
+                    if (_manager is not null) { _health = $"the shared process {pid} does not answer"; }
+                    break;
                 case NoticeKind.Log:
                     _ = StandardStreams.Write(StandardStreams.Error, Encoding.UTF8.GetBytes(text), waits: false);
                     break;
@@ -93,8 +101,7 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
                         : throw new OperatorException((ExitCode)Parse(exit), why) { Reason = (ErrorCode)Parse(reason) };
             }
         }
-        throw new OperatorException(ExitCode.Failed,
-            $"the shared process {pid} does not answer: kill it, unless 'dmesg' shows that it waits for a disk");
+        throw new OperatorException(ExitCode.Failed, $"the shared process {pid} does not answer: {SilenceAdvice}");
     }
 
     public void Dispose()

@@ -42,7 +42,8 @@ internal static class ServerWaits
             host.Servers.RequireAlive(server);
             ClusterMap map = await host.Cluster.MapAsync(session);
             return map.TryGetOsd(new OsdId(id), out OsdInfo? osd) && osd.Up && osd.Boots > bootsBefore ? null
-                : "it is not up yet; if all monitors have changed while it was off, run 'fastblock join --mon ADDRESS'";
+                : "it is not up yet: see its log. If all monitors have changed while it was off, "
+                    + "run 'fastblock join --mon ADDRESS'";
         });
 
     /// <summary>Waits for the management socket, which a front end opens last. systemd has waited already.</summary>
