@@ -66,7 +66,7 @@ internal sealed partial class MonServer
                 && _relayed.TryTake(Counters.Requests, _facts.PartOf(caller.Name)))
             {
                 request.Asker = caller.ToRecord();
-                RelayAsync(session, id, request, leader).Start();
+                RelayAsync(session, id, request, leader, _facts.PartOf(caller.Name)).Start();
             }
             else { session.Reply(id, _leadership.Redirect()); }
         }
@@ -217,12 +217,13 @@ internal sealed partial class MonServer
     /// <summary>Passes a command on for a sender that is cut off from the leading monitor. A working OSD or a live
     /// owner must not be mistaken for dead. A command with an identity is done only once, whichever way it
     /// arrives.</summary>
-    private async ReactorTask RelayAsync(ControlSession session, ulong id, ControlRequest request, NetAddress leader)
+    private async ReactorTask RelayAsync(ControlSession session, ulong id, ControlRequest request, NetAddress leader,
+        TenantPart part)
     {
         Reached.Mark("mon: command passed on to the leader");
         request.Relay = false;
         long seat = Counters.Requests;
-        ControlReply reply = await _dialer.AskMonAsync(leader, request, _reactor.NowNanos + RelayNanos);
+        ControlReply reply = await _relay.AskAsync(leader, part, request, _reactor.NowNanos + RelayNanos);
         _relayed.Free(seat);
         // a reply without a revision comes from no monitor
         if (session.IsUp) { session.Reply(id, reply.Revision > 0 ? reply : _leadership.Redirect()); }

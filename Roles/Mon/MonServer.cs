@@ -57,6 +57,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     private readonly RequestDispatcher _commands;
     private readonly Leadership _leadership;
     private readonly NodeDialer _dialer;
+    private readonly LeaderRelay _relay;
     private readonly CommandQueue _queue;
     private readonly OldStoreGuard _oldStore;
     private readonly MapRecovery _recovery;
@@ -89,6 +90,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _events = new EventLog(_store);
         _leadership = new Leadership(_store, _roster);
         _dialer = new NodeDialer(reactor, transport);
+        _relay = new LeaderRelay(_dialer, Counters);
         _queue = new CommandQueue(reactor, _store, _leadership, _events, options, Counters, log);
         _facts = new MonFacts(_store, options)
         {

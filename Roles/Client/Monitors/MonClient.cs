@@ -47,6 +47,10 @@ internal sealed partial class MonClient : IControlChannelOwner
     private ulong _knownEpoch;
     private ulong _knownEra;
 
+    /// <summary>Acquisitions that may be under way now. A slow leader gets fewer: if its queue takes longer than an
+    /// attempt, all clients connect anew, which slows it further.</summary>
+    private int _turns = MaxAcquiring;
+
     /// <summary>Questions for the leader's revision: so far, and under way.</summary>
     private long _questions, _asking;
     private (long Number, ControlReply Reply) _answer;
@@ -140,7 +144,7 @@ internal sealed partial class MonClient : IControlChannelOwner
 
     private async ReactorTask<ControlReply> AcquireInTurnAsync(ControlRequest request, long deadline)
     {
-        if (!await WaitAsync(static client => client._acquiring.Count < MaxAcquiring, deadline) && IsConnected)
+        if (!await WaitAsync(static client => client._acquiring.Count < client._turns, deadline) && IsConnected)
         {
             return ControlCodec.Reply(ControlStatus.StatusTimeout, TimeoutText());
         }
@@ -150,10 +154,20 @@ internal sealed partial class MonClient : IControlChannelOwner
         return reply;
     }
 
+    private void AdjustTurns(ControlReply reply, long tookNanos)
+    {
+        if (tookNanos > _options.AttemptNanos / 3) { _turns = 1; }
+        else if (reply.Status is ControlStatus.StatusOk && _turns < MaxAcquiring)
+        {
+            _turns++;
+            WakeAsync().Forget();
+        }
+    }
+
     /// <summary>Lets the next acquisition go.</summary>
     private void EndTurn(ControlRequest request)
     {
-        bool wasFull = _acquiring.Count >= MaxAcquiring;
+        bool wasFull = _acquiring.Count >= _turns;
         if (_acquiring.RemoveAll(one => ReferenceEquals(one, request)) > 0 && wasFull) { WakeAsync().Forget(); }
     }
 
@@ -182,7 +196,9 @@ internal sealed partial class MonClient : IControlChannelOwner
                 continue;
             }
             long attemptEnd = Math.Min(deadline, _reactor.NowNanos + _options.AttemptNanos);
+            long sentNanos = _reactor.NowNanos;
             ControlReply reply = await channel.RequestAsync(WithKnown(request), attemptEnd);
+            if (request.ImageAcquire is not null) { AdjustTurns(reply, _reactor.NowNanos - sentNanos); }
             switch (reply.Status)
             {
                 case ControlStatus.StatusTimeout:

@@ -15,6 +15,9 @@ internal sealed class MonCounters
     public long Sessions { get; set; }
     public long Queued { get; set; }
 
+    /// <summary>Connections to the leader that were made for the requests of peers.</summary>
+    public long RelayConnections { get; set; }
+
     // Set on the leading monitor, else 0.
     public long PgsClean { get; set; }
     public long PgsDegraded { get; set; }

@@ -92,6 +92,21 @@ public sealed class MonServerTests
         Assert.Equal(ControlStatus.StatusNotFound, wrong.Status);
     }
 
+    [Fact]
+    public void Requests_that_are_passed_on_together_share_connections()
+    {
+        using MonWorld world = new(5, mons: 3);
+        world.StartAll();
+        MonNode leader = world.Leader!;
+        world.Sim.Network.CutBoth(world.ClientHost, leader.Host);
+        world.Mons.ForEach(mon => world.Sim.Network.SlowDown(leader.Host, mon.Host, 30 * Units.NanosPerMilli));
+        List<ControlReply>[] boxes =
+            [.. Enumerable.Range(0, 200).Select(i => world.Begin(new() { PoolRemove = new() { Name = $"p{i}x" } }))];
+        world.Require(() => boxes.All(box => box.Count > 0), "all answers");
+        Assert.All(boxes, (box, i) => Assert.Contains($"p{i}x", box[0].Text, StringComparison.Ordinal));
+        Assert.InRange(world.Mons.Sum(mon => mon.Server!.Counters.RelayConnections), 1, 10);
+    }
+
     /// <summary>The second one has never heard the third, and learns from the first who that is.</summary>
     [Theory]
     [InlineData(1)]

@@ -105,6 +105,26 @@ public sealed class BusyLeaderTests : IDisposable
     }
 
     [Fact]
+    public void A_slow_leader_gets_one_acquisition_at_a_time_until_it_is_fast_again()
+    {
+        ControlReply[] made = CreateAll(Enumerable.Range(0, 24).Select(i => $"i{i}"));
+        Assert.Equal([4, 1, 4], [SentDuringHang(..4, 1500), SentDuringHang(4..14, 100), SentDuringHang(14.., 100)]);
+
+        long SentDuringHang(Range images, long millis)
+        {
+            _world.Mons[0].Host.Disks[0].Faults = new DiskFaults { IsHung = true };
+            long before = _world.Leader!.Server!.Counters.Requests;
+            List<ControlReply>[] boxes = Array.ConvertAll(made[images], one =>
+                _world.Begin(new() { ImageAcquire = new() { Image = one.ImageCreateResult.Id, Instance = Owner } }));
+            _world.Sim.RunFor(millis * Units.NanosPerMilli);
+            long sent = _world.Leader.Server.Counters.Requests - before;
+            _world.Mons[0].Host.Disks[0].Faults = new DiskFaults();
+            _world.Require(() => Array.TrueForAll(boxes, box => box is [{ Status: Ok }]), "all grants", seconds: 2);
+            return sent;
+        }
+    }
+
+    [Fact]
     public void Many_opens_share_their_question_for_the_newest_map()
     {
         (long requests, int done) = (_world.Leader!.Server!.Counters.Requests, 0);
