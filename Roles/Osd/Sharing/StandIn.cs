@@ -25,6 +25,9 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
     /// killed process is silent, too: it keeps its sockets open while one of its threads waits for a disk.</summary>
     private const int MostSilentLooks = 25;
 
+    /// <summary>Silence that ends a start. The unit has no time limit of its own.</summary>
+    private const int MostSilentLooksAtStart = 60;
+
     private const string SilenceAdvice = "kill it, unless 'dmesg' shows that it waits for a disk";
 
     private static readonly TimeSpan FindTime = TimeSpan.FromSeconds(30);
@@ -65,15 +68,15 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
         }
     }
 
-    /// <summary>Has the OSD run to its end. A silent process is waited for: it holds the device, so no other one
-    /// could run the OSD.</summary>
+    /// <summary>Has the OSD run to its end. While it runs, a silent process is waited for: that holds the device, so
+    /// no other one could run the OSD.</summary>
     public OsdEnd Run(string[] arguments, Log log)
     {
         link.Send(NoticeKind.Run, string.Join('\0', arguments));
         using EndSignals signals = new(OnSignal);
         using PosixSignalRegistration hangUp =
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, _ => link.Send(NoticeKind.Reload));
-        for (int silentLooks = 0; silentLooks < MostSilentLooks || !_isStopping;)
+        for (int silentLooks = 0; !GivesUp(silentLooks);)
         {
             NoticeKind notice = link.Receive(LookTime, out string text);
             silentLooks = notice is NoticeKind.None ? silentLooks + 1 : 0;
@@ -151,6 +154,9 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
         if (error is not Errno.None) { throw OperatorException.FromErrno(error, "no shared process can be started"); }
         new Thread(() => _ = Libc.waitpid(child.Pid, out _, 0)) { Name = "reaper", IsBackground = true }.Start();
     }
+
+    private bool GivesUp(int silentLooks) =>
+        _isStopping ? silentLooks >= MostSilentLooks : _health.Length == 0 && silentLooks >= MostSilentLooksAtStart;
 
     private void OnSignal(PosixSignalContext context)
     {
