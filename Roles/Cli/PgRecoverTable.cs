@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.Globalization;
 using System.IO;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.CommandLine;
@@ -17,7 +18,7 @@ internal static class PgRecoverTable
             ">VOTES AS", ">OBJECTS", ">USED", ">NO LEADER FOR");
         foreach (PgRecoverPlan plan in plans)
         {
-            foreach (PgRecoverMember member in plan.Members) { AddRow(table, plan, member); }
+            foreach (PgRecoverMember member in plan.Members.OrderBy(one => one.Osd)) { AddRow(table, plan, member); }
         }
         table.WriteTo(output);
         foreach (PgRecoverPlan plan in plans) { output.WriteLine($"pg {plan.Pg}: {Sentence(plan)}"); }

@@ -42,6 +42,14 @@ public sealed class PgRecoverPlanTests
     }
 
     [Fact]
+    public void The_table_lists_the_OSDs_by_number_whichever_is_to_lead()
+    {
+        using StringWriter text = new();
+        PgRecoverTable.Write([Plan(Member(2), Member(0), Member(1))], text);
+        Assert.Matches(@"osd\.0 .*\n.*osd\.1 .*\n.*osd\.2 ", text.ToString());
+    }
+
+    [Fact]
     public void Nothing_is_chosen_while_somebody_who_may_have_more_does_not_answer()
     {
         PgRecoverPlan plan = Plan(Member(0), Member(1));
