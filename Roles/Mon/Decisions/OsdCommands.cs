@@ -217,7 +217,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             KeepsSnapshots = osd.KeepsSnapshots && knowsSnapshots, // the format has no way back
         };
         changes.Put(booted);
-        facts.OsdReports.Of(osd.Id).OnBooted(nowNanos);
+        facts.OsdReports.OnBooted(osd.Id, nowNanos);
         if (osd is { Boots: > 0, Up: false })
         {
             facts.OsdReports.Of(osd.Id).CatchesUpUntilNanos = nowNanos + MonLimits.CatchUpNanos;

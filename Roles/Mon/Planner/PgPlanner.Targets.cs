@@ -354,7 +354,7 @@ internal sealed partial class PgPlanner
 
     /// <summary>True if the PG's log names the member, but its OSD reports that its device has no replica. (A damaged
     /// log is another case: the leader supplies the replica again, and it stays in the group.)</summary>
-    private bool HasLost(PgInfo pg, PgMember member) => pg.IsReported(member)
-        && facts.StatOf(pg, member) is { Role: PgRole.Lost, Durable: false } stat
+    private bool HasLost(PgInfo pg, PgMember member) => facts.RoleOf(pg, member) is PgRole.Lost
+        && pg.IsReported(member) && facts.StatOf(pg, member) is { Durable: false } stat
         && stat.Commit == (pg.Reported?.Index ?? 0);
 }

@@ -88,7 +88,7 @@ internal sealed class RecoveryProgress(MonFacts facts)
     /// <summary>True if a voter of the PG was away for so long that it is being filled.</summary>
     public bool IsCatchingUp(PgInfo pg)
     {
-        PgStat? leader = facts.LeaderStat(pg);
+        if (facts.LeaderStat(pg) is not { Lacking.Count: > 0 } leader) { return false; }
         foreach (PgMember voter in WithLeftBehind(pg))
         {
             if (LackOf(leader, voter) is not null) { return true; }

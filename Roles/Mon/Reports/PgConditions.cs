@@ -36,7 +36,7 @@ internal sealed class PgConditions(MonFacts facts, PgPlanner planner)
         (int able, int whole) = (0, 0);
         for (int i = 0; i < voters.Count; i++)
         {
-            PgRole? role = facts.StatOf(pg, voters[i])?.Role;
+            PgRole? role = facts.RoleOf(pg, voters[i]);
             if (role is PgRole.Lost) { continue; }
             if (!facts.IsUp(voters[i]))
             {

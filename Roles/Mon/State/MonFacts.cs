@@ -138,6 +138,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <inheritdoc cref="OsdReports.StatOf"/>
     public PgStat? StatOf(PgInfo pg, PgMember member) => OsdReports.StatOf(pg, member);
 
+    /// <inheritdoc cref="OsdReports.RoleOf"/>
+    public PgRole? RoleOf(PgInfo pg, PgMember member) => OsdReports.RoleOf(pg, member);
+
     /// <summary>True if the member's OSD is up with the device on which the replica was made.</summary>
     public bool IsUp(PgMember member) =>
         Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Up && osd.Device == member.Device;
@@ -182,8 +185,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         IReadOnlyList<PgMember> members = pg.Holders;
         for (int i = 0; i < members.Count; i++)
         {
+            if (RoleOf(pg, members[i]) is not PgRole.Leader) { continue; }
             if (!Map.TryGetOsd(members[i].Osd, out OsdInfo? osd) || !osd.Up) { continue; }
-            if (StatOf(pg, members[i]) is not { Role: PgRole.Leader } stat) { continue; }
+            PgStat stat = StatOf(pg, members[i])!;
             if (best is not null && best.Term >= stat.Term) { continue; }
             best = stat;
             leader = members[i].Osd;

@@ -123,7 +123,8 @@ internal sealed class OsdReport
     /// <summary>Time until which an OSD that has returned is not marked as full.</summary>
     public long CatchesUpUntilNanos { get; set; } = long.MinValue;
 
-    /// <summary>Newest statistics of the OSD's replicas, by PG.</summary>
+    /// <summary>Newest statistics of the OSD's replicas, by PG. Only <see cref="OsdReports"/> changes them.
+    /// </summary>
     public OrderedTable<ulong, PgStat> Pgs { get; set; } = new();
 
     /// <summary>Replicas that the map does not name, but that may not be deleted: the PG, and the index of the newest

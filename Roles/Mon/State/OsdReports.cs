@@ -17,6 +17,7 @@ internal sealed class OsdReports
     private const int MaxLineLength = 400;
 
     private readonly OrderedTable<uint, OsdReport> _osds = new();
+    private readonly ReplicaStats _replicas = new();
     private bool _hasNews;
 
     /// <summary>Time at which this monitor's leadership (or its grace period after a pause) began.</summary>
@@ -27,10 +28,14 @@ internal sealed class OsdReports
     /// <summary>True if any OSD has been heard since this monitor began to lead.</summary>
     public bool HasAny => _osds.Values.Exists(osd => HasHeard(osd.Id));
 
+    /// <summary>Number of replicas with statistics: for tests.</summary>
+    public int ReplicaCount => _replicas.Count;
+
     /// <inheritdoc cref="MonFacts.Reset"/>
     public void Reset(long nowNanos)
     {
         _osds.Clear();
+        _replicas.Clear();
         SinceNanos = nowNanos;
     }
 
@@ -67,10 +72,18 @@ internal sealed class OsdReports
     }
 
     /// <summary>Returns the statistics of one replica, if its OSD has sent any for this incarnation.</summary>
-    public PgStat? StatOf(PgInfo pg, PgMember member)
+    public PgStat? StatOf(PgInfo pg, PgMember member) => _replicas.Find(pg, member.Osd).Stat;
+
+    /// <summary>Returns the role in these statistics, without reading them: for loops over all PGs.</summary>
+    public PgRole? RoleOf(PgInfo pg, PgMember member) =>
+        _replicas.Find(pg, member.Osd) is { Stat: not null } replica ? replica.Role : null;
+
+    /// <inheritdoc cref="OsdReport.OnBooted"/>
+    public void OnBooted(OsdId id, long nowNanos)
     {
-        if (!_osds.TryGetValue(member.Osd.Value, out OsdReport? osd)) { return null; }
-        return osd.Pgs.TryGetValue(pg.Id.Value, out PgStat? stat) && stat.Incarnation == pg.Incarnation ? stat : null;
+        OsdReport report = Of(id);
+        foreach (PgStat stat in report.Pgs.Values) { _replicas.Remove(id, stat.Pg); }
+        report.OnBooted(nowNanos);
     }
 
     /// <summary>Takes in the statistics of a heartbeat.</summary>
@@ -114,6 +127,7 @@ internal sealed class OsdReports
             if (stat.Removed || !map.TryGetPg(new PgId(stat.Pg), out PgInfo? pg) || !DataHolders.Contain(pg, report.Id))
             {
                 _ = report.Pgs.Remove(stat.Pg, out _);
+                _replicas.Remove(report.Id, stat.Pg);
                 NoteUnlisted(report, stat, map);
                 NoteStranger(report, stat, map);
                 continue;
@@ -127,6 +141,12 @@ internal sealed class OsdReports
             stat.Objects = Math.Clamp(stat.Objects, 0, uint.MaxValue);
             stat.SnapshotBytes = Math.Clamp(stat.SnapshotBytes, 0, stat.UsedBytes);
             report.Pgs.Set(stat.Pg, stat);
+            _replicas.Set(report.Id, stat);
+        }
+        if (!request.Full) { return; }
+        foreach (PgStat old in before.Values)
+        {
+            if (!report.Pgs.ContainsKey(old.Pg)) { _replicas.Remove(report.Id, old.Pg); }
         }
     }
 

@@ -52,7 +52,7 @@ internal sealed class LeaderlessPgs(MonFacts facts)
         for (int i = 0; i < holders.Count; i++)
         {
             bool isUp = Map.TryGetOsd(holders[i].Osd, out OsdInfo? osd) && osd.Up;
-            if (isUp && facts.StatOf(pg, holders[i]) is { Role: PgRole.Leader or PgRole.Follower }) { return true; }
+            if (isUp && facts.RoleOf(pg, holders[i]) is PgRole.Leader or PgRole.Follower) { return true; }
         }
         return false;
     }
