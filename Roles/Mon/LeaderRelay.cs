@@ -14,33 +14,38 @@ namespace Fastblock.Roles.Mon;
 /// it overloaded.</summary>
 internal sealed class LeaderRelay(NodeDialer dialer, MonCounters counters)
 {
-    /// <summary>Tenants share none: the large messages of one could fill its queue. Looked up only.</summary>
-    private readonly Dictionary<TenantPart, Batch> _connecting = [];
+    /// <summary>Looked up only.</summary>
+    private readonly Dictionary<Senders, Batch> _connecting = [];
 
-    public async ReactorTask<ControlReply> AskAsync(NetAddress leader, TenantPart part, ControlRequest request,
+    public async ReactorTask<ControlReply> AskAsync(NetAddress leader, Senders senders, ControlRequest request,
         long deadlineNanos)
     {
-        if (_connecting.GetValueOrDefault(part) is not { Unanswered: < RpcLimits.MaxOutstanding } batch
+        if (_connecting.GetValueOrDefault(senders) is not { Unanswered: < RpcLimits.MaxOutstanding } batch
             || batch.Call.Channel.Address != leader)
         {
-            _connecting[part] = batch = new(dialer.Dial(PeerRole.Mon, leader, NodeDialer.MonShard, deadlineNanos));
+            _connecting[senders] = batch =
+                new(dialer.Dial(PeerRole.Mon, leader, NodeDialer.MonShard, deadlineNanos));
             counters.RelayConnections++;
         }
         ReactorSignal<bool> up = new();
         batch.Waiters.Add(up);
-        if (++batch.Unanswered == 1) { ConnectAsync(part, batch).Start(); }
+        if (++batch.Unanswered == 1) { ConnectAsync(senders, batch).Start(); }
         ControlReply reply = await up ? await batch.Call.Channel.RequestAsync(request, deadlineNanos)
             : ControlCodec.Reply(ControlStatus.StatusNoConnection, batch.Call.Detail);
         if (--batch.Unanswered == 0) { batch.Call.Channel.Close(Errno.ShutDown); }
         return reply;
     }
 
-    private async ReactorTask ConnectAsync(TenantPart part, Batch batch)
+    private async ReactorTask ConnectAsync(Senders senders, Batch batch)
     {
         bool isUp = await batch.Call.Up;
-        if (_connecting.GetValueOrDefault(part) == batch) { _ = _connecting.Remove(part); }
+        if (_connecting.GetValueOrDefault(senders) == batch) { _ = _connecting.Remove(senders); }
         batch.Waiters.ForEach(waiter => waiter.Set(isUp));
     }
+
+    /// <summary>Peers that may share a connection. Large messages can fill its queue, so a client shares none with
+    /// another tenant, or with the heartbeats of OSDs.</summary>
+    internal readonly record struct Senders(TenantPart Part, PeerRole Role);
 
     private sealed class Batch(NodeDialer.Call call)
     {

@@ -66,7 +66,7 @@ internal sealed partial class MonServer
                 && _relayed.TryTake(Counters.Requests, _facts.PartOf(caller.Name)))
             {
                 request.Asker = caller.ToRecord();
-                RelayAsync(session, id, request, leader, _facts.PartOf(caller.Name)).Start();
+                RelayAsync(session, id, request, leader, new(_facts.PartOf(caller.Name), caller.Role)).Start();
             }
             else { session.Reply(id, _leadership.Redirect()); }
         }
@@ -218,12 +218,12 @@ internal sealed partial class MonServer
     /// owner must not be mistaken for dead. A command with an identity is done only once, whichever way it
     /// arrives.</summary>
     private async ReactorTask RelayAsync(ControlSession session, ulong id, ControlRequest request, NetAddress leader,
-        TenantPart part)
+        LeaderRelay.Senders senders)
     {
         Reached.Mark("mon: command passed on to the leader");
         request.Relay = false;
         long seat = Counters.Requests;
-        ControlReply reply = await _relay.AskAsync(leader, part, request, _reactor.NowNanos + RelayNanos);
+        ControlReply reply = await _relay.AskAsync(leader, senders, request, _reactor.NowNanos + RelayNanos);
         _relayed.Free(seat);
         // a reply without a revision comes from no monitor
         if (session.IsUp) { session.Reply(id, reply.Revision > 0 ? reply : _leadership.Redirect()); }

@@ -15,6 +15,14 @@ internal sealed partial class MonServer
     /// <summary>Pause for each PG after a tick that has changed nothing, unless an OSD reports news.</summary>
     private const long IdleNanosPerPg = 60 * Units.NanosPerMicro;
 
+    /// <summary>Pause after a count for the metrics, as a multiple of its duration; at most
+    /// <see cref="LongestCountRestNanos"/>.</summary>
+    private const int RestPerCount = 100;
+
+    /// <summary>Below the usual interval of a scrape.</summary>
+    private const long LongestCountRestNanos = 10 * Units.NanosPerSecond;
+
+    private long _nextCountAt;
     private long _nextTickAt;
     private long _idleUntil;
 
@@ -45,10 +53,24 @@ internal sealed partial class MonServer
         return changes;
     }
 
+    private void TendCounts()
+    {
+        if (!IsLeader)
+        {
+            Counters.ClearRecovery();
+            _nextCountAt = 0;
+        }
+        else if (_reactor.NowNanos >= _nextCountAt) { _ = _queue.EnqueueOnce(CountAsync); }
+    }
+
     /// <summary>Counts over every PG, for the metrics.</summary>
     private async ReactorTask<MonChanges?> CountAsync()
     {
-        await _reports.CountRecoveryAsync(Counters, _reactor.NowNanos);
+        long began = _reactor.NowNanos;
+        _nextCountAt = began + LongestCountRestNanos; // none is queued behind this one
+        await _reports.CountRecoveryAsync(Counters, began);
+        long rest = Math.Min(RestPerCount * (_reactor.NowNanos - began), LongestCountRestNanos);
+        _nextCountAt = Math.Max(began + Units.NanosPerSecond, _reactor.NowNanos + rest);
         return null;
     }
 }

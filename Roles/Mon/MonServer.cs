@@ -333,15 +333,8 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         Counters.Sessions = _sessions.Count;
         Counters.Queued = _queue.Count;
         (Counters.SnapshotsTaken, Counters.SnapshotRetries) = (_upkeep.Rounds.Taken, _upkeep.Rounds.Failed);
-        if (!IsLeader) { Counters.ClearRecovery(); }
-        else if (_reactor.NowNanos >= _nextRecoveryCount)
-        {
-            _nextRecoveryCount = _reactor.NowNanos + Units.NanosPerSecond; // the count looks at every PG
-            _ = _queue.EnqueueOnce(CountAsync);
-        }
+        TendCounts();
     }
-
-    private long _nextRecoveryCount;
 
     // ---- connections ----
 

@@ -8,6 +8,7 @@ using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Mon;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
 using Xunit;
@@ -105,6 +106,48 @@ public sealed class MonServerTests
         world.Require(() => boxes.All(box => box.Count > 0), "all answers");
         Assert.All(boxes, (box, i) => Assert.Contains($"p{i}x", box[0].Text, StringComparison.Ordinal));
         Assert.InRange(world.Mons.Sum(mon => mon.Server!.Counters.RelayConnections), 1, 10);
+    }
+
+    [Theory]
+    [InlineData(0, 45, 61)]
+    [InlineData(10, 4, 7)]
+    [InlineData(100, 2, 7)]
+    public void A_slow_count_of_PGs_for_the_metrics_is_rarer(long millisOfStep, int least, int most)
+    {
+        using MonWorld world = new(5, mons: 1);
+        world.StartAll();
+        _ = world.BootOsd();
+        world.NewPool(pgs: 16);
+        world.Options = new() { ItemsPerStep = 2, StepRestNanos = millisOfStep * Units.NanosPerMilli };
+        world.Mons[0].Kill();
+        world.Mons[0].Start();
+        world.Require(() => world.Leader is not null, "a leader");
+        (MonCounters counters, int counts) = (world.Leader!.Server!.Counters, 0);
+        for (int step = 0; step < 600; step++)
+        {
+            counters.PgsClean = -1;
+            world.Sim.RunFor(100 * Units.NanosPerMilli);
+            counts += counters.PgsClean >= 0 ? 1 : 0;
+        }
+        Assert.InRange(counts, least, most);
+    }
+
+    [Fact]
+    public void An_OSD_shares_no_such_connection_with_clients()
+    {
+        using MonWorld world = new(5, mons: 3);
+        world.StartAll();
+        (MonCounters counters, SimSeat seat) = (new(), world.Seat);
+        LeaderRelay relay = new(new NodeDialer(seat.Reactor, seat.Transport), counters);
+        foreach (PeerRole role in (PeerRole[])[PeerRole.Client, PeerRole.Osd, PeerRole.Client, PeerRole.Osd])
+        {
+            seat.Do(() => AskAsync(role).Start());
+        }
+        world.Sim.RunFor(Units.NanosPerSecond);
+        Assert.Equal(2, counters.RelayConnections);
+
+        async ReactorTask AskAsync(PeerRole role) => _ = await relay.AskAsync(world.Leader!.Address,
+            new(default, role), new() { Status = new() }, seat.Reactor.NowNanos + Units.NanosPerSecond);
     }
 
     /// <summary>The second one has never heard the third, and learns from the first who that is.</summary>
