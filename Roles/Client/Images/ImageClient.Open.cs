@@ -124,11 +124,13 @@ internal sealed partial class ImageClient
     /// <see cref="ImageClientOptions.ReadsAfterTakeover"/>.</summary>
     /// <param name="mode">Write or TakeOver.</param>
     /// <param name="onlyFrom">Process that must own the image now; Guid.Empty = any, or none.</param>
-    /// <returns>After a failure, the client is a reader. Busy = another client owns the image.</returns>
+    /// <returns>After a failure, the client is a reader. So it is after a success, if another client has taken the
+    /// image meanwhile. Busy = another client owns the image.</returns>
     public async ReactorTask<ImageOpenResult> OwnAsync(ImageOpenMode mode, Guid onlyFrom, long timeoutNanos)
     {
         if (Snapshot != 0) { return SnapshotIsReadOnly; }
         ImageOpenResult result = await _ownership.OwnAsync(mode, onlyFrom, timeoutNanos);
+        if (result.IsOk) { FollowMap(pgs: []); } // a newer owner may have come with the grant
         _rounds.Follow();
         return result;
     }

@@ -59,6 +59,17 @@ public sealed class OwnershipTests
     }
 
     [Fact]
+    public void A_newer_owner_that_arrives_before_the_grant_is_noticed()
+    {
+        ClientBench bench = Reader();
+        bench.Cluster.PutImage(bench.Client.Info.SizeBytes, new Epoch(50), bench.Cluster.LastGeneration + 2);
+        bench.Cluster.NotifyMapChanged();
+        _ = Own(bench);
+        Assert.True(bench.Client.IsReadOnly);
+        Assert.Equal(Errno.None, bench.Run(ImageOp.Read, 0, 4096).Status);
+    }
+
+    [Fact]
     public void A_reader_becomes_the_owner_and_a_reader_again()
     {
         ClientBench bench = Reader();
