@@ -98,7 +98,7 @@ internal static class ImageCommand
             {
                 throw new OperatorException(ExitCode.Usage, "--image-key is for images made with --encrypt");
             }
-            return ClusterSession.Run(parsed, async session =>
+            return ClusterSession.RunWithoutPgs(parsed, async session =>
             {
                 await SpreadOption.CheckAsync(session, asked.Spread);
                 return await (parsed.GetValue(encrypt) ? ImageKeySubcommands.CreateImageAsync(session, image, asked)
@@ -159,7 +159,7 @@ internal static class ImageCommand
                 AllowShrink = parsed.GetValue(shrink),
                 Id = RepeatOptions.IdOf(parsed),
             };
-            return ClusterSession.Run(parsed, async session => PrintChange(session, image, "resized",
+            return ClusterSession.RunWithoutPgs(parsed, async session => PrintChange(session, image, "resized",
                 await session.Images.ResizeAsync(request),
                 json => json.WriteNumber("size_bytes", bytes), $"image '{image}' is now {SizeText.Format(bytes)}"));
         });
@@ -190,7 +190,7 @@ internal static class ImageCommand
                     $"an image cannot change its pool: '{image}' stays in '{image.Pool}'");
             }
             ulong id = RepeatOptions.IdOf(parsed);
-            return ClusterSession.Run(parsed, session => RenameAsync(session, image, renamed, id));
+            return ClusterSession.RunWithoutPgs(parsed, session => RenameAsync(session, image, renamed, id));
         });
     }
 
@@ -219,7 +219,7 @@ internal static class ImageCommand
             "fastblock image rm vol/demo") { spec, RepeatOptions.Id }.Does(parsed =>
         {
             (ImageSpec image, ulong id) = (ImageSpec.Parse(parsed.GetRequiredValue(spec)), RepeatOptions.IdOf(parsed));
-            return ClusterSession.Run(parsed, session => RemoveAsync(session, image, id));
+            return ClusterSession.RunWithoutPgs(parsed, session => RemoveAsync(session, image, id));
         });
     }
 

@@ -42,8 +42,8 @@ internal static class ImageShowCommands
         yield return info.Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(shown));
-            return ClusterSession.Run(parsed,
-                session => spec.Snapshot is null ? InfoAsync(session, spec) : SnapshotText.ShowAsync(session, spec));
+            return spec.Snapshot is null ? ClusterSession.RunWithoutPgs(parsed, session => InfoAsync(session, spec))
+                : ClusterSession.Run(parsed, session => SnapshotText.ShowAsync(session, spec));
         });
 
         Argument<string> measured = new("POOL[/IMAGE]") { Description = "An image, or all images of a pool." };

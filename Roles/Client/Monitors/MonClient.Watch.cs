@@ -36,6 +36,9 @@ internal sealed partial class MonClient
     /// <summary>True if the watch is narrow; null until that is decided. False is final.</summary>
     private bool? _isNarrow;
 
+    /// <summary>True if a narrow watch leaves out the PGs.</summary>
+    private bool _skipsPgs;
+
     /// <summary>Newest epoch that the present narrow watch has asked for.</summary>
     private Epoch _askedEpoch;
 
@@ -91,7 +94,11 @@ internal sealed partial class MonClient
     /// effect once the watch has begun, or with older monitors.</summary>
     public void Narrow() => _isNarrow ??= true;
 
-    /// <summary>Asks for all images, for good. <see cref="CatchUpAsync"/> then waits for them.</summary>
+    /// <summary>Leaves the PGs out of a narrow mirror, for a command that reaches no OSD. Reading thousands of them
+    /// would take most of its time. It has no effect once the watch has begun.</summary>
+    public void SkipPgs() => _skipsPgs |= _watchId == 0 && !IsMapReady;
+
+    /// <summary>Asks for all images and PGs, for good. <see cref="CatchUpAsync"/> then waits for them.</summary>
     public void Widen()
     {
         bool wasNarrow = _isNarrow is true;
@@ -140,8 +147,9 @@ internal sealed partial class MonClient
     private async ReactorTask WatchAsync(ControlChannel channel)
     {
         (_received, _askedEpoch) = (null, default);
-        _isNarrow = _isNarrow is true && channel.PeerHello.Features.HasFlag(HelloFeatures.NarrowWatches)
-            && Map.ImageCount < ClusterLimits.MaxWatchedImages;
+        bool knowsNarrow = channel.PeerHello.Features.HasFlag(HelloFeatures.NarrowWatches);
+        _isNarrow = _isNarrow is true && knowsNarrow && Map.ImageCount < ClusterLimits.MaxWatchedImages;
+        _needFull |= Map.IsNarrow && !knowsNarrow; // the first release knows no views, either
         // A map from before this client had a key may name false ones.
         _needFull |= _options.Keys is not null && channel.PeerHello.Identity is not null && !_isMapProved;
         _needFull |= SendsLabels(channel) && !Map.Labels.IsComplete;
@@ -153,6 +161,7 @@ internal sealed partial class MonClient
         {
             (request.Watch.Narrow, request.Watch.Machine) = (true, Machine);
             if (!Sabotage.Is(SabotageKind.UnaskedIsRemoved)) { request.Watch.Images.AddRange(Map.ImageIds); }
+            if (_skipsPgs) { request.Watch.Prefixes.AddRange(MapKeys.AllButPgs); }
         }
         else if (Map.IsNarrow) { request.Watch.View = ulong.MaxValue; } // no view has it, so all is sent again
         // records of snapshots and rights of clients, which only nodes get
@@ -210,6 +219,7 @@ internal sealed partial class MonClient
         if (_fullEnd is { } end)
         {
             (View, WholePools, Map.IsNarrow, _fullEnd) = (end.View, [.. end.WholePools], _isNarrow is true, null);
+            Map.LacksPgs = Map.IsNarrow && _skipsPgs;
         }
         if (!SendsLabels(channel)) { Map.Labels = LabelTable.Empty; }
         else if (_delta.Full) { Map.Labels = Map.Labels with { IsComplete = true }; }

@@ -119,6 +119,14 @@ internal sealed class ClusterSession
     public static ExitCode Run(ParseResult parsed, Func<ClusterSession, ReactorTask<ExitCode>> body) =>
         Run(CommonOptions.ConfigOf(parsed), parsed.GetValue(CommonOptions.Json), CommonOptions.TimeoutOf(parsed), body);
 
+    /// <summary>Runs a command that asks only the monitors, and reads no PG of the map.</summary>
+    public static ExitCode RunWithoutPgs(ParseResult parsed, Func<ClusterSession, ReactorTask<ExitCode>> body) =>
+        Run(parsed, session =>
+        {
+            session.Mon.SkipPgs();
+            return body(session);
+        });
+
     /// <inheritdoc cref="Run(ParseResult, Func{ClusterSession, ReactorTask{ExitCode}})"/>
     public static ExitCode Run(FastblockConfig config, bool json, TimeSpan timeout,
         Func<ClusterSession, ReactorTask<ExitCode>> body, (int Bytes, int Count)[]? bufferClasses = null)

@@ -19,6 +19,8 @@ internal sealed class PathKeeper : IRunnable, IMapListener
     /// <summary>Silence of the cluster, in seconds, after which hosts are sent to other gateways.</summary>
     private const int CutOffSeconds = 5;
 
+    private static readonly FabricsMap NoFabrics = new();
+
     private readonly Reactor _reactor;
     private readonly MonClient _mon;
     private readonly Guid _instance;
@@ -157,9 +159,12 @@ internal sealed class PathKeeper : IRunnable, IMapListener
 
     private IVolume VolumeOf(PathVolume paths) => _volumes.Find(volume => volume.Paths == paths).Volume;
 
+    /// <summary>The map service has a narrow map, and knows no other gateway.</summary>
+    private FabricsMap Fabrics => _mon.Map.IsNarrow ? NoFabrics : _mon.Map.Fabrics;
+
     private PathPlace PlaceOf(ImageId image)
     {
-        FabricsMap fabrics = _mon.Map.Fabrics;
+        FabricsMap fabrics = Fabrics;
         // A gateway without a record serves a single machine: it neither takes nor gives volumes.
         bool isMember = fabrics.TryGetGatewayOf(_instance, out _);
         Guid preferred = isMember && fabrics.PreferredFor(image) is { } best ? best.Instance : Guid.Empty;
@@ -193,7 +198,7 @@ internal sealed class PathKeeper : IRunnable, IMapListener
 
     private bool HasOthers()
     {
-        foreach (GatewayInfo gateway in _mon.Map.Fabrics.Gateways)
+        foreach (GatewayInfo gateway in Fabrics.Gateways)
         {
             if (gateway.IsAlive && gateway.Instance != _instance) { return true; }
         }

@@ -24,6 +24,7 @@ internal sealed class ClusterMap
 
     /// <summary>Null until an image is sought by its name, which OSDs never do. Never iterated.</summary>
     private Dictionary<(uint Pool, string Name), ImageInfo>? _imagesByName;
+    private FabricsMap _fabrics = new();
     private int _pgCount;
 
     /// <summary>Revision of the newest change; 0 = empty.</summary>
@@ -36,7 +37,14 @@ internal sealed class ClusterMap
     public ulong Era { get; private set; }
 
     /// <summary>Records of NVMe over Fabrics.</summary>
-    public FabricsMap Fabrics { get; private set; } = new();
+    public FabricsMap Fabrics
+    {
+        get
+        {
+            Invariant.Require(!IsNarrow);
+            return _fabrics;
+        }
+    }
 
     /// <summary>Clients with keys, and their rights. Empty at clients, which do not see them.</summary>
     public ClientTable Clients { get; private set; } = ClientTable.Empty;
@@ -65,6 +73,9 @@ internal sealed class ClusterMap
     /// <summary>True if the map has only the images that its client has asked for, and no <see cref="Fabrics"/>.
     /// </summary>
     public bool IsNarrow { get; set; }
+
+    /// <summary>True if the map is narrow, and its client has asked for no PGs.</summary>
+    public bool LacksPgs { get; set; }
 
     /// <summary>Ids of the images that this map has, also if it is narrow.</summary>
     public IEnumerable<ulong> ImageIds => _images.Select(image => image.Id.Value);
@@ -103,6 +114,7 @@ internal sealed class ClusterMap
     {
         get
         {
+            Invariant.Require(!LacksPgs);
             foreach (PoolPgs pool in _pools.Values)
             {
                 foreach (PgInfo? pg in pool.Pgs)
@@ -132,8 +144,11 @@ internal sealed class ClusterMap
     }
 
     /// <summary>Returns the PGs of a pool by number; a missing one is null. Empty if there is no such pool.</summary>
-    public ReadOnlySpan<PgInfo?> PgsOf(PoolId pool) =>
-        _pools.TryGetValue(pool.Value, out PoolPgs? entry) ? entry.Pgs : default(ReadOnlySpan<PgInfo?>);
+    public ReadOnlySpan<PgInfo?> PgsOf(PoolId pool)
+    {
+        Invariant.Require(!LacksPgs);
+        return _pools.TryGetValue(pool.Value, out PoolPgs? entry) ? entry.Pgs : default(ReadOnlySpan<PgInfo?>);
+    }
 
     /// <summary>Returns the PG that holds an object. A child that is still forking counts as its parent.</summary>
     public PgId PgOf(PoolInfo pool, ObjectId target)
@@ -268,7 +283,7 @@ internal sealed class ClusterMap
             Snapshots = table;
         }
         else if (MapKeys.IsLabels(key)) { Labels = Labels.With(key, value.ToArray()); }
-        else if (!Fabrics.TryPut(key, value, revision)) { return false; }
+        else if (!_fabrics.TryPut(key, value, revision)) { return false; }
         Advance(revision);
         return true;
     }
@@ -283,7 +298,7 @@ internal sealed class ClusterMap
         else if (MapKeys.TryParseClient(key, out string name)) { Clients = Clients.With(name, null); }
         else if (MapKeys.IsSnap(key)) { Snapshots = Snapshots.Without(key); }
         else if (MapKeys.IsLabels(key)) { Labels = Labels.With(key, null); }
-        else { Fabrics.Remove(key); }
+        else { _fabrics.Remove(key); }
         Advance(revision);
     }
 
@@ -309,7 +324,7 @@ internal sealed class ClusterMap
         foreach (PoolId id in delta.Pools) { Set(id, source.TryGetPool(id, out PoolInfo? pool) ? pool : null); }
         foreach (PgId id in delta.Pgs) { Set(id, source.TryGetPg(id, out PgInfo? pg) ? pg : null); }
         FollowImages(source, delta);
-        Fabrics.Follow(source.Fabrics, delta);
+        _fabrics.Follow(source._fabrics, delta);
         if (delta.Full || delta.Clients.Count > 0) { Clients = source.Clients; }
         if (delta.Full || delta.Cluster) { Cluster = source.Cluster; }
         Snapshots = source.Snapshots;
@@ -334,7 +349,7 @@ internal sealed class ClusterMap
         _provisioned = other._provisioned;
         _imagesByName = other._imagesByName;
         _pgCount = other._pgCount;
-        Fabrics = other.Fabrics;
+        _fabrics = other._fabrics;
         Clients = other.Clients;
         Cluster = other.Cluster;
         Snapshots = other.Snapshots;

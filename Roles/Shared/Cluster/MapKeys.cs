@@ -50,6 +50,9 @@ internal static class MapKeys
     /// <summary>Mark of a copy that has all labels.</summary>
     public const string CopyHasLabels = "copy/labels";
 
+    /// <summary>Prefixes of a narrow watch without PGs.</summary>
+    public static string[] AllButPgs => [Cluster, Eras, Osds, Pools, Images];
+
     public static bool IsLabels(string key) => key.StartsWith(Labels, StringComparison.Ordinal);
 
     public static bool IsSnap(string key) => key.StartsWith(SnapPrefix, StringComparison.Ordinal);

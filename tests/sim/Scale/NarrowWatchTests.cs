@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Images.Ownership;
@@ -115,6 +116,52 @@ public sealed class NarrowWatchTests : IDisposable
     }
 
     [Fact]
+    public void It_can_do_without_PGs_until_it_becomes_whole()
+    {
+        (SimSeat Seat, MonClient Client) command = _world.NewClient("command", keys: null);
+        command.Client.SkipPgs();
+        Use(command);
+        Watch("a");
+        Change(new() { PoolCreate = new() { Name = "more", Replicas = 1, PgCount = 2 } });
+        _world.Mons.ForEach(mon => mon.Kill());
+        _world.Mons.ForEach(mon => mon.Start());
+        Rename("a", "x");
+        ClusterMap map = _client.Map;
+        Assert.Equal(("x", 0, 2, 1), (Names, map.PgCount, map.PoolCount, map.OsdCount));
+        Assert.Equal(_world.Leader!.Server!.Store.Map.Era, map.Era);
+        _ = Assert.Throws<InvariantViolation>(() => map.TryGetPg(default, out _));
+        _ = Assert.Throws<InvariantViolation>(() => map.Pgs.Count());
+        _ = Assert.Throws<InvariantViolation>(() => map.Fabrics);
+        Invariant.FirstViolation = null;
+        _seat.Do(_client.Widen);
+        CatchUp();
+        Assert.Equal(("xb", 6), (Names, map.Pgs.Count()));
+    }
+
+    [Fact]
+    public void It_keeps_the_PGs_once_it_has_begun()
+    {
+        _client.SkipPgs();
+        _world.Mons.ForEach(mon => mon.Kill());
+        _world.Mons.ForEach(mon => mon.Start());
+        Change(new() { PoolCreate = new() { Name = "more", Replicas = 1, PgCount = 2 } });
+        Assert.Equal(6, _client.Map.Pgs.Count());
+    }
+
+    [Fact]
+    public void A_monitor_of_the_first_release_is_asked_for_everything()
+    {
+        _world.Seat.Do(_world.Client.Stop);
+        _world.Mons.ForEach(mon => mon.Kill());
+        SimSeat seat = _world.Mons[0].Host.Start().Seats[0];
+        OldMonitor old = new(seat.Transport);
+        seat.Transport.Acceptor = old;
+        seat.Do(() => Assert.Equal(Errno.None, seat.Transport.Listen(_world.Mons[0].Address, old, out _)));
+        _world.Require(() => old.Watch is not null, "a watch");
+        Assert.Equal((0UL, false), (old.Watch!.FromRevision, old.Watch.Narrow));
+    }
+
+    [Fact]
     public void An_older_whole_map_does_not_replace_it()
     {
         _world.Mons.ForEach(mon => _world.NewClient($"whole{mon.Id}", keys: null, mons: [mon]));
@@ -204,6 +251,24 @@ public sealed class NarrowWatchTests : IDisposable
         Assert.True(outcome);
 
         async ReactorTask RunAsync() => outcome = await work();
+    }
+
+    /// <summary>Announces no feature, and notes the first watch.</summary>
+    private sealed class OldMonitor(ITransport transport) : IHelloGate, IConnectionAcceptor, IControlService
+    {
+        public WatchRequest? Watch { get; private set; }
+
+        public string? Check(in Hello peer, out Hello own, out ITransport target)
+        {
+            (own, target) = (new Hello { Role = PeerRole.Mon, Cluster = MonWorld.Cluster }, transport);
+            return null;
+        }
+
+        public IConnectionHandler OnAccepted(IConnection connection) => new ControlSession(this, connection);
+
+        public void OnRequest(ControlSession session, ulong id, ControlRequest request) => Watch ??= request.Watch;
+
+        public void OnSessionClosed(ControlSession session) { }
     }
 
     private sealed class CountingListener : IRouteListener
