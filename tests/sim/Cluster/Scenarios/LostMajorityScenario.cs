@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
@@ -24,6 +25,10 @@ internal sealed class LostMajorityScenario : ClusterScenario
     private readonly StringBuilder _done = new();
     private readonly List<OsdNode> _destroyed = [];
     private readonly HashSet<PgId> _recovered = [];
+
+    /// <summary>Replicas that were being backfilled when the others were destroyed. No other may need a salvage.
+    /// </summary>
+    private readonly HashSet<(uint Osd, PgId Pg)> _unfilled = [];
     private bool _troubleEnds;
 
     public LostMajorityScenario(SimWorld world) : base(world, Shape) { }
@@ -128,6 +133,11 @@ internal sealed class LostMajorityScenario : ClusterScenario
         }
         World.Network.HealAll();
         World.RunFor(Millis(0, 2000));
+        _unfilled.UnionWith(from osd in Osds
+                            where osd.IsStarted
+                            from pg in osd.Server!.Shards.SelectMany(shard => shard.Pgs)
+                            where pg.Group is { IsRecovering: true, IsCorrupted: false }
+                            select (osd.Id!.Value, pg.Id));
     }
 
     private void Return(OsdNode osd)
@@ -181,6 +191,10 @@ internal sealed class LostMajorityScenario : ClusterScenario
     {
         ControlReply? asked = admin.Try(
             new ControlRequest { PgRecover = new PgRecoverRequest { Pg = pg.Value, CheckOnly = true } });
+        if (asked?.PgRecoverResult is { } advice && advice.Refusal.Contains("--damaged", StringComparison.Ordinal))
+        {
+            Salvage(admin, pg, advice.Members.Last(member => member.HasReplica).Osd);
+        }
         if (asked?.PgRecoverResult is not { Refusal: "", UnderWay: false } result) { return; }
         if (result.Empty) { throw new SimFailure($"pg {pg} is said to have no replica left"); }
         (ulong Term, ulong Index) best = default;
@@ -200,6 +214,14 @@ internal sealed class LostMajorityScenario : ClusterScenario
         Reached.Mark("sim: PG recovered with data loss");
         // In the middle of it, or soon after: from now on nobody else has the data.
         if (Prng.Below(2) == 0) { World.Schedule(Millis(1, 1000), () => Crash(Osds.Single(osd => osd.Id == from))); }
+    }
+
+    /// <summary>Follows the advice of a refusal. The PG must still show one prefix of its history.</summary>
+    private void Salvage(AdminNode admin, PgId pg, uint from)
+    {
+        if (!_unfilled.Contains((from, pg))) { return; }
+        _ = admin.Try(new ControlRequest { PgRecover = new() { Pg = pg.Value, From = from, Damaged = true } });
+        _ = _done.Append($" salvages {pg}");
     }
 
     private RaftGroup? GroupOf(uint osd, PgId pg)
