@@ -133,6 +133,7 @@ internal static class FixedSeeds
         ["splits"] = [3291], // a fence ends two fills that one write waits for
         // new peers get the grants of a slow, small OSD; the splitter starts an emptied OSD early
         ["hardsplits"] = [779, 700025],
+        ["bands"] = [2591, 2913], // a replica misses a split, and the other two are destroyed during its backfill
     };
 
     private static readonly ConcurrentDictionary<(string Name, ulong Seed), Lazy<SimResult>> Results = new();

@@ -19,13 +19,6 @@ public sealed class ScaleSeedTests
     [MemberData(nameof(Seeds), "crowd")]
     public void Many_clients_open_together(ulong seed) => FixedSeeds.Check("crowd", seed);
 
-    /// <summary>In these seeds a replica misses a split, and the other two are destroyed during its backfill.</summary>
-    [Theory]
-    [InlineData(2591)]
-    [InlineData(2913)]
-    public void A_child_whose_last_replica_is_being_backfilled_is_salvaged(ulong seed) =>
-        Assert.Null(FixedSeeds.RunAnew("bands", seed, new SimOptions()).Failure);
-
     [Theory]
     [InlineData("snapshots")]
     [InlineData("clones")]
