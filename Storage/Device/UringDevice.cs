@@ -128,9 +128,12 @@ internal sealed unsafe class UringDevice : IBlockDevice
         if (status is Errno.NoSpace && _file.HasShrunk) { status = Errno.Io; }
         if (request.Kind is IoKind.Prewrite && status is not (Errno.None or Errno.NoSpace or Errno.QuotaExceeded))
         {
-            _file.HasFailedSync = true;
+            _file.FailedSync = status;
         }
-        if (_file.HasFailedSync && request.Kind is IoKind.Write or IoKind.Flush) { status = Errno.Io; }
+        if (_file.FailedSync is not Errno.None && request.Kind is IoKind.Write or IoKind.Flush)
+        {
+            status = _file.FailedSync;
+        }
         if (InFlight < _queueDepth && _waiting.TryPopFront(out IoRequest? next)) { Start(next); }
         if (request.Kind is IoKind.Write && _withoutRoom.Takes(request, status)) { return; }
         if (_flushes is not null && request.Durable && status is Errno.None) { _flushes.Add(request); }

@@ -74,13 +74,15 @@ internal sealed unsafe class UringFile : IDeviceFile
 
     private bool _isWithoutRoom;
 
-    /// <summary>True once a prewrite has had an I/O error. The disk may have lost other writes from its cache
-    /// during that sync, so no later write or flush may succeed.</summary>
-    internal bool HasFailedSync
+    /// <summary>The error of a failed prewrite. The disk may have lost other writes from its cache during that sync, so
+    /// all later writes and flushes get this error.</summary>
+    internal Errno FailedSync
     {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
+        get => _failedSync;
+        set => _failedSync = value;
     }
+
+    private volatile Errno _failedSync;
 
     /// <summary>True if a block device is smaller than it was. The kernel gives a disk that was pulled the size 0, and
     /// answers writes to it with "no space".</summary>
@@ -159,8 +161,8 @@ internal sealed unsafe class UringFile : IDeviceFile
                 && status.Sectors * Units.SectorBytes >= size,
             IsInMemory = isInMemory,
             HasWriteCache = !isDirect || !(isBlockDevice ? WritesThrough(fd) : isInMemory),
-            PrewriteFd = !isBlockDevice && isDirect && !isReadOnly && FileRoom.OverwritesInPlace(fd)
-                ? Libc.open($"/proc/self/fd/{fd}", Libc.O_RDWR | Libc.O_DIRECT | Libc.O_CLOEXEC, 0) : -1,
+            PrewriteFd = !isBlockDevice && isDirect && !isReadOnly && !isBeside && FileRoom.OverwritesInPlace(fd)
+                ? OpenForPrewrites(fd) : -1,
         };
         whyNot = "";
         return Errno.None;
@@ -214,6 +216,22 @@ internal sealed unsafe class UringFile : IDeviceFile
     internal static string? WhyNotSectors(int bytes) => bytes <= Units.BlockBytes ? null
         : $"has sectors of {bytes} bytes, and fastblock reads and writes blocks of {Units.BlockBytes}: format the "
             + $"disk with sectors of {Units.BlockBytes} or 512 bytes ('nvme format --lbaf'), or use another one";
+
+    /// <summary>Opens a locked file again, and hands the lock of its first byte over. A request in flight outlives its
+    /// process, and keeps only the locks of its own open file. Late zeros must not hit a successor's data.</summary>
+    /// <returns>-1 after a failure.</returns>
+    private static int OpenForPrewrites(int fd)
+    {
+        int second = Libc.open($"/proc/self/fd/{fd}", Libc.O_RDWR | Libc.O_DIRECT | Libc.O_CLOEXEC, 0);
+        if (second < 0) { return second; }
+        FileLock release = new() { Type = Libc.F_UNLCK, Length = 1 }, take = new() { Type = Libc.F_WRLCK, Length = 1 };
+        if (Libc.fcntl(fd, Libc.F_OFD_SETLK, &release) == 0 && Libc.fcntl(second, Libc.F_OFD_SETLK, &take) == 0)
+        {
+            return second;
+        }
+        _ = Libc.close(second);
+        return -1;
+    }
 
     /// <summary>True if the kernel sends the disk no flushes. The answer only chooses the faster of two safe ways to
     /// write.</summary>

@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Device;
 using Fastblock.Tests.Sim.Harness;
@@ -129,9 +130,30 @@ public sealed class FullFileSystemTests : IDisposable
         _ = Shell.Run("chattr", "-i", path).Ok();
 
         using AlignedMemory block = new(Units.BlockBytes);
-        Assert.Equal(Errno.Io, rig.Run(other.FlushAsync()));
-        Assert.Equal(Errno.Io, rig.Run(block.Request(IoKind.Write, 0, 0, Units.BlockBytes).RunAsync(other)));
+        Assert.Equal(Errno.NotPermitted, rig.Run(other.FlushAsync()));
+        Assert.Equal(Errno.NotPermitted, rig.Run(block.Request(IoKind.Write, 0, 0, Units.BlockBytes).RunAsync(other)));
         Assert.Equal(Errno.None, rig.Run(block.Request(IoKind.Read, 0, 0, Units.BlockBytes).RunAsync(other)));
+    }
+
+    [Needs("mount", "umount", "mkfs.ext4")]
+    public unsafe void A_request_that_outlives_its_process_keeps_the_file_locked()
+    {
+        MakeFileSystem(32);
+        string path = Path.Combine(Mount, "device");
+        Assert.Equal(Errno.None, UringFile.TryCreate(path, DeviceBytes));
+        foreach (bool isPrewrite in (bool[])[false, true])
+        {
+            Assert.Equal(Errno.None, UringFile.TryOpen(path, out UringFile? file, out _));
+            // A second descriptor keeps the open file, as a request in flight does.
+            int late = Libc.fcntl(isPrewrite ? file!.PrewriteFd : file!.Fd, Libc.F_DUPFD_CLOEXEC, null);
+            file.Dispose();
+            Assert.Equal(Errno.Busy, UringFile.TryOpen(path, out _, out _));
+            Assert.Equal(Errno.Busy, UringFile.TryOpen(path, out _, out _, isReadOnly: true));
+            Assert.Equal(0, Libc.close(late));
+            // Another test's child process has all descriptors until it starts its program.
+            Shell.Until("the lock to end", () => UringFile.TryOpen(path, out file, out _) is Errno.None);
+            file.Dispose();
+        }
     }
 
     [Needs("mount", "umount")]

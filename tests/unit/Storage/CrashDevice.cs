@@ -87,6 +87,10 @@ internal sealed unsafe class CrashDevice : IBlockDevice, IRunnable
     /// </summary>
     public int Prewrites { get; private set; }
 
+    /// <summary>Offsets of the prewrites that have not ended.</summary>
+    public List<long> RunningPrewrites =>
+        _underWay.FindAll(one => one.Request.Kind is IoKind.Prewrite).ConvertAll(one => one.Request.OffsetBytes);
+
     /// <summary>The medium itself, for damaging it. Only meaningful when everything is flushed.</summary>
     public Span<byte> Media => _media;
 

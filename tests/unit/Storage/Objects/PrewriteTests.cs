@@ -17,14 +17,19 @@ public sealed class PrewriteTests
     [InlineData(2)]
     public void A_power_cut_at_any_write_loses_nothing(ulong seed)
     {
+        HashSet<bool> wasCutInData = [];
         for (int cut = 1; cut <= 150; cut++)
         {
             using LoggedObjectWorld world = New(seed);
             world.Device.CutAtWrite = world.Device.Writes + cut;
             for (int i = 0; !world.Device.IsCut; i++) { WriteAlone(world, i); }
             Assert.True(cut < 150 || world.Device.Prewrites > 5);
+            wasCutInData.UnionWith(world.Device.RunningPrewrites.ConvertAll(world.IsData));
+            Reopen(world);
+            for (int i = 0; i < 8; i++) { WriteAlone(world, i); }
             Reopen(world);
         }
+        Assert.True(wasCutInData.Count == 2, "the cuts have missed the prewrites of the log or of units");
     }
 
     [Fact]
