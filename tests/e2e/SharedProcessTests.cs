@@ -3,6 +3,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.IO;
 using System.Linq;
+using System.Net.Sockets;
+using System.Text;
 using System.Text.RegularExpressions;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -99,6 +101,45 @@ public sealed class SharedProcessTests : IDisposable
             !Shell.Run("ls", "-l", $"/proc/{shared.Pid}/fd").Output.Contains("osd.1.img", StringComparison.Ordinal));
         Restart("osd.1", _cluster.StartMissing);
         Assert.Equal((shared, standIn), (ProcessOf("osd.1"), _cluster.ProcessOf("osd.0")));
+    }
+
+    [Needs("strace")]
+    public void A_hung_shared_thread_is_reported_by_its_osds()
+    {
+        Shell.RequireMounts(); // only root may trace a process that is not its child
+        ProcessId shared = ProcessOf("osd.0");
+        string thread = Directory.GetDirectories($"/proc/{shared.Pid}/task")
+            .First(task => File.ReadAllText($"{task}/comm") == "osd-0\n");
+        using Process tracer = Shell.Start("strace", "-o", "/dev/null", "-p", Path.GetFileName(thread),
+            "-e", "inject=io_uring_enter:delay_enter=600s");
+        try
+        {
+            Shell.Until("the reports", () => ((string[])["osd.0", "osd.1"]).All(osd =>
+                LogOf(osd).Contains($"process {shared.Pid} does not answer", StringComparison.Ordinal)));
+        }
+        finally { tracer.Kill(); }
+        _cluster.UntilClean();
+        Stop("osd.1");
+        Restart("osd.1", _cluster.StartMissing);
+        Assert.Equal(shared, ProcessOf("osd.1"));
+    }
+
+    [Fact]
+    public void An_osd_that_falls_back_is_tried_again_and_gets_its_watchdog()
+    {
+        string[] command = [.. CommandOf("osd.1"), "--fallback"];
+        CommandResult early = Shell.Run(Binary.Path, command[1..]);
+        Assert.Equal(1, early.Code); // units repeat no start that ends with 5
+        Assert.Contains("is in use", early.Error, StringComparison.Ordinal);
+
+        Stop("osd.1");
+        string path = Path.Combine(_cluster.Root, "notify");
+        using Socket manager = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+        manager.ReceiveTimeout = 120_000;
+        manager.Bind(new UnixDomainSocketEndPoint(path));
+        _cluster.Run("osd.1", ["/usr/bin/env", $"NOTIFY_SOCKET={path}", "WATCHDOG_USEC=60000000", .. command]);
+        byte[] first = new byte[Units.KiB];
+        Assert.Equal("WATCHDOG_USEC=60000000\n", Encoding.UTF8.GetString(first, 0, manager.Receive(first)));
     }
 
     [Needs("python3", "losetup", "umount")]

@@ -187,7 +187,7 @@ internal static class OsdCommand
             ClockMayStop = osd.Lease == LeaseMode.Auto && Machine.IsVirtual,
             ChecksumCacheBytes = osd.ChecksumCacheMib * Units.MiB,
         }.With(osd);
-        using OsdDevice opened = OsdDevice.Open(device, new DeviceAccess
+        using OsdDevice opened = Open(device, hasFallenBack: shouldMove, new DeviceAccess
         {
             Reactors = Math.Max(1, BitOperations.PopCount(mask)),
             AllowsNoIommu = parsed.GetValue(DeviceFile.NoIommuOption),
@@ -205,6 +205,19 @@ internal static class OsdCommand
         hosted?.Attach(process, reload);
         return Serve(process, options, opened, format, metrics, reload, parsed, hosted) is ExitCode.Ok
             && process.IsRestarting ? OsdEnd.Grow : OsdEnd.Exit;
+    }
+
+    private static OsdDevice Open(string device, bool hasFallenBack, DeviceAccess access)
+    {
+        try
+        {
+            return OsdDevice.Open(device, access);
+        }
+        catch (OperatorException busy) when (hasFallenBack && busy.Code is ExitCode.WrongState)
+        {
+            // A hung or dying shared process may still hold the device. Units try again only after other exit codes.
+            throw new OperatorException(ExitCode.Failed, busy.Message);
+        }
     }
 
     /// <summary>Registers a device in memory. It is new at every start, and gets an id like a device that was prepared
@@ -264,7 +277,7 @@ internal static class OsdCommand
                 log.Info(
                     $"osd.{server.Identity!.Id.Value} serves {server.Shards.Count} shards at {server.PublicAddress}");
                 log.Info($"device by {device.Kind}; io_uring with {process.RingFeatures}");
-                if (options.Grows || parsed.GetValue(AloneOption)) { ServiceManager.SetWatchdog(isOn: true); }
+                if (hosted is null) { ServiceManager.SetWatchdog(isOn: true); } // it is off after a new start
                 process.LogReduced(log);
                 if (options.ClockMayStop)
                 {

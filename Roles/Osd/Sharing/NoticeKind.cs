@@ -23,7 +23,8 @@ internal enum NoticeKind : byte
     /// <summary>A piece of the OSD's log.</summary>
     Log,
 
-    /// <summary>A sign of life, every second. The text is the OSD's line of /health; empty while it starts.</summary>
+    /// <summary>A sign of life of all shared threads, every second. The text is the OSD's line of /health; empty while
+    /// it starts.</summary>
     Health,
 
     /// <summary>The OSD has stopped in order to grow.</summary>

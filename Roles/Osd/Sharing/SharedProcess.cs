@@ -81,12 +81,10 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
         while (!cores.Process.IsEnding)
         {
             bool listens = !_hasHungDevice;
-            if (!listens)
-            {
-                folder.StopListening();
-                Thread.Sleep(LookTime);
-            }
-            if (listens && listener.Poll(LookTime, SelectMode.SelectRead))
+            if (!listens) { folder.StopListening(); }
+            bool admits = listens && cores.Answer();
+            if (!admits) { Thread.Sleep(LookTime); }
+            if (admits && listener.Poll(LookTime, SelectMode.SelectRead))
             {
                 unused = null;
                 if (!TryAdmit()) { Thread.Sleep(LookTime); }

@@ -79,7 +79,8 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
         for (int silentLooks = 0; !GivesUp(silentLooks);)
         {
             NoticeKind notice = link.Receive(LookTime, out string text);
-            silentLooks = notice is NoticeKind.None ? silentLooks + 1 : 0;
+            // One thread may log while another hangs.
+            if (notice is not NoticeKind.Log) { silentLooks = notice is NoticeKind.None ? silentLooks + 1 : 0; }
             switch (notice)
             {
                 case NoticeKind.None when silentLooks == MostSilentLooks && !_isStopping:

@@ -25,6 +25,8 @@ internal sealed class StandInLink(Socket socket) : ILogOutput, IDisposable
         try
         {
             socket.SendTimeout = SendMillis;
+            // A paused stand-in must find the last notice, even if earlier packets have filled the buffer.
+            if (kind is NoticeKind.Ended or NoticeKind.Grow) { socket.SendBufferSize *= 2; }
             _ = socket.Send((ReadOnlySpan<byte>)[0, (byte)kind, .. Encoding.UTF8.GetBytes(text)]);
         }
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException)

@@ -22,7 +22,7 @@ internal sealed class ServiceManager : IDisposable
 
     private readonly Func<string, Errno> _send;
     private readonly Func<(bool IsHealthy, string Text)> _health;
-    private readonly List<Probe> _probes = [];
+    private readonly List<ReactorProbe> _probes = [];
     private readonly bool _hasWatchdog;
     private readonly ManualResetEventSlim _end = new();
     private Thread? _thread;
@@ -34,7 +34,7 @@ internal sealed class ServiceManager : IDisposable
         Func<(bool IsHealthy, string Text)> health, bool hasWatchdog)
     {
         (_send, _health, _hasWatchdog) = (send, health, hasWatchdog);
-        foreach (Reactor reactor in reactors) { _probes.Add(new Probe(reactor)); }
+        foreach (Reactor reactor in reactors) { _probes.Add(new ReactorProbe(reactor)); }
     }
 
     /// <summary>True if a service manager has started this process, and listens.</summary>
@@ -91,13 +91,13 @@ internal sealed class ServiceManager : IDisposable
     /// <summary>Sends the news, then asks the reactors again. The next round repeats news that were not sent.</summary>
     internal void Round()
     {
-        Probe? silent = _hasWatchdog ? _probes.Find(probe => probe.IsUnanswered) : null;
+        ReactorProbe? silent = _hasWatchdog ? _probes.Find(probe => probe.IsUnanswered) : null;
         string status = silent is null ? _health().Text.Replace('\n', ' ')
             : $"reactor {_probes.IndexOf(silent)} does not answer";
         string message = (_isAnnounced ? "" : "READY=1\n") + (status == _status ? "" : $"STATUS={status}\n")
             + (_hasWatchdog && silent is null ? "WATCHDOG=1\n" : "");
         if (message.Length > 0 && _send(message) == Errno.None) { (_isAnnounced, _status) = (true, status); }
-        if (_hasWatchdog && silent is null) { _probes.ForEach(probe => probe.Ask()); }
+        if (_hasWatchdog && silent is null) { _probes.ForEach(probe => _ = probe.Ask()); }
     }
 
     private void Run(TimeSpan round)
@@ -105,21 +105,5 @@ internal sealed class ServiceManager : IDisposable
         do { Round(); }
         while (!_end.Wait(round));
         if (!_isHandedOver) { _ = _send("STOPPING=1\nSTATUS=stopping\n"); }
-    }
-
-    /// <summary>A question to one reactor. It is in the reactor's mailbox at most once.</summary>
-    private sealed class Probe(Reactor reactor) : IRunnable
-    {
-        private bool _isUnanswered;
-
-        public bool IsUnanswered => Volatile.Read(ref _isUnanswered);
-
-        public void Ask()
-        {
-            Volatile.Write(ref _isUnanswered, true);
-            reactor.Post(this);
-        }
-
-        public void Run() => Volatile.Write(ref _isUnanswered, false);
     }
 }
