@@ -40,7 +40,7 @@ internal sealed class BlkDevice(string name, long sizeBytes, bool isReadOnly = f
     public long SizeBytes { get; set; } = sizeBytes;
 
     /// <summary>Number of front ends that have connected so far.</summary>
-    public long Sessions { get; set; }
+    public long Sessions { get; private set; }
 
     /// <summary>Requests of disconnected front ends, on all cores. A new front end must wait until they have ended: one
     /// of them could overwrite newer data.</summary>
@@ -58,6 +58,14 @@ internal sealed class BlkDevice(string name, long sizeBytes, bool isReadOnly = f
         | VirtioFeatures.AnyLayout | VirtioFeatures.Version1 | VirtioFeatures.PackedRing
         | VirtioFeatures.ProtocolFeatures | VirtioFeatures.LogAll
         | (isReadOnly ? VirtioFeatures.BlkReadOnly : VirtioFeatures.None);
+
+    /// <summary>Forgets the last guest's choice of a cache. A front end that reconnects has its own copy.</summary>
+    /// <returns>Number of the new session.</returns>
+    public long BeginSession()
+    {
+        IsWriteback = false;
+        return Sessions++;
+    }
 
     /// <summary>Adds requests whose front end is gone; from any core.</summary>
     public void AddOrphans(int requests) => _ = Interlocked.Add(ref _orphans, requests);

@@ -53,7 +53,7 @@ internal sealed partial class VhostSession
     /// (<see cref="BlkDevice.Orphans"/>).</summary>
     public async ReactorTask RunAsync()
     {
-        _number = _device.Sessions++;
+        _number = _device.BeginSession();
         while (_problem.Length == 0 && await _socket.ReceiveAsync(_message))
         {
             string? wrong = await HandleAsync();

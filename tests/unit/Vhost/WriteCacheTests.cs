@@ -22,5 +22,8 @@ public sealed class WriteCacheTests
         Assert.True(device.TryChangeConfig(WritebackAt, [1]));
         device.WriteConfig(config);
         Assert.Equal(1, config[WritebackAt]);
+        _ = device.BeginSession();
+        device.WriteConfig(config);
+        Assert.Equal(0, config[WritebackAt]);
     }
 }
