@@ -114,7 +114,7 @@ internal static class RwBench
         Progress progress = new(reactor, engines, showProgress);
         if (options.Fill)
         {
-            progress.Begin("filling");
+            progress.Begin(Progress.Filling);
             await engines.RunAsync(engine => engine.FillAsync());
         }
         DeviceWork before = await DeviceWork.AskAsync(session);
@@ -169,6 +169,8 @@ internal static class RwBench
     /// <summary>Prints a line on stderr every second. On a terminal it replaces the previous one.</summary>
     private sealed class Progress(Reactor reactor, RwEngines engines, bool isShown) : TimerEntry
     {
+        public const string Filling = "filling";
+
         private readonly bool _isTerminal = !Console.IsErrorRedirected;
         private string _phase = "";
         private long _operationsBefore;
@@ -190,9 +192,9 @@ internal static class RwBench
         {
             long operations = engines.Operations - _operationsBefore;
             _operationsBefore = engines.Operations;
-            string line = string.Create(CultureInfo.InvariantCulture,
-                $"{_phase}: {operations} IOPS, {engines.Operations} operations, "
-                + $"{engines.Verified} blocks verified, p99 {engines.Latency().Percentile(0.99) / 1000} us");
+            string line = _phase is Filling ? $"{_phase}: {engines.FilledBytes / Units.MiB} MiB written"
+                : $"{_phase}: {operations} IOPS, {engines.Operations} operations, "
+                + $"{engines.Verified} blocks verified, p99 {engines.Latency().Percentile(0.99) / 1000} us";
             if (_isTerminal) { Console.Error.Write("\r\u001b[K" + line); }
             else { Console.Error.WriteLine(line); }
             reactor.Arm(this, nowNanos + Units.NanosPerSecond);

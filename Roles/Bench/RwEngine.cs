@@ -63,6 +63,9 @@ internal sealed class RwEngine : IImageIoListener
     /// <summary>Number of I/Os completed in the measured run so far.</summary>
     public long Operations { get; private set; }
 
+    /// <summary>Bytes that the fill has written so far.</summary>
+    public long FilledBytes { get; private set; }
+
     /// <summary>Number of blocks compared so far.</summary>
     public long Verified { get; private set; }
 
@@ -185,6 +188,7 @@ internal sealed class RwEngine : IImageIoListener
         }
         else if (!slot.IsWrite && _options.Verify && slot.Version != 0) { Compare(slot); }
         _versions.End(slot.Block - _options.FirstBlock, io.Status is Errno.None || !slot.IsWrite ? slot.Version : 0);
+        if (_phase is Phase.Fill) { FilledBytes += io.LengthBytes; }
         if (_phase is Phase.Run)
         {
             Operations++;

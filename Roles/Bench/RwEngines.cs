@@ -12,6 +12,7 @@ namespace Fastblock.Roles.Bench;
 internal sealed class RwEngines(IReadOnlyList<RwEngine> engines)
 {
     public long Operations => engines.Sum(engine => engine.Operations);
+    public long FilledBytes => engines.Sum(engine => engine.FilledBytes);
     public long Verified => engines.Sum(engine => engine.Verified);
 
     /// <summary>The first engine that has a failure; null = none.</summary>
