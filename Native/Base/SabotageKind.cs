@@ -927,4 +927,7 @@ internal enum SabotageKind
 
     /// <summary>A PG reports the cut of an image whose strand has left it.</summary>
     ForeignReportsCut,
+
+    /// <summary>A move writes its record without a flush of its copies and tables.</summary>
+    MoveRecordedUnflushed,
 }

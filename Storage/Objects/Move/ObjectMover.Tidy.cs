@@ -10,6 +10,19 @@ namespace Fastblock.Storage.Objects.Move;
 // object, whose tables have been read.
 internal sealed unsafe partial class ObjectMover
 {
+    private GatherHint _formerHint;
+    private int _gatheredSlots;
+
+    /// <summary>True if an optional move ends early, since clients wait for another one. On a slow disk, the copy of
+    /// one object takes seconds.</summary>
+    private bool GivesWay()
+    {
+        if (!IsOptional || !(_isUrged || _ahead > 0)) { return false; }
+        Reached.Mark("objects: an optional move gives way");
+        if (_kind is MoveKind.Gather) { _store.Onodes[_objects[0].Onode]->Gather = _formerHint; }
+        return true;
+    }
+
     /// <returns>False if the object needs no such move.</returns>
     private bool TryAddBlocksAtHome()
     {
@@ -24,6 +37,7 @@ internal sealed unsafe partial class ObjectMover
         bool leavesSome = onode->Gather is GatherHint.Hot && !_store.LoadWatch.IsIdle();
         if (leavesSome) { pieces = Math.Max(2, _options.BlocksPerAu / 4); }
         bool isNeeded = _kind is MoveKind.Compact && (IsSparse(onode->Crcs) || IsSparse(onode->Places));
+        _formerHint = onode->Gather;
         if (_kind is MoveKind.Gather) { onode->Gather = leavesSome ? GatherHint.Wanted : GatherHint.Done; }
         for (int slot = 0; slot < fold.Slots.Length; slot++)
         {
@@ -69,7 +83,7 @@ internal sealed unsafe partial class ObjectMover
             ref BlockMove move = ref moveOf[block] >= 0 ? ref _moves[moveOf[block]] : ref AddFromHome(fold, block);
             (move.Page, move.IsFresh, move.Stays) = (page++, true, false);
         }
-        _store.Counters.SlotsGathered++;
+        _gatheredSlots++;
         return true;
     }
 

@@ -72,6 +72,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     private readonly uint _dataFrom; // the data region's first block on the device
     private MoveKind _kind;
     private int _waiting; // moves home that wait for the end of another kind of move
+    private bool _isUrged; // clients wait for one of those
     private int _ahead; // batches that go before those of the running move
     private Func<int>? _pressure;
     private bool _running;
@@ -140,8 +141,8 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
 
     /// <summary>Moves objects for another purpose than freeing the log. Only folds take several at once.</summary>
     /// <param name="onodes">Numbers of the objects. Those that are gone or busy are left out.</param>
-    /// <returns>None; Busy = another move is running or waiting; NoSpace; BadMessage = an object is damaged, and is
-    /// left to its repair; Io.</returns>
+    /// <returns>None; Busy = another move is running or waiting, or this one has given way to it; NoSpace; BadMessage =
+    /// an object is damaged, and is left to its repair; Io.</returns>
     public async ReactorTask<Errno> TidyAsync(List<uint> onodes, MoveKind kind)
     {
         Invariant.Require(kind is MoveKind.Fold || (kind is not MoveKind.Home && onodes.Count == 1));
@@ -150,9 +151,10 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         // exception.
         if (!_store.Records.HasRoomToSpare) { return Errno.NoSpace; }
         (_running, _kind, _pressure, _store.Writer.CleanerWaits, _waitedForPages) = (true, kind, null, true, 0);
-        (_moved, _toMove) = (0, long.MaxValue);
+        (_moved, _toMove, _isUrged, _gatheredSlots) = (0, long.MaxValue, false, 0);
         ChooseThese(onodes);
         Errno status = _objectCount == 0 ? Errno.None : await MoveBatchAsync();
+        if (status is Errno.None) { _store.Counters.SlotsGathered += _gatheredSlots; }
         EndBatch(status is Errno.None);
         (_running, _kind, _store.Writer.CleanerWaits, _moved) = (false, MoveKind.Home, false, 0);
         return status is Errno.NotFound ? Errno.None : status;
@@ -179,7 +181,10 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     /// <param name="ranges">Null = the whole <paramref name="group"/>.</param>
     private async ReactorTask<Errno> MoveAsync(IReadOnlyList<LogRange>? ranges, PgId group, Func<int>? pressure)
     {
-        for (_waiting++; _kind is not MoveKind.Home;) { await _reactor.Delay(ObjectStore.RetryNanos); }
+        for (_waiting++; _kind is not MoveKind.Home; await _reactor.Delay(ObjectStore.RetryNanos))
+        {
+            _isUrged |= pressure is null || pressure() >= 100;
+        }
         _waiting--;
         if (_running) { return Errno.Busy; }
         _running = true;
@@ -241,6 +246,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
         _moved += _moveCount - _copier.Left;
         while (_copier.Left > 0)
         {
+            if (GivesWay()) { return Errno.Busy; }
             (long started, int left) = (_reactor.Clock.NowNanos, _copier.Left);
             status = await _copier.CopyChunkAsync(AtOnce, mustRead: IsOptional);
             if (status is not Errno.None) { return status; }
@@ -255,7 +261,7 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
             if (status is Errno.None) { status = await _keeps.WriteRootsAsync(mayGiveUp: !IsOptional); }
         }
         if (status is Errno.None && _foldCount > 0) { status = await WriteTablesAsync(); }
-        if (status is Errno.None && mustFlush)
+        if (status is Errno.None && mustFlush && !Sabotage.Is(SabotageKind.MoveRecordedUnflushed))
         {
             _io.Begin();
             _ = _io.Add(IoKind.Flush, 0);

@@ -82,6 +82,13 @@ public sealed class HotObjectTests
     }
 
     [Fact]
+    [Reaches("objects: an optional move gives way")]
+    public void A_gathering_gives_way_to_a_cleaner_that_holds_writers_back() => CleanBeside(100, givesWay: true);
+
+    [Fact]
+    public void A_cleaner_that_has_time_waits_for_a_gathering() => CleanBeside(99, givesWay: false);
+
+    [Fact]
     public void Hot_objects_that_are_busy_or_removed_hold_up_no_other()
     {
         using ObjectWorld world = Scattered(3);
@@ -122,6 +129,27 @@ public sealed class HotObjectTests
         world.Check();
         world.Restart();
         world.Check();
+    }
+
+    private static void CleanBeside(int pressure, bool givesWay)
+    {
+        using ObjectWorld world = Scattered(2);
+        Assert.True(world.TryWrite(Group, Obj(1), 60, 1));
+        Read(world, 0);
+        long writes = world.Device.Writes;
+        world.Tidier.Look();
+        Assert.True(world.RunUntil(() => world.Device.Writes > writes));
+        Assert.True(world.Run(world.StartClean(() => pressure)));
+        world.EndClean();
+        Assert.Equal(givesWay, world.OnodeOf(0).Places.Exists);
+
+        // The object keeps its turn, and its slots count once.
+        world.Settle();
+        Assert.False(world.OnodeOf(0).Places.Exists);
+        Assert.Equal(ScatteredBlocks / 4, world.Store.Statistics.SlotsGathered);
+        world.CleanEverything();
+        world.CheckAll();
+        world.CheckAccounting();
     }
 
     private static ObjectWorld Scattered(int objects)

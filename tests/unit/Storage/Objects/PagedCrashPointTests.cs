@@ -52,6 +52,26 @@ public sealed class PagedCrashPointTests
     });
 
     [Theory]
+    [InlineData(13)]
+    [InlineData(14)]
+    public void Gathering_under_load(ulong seed) => EveryPoint(seed, Patched, world =>
+    {
+        world.Store.Hot.OnRead(world.NumberOf(0), Blocks);
+        world.Tidier.Look();
+        long writes = world.Device.Writes;
+        if (!world.RunUntil(() => world.Device.Writes > writes)) { return false; }
+        // Blocks that are being copied change meanwhile.
+        Assert.True(world.TryWrite(Group, Obj(0), 1, 4) && world.TryDiscard(Group, Obj(0), 17, 2));
+        if (!world.RunUntil(() => !world.Tidier.IsRunning)) { return false; }
+        Assert.True(world.Store.Statistics.SlotsGathered > 0);
+        return Reuse(world);
+    }, idleNanos: long.MaxValue);
+
+    [Fact]
+    public void A_record_ahead_of_its_copies_is_noticed() =>
+        _ = Defect.MustBeNoticed(SabotageKind.MoveRecordedUnflushed, "BadMessage", () => Gathering_under_load(13));
+
+    [Theory]
     [InlineData(7)]
     [InlineData(8)]
     [Reaches("objects: a page leaves a sparse unit")]
@@ -133,13 +153,14 @@ public sealed class PagedCrashPointTests
         world.CheckAccounting();
     }
 
-    private static void EveryPoint(ulong seed, Action<ObjectWorld> prepare, Func<ObjectWorld, bool> operation)
+    private static void EveryPoint(ulong seed, Action<ObjectWorld> prepare, Func<ObjectWorld, bool> operation,
+        long idleNanos = 0)
     {
         HashSet<string> records = [];
         for (int n = 0; ; n++)
         {
             Assert.True(n < 200, "the operation never ends");
-            using ObjectWorld world = New(seed, objects: 1, units: 64);
+            using ObjectWorld world = New(seed, objects: 1, units: 64, idleNanos);
             world.Device.IsMemory = seed % 2 == 0;
             prepare(world);
             world.Device.StopAfter = world.Device.Steps + n;
