@@ -28,18 +28,24 @@ internal sealed unsafe class BlockHash
         }
     }
 
-    public ulong Of(ReadOnlySpan<byte> block)
+    /// <summary>Intel's servers before Ice Lake lower their clock after any multiplication of 256 bits, which slows all
+    /// other code by a sixth. Processors with VPCLMULQDQ are newer.</summary>
+    public ulong Of(ReadOnlySpan<byte> block) => Of(block, isWide: Pclmulqdq.V256.IsSupported);
+
+    /// <param name="isWide">True to use AVX2 where it exists.</param>
+    internal ulong Of(ReadOnlySpan<byte> block, bool isWide)
     {
         Invariant.Require(block.Length == Units.BlockBytes);
         fixed (byte* words = block)
         fixed (uint* key = &_memory[_keyAt])
         {
-            return Avx2.IsSupported ? ByAvx2((uint*)words, key)
+            return isWide && Avx2.IsSupported ? ByAvx2((uint*)words, key)
+                : Sse2.IsSupported ? BySse2((uint*)words, key)
                 : AdvSimd.Arm64.IsSupported ? ByNeon((uint*)words, key) : ByWords(block);
         }
     }
 
-    /// <summary>The form of <see cref="Of"/> that runs on every processor.</summary>
+    /// <summary>The form of the hash that runs on every processor.</summary>
     internal ulong ByWords(ReadOnlySpan<byte> block)
     {
         ReadOnlySpan<uint> words = MemoryMarshal.Cast<byte, uint>(block), key = _memory.AsSpan(_keyAt, Words);
@@ -71,6 +77,28 @@ internal sealed unsafe class BlockHash
     {
         Vector256<uint> pairs = Vector256.Load(words) + Vector256.Load(key);
         return Avx2.Multiply(pairs, Avx2.Shuffle(pairs, 0b10_11_00_01));
+    }
+
+    private static ulong BySse2(uint* words, uint* key)
+    {
+        Vector128<ulong> even = default, odd = default;
+        unchecked
+        {
+            for (uint* end = words + Words; words < end; words += 16, key += 16)
+            {
+                even += TwoProducts(words, key) + TwoProducts(words + 4, key + 4);
+                odd += TwoProducts(words + 8, key + 8) + TwoProducts(words + 12, key + 12);
+            }
+        }
+        return Vector128.Sum(even + odd);
+    }
+
+    /// <inheritdoc cref="FourProducts"/>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<ulong> TwoProducts(uint* words, uint* key)
+    {
+        Vector128<uint> pairs = Vector128.Load(words) + Vector128.Load(key);
+        return Sse2.Multiply(pairs, Sse2.Shuffle(pairs, 0b10_11_00_01));
     }
 
     private static ulong ByNeon(uint* words, uint* key)

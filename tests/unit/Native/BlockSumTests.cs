@@ -39,7 +39,8 @@ public sealed class BlockSumTests
             for (int i = 0; i < bytes.Length; i++) { bytes[i] = (byte)prng.Below(256); }
             BlockHash hash = new((ulong)offset);
             ReadOnlySpan<byte> block = bytes.AsSpan(offset, Units.BlockBytes);
-            Assert.Equal(hash.ByWords(block), hash.Of(block));
+            Assert.Equal(hash.ByWords(block), hash.Of(block, isWide: true));
+            Assert.Equal(hash.ByWords(block), hash.Of(block, isWide: false));
         }
     }
 
