@@ -4,7 +4,6 @@ using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
-using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Csi.Calls;
 using Fastblock.Roles.Csi.Cluster;
@@ -12,6 +11,7 @@ using Fastblock.Roles.Csi.Manifests;
 using Fastblock.Roles.Csi.Node;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Management;
 using Fastblock.Roles.Shared.Settings;
 

@@ -14,10 +14,10 @@ internal static class OsdMetrics
 {
     /// <summary>Starts to serve metrics; returns null if <paramref name="address"/> is empty.</summary>
     public static MetricsServer? TryServe(OsdServer server, MetricsRegistry registry, string address, MetricsKeys keys,
-        Log log)
+        Func<(bool IsHealthy, string Text)> health, Log log)
     {
         server.OnStarted = () => Register(registry, server);
-        return MetricsEndpoint.TryServe(address, registry, () => HealthOf(server),
+        return MetricsEndpoint.TryServe(address, registry, health,
             keys with { AreKeysRequired = () => server.Keys is { AdmitsPlain: false } }, log);
     }
 

@@ -85,6 +85,9 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     /// the creator of this server.</summary>
     public Func<ControlRequest, ControlReply>? ProcessRequests { get; set; }
 
+    /// <summary>Answers 'osd grow' on the given reactor; set by the creator of this server.</summary>
+    public Func<Reactor, OsdGrowRequest, ReactorTask<ControlReply>>? GrowRequests { get; set; }
+
     /// <summary>Settings of the process; null = there is none, and this OSD reports none.</summary>
     public ConfigReload? Settings { get; init; }
 

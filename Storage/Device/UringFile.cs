@@ -125,7 +125,8 @@ internal sealed unsafe class UringFile : IDeviceFile
                 Errno.NotFound => $"{path} does not exist",
                 Errno.Busy => $"{path} is in use: mounted, or held by another process",
                 Errno.AccessDenied or Errno.NotPermitted =>
-                    $"{path} may not be opened for reading{(isReadOnly ? "" : " and writing")} by this user",
+                    $"{path} may not be opened for reading{(isReadOnly ? "" : " and writing")} by this user"
+                    + (error is Errno.NotPermitted ? ": it may be immutable ('lsattr'), or barred by a sandbox" : ""),
                 Errno.Invalid => $"{path} is neither a regular file nor a block device",
                 _ => $"{path} could not be opened: {ErrnoText.Of(error)}",
             };

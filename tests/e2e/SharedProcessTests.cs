@@ -3,6 +3,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.IO;
 using System.Linq;
+using System.Net;
+using System.Net.Http;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -104,24 +106,60 @@ public sealed class SharedProcessTests : IDisposable
     }
 
     [Needs("strace")]
-    public void A_hung_shared_thread_is_reported_by_its_osds()
+    public void A_hung_shared_thread_is_reported_and_takes_no_osd()
     {
         Shell.RequireMounts(); // only root may trace a process that is not its child
         ProcessId shared = ProcessOf("osd.0");
         string thread = Directory.GetDirectories($"/proc/{shared.Pid}/task")
             .First(task => File.ReadAllText($"{task}/comm") == "osd-0\n");
-        using Process tracer = Shell.Start("strace", "-o", "/dev/null", "-p", Path.GetFileName(thread),
-            "-e", "inject=io_uring_enter:delay_enter=600s");
+        string[] command = CommandOf("osd.1");
+        Stop("osd.1");
+        string trace = Path.Combine(_cluster.Root, "trace");
+        using Process tracer = Shell.Start("strace", "-o", trace, "-p", Path.GetFileName(thread),
+            "-e", "trace=io_uring_enter", "-e", "inject=io_uring_enter:delay_enter=600s");
         try
         {
-            Shell.Until("the reports", () => ((string[])["osd.0", "osd.1"]).All(osd =>
-                LogOf(osd).Contains($"process {shared.Pid} does not answer", StringComparison.Ordinal)));
+            Shell.Until("the hang", () => new FileInfo(trace) is { Exists: true, Length: > 0 });
+            _cluster.Run("osd.1", command);
+            Shell.Until("the report",
+                () => LogOf("osd.0").Contains($"process {shared.Pid} does not answer", StringComparison.Ordinal));
+            Shell.Until("osd.1 to run alone",
+                () => LogOf("osd.1").Contains("no shared process has taken it", StringComparison.Ordinal));
+            string url = Regex.Match(LogOf("osd.0"), @"(?<=metrics at )\S+").Value.Replace("/metrics", "/health");
+            using HttpClient http = new();
+            Shell.Until("/health to fail", () =>
+            {
+                using HttpRequestMessage request = new(HttpMethod.Get, url);
+                using HttpResponseMessage answer = http.Send(request);
+                return answer.StatusCode is HttpStatusCode.ServiceUnavailable;
+            });
         }
         finally { tracer.Kill(); }
         _cluster.UntilClean();
         Stop("osd.1");
         Restart("osd.1", _cluster.StartMissing);
         Assert.Equal(shared, ProcessOf("osd.1"));
+    }
+
+    [Needs("strace")]
+    public void A_hung_configuration_file_holds_up_only_the_growth()
+    {
+        Shell.RequireMounts();
+        string[] command = CommandOf("osd.1");
+        string config = command[Array.IndexOf(command, "--config") + 1], trace = Path.Combine(_cluster.Root, "trace");
+        using (FileStream device = File.OpenWrite(DeviceOf("osd.1"))) { device.SetLength(Units.GiB); }
+        using Process tracer = Shell.Start("strace", "-f", "-o", trace, "-p", $"{ProcessOf("osd.1").Pid}", "-P", config,
+            "-e", "trace=openat", "-e", "inject=openat:delay_enter=600s");
+        try
+        {
+            Assert.Contains("attached", tracer.StandardError.ReadLine(), StringComparison.Ordinal);
+            using Process grow = Shell.Start(Binary.Path, "osd", "grow", "1", "--config", config);
+            Shell.Until("the file to be opened", () => new FileInfo(trace).Length > 0);
+            _ = _cluster.Cli("log", "level", "osd.0", "info").Ok();
+            _ = _cluster.Cli("log", "level", "osd.1", "info").Ok();
+            grow.Kill();
+        }
+        finally { tracer.Kill(); }
     }
 
     [Fact]

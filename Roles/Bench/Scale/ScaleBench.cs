@@ -4,10 +4,10 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Bench.Scale;
 

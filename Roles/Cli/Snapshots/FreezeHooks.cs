@@ -7,8 +7,8 @@ using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
-using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Sessions;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Cli.Snapshots;
 

@@ -4,8 +4,8 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
-using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Google.Protobuf;
 
 namespace Fastblock.Roles.Client.Backups;

@@ -25,6 +25,7 @@ internal sealed class FrontEndProcess : IRunnable, IDisposable
     private readonly ClusterWait _wait;
     private readonly ReactorSignal<bool> _ended = new();
     private Func<(bool IsHealthy, string Text)> _health = () => (true, "serving");
+    private volatile HangWatch? _hangs;
     private MetricsServer? _endpoint;
     private EndSignals? _signals;
     private volatile bool _isServing, _isEnding;
@@ -69,7 +70,7 @@ internal sealed class FrontEndProcess : IRunnable, IDisposable
     public void Start(MetricsKeys keys, Func<(bool IsHealthy, string Text)>? health = null)
     {
         _health = health ?? _health;
-        _endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, Metrics, _wait.Before(Health), keys, Log);
+        _endpoint = MetricsEndpoint.TryServe(_options.MetricsAddress, Metrics, _wait.Before(CheckHealth), keys, Log);
         _signals = new EndSignals(OnSignal);
     }
 
@@ -102,7 +103,9 @@ internal sealed class FrontEndProcess : IRunnable, IDisposable
         _isServing = true;
         if (_endpoint is not null) { Log.Info($"metrics at {_endpoint.Url}"); }
         FrontEndBuffers.LogReduced(Log);
+        _hangs = new HangWatch(cores.Reactors);
         using (_wait.Ready(cores.Reactors, Health)) { _ = await _ended; }
+        _hangs = null;
         if (Fault == Errno.None) { Log.Info("stopping"); }
     }
 
@@ -148,6 +151,8 @@ internal sealed class FrontEndProcess : IRunnable, IDisposable
 
     /// <summary>Handles a signal, on the reactor.</summary>
     void IRunnable.Run() => End();
+
+    private (bool IsHealthy, string Text) CheckHealth() => _hangs?.FindHang() ?? Health();
 
     private (bool IsHealthy, string Text) Health() => _isEnding ? (false, "ending")
         : _health() is var own && (_isServing || !own.IsHealthy) ? own : (false, ClusterWait.Text);

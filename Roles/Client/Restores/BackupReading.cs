@@ -10,6 +10,7 @@ using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Client.Restores;

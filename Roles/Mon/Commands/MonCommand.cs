@@ -106,7 +106,7 @@ internal static class MonCommand
         };
         server.OnStarted = () => MonMetrics.Register(registry, server);
         process.Health = () => server.HasFailed ? (false, "failed") : (true, "ok");
-        using MetricsServer? endpoint = MetricsEndpoint.TryServe(metrics, registry, process.Health,
+        using MetricsServer? endpoint = MetricsEndpoint.TryServe(metrics, registry, process.CheckHealth,
             config.Mon.MetricsKeys with { AreKeysRequired = () => server.RequiresKeys }, log,
             new MonPages(feed).Answer);
         server.Metrics = endpoint?.Target;

@@ -15,6 +15,7 @@ using Fastblock.Roles.Nvmf.Local.Volumes;
 using Fastblock.Roles.Nvmf.Service;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Management;
 using Fastblock.Roles.Shared.Settings;
 

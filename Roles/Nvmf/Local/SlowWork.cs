@@ -1,8 +1,8 @@
 using System;
 using System.IO;
 using Fastblock.Native.Reactor;
-using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Nvmf.Local;
 

@@ -216,7 +216,8 @@ internal static class OsdCommand
         catch (OperatorException busy) when (hasFallenBack && busy.Code is ExitCode.WrongState)
         {
             // A hung or dying shared process may still hold the device. Units try again only after other exit codes.
-            throw new OperatorException(ExitCode.Failed, busy.Message);
+            throw new OperatorException(ExitCode.Failed,
+                $"{busy.Message}. A shared process that has died keeps its devices until all its disks answer");
         }
     }
 
@@ -253,8 +254,9 @@ internal static class OsdCommand
             Settings = reload,
             SharesThreads = hosted is not null,
         };
-        server.ProcessRequests = request => request.OsdGrow is { } grow
-            ? Grow(grow, server.Spare!.Describe(), log, process, parsed) : Answer(request, log, process, reload);
+        server.ProcessRequests = request => Answer(request, log, process, reload);
+        server.GrowRequests = (reactor, request) =>
+            GrowAsync(reactor, request, server.Spare!.Describe(), log, process, parsed);
         reload.Follow(log, options.MonNames!,
         [
             ("osd.poll", config => process.SetPoll(config.Osd.Poll)),
@@ -268,7 +270,7 @@ internal static class OsdCommand
         process.Health = () => OsdMetrics.HealthOf(server);
         using MetricsRegistry registry = new();
         using MetricsServer? endpoint = OsdMetrics.TryServe(server, registry, metrics,
-            reload.AtStart.Osd.MetricsKeys, log);
+            reload.AtStart.Osd.MetricsKeys, process.CheckHealth, log);
         target = endpoint?.Target;
         process.OnEnded = () => endpoint?.Dispose();
         return process.Run(() => StartAsync(process, server, device, format),
@@ -315,12 +317,13 @@ internal static class OsdCommand
         return await server.StartAsync();
     }
 
-    private static ControlReply Grow(OsdGrowRequest request, OsdGrowResult room, Log log, ServerProcess process,
-        ParseResult parsed)
+    private static async ReactorTask<ControlReply> GrowAsync(Reactor reactor, OsdGrowRequest request,
+        OsdGrowResult room, Log log, ServerProcess process, ParseResult parsed)
     {
         if (request.Restart && room.GrownBytes > room.UsedBytes)
         {
-            if (WhyNoRestart(parsed) is { } why) { return ControlCodec.Reply(ControlStatus.StatusWrongState, why); }
+            string? why = await BlockingWork.RunAsync(reactor, () => WhyNoRestart(parsed));
+            if (why is not null) { return ControlCodec.Reply(ControlStatus.StatusWrongState, why); }
             log.Info($"starting anew, to grow from {room.UsedBytes / Units.MiB} to {room.GrownBytes / Units.MiB} MiB");
             process.RequestRestart();
         }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Storage.Device;
@@ -38,4 +39,7 @@ internal interface IShardOwner
 
     /// <summary>Answers a client's request that concerns the whole process: log level, waiting.</summary>
     ControlReply OnProcessRequest(ControlRequest request);
+
+    /// <summary>Answers 'osd grow'; null = this OSD has no process that could start anew.</summary>
+    Func<Reactor, OsdGrowRequest, ReactorTask<ControlReply>>? GrowRequests => null;
 }

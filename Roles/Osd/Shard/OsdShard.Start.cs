@@ -198,6 +198,7 @@ internal sealed partial class OsdShard
         },
         DescribeReplica = DescribeReplica,
         MapPage = MapPage,
+        Grow = _owner.GrowRequests is { } grow ? request => grow(Reactor, request) : null,
     };
 
     private string? OpenGroups()

@@ -31,6 +31,9 @@ internal sealed class ShardControl(
     /// <summary>Returns a page of the stored copy of the map.</summary>
     public required Func<OsdMapRequest, ControlReply> MapPage { private get; init; }
 
+    /// <summary>Answers 'osd grow'; null = this OSD cannot grow.</summary>
+    public Func<OsdGrowRequest, ReactorTask<ControlReply>>? Grow { private get; init; }
+
     public void OnFrame(IConnection connection, in Frame frame)
     {
         if (!ControlCodec.TryParse(frame.Body, out ControlMessage message)
@@ -64,6 +67,7 @@ internal sealed class ShardControl(
             ControlRequest.CommandOneofCase.PgScrub => BeginScrub(new PgId(request.PgScrub.Pg)),
             ControlRequest.CommandOneofCase.OsdMap => MapPage(request.OsdMap),
             ControlRequest.CommandOneofCase.Probe => Probe.Answer(request.Probe),
+            ControlRequest.CommandOneofCase.OsdGrow when Grow is not null => await Grow(request.OsdGrow),
             _ => askProcess(request),
         };
         if (connection.IsUp && ControlCodec.TrySendReply(connection, id, reply) != Errno.None)

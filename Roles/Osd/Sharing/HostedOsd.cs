@@ -80,7 +80,7 @@ internal sealed class HostedOsd(SharedCores cores, StandInLink link)
         while (main.IsAlive && _server is not { IsEnding: true } && !cores.Process.IsEnding)
         {
             string health = _server is { HasStarted: true } server ? server.Health().Text : "";
-            if (cores.Answer()) { link.Send(NoticeKind.Health, health); }
+            if (cores.Process.Hangs.FindHang() is null) { link.Send(NoticeKind.Health, health); }
             NoticeKind notice = link.Receive(health.Length == 0 ? StartLookTime : LookTime, out _);
             if (notice is NoticeKind.Reload) { _settings?.ReadAgain(); }
             else if (notice is not NoticeKind.None) { return; }

@@ -27,6 +27,10 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LookTime = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Time for the threads to show that they run, before an OSD is taken. Its stand-in waits longer, and then
+    /// asks again.</summary>
+    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
+
     /// <summary>True once a device has outlasted its OSD. A crash would then leave all devices open until it answers,
     /// so OSDs that restart go to a new process.</summary>
     private volatile bool _hasHungDevice;
@@ -81,10 +85,12 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
         while (!cores.Process.IsEnding)
         {
             bool listens = !_hasHungDevice;
-            if (!listens) { folder.StopListening(); }
-            bool admits = listens && cores.Answer();
-            if (!admits) { Thread.Sleep(LookTime); }
-            if (admits && listener.Poll(LookTime, SelectMode.SelectRead))
+            if (!listens)
+            {
+                folder.StopListening();
+                Thread.Sleep(LookTime);
+            }
+            if (listens && listener.Poll(LookTime, SelectMode.SelectRead))
             {
                 unused = null;
                 if (!TryAdmit()) { Thread.Sleep(LookTime); }
@@ -123,6 +129,7 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
     /// <returns>True if the OSD has opened its device.</returns>
     private bool RunOsd(StandInLink link)
     {
+        if (!cores.Process.Hangs.AwaitAnswers(AnswerTime)) { return false; }
         link.Send(NoticeKind.Taken, $"{Environment.ProcessId}");
         if (link.Receive(Patience, out string arguments) is not NoticeKind.Run) { return false; }
         HostedOsd osd = new(cores, link);

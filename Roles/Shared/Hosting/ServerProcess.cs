@@ -52,15 +52,18 @@ internal sealed class ServerProcess : IDisposable
                 throw;
             }
         }
+        Hangs = new HangWatch(_seats.ConvertAll(seat => seat.Reactor));
     }
 
     public IReadOnlyList<ReactorContext> Seats => _seats;
+
+    public HangWatch Hangs { get; }
 
     /// <summary>Features that this kernel granted to the reactors' rings, for the log.
     /// All rings have the same.</summary>
     public string RingFeatures { get; private set; } = "";
 
-    /// <summary>The line of /health, for a service manager; called from any thread.</summary>
+    /// <summary>What the server says of its own health; called from any thread.</summary>
     public Func<(bool IsHealthy, string Text)> Health { get; set; } = () => (true, "ok");
 
     /// <summary>True after <see cref="RequestRestart"/>. A service manager is then told of no end.</summary>
@@ -88,6 +91,10 @@ internal sealed class ServerProcess : IDisposable
             seat.Reactor.Buffers.Dispose();
         }
     }
+
+    /// <summary>Returns <see cref="Health"/>, unless a reactor of the running server hangs; from any thread.</summary>
+    public (bool IsHealthy, string Text) CheckHealth() =>
+        (HasStarted && !IsEnding ? Hangs.FindHang() : null) ?? Health();
 
     /// <inheritdoc cref="PoolSizes.LogReduced"/>
     public void LogReduced(Log log) => PoolSizes.LogReduced(log, "buffers", _poolBytes, _usualPoolBytes);

@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Threading;
 using Fastblock.Native.Reactor;
@@ -11,10 +10,6 @@ internal sealed class SharedCores
 {
     private const int LookMillis = 10;
 
-    /// <summary>Silence after which a thread counts as hanging.</summary>
-    private static readonly TimeSpan HangTime = TimeSpan.FromSeconds(2);
-
-    private readonly List<ReactorProbe> _probes = [];
     private readonly List<(SharedThread Thread, TcpTrunks Trunks)> _cores = [];
     private int _servers, _ending;
 
@@ -25,7 +20,6 @@ internal sealed class SharedCores
         foreach (ReactorContext seat in process.Seats)
         {
             _cores.Add((new SharedThread(seat.Reactor), new TcpTrunks(seat.Reactor, seat.Transport.Options)));
-            _probes.Add(new ReactorProbe(seat.Reactor));
         }
     }
 
@@ -39,9 +33,6 @@ internal sealed class SharedCores
 
     /// <summary>Number of those that are ending, and may still hold a device or a port; changed atomically.</summary>
     public ref int Ending => ref _ending;
-
-    /// <summary>True if no thread hangs; from any other thread. A hang shows only to repeated calls.</summary>
-    public bool Answer() => _probes.TrueForAll(probe => probe.Ask() < HangTime);
 
     public TcpTrunks TrunksOf(int core) => _cores[core].Trunks;
 

@@ -17,6 +17,7 @@ using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Cli.Copy.Work;
 

@@ -3,7 +3,7 @@ using System.Runtime.ExceptionServices;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Shared.Errors;
 
-namespace Fastblock.Roles.Client.Encryption;
+namespace Fastblock.Roles.Shared.Hosting;
 
 /// <summary>Work that takes longer than a reactor may stand still, on another thread.</summary>
 internal static class BlockingWork
