@@ -154,7 +154,8 @@ public sealed class SharedProcessTests : IDisposable
         {
             Assert.Contains("attached", tracer.StandardError.ReadLine(), StringComparison.Ordinal);
             using Process grow = Shell.Start(Binary.Path, "osd", "grow", "1", "--config", config);
-            Shell.Until("the file to be opened", () => new FileInfo(trace).Length > 0);
+            Shell.Until("the file to be opened",
+                () => File.ReadAllText(trace).Contains(config, StringComparison.Ordinal));
             _ = _cluster.Cli("log", "level", "osd.0", "info").Ok();
             _ = _cluster.Cli("log", "level", "osd.1", "info").Ok();
             grow.Kill();
