@@ -14,9 +14,17 @@ internal sealed unsafe class BlockHash
     private const int Words = Units.BlockBytes / sizeof(uint);
     private const int LineBytes = 64;
 
+    /// <summary>"Genu", which CPUID returns in EBX.</summary>
+    private const int IntelVendor = 0x756E_6547;
+
     /// <summary>Pinned. The key begins at a cache line, since a load across two lines costs double.</summary>
     private readonly uint[] _memory = GC.AllocateArray<uint>(Words + (LineBytes / sizeof(uint)), pinned: true);
     private readonly int _keyAt;
+
+    /// <summary>Intel's servers before Ice Lake lower their clock after any multiplication of 256 bits, which slows all
+    /// other code by a sixth. Processors with VPCLMULQDQ are newer.</summary>
+    private readonly bool _isWide =
+        Pclmulqdq.V256.IsSupported || (X86Base.IsSupported && X86Base.CpuId(0, 0).Ebx != IntelVendor);
 
     /// <param name="seed">The key is the low halves of the outputs of splitmix64 for this seed.</param>
     public BlockHash(ulong seed)
@@ -28,9 +36,7 @@ internal sealed unsafe class BlockHash
         }
     }
 
-    /// <summary>Intel's servers before Ice Lake lower their clock after any multiplication of 256 bits, which slows all
-    /// other code by a sixth. Processors with VPCLMULQDQ are newer.</summary>
-    public ulong Of(ReadOnlySpan<byte> block) => Of(block, isWide: Pclmulqdq.V256.IsSupported);
+    public ulong Of(ReadOnlySpan<byte> block) => Of(block, _isWide);
 
     /// <param name="isWide">True to use AVX2 where it exists.</param>
     internal ulong Of(ReadOnlySpan<byte> block, bool isWide)
