@@ -14,6 +14,7 @@ namespace Fastblock.Storage.Device;
 internal sealed unsafe class UringFile : IDeviceFile
 {
     private const nuint BLKSSZGET = 0x1268;
+    private const nuint BLKROGET = 0x125E;
 
     private int _fd;
 
@@ -142,6 +143,12 @@ internal sealed unsafe class UringFile : IDeviceFile
                 : $"{path} could not be locked: {ErrnoText.Of(error)}";
             return error;
         }
+        if (isBlockDevice && !isReadOnly && IsWriteProtected(fd))
+        {
+            _ = Libc.close(fd);
+            whyNot = $"{path} is write-protected: see 'blockdev --getro' and 'dmesg'";
+            return Errno.ReadOnly;
+        }
         if (isBlockDevice && WhyNotSectors(SectorBytesOf(fd)) is { } sectors)
         {
             _ = Libc.close(fd);
@@ -251,6 +258,13 @@ internal sealed unsafe class UringFile : IDeviceFile
         {
             return false;
         }
+    }
+
+    /// <summary>Linux opens such a disk for writing, and fails the writes.</summary>
+    private static bool IsWriteProtected(int fd)
+    {
+        int isProtected = 0;
+        return Libc.ioctl(fd, BLKROGET, &isProtected) == 0 && isProtected != 0;
     }
 
     private static int SectorBytesOf(int fd)

@@ -38,4 +38,25 @@ public sealed class BlockDeviceTests
             Shell.Run("losetup", "--detach", name).Ok();
         }
     }
+
+    [Needs("losetup")]
+    public void A_write_protected_disk_opens_only_for_reading()
+    {
+        using TempDirectory directory = new();
+        string path = directory.File("disk");
+        File.WriteAllBytes(path, new byte[Units.MiB]);
+        Shell.RunOrSkip("sh", "-c", "losetup --detach $(losetup --find --show \"$0\")", path);
+        string name = Shell.Run("losetup", "--read-only", "--find", "--show", path).Ok().Output.Trim();
+        try
+        {
+            Assert.Equal(Errno.ReadOnly, UringFile.TryOpen(name, out _, out string whyNot));
+            Assert.StartsWith($"{name} is write-protected", whyNot, StringComparison.Ordinal);
+            Assert.Equal(Errno.None, UringFile.TryOpen(name, out UringFile? file, out _, isReadOnly: true));
+            file!.Dispose();
+        }
+        finally
+        {
+            Shell.Run("losetup", "--detach", name).Ok();
+        }
+    }
 }

@@ -44,6 +44,20 @@ public sealed class OfflineCheckTests(ITestOutputHelper output)
         RequireObjectFields(Path.Combine(cluster.Root, "osd.1.img"));
     }
 
+    [Needs("strace")]
+    public void The_readers_need_no_right_to_write()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "8");
+        cluster.Stop();
+        string device = Path.Combine(cluster.Root, "osd.1.img"), trace = Path.Combine(cluster.Root, "trace");
+        foreach (string reader in (string[])["fsck", "inspect"])
+        {
+            _ = Shell.Run("strace", "-fo", trace, "-P", device, "-e", "openat", Binary.Path, reader, device).Ok();
+            Assert.Contains("O_RDONLY|O_DIRECT", File.ReadAllText(trace), StringComparison.Ordinal);
+            Assert.DoesNotContain("O_RDWR", File.ReadAllText(trace), StringComparison.Ordinal);
+        }
+    }
+
     private static void RequireObjectFields(string device)
     {
         JsonElement row = Shell.Fastblock("inspect", device, "--objects", "--json").Json().EnumerateArray()

@@ -9,7 +9,7 @@ using Fastblock.Storage.Label;
 namespace Fastblock.Roles.Cli.Fsck;
 
 /// <summary>A device that no server has open, for the offline readers. It is locked, so the device of a running server
-/// is refused. The readers write nothing.</summary>
+/// is refused. It is opened read-only, so a write-protected copy will do.</summary>
 internal sealed class OfflineDevice(Reactor reactor, IDeviceFile file)
 {
     public Reactor Reactor { get; } = reactor;
@@ -22,7 +22,8 @@ internal sealed class OfflineDevice(Reactor reactor, IDeviceFile file)
         string path, string who, Func<OfflineDevice, ReactorTask<ExitCode>> reader, bool allowsNoIommu = false)
     {
         using ClientReactor thread = ClientReactor.Create();
-        using IDeviceFile opened = DeviceFile.Open(path, who, new DeviceAccess { AllowsNoIommu = allowsNoIommu });
+        using IDeviceFile opened =
+            DeviceFile.Open(path, who, new DeviceAccess { IsReadOnly = true, AllowsNoIommu = allowsNoIommu });
         return thread.RunToEnd(() => reader(new OfflineDevice(thread.Reactor, opened)));
     }
 
