@@ -90,6 +90,11 @@ internal sealed partial class HealthReport
                 text += "; its file system has no room left: overwrites may fail, and reads and removals may wait, "
                     + "until you free some there";
             }
+            else if (osd.Room.FreeBytes < osd.Room.WantedBytes)
+            {
+                text += $"; its sparse file may grow by {SizeText.Format(osd.Room.WantedBytes)}, but its file system "
+                    + $"has only {SizeText.Format(osd.Room.FreeBytes)} free";
+            }
             if (info.Full || osd.HasNoRoom || percent >= facts.Options.FullPercent) { full.Add(text + WhyFull(osd)); }
             else if (info.NearFull || most >= facts.Options.NearFullPercent) { near.Add(text); }
         }

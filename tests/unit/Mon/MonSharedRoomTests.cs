@@ -101,6 +101,14 @@ public sealed class MonSharedRoomTests
             .Contains("its file system has no room left", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Health_names_the_file_system_that_makes_an_osd_full()
+    {
+        Report(0, source: 7, wanted: 700, free: 5, used: 300);
+        Assert.EndsWith("its sparse file may grow by 700 MiB, but its file system has only 5 MiB free",
+            _mon.Health().Items.Single(item => item.Code == "OSD_FULL").Details[0], StringComparison.Ordinal);
+    }
+
     /// <summary>In MiB. The OSD leaves out what it cannot get, as the product does.</summary>
     private void Report(uint osd, ulong source, long wanted, long free, long used = 0)
     {
