@@ -220,6 +220,10 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     {
         LabelResult label = await LabelledDevice.OpenAsync(_reactor,
             _device, new DeviceExpectation { Kind = NodeKind.Mon });
+        if (label.Status is LabelStatus.NotFormatted)
+        {
+            return $"{label.Text}: check its path, or prepare a new device with 'fastblock mon mkfs' or 'mon add'";
+        }
         if (label.Status is not LabelStatus.Ok) { return label.Text; }
         DeviceLabel found = label.Label!;
         DevicePartition part = new(_reactor, _device, found.PartOffset(0), found.PartBytes);

@@ -29,6 +29,7 @@ internal sealed class BackupService(BackupReading reading, BackupImage image, Nb
     private readonly Log _log = reading.Log;
     private readonly ReactorSignal<bool> _ended = new();
     private readonly HashSet<string> _faults = [];
+    private readonly HangWatch _hangs = new([reading.Reactor]);
     private volatile bool _isEnding;
 
     public static ExitCode Run(ParseResult parsed, NbdServeOptions options)
@@ -61,7 +62,7 @@ internal sealed class BackupService(BackupReading reading, BackupImage image, Nb
         using MetricsRegistry metrics = new();
         NbdMetrics.Register(metrics, core: 0, server, new ImageClientStats(), () => image.Outstanding);
         using MetricsServer? endpoint =
-            MetricsEndpoint.TryServe(options.MetricsAddress, metrics, Health, config.MetricsKeys, _log);
+            MetricsEndpoint.TryServe(options.MetricsAddress, metrics, CheckHealth, config.MetricsKeys, _log);
         using EndSignals signals = new(OnSignal);
         StreamAddress[] bound = await NbdService.ListenAsync(server, options.Listen);
         image.OnFailure = OnFailure;
@@ -86,6 +87,8 @@ internal sealed class BackupService(BackupReading reading, BackupImage image, Nb
         if (!_faults.Add(error.Message)) { return; }
         _log.Error($"a read of the backup has failed at byte {io.OffsetBytes}: {error.Message}");
     }
+
+    private (bool IsHealthy, string Text) CheckHealth() => (_isEnding ? null : _hangs.FindHang()) ?? Health();
 
     private (bool IsHealthy, string Text) Health() => _isEnding ? (false, "ending")
         : image.Outages.IsAway ? (false, "waiting for the repository") : (true, $"serving {image.Name}");

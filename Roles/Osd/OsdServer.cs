@@ -109,6 +109,10 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     public async ReactorTask<string?> StartAsync()
     {
         LabelResult layout = await DeviceGrowth.OpenAsync(Reactor, _seats[0].Device, _options.Grows);
+        if (layout.Status is LabelStatus.NotFormatted)
+        {
+            return $"{layout.Text}: check its path, or prepare a new device with 'fastblock osd mkfs'";
+        }
         if (layout.Status != LabelStatus.Ok) { return layout.Text; }
         DeviceLabel label = layout.Label!;
         _seats = _seatsFor(label.Shards);

@@ -10,46 +10,62 @@ using Xunit;
 
 namespace Fastblock.Tests.E2e;
 
-/// <summary>Goal: an OSD learns that its shared process is full. Method: silent connections take all places.</summary>
-public sealed class FullSharedProcessTests
+/// <summary>Goal: an OSD learns that its shared process is full, and only then. Method: the test plays the other
+/// stand-ins.</summary>
+public sealed class FullSharedProcessTests : IDisposable
 {
+    private readonly TempDirectory _temp = new();
+    private readonly List<StandInLink> _links = [];
+    private readonly Process _shared;
+
+    public FullSharedProcessTests() => _shared = Shell.Start(Binary.Path, "osd", "shared", $"0:0:{Folder}");
+
+    private string Folder => _temp.File("shared");
+
+    public void Dispose()
+    {
+        _shared.Kill();
+        _shared.Dispose();
+        _links.ForEach(link => link.Dispose());
+        _temp.Dispose();
+    }
+
     [Fact]
     public void A_further_osd_is_told_why_it_runs_alone()
     {
-        using TempDirectory temp = new();
-        string folder = temp.File("shared");
-        using Process shared = Shell.Start(Binary.Path, "osd", "shared", $"0:0:{folder}");
-        List<Socket> places = [];
-        try
+        string config = _temp.File("pipe"); // holds each OSD in its start
+        _ = Shell.Run("mkfifo", config).Ok();
+        for (int i = 0; i < SharedProcess.MaxOsds; i++)
         {
-            string[] sockets = [];
-            Shell.Until("the socket",
-                () => Directory.Exists(folder) && (sockets = Directory.GetFiles(folder, "*.sock")).Length > 0);
-            Shell.Until("the process to listen", () => TryTake(sockets[0], places));
-            while (places.Count < SharedProcess.MaxOsds) { Assert.True(TryTake(sockets[0], places)); }
-            CommandResult osd = Shell.Run(Binary.Path, "osd", "--shared-dir", folder, "--device", temp.File("none"));
-            Assert.Contains($"of its own: the shared process {shared.Id} is full", osd.Error, StringComparison.Ordinal);
+            Shell.Until("a place", () => Ask() is NoticeKind.Taken);
+            _links[^1].Send(NoticeKind.Run, $"osd\0--config\0{config}");
+            Assert.Equal(NoticeKind.Health, _links[^1].Receive(TimeSpan.FromMinutes(1), out _));
         }
-        finally
-        {
-            shared.Kill();
-            places.ForEach(place => place.Dispose());
-        }
+        CommandResult osd = Shell.Run(Binary.Path, "osd", "--shared-dir", Folder, "--device", _temp.File("none"));
+        Assert.Contains($"of its own: the shared process {_shared.Id} is full", osd.Error, StringComparison.Ordinal);
     }
 
-    private static bool TryTake(string path, List<Socket> places)
+    [Fact]
+    public void Connections_without_an_osd_only_make_others_ask_again()
     {
+        Shell.Until("a place", () => Ask() is NoticeKind.Taken);
+        NoticeKind answer;
+        do { answer = Ask(); }
+        while (answer is NoticeKind.Taken && _links.Count < 10 * SharedProcess.MaxOsds);
+        Assert.Equal(NoticeKind.Closed, answer);
+    }
+
+    /// <returns>The answer to a new connection; None if the process does not listen yet.</returns>
+    private NoticeKind Ask()
+    {
+        if (!Directory.Exists(Folder) || Directory.GetFiles(Folder, "*.sock") is not [string path])
+        {
+            return NoticeKind.None;
+        }
         Socket socket = new(AddressFamily.Unix, SocketType.Seqpacket, ProtocolType.Unspecified);
-        try
-        {
-            socket.Connect(new UnixDomainSocketEndPoint(path));
-            places.Add(socket);
-            return true;
-        }
-        catch (SocketException)
-        {
-            socket.Dispose();
-            return false;
-        }
+        _links.Add(new StandInLink(socket));
+        try { socket.Connect(new UnixDomainSocketEndPoint(path)); }
+        catch (SocketException) { return NoticeKind.None; }
+        return _links[^1].Receive(TimeSpan.FromMinutes(1), out _);
     }
 }

@@ -8,6 +8,7 @@ using System.Net.Http;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
+using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Tests.E2e.Kit;
@@ -46,7 +47,7 @@ public sealed class SharedProcessTests : IDisposable
         Assert.DoesNotContain("was read again", LogOf("osd.0"), StringComparison.Ordinal);
 
         CommandResult twice = Shell.Run(Binary.Path, CommandOf("osd.1")[1..]);
-        Assert.Equal(5, twice.Code);
+        Assert.Equal(1, twice.Code); // units repeat no start that ends with 5
         Assert.Contains("is in use", twice.Error, StringComparison.Ordinal);
 
         Assert.Equal((shared, neighbour), (ProcessOf("osd.1"), _cluster.ProcessOf("osd.0")));
@@ -105,6 +106,28 @@ public sealed class SharedProcessTests : IDisposable
         Assert.Equal((shared, standIn), (ProcessOf("osd.1"), _cluster.ProcessOf("osd.0")));
     }
 
+    [Fact]
+    public void A_stop_that_runs_out_of_time_is_no_crash()
+    {
+        ProcessId shared = ProcessOf("osd.0");
+        ProcessId[] others = [ProcessOf("osd.2"), ProcessOf("osd.4"), _cluster.ProcessOf("mon.0")];
+        Array.ForEach(others, other => Assert.True(ChildProcess.TrySignal(other, Faults.SIGSTOP)));
+        try
+        {
+            // Its OSDs wait in vain to hand over their PGs and to say goodbye.
+            Assert.True(ChildProcess.TrySignal(shared, ChildProcess.SIGTERM));
+            Shell.Until("the stop to begin", () => LogOf("osd.0").Contains("stopping", StringComparison.Ordinal));
+            _ = ChildProcess.TrySignal(shared, Faults.SIGSTOP); // on a stalled machine, it may be gone
+            Thread.Sleep(TimeSpan.FromSeconds(11));
+        }
+        finally { Array.ForEach([shared, .. others], one => _ = ChildProcess.TrySignal(one, Faults.SIGCONT)); }
+        foreach (string osd in (string[])["osd.0", "osd.1"])
+        {
+            Shell.Until($"{osd} to end", () => !_cluster.IsRunning(osd), _cluster.Logs);
+            Assert.DoesNotContain("has died", LogOf(osd), StringComparison.Ordinal);
+        }
+    }
+
     [Needs("strace")]
     public void A_hung_shared_thread_is_reported_and_takes_no_osd()
     {
@@ -142,7 +165,7 @@ public sealed class SharedProcessTests : IDisposable
     }
 
     [Needs("strace")]
-    public void A_hung_configuration_file_holds_up_only_the_growth()
+    public void A_hung_configuration_file_holds_up_only_its_readers()
     {
         Shell.RequireMounts();
         string[] command = CommandOf("osd.1");
@@ -153,14 +176,22 @@ public sealed class SharedProcessTests : IDisposable
         try
         {
             Assert.Contains("attached", tracer.StandardError.ReadLine(), StringComparison.Ordinal);
-            using Process grow = Shell.Start(Binary.Path, "osd", "grow", "1", "--config", config);
-            Shell.Until("the file to be opened",
-                () => File.ReadAllText(trace).Contains(config, StringComparison.Ordinal));
+            for (int i = 0; i < 2; i++)
+            {
+                Shell.Until("the refusal", () => _cluster.Cli("osd", "grow", "1").Error
+                    .Contains("its configuration file", StringComparison.Ordinal));
+            }
+            Assert.Equal(1, Opens());
+            _cluster.Signal("osd.1", 1);
+            Shell.Until("the reload to hang, too", () => Opens() == 2);
             _ = _cluster.Cli("log", "level", "osd.0", "info").Ok();
             _ = _cluster.Cli("log", "level", "osd.1", "info").Ok();
-            grow.Kill();
+            Stop("osd.1");
+            Assert.DoesNotMatch("its device hangs|process [0-9]+ does not answer", LogOf("osd.1"));
         }
         finally { tracer.Kill(); }
+
+        int Opens() => Regex.Count(File.ReadAllText(trace), Regex.Escape(config));
     }
 
     [Fact]
@@ -168,8 +199,20 @@ public sealed class SharedProcessTests : IDisposable
     {
         string[] command = [.. CommandOf("osd.1"), "--fallback"];
         CommandResult early = Shell.Run(Binary.Path, command[1..]);
-        Assert.Equal(1, early.Code); // units repeat no start that ends with 5
+        Assert.Equal(1, early.Code);
         Assert.Contains("is in use", early.Error, StringComparison.Ordinal);
+
+        // Another shared process has the same patience. A folder below a file leaves the OSD alone.
+        string[] other = CommandOf("osd.1")[1..];
+        int folder = Array.IndexOf(other, "--shared-dir") + 1;
+        foreach ((string parent, string words) in ((string, string)[])
+            [(_cluster.Root, "runs in the shared process"), (DeviceOf("osd.1"), "a part of its path is not a folder")])
+        {
+            other[folder] = Path.Combine(parent, "other");
+            CommandResult again = Shell.Run(Binary.Path, other);
+            Assert.Equal(1, again.Code);
+            Assert.Matches($"(?s){words}.*is in use", again.Error);
+        }
 
         Stop("osd.1");
         string path = Path.Combine(_cluster.Root, "notify");

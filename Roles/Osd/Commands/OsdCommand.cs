@@ -187,7 +187,7 @@ internal static class OsdCommand
             ClockMayStop = osd.Lease == LeaseMode.Auto && Machine.IsVirtual,
             ChecksumCacheBytes = osd.ChecksumCacheMib * Units.MiB,
         }.With(osd);
-        using OsdDevice opened = Open(device, hasFallenBack: shouldMove, new DeviceAccess
+        using OsdDevice opened = Open(device, shares: shouldMove || hosted is not null, new DeviceAccess
         {
             Reactors = Math.Max(1, BitOperations.PopCount(mask)),
             AllowsNoIommu = parsed.GetValue(DeviceFile.NoIommuOption),
@@ -207,17 +207,17 @@ internal static class OsdCommand
             && process.IsRestarting ? OsdEnd.Grow : OsdEnd.Exit;
     }
 
-    private static OsdDevice Open(string device, bool hasFallenBack, DeviceAccess access)
+    private static OsdDevice Open(string device, bool shares, DeviceAccess access)
     {
         try
         {
             return OsdDevice.Open(device, access);
         }
-        catch (OperatorException busy) when (hasFallenBack && busy.Code is ExitCode.WrongState)
+        catch (DeviceInUseException busy) when (shares)
         {
-            // A hung or dying shared process may still hold the device. Units try again only after other exit codes.
+            // The OSD's last run may outlive its unit. Units try again only after other exit codes.
             throw new OperatorException(ExitCode.Failed,
-                $"{busy.Message}. A shared process that has died keeps its devices until all its disks answer");
+                $"{busy.Message}. A shared process that hangs or has died keeps its devices until its disks answer");
         }
     }
 
@@ -255,8 +255,9 @@ internal static class OsdCommand
             SharesThreads = hosted is not null,
         };
         server.ProcessRequests = request => Answer(request, log, process, reload);
+        GrowRestart restart = new(() => WhyNoRestart(parsed));
         server.GrowRequests = (reactor, request) =>
-            GrowAsync(reactor, request, server.Spare!.Describe(), log, process, parsed);
+            GrowAsync(reactor, request, server.Spare!.Describe(), log, process, restart);
         reload.Follow(log, options.MonNames!,
         [
             ("osd.poll", config => process.SetPoll(config.Osd.Poll)),
@@ -318,11 +319,11 @@ internal static class OsdCommand
     }
 
     private static async ReactorTask<ControlReply> GrowAsync(Reactor reactor, OsdGrowRequest request,
-        OsdGrowResult room, Log log, ServerProcess process, ParseResult parsed)
+        OsdGrowResult room, Log log, ServerProcess process, GrowRestart restart)
     {
         if (request.Restart && room.GrownBytes > room.UsedBytes)
         {
-            string? why = await BlockingWork.RunAsync(reactor, () => WhyNoRestart(parsed));
+            string? why = await restart.WhyNotAsync(reactor);
             if (why is not null) { return ControlCodec.Reply(ControlStatus.StatusWrongState, why); }
             log.Info($"starting anew, to grow from {room.UsedBytes / Units.MiB} to {room.GrownBytes / Units.MiB} MiB");
             process.RequestRestart();

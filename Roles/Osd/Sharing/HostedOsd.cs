@@ -60,10 +60,7 @@ internal sealed class HostedOsd(SharedCores cores, StandInLink link)
             _isEnding = true;
             _server?.RequestEnd();
         }
-        _ = Interlocked.Increment(ref cores.Ending);
-        bool hasEnded = main.Join(EndTime);
-        _ = Interlocked.Decrement(ref cores.Ending);
-        if (hasEnded)
+        if (main.Join(EndTime))
         {
             link.Send(_outcome.Kind, _outcome.Text);
             return true;
@@ -82,7 +79,7 @@ internal sealed class HostedOsd(SharedCores cores, StandInLink link)
             string health = _server is { HasStarted: true } server ? server.Health().Text : "";
             if (cores.Process.Hangs.FindHang() is null) { link.Send(NoticeKind.Health, health); }
             NoticeKind notice = link.Receive(health.Length == 0 ? StartLookTime : LookTime, out _);
-            if (notice is NoticeKind.Reload) { _settings?.ReadAgain(); }
+            if (notice is NoticeKind.Reload) { _settings?.BeginReadAgain(); }
             else if (notice is not NoticeKind.None) { return; }
         }
     }
@@ -92,12 +89,6 @@ internal sealed class HostedOsd(SharedCores cores, StandInLink link)
         try
         {
             return (runner(arguments, this) ? NoticeKind.Grow : NoticeKind.Ended, "");
-        }
-        catch (OperatorException busy)
-            when (busy.Code is ExitCode.WrongState && !HasOpened && Volatile.Read(ref cores.Ending) > 0)
-        {
-            // Its killed stand-in's OSD may still hold the device. Units try again only after other exit codes.
-            return (NoticeKind.Ended, TextOf(new OperatorException(ExitCode.Failed, busy.Message)));
         }
         catch (Exception failure)
             when (failure is OperatorException or UnauthorizedAccessException or IOException or OutOfMemoryException)

@@ -28,11 +28,18 @@ internal sealed class SharedFolder : IDisposable
     public SharedFolder(SharedPlace place)
     {
         Place = place;
-        if (!place.Folder.StartsWith('/') || place.Folder.Any(char.IsControl) || File.Exists(place.Folder))
+        if (!place.Folder.StartsWith('/') || place.Folder.Any(char.IsControl))
         {
             throw new OperatorException(ExitCode.Usage, $"'{place.Folder}' is not the absolute path of a folder");
         }
-        _ = Directory.CreateDirectory(place.Folder, Private);
+        try { _ = Directory.CreateDirectory(place.Folder, Private); }
+        catch (IOException failure)
+        {
+            string why = failure is DirectoryNotFoundException || File.Exists(place.Folder)
+                ? "a part of its path is not a folder"
+                : failure is PathTooLongException ? "its name is too long" : ErrnoText.Of((Errno)failure.HResult);
+            throw new OperatorException(ExitCode.Usage, $"the folder {place.Folder} cannot be made: {why}");
+        }
         _fd = Libc.open(place.Folder, Libc.O_PATH | Libc.O_CLOEXEC, 0);
         if (Libc.fstat(_fd, out FileStatus status) != 0 || status.Owner != Libc.geteuid()
             || (status.Mode & OthersBits) != 0)

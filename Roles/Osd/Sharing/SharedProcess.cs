@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
@@ -31,6 +32,17 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
     /// asks again.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
+    /// <summary>Time from the end of an OSD to the collection that frees its memory. That stops all threads, so OSDs
+    /// that end together share one.</summary>
+    private static readonly TimeSpan GarbageTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Links of the OSDs that run; locked. <see cref="SharedCores.Servers"/> also counts stand-ins that are
+    /// connecting, or have given up to connect anew.</summary>
+    private readonly HashSet<StandInLink> _running = [];
+
+    /// <summary>Runs from the first end of an OSD after the last collection.</summary>
+    private volatile Stopwatch? _garbageAge;
+
     /// <summary>True once a device has outlasted its OSD. A crash would then leave all devices open until it answers,
     /// so OSDs that restart go to a new process.</summary>
     private volatile bool _hasHungDevice;
@@ -59,7 +71,9 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
         Thread acceptor = new(shared.Accept) { Name = "accept", IsBackground = true };
         try
         {
-            return process.Run(StartAsync, acceptor.Start, shared.AwaitOsdsAsync);
+            ExitCode code = process.Run(StartAsync, acceptor.Start, shared.AwaitOsdsAsync);
+            shared.DismissLateOsds();
+            return code;
         }
         finally
         {
@@ -79,11 +93,32 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
         while (Volatile.Read(ref cores.Servers) > 0) { await reactor.Delay(Units.NanosPerMilli); }
     }
 
+    /// <summary>Reports the end of the OSDs whose stop has run out of time. Their stand-ins would take it for a crash,
+    /// and start them again.</summary>
+    private void DismissLateOsds()
+    {
+        lock (_running)
+        {
+            foreach (StandInLink link in _running)
+            {
+                new Log("osd", new BootClock(), link, LogLevel.Warn)
+                    .Warn("the stop has run out of time: the device stays in use until it answers");
+                link.Send(NoticeKind.Ended);
+            }
+        }
+    }
+
     private void Accept()
     {
         Stopwatch? unused = Stopwatch.StartNew();
         while (!cores.Process.IsEnding)
         {
+            if (_garbageAge?.Elapsed > GarbageTime)
+            {
+                // Finalizers free a part of an OSD's memory, and servers allocate too little to cause a collection.
+                _garbageAge = null;
+                GC.Collect();
+            }
             bool listens = !_hasHungDevice;
             if (!listens)
             {
@@ -115,7 +150,8 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
                 new Thread(() => Host(link)) { Name = "stand-in", IsBackground = true }.Start();
                 return true;
             }
-            link.Send(NoticeKind.Full, $"{Environment.ProcessId}");
+            // Without this notice, the stand-in asks again.
+            if (CountRunning() >= MaxOsds) { link.Send(NoticeKind.Full, $"{Environment.ProcessId}"); }
         }
         catch (Exception failure) when (failure is SocketException or OutOfMemoryException)
         {
@@ -126,6 +162,11 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
         return false;
     }
 
+    private int CountRunning()
+    {
+        lock (_running) { return _running.Count; }
+    }
+
     /// <returns>True if the OSD has opened its device.</returns>
     private bool RunOsd(StandInLink link)
     {
@@ -133,7 +174,9 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
         link.Send(NoticeKind.Taken, $"{Environment.ProcessId}");
         if (link.Receive(Patience, out string arguments) is not NoticeKind.Run) { return false; }
         HostedOsd osd = new(cores, link);
+        lock (_running) { _ = _running.Add(link); }
         if (!osd.TryRun(runner, arguments.Split('\0'))) { _hasHungDevice = true; }
+        lock (_running) { _ = _running.Remove(link); }
         return osd.HasOpened;
     }
 
@@ -142,7 +185,6 @@ internal sealed class SharedProcess(SharedCores cores, SharedFolder folder, Sock
         bool hasOpened = RunOsd(link);
         link.Dispose();
         _ = Interlocked.Decrement(ref cores.Servers);
-        // Finalizers free a part of an OSD's memory, and servers allocate too little to cause a full collection.
-        if (hasOpened) { GC.Collect(); }
+        if (hasOpened) { _garbageAge ??= Stopwatch.StartNew(); }
     }
 }

@@ -78,17 +78,13 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, _ => link.Send(NoticeKind.Reload));
         for (int silentLooks = 0; !GivesUp(silentLooks);)
         {
-            NoticeKind notice = link.Receive(LookTime, out string text);
-            // One thread may log while another hangs.
-            if (notice is not NoticeKind.Log) { silentLooks = notice is NoticeKind.None ? silentLooks + 1 : 0; }
+            NoticeKind notice = link.ReceiveBesideLog(LookTime, WriteLog, out string text);
+            silentLooks = notice is NoticeKind.None ? silentLooks + 1 : 0;
             switch (notice)
             {
                 case NoticeKind.None when silentLooks == MostSilentLooks && !_isStopping:
                     log.Error($"the shared process {pid} does not answer, so this OSD is down: {SilenceAdvice}");
                     if (_manager is not null) { _health = $"the shared process {pid} does not answer"; }
-                    break;
-                case NoticeKind.Log:
-                    _ = StandardStreams.Write(StandardStreams.Error, Encoding.UTF8.GetBytes(text), waits: false);
                     break;
                 case NoticeKind.Health when text.Length > 0:
                     if (_health.Length == 0) { ServiceManager.SetWatchdog(isOn: true); } // it is off while growing
@@ -114,12 +110,16 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
         link.Dispose();
     }
 
+    private static void WriteLog(string text) =>
+        _ = StandardStreams.Write(StandardStreams.Error, Encoding.UTF8.GetBytes(text), waits: false);
+
     private static int Parse(string number) => int.Parse(number, CultureInfo.InvariantCulture);
 
     private static StandInLink? Find(SharedFolder folder, string starter, out string found)
     {
         found = "";
         TimeSpan nextStart = TimeSpan.Zero;
+        using SharedStarter starts = new(folder, starter);
         for (Stopwatch clock = Stopwatch.StartNew(); clock.Elapsed < FindTime; Thread.Sleep(RetryTime))
         {
             if (folder.TryConnect() is { } connected)
@@ -131,29 +131,13 @@ internal sealed class StandIn(StandInLink link, string pid, string logPlace) : I
                 throw new OperatorException(ExitCode.WrongState, $"the shared process {found} is full, with "
                     + $"{SharedProcess.MaxOsds} OSDs: give further ones another --core-mask or --shared-dir");
             }
-            else if (clock.Elapsed >= nextStart)
+            else if (clock.Elapsed >= nextStart && !starts.IsUnderWay)
             {
                 nextStart = (2 * clock.Elapsed) + StartAgainTime;
-                if (starter.Length > 0) { Ask(starter, folder); } else { Spawn(folder); }
+                starts.Start();
             }
         }
         return null;
-    }
-
-    private static void Ask(string starter, SharedFolder folder)
-    {
-        using Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        socket.SendTimeout = (int)StartAgainTime.TotalMilliseconds;
-        socket.Connect(new UnixDomainSocketEndPoint(starter));
-        _ = socket.Send(Encoding.UTF8.GetBytes($"{folder.Place}\n"));
-    }
-
-    private static void Spawn(SharedFolder folder)
-    {
-        Errno error = ChildProcess.TryStart(OwnExecutable.Path, ["osd", "shared", $"{folder.Place}"],
-            folder.LogFile, out ProcessId child);
-        if (error is not Errno.None) { throw OperatorException.FromErrno(error, "no shared process can be started"); }
-        new Thread(() => _ = Libc.waitpid(child.Pid, out _, 0)) { Name = "reaper", IsBackground = true }.Start();
     }
 
     private bool GivesUp(int silentLooks) =>

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Threading;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Osd.Sharing;
@@ -16,6 +17,7 @@ internal sealed class StandInLink(Socket socket) : ILogOutput, IDisposable
 
     private readonly byte[] _packet = new byte[MaxPacketBytes];
     private readonly StderrLogOutput _log = new((int)socket.Handle);
+    private readonly BootClock _clock = new();
     private readonly Lock _closing = new();
     private bool _isClosed;
 
@@ -46,6 +48,21 @@ internal sealed class StandInLink(Socket socket) : ILogOutput, IDisposable
         bool isNotice = bytes >= 2 && _packet[0] == 0;
         text = Encoding.UTF8.GetString(_packet.AsSpan((isNotice ? 2 : 0)..bytes));
         return isNotice ? (NoticeKind)_packet[1] : NoticeKind.Log;
+    }
+
+    /// <summary>Receives the next notice, and passes on the log meanwhile. That does not prolong the wait: one thread
+    /// may log while another hangs.</summary>
+    public NoticeKind ReceiveBesideLog(TimeSpan timeout, Action<string> onLog, out string text)
+    {
+        long deadline = _clock.NowNanos + (timeout.Ticks * TimeSpan.NanosecondsPerTick);
+        while (deadline - _clock.NowNanos is > 0 and long left)
+        {
+            NoticeKind notice = Receive(TimeSpan.FromTicks(left / TimeSpan.NanosecondsPerTick), out text);
+            if (notice is not NoticeKind.Log) { return notice; }
+            onLog(text);
+        }
+        text = "";
+        return NoticeKind.None;
     }
 
     /// <summary>Sends a line of the log, and never waits.</summary>

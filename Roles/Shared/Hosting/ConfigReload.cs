@@ -38,7 +38,10 @@ internal sealed class ConfigReload : IDisposable
     private (uint Taken, uint Used) _stamps;
     private ulong _revision;
     private Log? _log;
-    private bool _isAsked;
+    private bool _isAsked, _isDisposed;
+
+    /// <summary>Calls of <see cref="BeginReadAgain"/> that no finished read has followed.</summary>
+    private int _wantedReads;
 
     /// <param name="role">The command that runs the server, as "osd".</param>
     public ConfigReload(ParseResult parsed, string role) : this(ReaderOf(parsed), role) =>
@@ -121,6 +124,15 @@ internal sealed class ConfigReload : IDisposable
         }
     }
 
+    /// <summary>Like <see cref="ReadAgain"/>, for a caller that must not hang with the file. One thread serves all
+    /// calls.</summary>
+    internal void BeginReadAgain()
+    {
+        if (Interlocked.Increment(ref _wantedReads) > 1) { return; }
+        try { new Thread(ReadWhileWanted) { Name = "reload", IsBackground = true }.Start(); }
+        catch (OutOfMemoryException) { ReadWhileWanted(); }
+    }
+
     /// <summary>Applies the settings that the monitors keep for this server; after <c>Follow</c>.</summary>
     /// <param name="settings">Of two with the same name the later one counts.</param>
     /// <param name="revision">Revision of the store that they come from. An older one has no effect.</param>
@@ -172,7 +184,11 @@ internal sealed class ConfigReload : IDisposable
         return report;
     }
 
-    public void Dispose() => _registration.Dispose();
+    public void Dispose()
+    {
+        _registration.Dispose();
+        lock (_lock) { _isDisposed = true; }
+    }
 
     /// <summary>Returns a function that reads the file with which the server started. A missing file is an error: the
     /// settings do not fall back to their defaults.</summary>
@@ -182,11 +198,17 @@ internal sealed class ConfigReload : IDisposable
         return () => CommonOptions.ConfigOf(parsed, path ?? CommonOptions.FileOf(parsed));
     }
 
+    private void ReadWhileWanted()
+    {
+        for (int wanted = 1; wanted > 0; wanted = Interlocked.Add(ref _wantedReads, -wanted)) { ReadAgain(); }
+    }
+
     private void TakeFile(FastblockConfig file, Log log)
     {
         List<string> changed, waiting = [];
         lock (_lock)
         {
+            if (_isDisposed) { return; } // the read has outlasted its server
             _file = file;
             changed = Apply(_cluster);
         }

@@ -74,10 +74,9 @@ internal static class DeviceFile
         while (true)
         {
             if (TryOpen(path, access, out Errno error, out string whyNot) is { } file) { return file; }
-            if (error != Errno.Busy || Stopwatch.GetElapsedTime(begin) > LockWait)
-            {
-                throw new OperatorException(OperatorException.CodeOf(error), $"{who}: {whyNot}");
-            }
+            string text = $"{who}: {whyNot}";
+            if (error != Errno.Busy) { throw new OperatorException(OperatorException.CodeOf(error), text); }
+            if (Stopwatch.GetElapsedTime(begin) > LockWait) { throw new DeviceInUseException(text); }
             Thread.Sleep(20);
         }
     }

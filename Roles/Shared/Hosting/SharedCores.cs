@@ -11,7 +11,7 @@ internal sealed class SharedCores
     private const int LookMillis = 10;
 
     private readonly List<(SharedThread Thread, TcpTrunks Trunks)> _cores = [];
-    private int _servers, _ending;
+    private int _servers;
 
     /// <param name="process">Owns the threads, and has not started them.</param>
     public SharedCores(ServerProcess process, ulong mask)
@@ -30,9 +30,6 @@ internal sealed class SharedCores
 
     /// <summary>Number of servers; changed atomically.</summary>
     public ref int Servers => ref _servers;
-
-    /// <summary>Number of those that are ending, and may still hold a device or a port; changed atomically.</summary>
-    public ref int Ending => ref _ending;
 
     public TcpTrunks TrunksOf(int core) => _cores[core].Trunks;
 

@@ -63,6 +63,24 @@ public sealed class WithoutClusterTests : IDisposable
         wait
         """);
 
+    [Needs("xz", "strace", "curl")]
+    public void A_hung_server_of_a_backup_is_not_healthy()
+    {
+        Shell.RequireMounts(); // only root may trace a process that is not its child
+        _shell.Run("""
+            serve vol/disk --repo plain.repo --metrics 127.0.0.1:0
+            logged 'metrics at'
+            url=$(sed -n 's,.*metrics at \(.*\)/metrics,\1/health,p' log)
+            says() { until [[ $(curl -s --noproxy '*' $url) = *$1* ]]; do sleep 0.2; done; }
+            says serving
+            strace -o calls -p $server -e io_uring_enter -e inject=io_uring_enter:delay_enter=600s & tracer=$!
+            says 'reactor 0 does not answer'
+            kill -9 $tracer
+            says serving
+            stop
+            """);
+    }
+
     [Needs("xz", "nbdcopy")]
     public void An_old_backup_still_opens_with_the_key_of_its_time()
     {

@@ -10,10 +10,18 @@ public sealed class SharedFolderTests
     [InlineData("~/shared")]
     [InlineData(" ")]
     [InlineData("/a\0b")]
-    [InlineData("/dev/null")]
     public void A_folder_needs_an_absolute_path(string path)
     {
         Assert.Null(StandIn.TryConnect(SharedPlace.Of(0, "mem:1G", path), out string whyNot));
         Assert.Equal($"'{path}' is not the absolute path of a folder", whyNot);
+    }
+
+    [Theory]
+    [InlineData("/dev/null")]
+    [InlineData("/dev/null/shared")]
+    public void A_file_in_the_way_is_named(string path)
+    {
+        Assert.Null(StandIn.TryConnect(SharedPlace.Of(0, "mem:1G", path), out string whyNot));
+        Assert.Equal($"the folder {path} cannot be made: a part of its path is not a folder", whyNot);
     }
 }

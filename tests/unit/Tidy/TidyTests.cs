@@ -54,7 +54,9 @@ public sealed class TidyTests
         ("Roles/Client/Encryption/KeyProgram.cs", "waits for a program, on such a thread"),
         ("Roles/Client/Sessions/ClusterSession.cs", "one command in production"),
         ("Roles/Client/Sessions/ClientReactor.cs", "one command in production"),
+        ("Roles/Osd/Commands/GrowRestart.cs", "has the thread that reads the configuration"),
         ("Roles/Osd/Sharing/SharedProcess.cs", "is the process around OSDs"),
+        ("Roles/Osd/Sharing/SharedStarter.cs", "starts that process"),
         ("Roles/Osd/Sharing/StandIn.cs", "is a process without a reactor"),
     ];
 
