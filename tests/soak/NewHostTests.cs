@@ -147,6 +147,44 @@ public sealed class NewHostTests
         _ = guest.Run("umount /mnt && mount /mnt && cmp /mnt/kept /usr/bin/bash");
     }
 
+    /// <summary>Follows docs/operate/shared-process.md there and back, with a crash and a reboot.</summary>
+    [Needs("qemu-system-x86_64", "busybox", "cpio", "gcc", "debugfs", "dpkg-deb", "readelf")]
+    public void Osds_share_a_process_as_units()
+    {
+        const string Config = "/etc/fastblock/fastblock.toml";
+        using DebianGuest guest = new(disks: 3, TestPackages.Deb);
+        guest.Install(TestPackages.Deb);
+        BeginCluster(guest);
+        MountVolume(guest);
+        SteadyLoad load = guest.Load("/mnt/load");
+        _ = guest.Run($"sed -i '/^.osd.$/a shared_dir = \"/var/lib/fastblock/shared\"' {Config} && fastblock restart");
+        AwaitSharing(guest, processes: 1, disks: 3);
+
+        _ = guest.Run("systemctl kill --signal=KILL 'fastblock-osd-shared@*'");
+        AwaitSharing(guest, processes: 0, disks: 0);
+        load.AwaitMore();
+        _ = guest.Await("fastblock doctor 2>&1 | grep 'process lacks osd.0, osd.1 and osd.2'");
+        _ = guest.Run("fastblock restart");
+        AwaitSharing(guest, processes: 1, disks: 3);
+        load.Finish();
+
+        _ = guest.Run("cp /usr/bin/ls /mnt/late");
+        guest.Reboot();
+        _ = guest.Await("cmp /mnt/late /usr/bin/ls && systemctl is-active multi-user.target");
+        _ = guest.Run("! journalctl -b -o short-monotonic | grep -B 40 'in a process of its own'");
+        AwaitSharing(guest, processes: 1, disks: 3);
+
+        _ = guest.Run($"sed -i /^shared_dir/d {Config} && fastblock restart");
+        AwaitSharing(guest, processes: 0, disks: 0);
+        _ = guest.Run("umount /mnt && mount /mnt && cmp /mnt/kept /usr/bin/bash");
+    }
+
+    /// <summary>Waits until so many shared processes run, and have so many disks open.</summary>
+    private static void AwaitSharing(DebianGuest guest, int processes, int disks) => _ = guest.Await(
+        "pids=$(systemctl show --value --property=MainPID 'fastblock-osd-shared@*'); echo $pids; "
+        + $"[ $(echo $pids | wc -w) = {processes} ] "
+        + $"&& [ $(for pid in $pids; do ls -l /proc/$pid/fd; done | grep -c /dev/vd) = {disks} ]");
+
     /// <summary>tests/soak/mapped.py has the long trials.</summary>
     private static void MapImage(DebianGuest guest)
     {
