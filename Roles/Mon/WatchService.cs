@@ -51,6 +51,8 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         session.Tag = new Watcher(session, id, request.FromRevision, scope, hasScope: request.View == view.Number)
         {
             Awaited = peer.Role is PeerRole.Osd && !leadership.IsReady ? known : null,
+            // A client that widens its watch waits by itself until a kept map has caught up.
+            HeldRevision = request.View == ulong.MaxValue ? 0 : Math.Max(request.FromRevision, known.Epoch),
             Images = request.Narrow ? new WatchedImages(store, session, request) : null,
         };
         PumpSoon(0);

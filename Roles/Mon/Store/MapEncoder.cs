@@ -59,7 +59,8 @@ internal sealed class MapEncoder(MonStore store)
         scope.Features == AnnouncedFeatures.OfClient ? "" : $"{(ulong)scope.Features} {HiddenAt(scope)} ";
 
     /// <summary>Returns the change to send to a watcher that has <paramref name="revision"/>.</summary>
-    public EncodedChange ChangeSince(ulong revision, WatchScope scope)
+    /// <param name="least">No kept change that ends before this revision will do, unless it is current.</param>
+    public EncodedChange ChangeSince(ulong revision, WatchScope scope, ulong least = 0)
     {
         ulong from = NeedsWhole(revision, scope) ? 0 : revision;
         string signature = VersionOf(scope);
@@ -71,7 +72,7 @@ internal sealed class MapEncoder(MonStore store)
             groups = GroupsSince(from);
             signature += groups.SignatureFor(scope.View);
         }
-        if (Find(from, scope.Prefixes, signature) is { } known) { return known; }
+        if (Find(from, scope.Prefixes, signature, Math.Min(least, store.Revision)) is { } known) { return known; }
         return from > 0 ? Keep(new EncodedChange(scope.Prefixes, signature, from, store.Revision,
                 groups is null ? Changed(from, scope) : groups.EntriesFor(store, scope)))
             : scope.View.SeesAll ? Keep(new EncodedChange(scope.Prefixes, signature, 0, store.Revision,
@@ -96,13 +97,13 @@ internal sealed class MapEncoder(MonStore store)
         _groups.Clear();
     }
 
-    private EncodedChange? Find(ulong from, string prefixes, string signature)
+    private EncodedChange? Find(ulong from, string prefixes, string signature, ulong least = 0)
     {
         for (int i = 0; i < _changes.Count; i++)
         {
             EncodedChange known = _changes[i];
             bool isSame = known.From == from && known.Signature == signature && known.Prefixes == prefixes
-                && IsUsable(known);
+                && known.Revision >= least && IsUsable(known);
             if (!isSame || Sabotage.Is(SabotageKind.MapEncodedForEach)) { continue; }
             if (i < _changes.Count - 1)
             {
@@ -116,6 +117,8 @@ internal sealed class MapEncoder(MonStore store)
 
     private EncodedChange Keep(EncodedChange change)
     {
+        _ = _changes.RemoveAll(older =>
+            older.From == change.From && older.Signature == change.Signature && older.Prefixes == change.Prefixes);
         if (_changes.Count == Kept) { _changes.RemoveAt(0); }
         _changes.Add(change);
         Made++;

@@ -35,6 +35,10 @@ internal sealed class Watcher
     /// replace the proof of its age before the leader has seen that.</summary>
     public (ulong Epoch, ulong Era)? Awaited { get; set; }
 
+    /// <summary>Revision of the map that a whole one would replace. A kept map of an earlier revision might lack open
+    /// images, which the watcher would take for removed.</summary>
+    public ulong HeldRevision { get; set; }
+
     /// <summary>Null unless the watch is narrow.</summary>
     public WatchedImages? Images { get; init; }
 
@@ -44,6 +48,7 @@ internal sealed class Watcher
     {
         if (view.Signature == _scope.View.Signature) { return; }
         Reached.Mark("mon: watch begins anew with other rights");
+        HeldRevision = Math.Max(HeldRevision, _revision);
         (_scope, _change, _revision) = (_scope.With(view), null, 0);
     }
 
@@ -71,7 +76,7 @@ internal sealed class Watcher
         }
         if (_change is null)
         {
-            (_change, _part) = (Images is null ? maps.ChangeSince(_revision, _scope)
+            (_change, _part) = (Images is null ? maps.ChangeSince(_revision, _scope, HeldRevision)
                 : Images.ChangeSince(_revision, _scope, maps, nowNanos), 0);
         }
         if (_change is null)

@@ -121,8 +121,9 @@ internal static class FixedSeeds
         ["stalls"] = [101004, 101091, 60], // a shortage begins long after the stall; PGs stall in turn (two seeds)
         ["switch"] = [701011], // a replica with half-moved blocks is connected late
         ["tight"] = [72], // a lost request keeps the window of sequences closed
-        // a lost request keeps a small table of requests full; a client comes to a monitor that lags
-        ["clones"] = [137, 260],
+        // a lost request keeps a small table of requests full; a client comes to a monitor that lags;
+        // a flatten brings an earlier view back, whose map is still kept
+        ["clones"] = [137, 260, 701240],
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
         // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim;

@@ -168,6 +168,26 @@ public sealed class WatcherRightsTests : IControlService
     }
 
     [Fact]
+    public void A_view_that_comes_back_does_not_bring_back_its_old_map()
+    {
+        Watcher watcher = Watch(View(Grant(1)));
+        _ = Pump(watcher);
+        watcher.Show(View(Grant(1), Grant(2)));
+        _ = _mon.CreateImage("new");
+        _ = Pump(watcher);
+        watcher.Show(View(Grant(1)));
+        List<MapChange> sent = Pump(watcher);
+        Assert.Equal(_mon.Store.Revision, sent.First(part => !part.More).Revision);
+        Assert.Equal("1 2 3 7", Images());
+
+        // The new map replaces the kept one.
+        int made = _maps.Made;
+        Watcher other = Watch(View(Grant(1)), id: 2);
+        Assert.Equal(_mon.Store.Revision, Pump(other).First(part => !part.More).Revision);
+        Assert.Equal(made, _maps.Made);
+    }
+
+    [Fact]
     public void A_key_that_only_uses_images_sees_no_disks_whole_or_changed()
     {
         MapView status = MapView.Of(new ClientInfo { Grants = [Grant(null)], May = (ulong)AuthRight.SeeStatus });
