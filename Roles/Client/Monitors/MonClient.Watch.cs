@@ -204,8 +204,13 @@ internal sealed partial class MonClient
         if (wrong is null && change.More) { return; }
         _fullEnd ??= _delta.Full ? change : null;
 
-        // A whole map may be older than the narrow one, and lack open images. The next changes complete it.
-        if (wrong is null && Map.IsNarrow && _isNarrow is false && change.Revision < Map.Epoch.Value) { return; }
+        // A whole map may be older than the mirror, and lack open images: after a narrow watch, or from a monitor of
+        // release 0.3.0. The next changes complete it.
+        if (wrong is null && (Map.IsNarrow || !_needFull) && _isNarrow is false && change.Revision < Map.Epoch.Value)
+        {
+            Reached.Mark("client: an older whole map waits for the next changes");
+            return;
+        }
         wrong ??= TryApply(_received, new Epoch(change.Revision));
         _received = null;
         if (wrong is not null)

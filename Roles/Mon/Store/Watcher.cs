@@ -76,7 +76,8 @@ internal sealed class Watcher
         }
         if (_change is null)
         {
-            (_change, _part) = (Images is null ? maps.ChangeSince(_revision, _scope, HeldRevision)
+            ulong least = Sabotage.Is(SabotageKind.LaggingMonitorSendsMap) ? 0 : HeldRevision;
+            (_change, _part) = (Images is null ? maps.ChangeSince(_revision, _scope, least)
                 : Images.ChangeSince(_revision, _scope, maps, nowNanos), 0);
         }
         if (_change is null)

@@ -36,7 +36,7 @@ public sealed class MonKeysTests
         }
     }
 
-    private static MonWorld Make(ulong seed, int mons = 3)
+    internal static MonWorld Make(ulong seed, int mons = 3)
     {
         MonWorld world = new(seed, mons) { HasKeys = true };
         world.StartAll();
