@@ -20,6 +20,19 @@ internal static class Faults
         public void Restart(params string[] moreArguments) => Cluster.Run(Server, [.. Command, .. moreArguments]);
     }
 
+    /// <summary>True if no thread of a process runs or waits for a core. One that hangs in the kernel stops when it
+    /// returns.</summary>
+    public static bool IsStopped(int pid) => Array.TrueForAll(Directory.GetDirectories($"/proc/{pid}/task"), thread =>
+    {
+        try
+        {
+            string stat = File.ReadAllText(Path.Combine(thread, "stat"));
+            return stat[stat.LastIndexOf(')') + 2] is not ('R' or 'S')
+                || stat.Contains("(iou-", StringComparison.Ordinal); // of io_uring: it runs no code of the server
+        }
+        catch (IOException) { return true; } // the thread has ended
+    });
+
     public static Dead KillHard(this VstartCluster cluster, string server) => cluster.KillHard([server])[0];
 
     /// <summary>All at once: the signals are sent before anything waits.</summary>

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.IO;
 using System.Threading;
+using System.Threading.Tasks;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Kit;
@@ -77,6 +78,10 @@ internal static class Shell
             Thread.Sleep((int)Math.Clamp(watch.ElapsedMilliseconds / 10, 20, 150));
         }
     }
+
+    /// <summary>Begins blocking work on a thread of its own. The pool may have none free for seconds.</summary>
+    public static Task<T> Begin<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     public static bool Has(string program)
     {

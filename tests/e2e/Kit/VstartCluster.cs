@@ -123,6 +123,8 @@ internal sealed class VstartCluster : IDisposable
         ProcessId id = ProcessOf(server);
         Assert.True(ChildProcess.TrySignal(id, signal), $"{server} does not run");
         if (signal == ChildProcess.SIGKILL) { Shell.Until($"{server} to be gone", () => !ChildProcess.IsAlive(id)); }
+        // The other threads go on working until the one that takes the signal has had a core.
+        if (signal == Faults.SIGSTOP) { Shell.Until($"{server} to stand still", () => Faults.IsStopped(id.Pid)); }
     }
 
     public IEnumerable<string> Servers()

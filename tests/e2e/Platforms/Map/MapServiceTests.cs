@@ -224,7 +224,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         using MapMachine a = new(_cluster, "a");
         Task<ErrorCode> map = While("mon.0", () =>
         {
-            Task<ErrorCode> begun = Task.Run(() => a.Refusal(image));
+            Task<ErrorCode> begun = Shell.Begin(() => a.Refusal(image));
             // Each waits 2 s for the monitors, so the map has arrived before the last one.
             for (int i = 0; i < 3; i++) { a.Client.Remove(image.Image, force: true); }
             return begun;
