@@ -48,11 +48,12 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         ref readonly Hello peer = ref session.Connection.PeerHello;
         WatchScope scope = new(request, view, peer.Role is PeerRole.Client ? peer.Features
             : AnnouncedFeatures.OfClient);
-        session.Tag = new Watcher(session, id, request.FromRevision, scope, hasScope: request.View == view.Number)
+        // A map that was sent with other rights has gaps, or too much.
+        ulong from = request.View == view.Number ? request.FromRevision : 0;
+        session.Tag = new Watcher(session, id, from, Math.Max(request.FromRevision, known.Epoch), scope)
         {
             Awaited = peer.Role is PeerRole.Osd && !leadership.IsReady ? known : null,
-            // A client that widens its watch waits by itself until a kept map has caught up.
-            HeldRevision = request.View == ulong.MaxValue ? 0 : Math.Max(request.FromRevision, known.Epoch),
+            TakesKeptMaps = request.View == MapKeys.NarrowView,
             Images = request.Narrow ? new WatchedImages(store, session, request) : null,
         };
         PumpSoon(0);

@@ -163,7 +163,7 @@ internal sealed partial class MonClient
             if (!Sabotage.Is(SabotageKind.UnaskedIsRemoved)) { request.Watch.Images.AddRange(Map.ImageIds); }
             if (_skipsPgs) { request.Watch.Prefixes.AddRange(MapKeys.AllButPgs); }
         }
-        else if (Map.IsNarrow) { request.Watch.View = ulong.MaxValue; } // no view has it, so all is sent again
+        else if (Map.IsNarrow) { request.Watch.View = MapKeys.NarrowView; }
         // records of snapshots and rights of clients, which only nodes get
         if (_options.Role is not PeerRole.Client)
         {
@@ -205,8 +205,8 @@ internal sealed partial class MonClient
         _fullEnd ??= _delta.Full ? change : null;
 
         // A whole map may be older than the mirror, and lack open images: after a narrow watch, or from a monitor of
-        // release 0.3.0. The next changes complete it.
-        if (wrong is null && (Map.IsNarrow || !_needFull) && _isNarrow is false && change.Revision < Map.Epoch.Value)
+        // release 0.3.0 or before. The next changes complete it.
+        if (wrong is null && _isNarrow is false && change.Revision < Map.Epoch.Value)
         {
             Reached.Mark("client: an older whole map waits for the next changes");
             return;

@@ -17,17 +17,17 @@ internal sealed class Watcher
     private int _part;
     private ulong _revision;
 
-    /// <summary>The revision with which the watcher came. A monitor that lags sends it no older map, in which its
-    /// images might be missing.</summary>
-    private readonly ulong _leastRevision;
+    /// <summary>Revision of the map that a whole one would replace. An older map, kept or of a monitor that lags, might
+    /// lack open images. The watcher would take them for removed.</summary>
+    private ulong _heldRevision;
 
-    /// <param name="fromRevision">Revision that the watcher has; 0 = none.</param>
-    /// <param name="hasScope">False if it has that revision with other rights, and so with gaps or too much.</param>
-    public Watcher(ControlSession session, ulong id, ulong fromRevision, WatchScope scope, bool hasScope = true)
+    /// <param name="fromRevision">Revision since which the watcher needs the changes; 0 = it needs everything.</param>
+    /// <param name="heldRevision">Revision of the newest map that it has seen, with whichever rights.</param>
+    public Watcher(ControlSession session, ulong id, ulong fromRevision, ulong heldRevision, WatchScope scope)
     {
         _session = session;
         _id = id;
-        (_revision, _leastRevision) = (hasScope ? fromRevision : 0, fromRevision);
+        (_revision, _heldRevision) = (fromRevision, heldRevision);
         _scope = scope;
     }
 
@@ -35,9 +35,9 @@ internal sealed class Watcher
     /// replace the proof of its age before the leader has seen that.</summary>
     public (ulong Epoch, ulong Era)? Awaited { get; set; }
 
-    /// <summary>Revision of the map that a whole one would replace. A kept map of an earlier revision might lack open
-    /// images, which the watcher would take for removed.</summary>
-    public ulong HeldRevision { get; set; }
+    /// <summary>True if the watcher holds an older whole map back until the next changes have completed it. It can
+    /// share a kept map, which saves encoding one for each client that widens its watch.</summary>
+    public bool TakesKeptMaps { get; init; }
 
     /// <summary>Null unless the watch is narrow.</summary>
     public WatchedImages? Images { get; init; }
@@ -48,7 +48,7 @@ internal sealed class Watcher
     {
         if (view.Signature == _scope.View.Signature) { return; }
         Reached.Mark("mon: watch begins anew with other rights");
-        HeldRevision = Math.Max(HeldRevision, _revision);
+        _heldRevision = Math.Max(_heldRevision, _revision);
         (_scope, _change, _revision) = (_scope.With(view), null, 0);
     }
 
@@ -61,7 +61,7 @@ internal sealed class Watcher
     /// <summary>True if the watcher has everything up to that revision, or a newer map.</summary>
     public bool IsCurrent(ulong revision) => _change is null
         && ((_revision != 0 && _revision >= revision && Images is not { IsBehind: true })
-            || (revision < _leastRevision && !Sabotage.Is(SabotageKind.LaggingMonitorSendsMap)));
+            || (revision < _heldRevision && !Sabotage.Is(SabotageKind.LaggingMonitorSendsMap)));
 
     /// <summary>True if the next thing to send is the whole map.</summary>
     public bool NeedsWhole(MapEncoder maps) => _change is null && maps.NeedsWhole(_revision, _scope);
@@ -76,7 +76,7 @@ internal sealed class Watcher
         }
         if (_change is null)
         {
-            ulong least = Sabotage.Is(SabotageKind.LaggingMonitorSendsMap) ? 0 : HeldRevision;
+            ulong least = TakesKeptMaps || Sabotage.Is(SabotageKind.LaggingMonitorSendsMap) ? 0 : _heldRevision;
             (_change, _part) = (Images is null ? maps.ChangeSince(_revision, _scope, least)
                 : Images.ChangeSince(_revision, _scope, maps, nowNanos), 0);
         }

@@ -11,6 +11,10 @@ internal static class MapKeys
     /// <summary>Bit of the number of a view: the view hides no pool and no image.</summary>
     public const ulong ViewOfAllImages = 1UL << 33;
 
+    /// <summary>The view that a client names when it widens a narrow watch. It differs from the one that the client
+    /// gets, so everything is sent again.</summary>
+    public const ulong NarrowView = ulong.MaxValue;
+
     public const string Prefix = "map/";
     public const string Cluster = "map/cluster";
     public const string Eras = "map/eras";

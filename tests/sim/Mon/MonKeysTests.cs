@@ -46,7 +46,9 @@ public sealed class MonKeysTests
     }
 
     internal static (SimSeat, MonClient) NewClient(MonWorld world, string name, ulong may,
-        params AuthGrantName[] grants)
+        params AuthGrantName[] grants) => world.NewClient(name, NewKey(world, name, may, grants));
+
+    internal static IKeyRing NewKey(MonWorld world, string name, ulong may, params AuthGrantName[] grants)
     {
         SigningKey key = SigningKey.Create(new PrngSecrets(world.Sim.Prng.Fork()));
         ControlReply added = world.Ask(new ControlRequest
@@ -60,7 +62,7 @@ public sealed class MonKeysTests
             },
         });
         Assert.Equal(ControlStatus.StatusOk, added.Status);
-        return world.NewClient(name, new ClientRing(key, name, () => world.Client.Map.Cluster!.Authority));
+        return new ClientRing(key, name, () => world.Client.Map.Cluster!.Authority);
     }
 
     private static AuthGrantName Grant(AuthLevel level) => new() { Level = level, Pool = "vol" };

@@ -21,7 +21,8 @@ public sealed class LaggingWatchTests
         void Run()
         {
             WatchScope scope = new(new WatchRequest(), MapView.All, AnnouncedFeatures.OfClient);
-            Watcher watcher = new(session: null!, id: 1, fromRevision: 100, scope, hasScope: changeLater);
+            Watcher watcher = new(session: null!, id: 1, fromRevision: changeLater ? 100UL : 0, heldRevision: 100,
+                scope);
             if (changeLater) { watcher.Show(MapView.Nothing); }
             Assert.True(watcher.IsCurrent(99), "it gets an older map");
             Assert.False(watcher.IsCurrent(100));

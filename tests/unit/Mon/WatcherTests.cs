@@ -184,7 +184,7 @@ public sealed class WatcherTests : IControlService
     void IControlService.OnSessionClosed(ControlSession session) { }
 
     private Watcher NewWatcher(ulong id, WatchRequest request, MapView? view = null) =>
-        new(_session, id, request.FromRevision,
+        new(_session, id, request.FromRevision, heldRevision: request.FromRevision,
             new WatchScope(request, view ?? MapView.All, AnnouncedFeatures.OfClient));
 
     /// <returns>True when the watcher is up to date.</returns>
