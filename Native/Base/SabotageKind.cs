@@ -805,7 +805,7 @@ internal enum SabotageKind
     /// <summary>A scrub takes blocks with equal plain CRCs for equal.</summary>
     ScrubTrustsPlainCrcs,
 
-    /// <summary>A monitor replaces a watcher's map by an older one, lagging or kept, if its view has changed.</summary>
+    /// <summary>A monitor replaces a watcher's map by one that lacks changes: lagging, stale or kept.</summary>
     LaggingMonitorSendsMap,
 
     /// <summary>A promotion rolls back only the first image of a group.</summary>

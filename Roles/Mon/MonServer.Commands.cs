@@ -34,13 +34,14 @@ internal sealed partial class MonServer
             case ControlRequest.CommandOneofCase.Watch when request.Watch.Extends:
                 _watches.Extend(session, id, request.Watch);
                 return;
-            case ControlRequest.CommandOneofCase.Watch when IsLeader && !IsStoreOld && _oldStore.HearsOfOther(
-                Math.Max(request.KnownEpoch, request.Watch.FromRevision), request.KnownEra, caller):
-                session.Reply(id,
-                    ControlCodec.Reply(ControlStatus.StatusAgain, "another map has been seen than this monitor has"));
-                return;
             case ControlRequest.CommandOneofCase.Watch:
-                _watches.Start(session, id, request.Watch, (request.KnownEpoch, request.KnownEra));
+                ulong known = Math.Max(request.KnownEpoch, request.Watch.FromRevision); // 0.1.0 names only the latter
+                if (IsLeader && !IsStoreOld && _oldStore.HearsOfOther(known, request.KnownEra, caller))
+                {
+                    session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain,
+                        "another map has been seen than this monitor has"));
+                }
+                else { _watches.Start(session, id, request.Watch, (known, request.KnownEra)); }
                 return;
             case ControlRequest.CommandOneofCase.MonJoin:
                 OnMonJoin(session, id, request.MonJoin);

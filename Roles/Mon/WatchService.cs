@@ -50,9 +50,9 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
             : AnnouncedFeatures.OfClient);
         // A map that was sent with other rights has gaps, or too much.
         ulong from = request.View == view.Number ? request.FromRevision : 0;
-        session.Tag = new Watcher(session, id, from, Math.Max(request.FromRevision, known.Epoch), scope)
+        session.Tag = new Watcher(session, id, from, known.Epoch, scope)
         {
-            Awaited = peer.Role is PeerRole.Osd && !leadership.IsReady ? known : null,
+            Awaited = leadership.IsReady || Sabotage.Is(SabotageKind.LaggingMonitorSendsMap) ? null : known,
             TakesKeptMaps = request.View == MapKeys.NarrowView,
             Images = request.Narrow ? new WatchedImages(store, session, request) : null,
         };

@@ -17,8 +17,8 @@ internal sealed class Watcher
     private int _part;
     private ulong _revision;
 
-    /// <summary>Revision of the map that a whole one would replace. An older map, kept or of a monitor that lags, might
-    /// lack open images. The watcher would take them for removed.</summary>
+    /// <summary>Revision of the map that a whole one would replace. A kept map of an earlier revision might lack open
+    /// images, which the watcher would take for removed.</summary>
     private ulong _heldRevision;
 
     /// <param name="fromRevision">Revision since which the watcher needs the changes; 0 = it needs everything.</param>
@@ -31,8 +31,8 @@ internal sealed class Watcher
         _scope = scope;
     }
 
-    /// <summary>An OSD's map, which a follower's store must have before it sends its own. The map of an old store would
-    /// replace the proof of its age before the leader has seen that.</summary>
+    /// <summary>The watcher's map, which a follower's store must have made before it sends its own. That of a store
+    /// that lags or is stale lacks images. At an OSD it would also replace the proof that the store is stale.</summary>
     public (ulong Epoch, ulong Era)? Awaited { get; set; }
 
     /// <summary>True if the watcher holds an older whole map back until the next changes have completed it. It can
@@ -59,9 +59,8 @@ internal sealed class Watcher
     public long SentNanos { get; private set; }
 
     /// <summary>True if the watcher has everything up to that revision, or a newer map.</summary>
-    public bool IsCurrent(ulong revision) => _change is null
-        && ((_revision != 0 && _revision >= revision && Images is not { IsBehind: true })
-            || (revision < _heldRevision && !Sabotage.Is(SabotageKind.LaggingMonitorSendsMap)));
+    public bool IsCurrent(ulong revision) =>
+        _change is null && _revision != 0 && _revision >= revision && Images is not { IsBehind: true };
 
     /// <summary>True if the next thing to send is the whole map.</summary>
     public bool NeedsWhole(MapEncoder maps) => _change is null && maps.NeedsWhole(_revision, _scope);

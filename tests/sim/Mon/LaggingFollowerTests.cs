@@ -15,7 +15,7 @@ namespace Fastblock.Tests.Sim.Mon;
 /// only a follower that has missed that image is left to connect to.</summary>
 public sealed class LaggingFollowerTests : IMapListener
 {
-    private const string HeldBack = "client: an older whole map waits for the next changes";
+    internal const string HeldBack = "client: an older whole map waits for the next changes";
 
     private int _wholeMaps;
     private bool _hasLostImage;

@@ -15,7 +15,15 @@ public sealed class ReturningViewTests : IMapListener
     private bool _hasGoneBack;
 
     [Fact]
-    [Reaches("client: an older whole map waits for the next changes")]
+    public void A_monitor_sends_no_kept_map_that_is_older_than_that_of_the_client()
+    {
+        Reached.Collect(mark => Assert.NotEqual(LaggingFollowerTests.HeldBack, mark));
+        try { Run(); }
+        finally { Reached.Collect(null); }
+    }
+
+    [Fact]
+    [Reaches(LaggingFollowerTests.HeldBack)]
     public void A_client_holds_back_the_kept_map_of_an_older_monitor()
     {
         Sabotage.Use(SabotageKind.LaggingMonitorSendsMap);
