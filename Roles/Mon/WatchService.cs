@@ -52,7 +52,8 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         ulong from = request.View == view.Number ? request.FromRevision : 0;
         session.Tag = new Watcher(session, id, from, known.Epoch, scope)
         {
-            Awaited = leadership.IsReady || Sabotage.Is(SabotageKind.LaggingMonitorSendsMap) ? null : known,
+            Awaited = Sabotage.Is(SabotageKind.LaggingMonitorSendsMap) || Sabotage.Is(SabotageKind.OldStoreServes)
+                ? null : known,
             TakesKeptMaps = request.View == MapKeys.NarrowView,
             Images = request.Narrow ? new WatchedImages(store, session, request) : null,
         };

@@ -31,8 +31,8 @@ internal sealed class Watcher
         _scope = scope;
     }
 
-    /// <summary>The watcher's map, which a follower's store must have made before it sends its own. That of a store
-    /// that lags or is stale lacks images. At an OSD it would also replace the proof that the store is stale.</summary>
+    /// <summary>The watcher's map, which the store must have made before it sends its own. That of a store that
+    /// lags or is stale lacks images. At an OSD it would also replace the proof that the store is stale.</summary>
     public (ulong Epoch, ulong Era)? Awaited { get; set; }
 
     /// <summary>True if the watcher holds an older whole map back until the next changes have completed it. It can

@@ -20,7 +20,7 @@ internal static class Faults
         public void Restart(params string[] moreArguments) => Cluster.Run(Server, [.. Command, .. moreArguments]);
     }
 
-    /// <summary>True if no thread of a process runs or waits for a core. One that hangs in the kernel stops when it
+    /// <summary>True if no thread of a process runs or can be woken. One that hangs in the kernel stops when it
     /// returns.</summary>
     public static bool IsStopped(int pid) => Array.TrueForAll(Directory.GetDirectories($"/proc/{pid}/task"), thread =>
     {

@@ -1,7 +1,9 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
@@ -13,8 +15,9 @@ namespace Fastblock.Tests.Sim.Mon;
 /// mark the store as stale, no OSD runs, and the store passes the client's epoch with other changes.</summary>
 public sealed class StaleFollowerTests
 {
+    /// <summary>The wait is a fault of docs/operate/known-issues.md.</summary>
     [Fact]
-    public void A_client_keeps_the_image_that_a_stale_store_lacks() => Run();
+    public void A_client_that_knows_lost_changes_keeps_its_image_and_waits_until_it_restarts() => Run();
 
     [Fact]
     public void A_follower_that_sends_its_stale_map_is_noticed() =>
@@ -25,8 +28,9 @@ public sealed class StaleFollowerTests
         using MonWorld world = MonKeysTests.Make(seed: 1);
         _ = world.BootOsd();
         world.NewPool(pgs: 4);
-        (SimSeat seat, MonClient client) =
-            MonKeysTests.NewClient(world, "vm", 0, new AuthGrantName { Level = AuthLevel.Manage, Pool = "vol" });
+        AuthGrantName grant = new() { Level = AuthLevel.Manage, Pool = "vol" };
+        IKeyRing key = MonKeysTests.NewKey(world, "vm", 0, grant);
+        (SimSeat seat, MonClient client) = world.NewClient("vm", key);
         client.Narrow();
         world.RequireConverged();
         world.ClientHost.Kill(); // an administrator would mark the store
@@ -45,6 +49,10 @@ public sealed class StaleFollowerTests
         world.Sim.RunFor(10 * Units.NanosPerSecond);
         Assert.Equal((0, false), (world.Leader!.Server!.Store.Map.ImageCount, world.Leader.Server.IsStoreOld));
         Assert.True(client.Map.ImageCount == 1, "the client has lost its image");
+
+        ControlReply refused = world.Ask(create.Clone(), seconds: 5, (seat, client));
+        Assert.Contains("whether their store is as new as the cluster", refused.Text, StringComparison.Ordinal);
+        Assert.Equal(ControlStatus.StatusOk, world.Ask(create.Clone(), asker: world.NewClient("again", key)).Status);
     }
 
     /// <summary>Restarts all monitors, and returns copies of the media that they start on.</summary>
