@@ -930,4 +930,7 @@ internal enum SabotageKind
 
     /// <summary>A move writes its record without a flush of its copies and tables.</summary>
     MoveRecordedUnflushed,
+
+    /// <summary>A shard without monitors keeps its leaderships, although its peers have a newer map.</summary>
+    OldMapLeads,
 }

@@ -189,7 +189,7 @@ internal sealed class OutlierWatch
         {
             bool isKnown = _shard.Map.TryGetOsd(new OsdId(peer.Link.Id.Value), out OsdInfo? osd);
             peer.Host = isKnown && osd!.Host != own ? osd.Host : "";
-            peer.OnMap(isDown: isKnown && !osd!.Up);
+            peer.OnMap(isDown: isKnown && !osd!.Up, _shard.Map.Epoch.Value);
             if (peer.IsFresh) { _figures.Add(peer.Link.Id.Value, peer.Host, peer.TripNanos); }
         }
         long lagNanos = _figures.TakeMajority() is { } usual && FloorNanos > 0
@@ -220,9 +220,10 @@ internal sealed class OutlierWatch
     private void Decide(long now)
     {
         OsdTrouble trouble = FindTrouble(now);
-        // Such a shard gets no maps. As a leader it would serve no new image, and report no PG.
+        // Such a shard gets no maps. As a leader it would serve no new image or snapshot, and report no PG.
         // While the monitors take this OSD's heartbeats, it is the peers whose maps are old.
-        bool isMissed = MostSay(VitalFlags.ReceiverIsDown) && !_shard.HasMonitors(now);
+        bool isDown = MostSay(VitalFlags.ReceiverIsDown);
+        bool isMissed = !_shard.HasMonitors(now) && (isDown || MostHaveNewerMaps());
         // Such a shard cannot clean its log, so its writes would soon wait. A short rebuild is not worth a hand-over.
         bool isRebuilding = _shard.Objects.Blobs.IsIncomplete && now - _startedAt >= LookNanos;
         // Such a shard takes no overwrites. As a follower it is spare, and they go on without it.
@@ -236,9 +237,13 @@ internal sealed class OutlierWatch
         Host.SetShunned(isMissed || isRebuilding || isOverbooked
             || (trouble is not OsdTrouble.None && !Sabotage.Is(defect)));
         int shard = Host.Options.Shard;
-        if (isMissed && !_isMissed)
+        if (isMissed && !_isMissed && isDown)
         {
             _log.Warn($"shard {shard} leads only where no other OSD can: the monitors count this OSD as down");
+        }
+        else if (isMissed && !_isMissed)
+        {
+            _log.Warn($"shard {shard} leads only where no other OSD can: its map is old, and no monitor answers");
         }
         if (isRebuilding && !_isRebuilding)
         {
@@ -320,6 +325,17 @@ internal sealed class OutlierWatch
         return _figures.TakeMajority() == 1 && (FloorNanos > 0 || opinion is VitalFlags.ReceiverIsDown);
     }
 
+    /// <summary>True if most other hosts have a newer map. The monitors may have stopped before they could mark this
+    /// OSD down. If a few peers were enough, they would get all leaderships.</summary>
+    private bool MostHaveNewerMaps()
+    {
+        foreach (PeerVitals peer in _peers.Values)
+        {
+            if (peer.IsFresh) { _figures.Add(peer.Link.Id.Value, peer.Host, peer.HasNewerMap ? 1 : 0); }
+        }
+        return _figures.TakeMajority() == 1 && !Sabotage.Is(SabotageKind.OldMapLeads);
+    }
+
     private void Ask(PeerVitals peer, long now)
     {
         if (!peer.Link.IsUp) { return; }
@@ -342,6 +358,7 @@ internal sealed class OutlierWatch
         ReadNanos = _device.ReadNanos,
         WriteNanos = _device.WriteNanos,
         Load = _load,
+        Epoch = _shard.Map.Epoch.Value,
     };
 
     private bool TakesVitals(PeerLink link) => TellsPeers && (link.Features & HelloFeatures.HalfFailures) > 0;

@@ -42,6 +42,7 @@ internal sealed class PeerVitals(PeerLink link)
     private int _lossLooks;
     private int _lagScore;
     private int _downLooks;
+    private int _aheadLooks;
 
     public PeerLink Link { get; } = link;
 
@@ -67,6 +68,9 @@ internal sealed class PeerVitals(PeerLink link)
 
     public bool Lags { get; private set; }
 
+    /// <summary>True if the peer has had a newer map than this shard for a while.</summary>
+    public bool HasNewerMap => _aheadLooks == StaleLooks;
+
     /// <summary>True if connections to the peer come up, and then do not carry a large frame.</summary>
     public bool LosesLargePackets => _lossLooks > 0;
 
@@ -84,7 +88,11 @@ internal sealed class PeerVitals(PeerLink link)
         | (_downLooks == StaleLooks ? VitalFlags.ReceiverIsDown : VitalFlags.None);
 
     /// <summary>Notes at each look what the map says. A peer that has just started is down for a moment.</summary>
-    public void OnMap(bool isDown) => _downLooks = isDown && IsFresh ? Math.Min(_downLooks + 1, StaleLooks) : 0;
+    public void OnMap(bool isDown, ulong epoch)
+    {
+        _downLooks = isDown && IsFresh ? Math.Min(_downLooks + 1, StaleLooks) : 0;
+        _aheadLooks = Told.Epoch > epoch && IsFresh ? Math.Min(_aheadLooks + 1, StaleLooks) : 0;
+    }
 
     public void OnPaddedQuestion() => (_connection, _unprovedLooks, _unpaddedLooks) = (Link.DownSince, 0, 0);
 

@@ -8,7 +8,7 @@ namespace Fastblock.Roles.Osd.Outliers;
 /// docs/internals/wire-protocol.md ("Vitals").</summary>
 internal readonly record struct Vitals
 {
-    public const int SizeBytes = 48;
+    public const int SizeBytes = 56;
 
     /// <summary>Size of a padded question: several packets at every MTU in use.</summary>
     public const int PaddedBytes = 16 * (int)Units.KiB;
@@ -36,6 +36,9 @@ internal readonly record struct Vitals
     /// <summary>Bytes per second that the sender reads and writes for clients.</summary>
     public long Load { get; init; }
 
+    /// <summary>Epoch of the sender's map; 0 = it has none, or is an older version.</summary>
+    public ulong Epoch { get; init; }
+
     public bool Has(VitalFlags flag) => (Flags & flag) != 0;
 
     public void Write(Span<byte> body)
@@ -47,6 +50,7 @@ internal readonly record struct Vitals
         writer.U64((ulong)ReadNanos);
         writer.U64((ulong)WriteNanos);
         writer.U64((ulong)Load);
+        writer.U64(Epoch);
     }
 
     /// <summary>Reads the fields that this version knows.</summary>
@@ -68,6 +72,7 @@ internal readonly record struct Vitals
             ReadNanos = (long)Math.Min(read, FigureMax),
             WriteNanos = (long)Math.Min(write, FigureMax),
             Load = (long)Math.Min(load, FigureMax),
+            Epoch = reader.TryU64(out ulong epoch) ? epoch : 0,
         };
         return true;
     }

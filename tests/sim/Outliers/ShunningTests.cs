@@ -54,6 +54,28 @@ public sealed class ShunningTests
         Assert.NotEmpty(LedBy(trio.Victim));
     });
 
+    /// <summary>It would serve no snapshot that the missed map has brought.</summary>
+    [Fact]
+    public void An_OSD_that_has_missed_the_last_map_of_a_stopped_monitor_leads_nothing_until_it_has_it() =>
+        Run(HandsOverForItsOldMap);
+
+    [Fact]
+    public void An_OSD_that_leads_with_an_old_map_would_be_noticed() => Assert.Contains("leads with an old map",
+        Assert.ThrowsAny<Exception>(() => Run(HandsOverForItsOldMap, SabotageKind.OldMapLeads)).Message,
+        StringComparison.Ordinal);
+
+    /// <summary>With two that miss it, this shows a fault of docs/operate/known-issues.md.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void No_leader_changes_without_monitors_unless_most_peers_have_a_newer_map(int missing) => Run(trio =>
+    {
+        int[] led = [.. trio.Osds.Select(osd => LedBy(osd).Count())];
+        StopMonitorAfterAChange(trio, missing);
+        trio.Sim.RunFor(15 * Second);
+        Assert.Equal(led, trio.Osds.Select(osd => LedBy(osd).Count()));
+    });
+
     [Fact]
     public void An_OSD_that_rebuilds_its_map_of_free_pages_leads_nothing_until_that_is_done() => Run(trio =>
     {
@@ -210,6 +232,32 @@ public sealed class ShunningTests
         Assert.Equal(frames, follower.RaftFramesSent);
         Assert.True(link.TakesOverwrites);
     });
+
+    private static void HandsOverForItsOldMap(Trio trio)
+    {
+        trio.StartClients();
+        StopMonitorAfterAChange(trio, missing: 1);
+        trio.Sim.RunFor(4 * Second);
+        Assert.False(LedBy(trio.Victim).Any(), "it leads with an old map");
+        trio.Sim.Network.HealAll();
+        trio.Mons[0].Start();
+        trio.Sim.RunFor(60 * Second);
+        Assert.NotEmpty(LedBy(trio.Victim));
+    }
+
+    /// <param name="missing">Number of OSDs that do not get the change.</param>
+    private static void StopMonitorAfterAChange(Trio trio, int missing)
+    {
+        AdminNode admin = new(trio, "operator");
+        admin.Start();
+        foreach (OsdNode osd in trio.Osds.Take(missing)) { trio.Sim.Network.CutBoth(osd.Host, trio.Mons[0].Host); }
+        ulong epoch = ShardOf(trio.Victim).Map.Epoch.Value;
+        _ = admin.Command("a quota",
+            new ControlRequest { PoolQuota = new() { Name = ClusterScenario.PoolName, MaxUsedBytes = 1L << 40 } });
+        trio.Sim.RunFor(100 * Milli);
+        trio.Mons[0].Host.Kill();
+        Assert.Equal(missing, trio.Osds.Count(osd => ShardOf(osd).Map.Epoch.Value <= epoch));
+    }
 
     private static OsdShard ShardOf(OsdNode osd) => osd.Server!.Shards[0];
 

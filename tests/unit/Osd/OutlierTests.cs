@@ -72,14 +72,17 @@ public sealed class OutlierTests
             ReadNanos = 4,
             WriteNanos = 5,
             Load = 6,
+            Epoch = 7,
         };
         byte[] body = new byte[Vitals.PaddedBytes];
         vitals.Write(body);
-        Assert.Equal("110000000000000002000000000000000300000000000000040000000000000005000000000000000600000000000000",
-            Convert.ToHexString(body, 0, Vitals.SizeBytes));
+        Assert.Equal("110000000000000002000000000000000300000000000000040000000000000005000000000000000600000000000000"
+            + "0700000000000000", Convert.ToHexString(body, 0, Vitals.SizeBytes));
         Assert.True(Vitals.TryRead(body, out Vitals read));
         Assert.Equal(vitals, read);
-        Assert.False(Vitals.TryRead(body.AsSpan(0, Vitals.SizeBytes - 1), out _));
+        Assert.True(Vitals.TryRead(body.AsSpan(0, 48), out read)); // of an older version
+        Assert.Equal(vitals with { Epoch = 0 }, read);
+        Assert.False(Vitals.TryRead(body.AsSpan(0, 47), out _));
         Array.Fill(body, (byte)0xFF);
         Assert.True(Vitals.TryRead(body, out read));
         Assert.Equal((1L << 48, 1L << 48, 1L << 48), (read.ReadNanos, read.WriteNanos, read.Load));
