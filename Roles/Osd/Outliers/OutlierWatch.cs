@@ -47,6 +47,7 @@ internal sealed class OutlierWatch
     private string _finding = "";
     private bool _isEnding;
     private bool _isMissed;
+    private Epoch? _oldEpoch; // of this shard's map, once the peers have shown newer ones
     private bool _isRebuilding;
     private bool _isOverbooked;
     private int _overbookedLooks;
@@ -223,7 +224,10 @@ internal sealed class OutlierWatch
         // Such a shard gets no maps. As a leader it would serve no new image or snapshot, and report no PG.
         // While the monitors take this OSD's heartbeats, it is the peers whose maps are old.
         bool isDown = MostSay(VitalFlags.ReceiverIsDown);
-        bool isMissed = !_shard.HasMonitors(now) && (isDown || MostHaveNewerMaps());
+        bool hasMonitors = _shard.HasMonitors(now);
+        // The map stays old when the peers that showed it stop, or start again without one.
+        if (hasMonitors) { _oldEpoch = null; } else if (MostHaveNewerMaps()) { _oldEpoch = _shard.Map.Epoch; }
+        bool isMissed = !hasMonitors && (isDown || _oldEpoch == _shard.Map.Epoch);
         // Such a shard cannot clean its log, so its writes would soon wait. A short rebuild is not worth a hand-over.
         bool isRebuilding = _shard.Objects.Blobs.IsIncomplete && now - _startedAt >= LookNanos;
         // Such a shard takes no overwrites. As a follower it is spare, and they go on without it.

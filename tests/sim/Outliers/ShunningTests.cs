@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
@@ -64,16 +65,29 @@ public sealed class ShunningTests
         Assert.ThrowsAny<Exception>(() => Run(HandsOverForItsOldMap, SabotageKind.OldMapLeads)).Message,
         StringComparison.Ordinal);
 
+    [Fact]
+    public void An_OSD_with_an_old_map_leads_nothing_after_a_peer_has_stopped() => Run(trio =>
+    {
+        ulong snapshot = StopMonitorAfterASnapshot(trio, missing: 1);
+        trio.Sim.RunFor(4 * Second);
+        trio.Osds[2].Host.Kill();
+        trio.Sim.RunFor(30 * Second);
+        Assert.Empty(LedBy(trio.Victim));
+        Assert.Equal((int)trio.Draw.PgCount, LedBy(trio.Osds[1]).Count());
+        Assert.Equal(DataStatus.Ok, AskToRead(trio, trio.Osds[1], snapshot));
+    });
+
     /// <summary>With two that miss it, this shows a fault of docs/operate/known-issues.md.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
     public void No_leader_changes_without_monitors_unless_most_peers_have_a_newer_map(int missing) => Run(trio =>
     {
-        int[] led = [.. trio.Osds.Select(osd => LedBy(osd).Count())];
-        StopMonitorAfterAChange(trio, missing);
+        ulong[] before = Terms(trio);
+        ulong snapshot = StopMonitorAfterASnapshot(trio, missing);
         trio.Sim.RunFor(15 * Second);
-        Assert.Equal(led, trio.Osds.Select(osd => LedBy(osd).Count()));
+        Assert.Equal(before, Terms(trio));
+        Assert.Equal(missing == 0 ? DataStatus.Ok : DataStatus.Again, AskToRead(trio, trio.Victim, snapshot));
     });
 
     [Fact]
@@ -157,11 +171,9 @@ public sealed class ShunningTests
         trio.StartClients();
         Assert.True(trio.Sim.RunUntil(() => !LedBy(trio.Victim).Any(), 20 * Second));
         trio.Sim.RunFor(Second);
-        ulong[] before = Terms();
+        ulong[] before = Terms(trio);
         trio.Sim.RunFor(25 * Second);
-        Assert.Equal(before, Terms());
-
-        ulong[] Terms() => [.. ShardOf(trio.Osds[2]).Pgs.Select(pg => pg.Group!.Term.Value)];
+        Assert.Equal(before, Terms(trio));
     }, isSecondOld: true);
 
     /// <summary>Each peer loses the victim in turn. The victim always has a majority, so no election helps.</summary>
@@ -236,7 +248,7 @@ public sealed class ShunningTests
     private static void HandsOverForItsOldMap(Trio trio)
     {
         trio.StartClients();
-        StopMonitorAfterAChange(trio, missing: 1);
+        _ = StopMonitorAfterASnapshot(trio, missing: 1);
         trio.Sim.RunFor(4 * Second);
         Assert.False(LedBy(trio.Victim).Any(), "it leads with an old map");
         trio.Sim.Network.HealAll();
@@ -245,19 +257,39 @@ public sealed class ShunningTests
         Assert.NotEmpty(LedBy(trio.Victim));
     }
 
-    /// <param name="missing">Number of OSDs that do not get the change.</param>
-    private static void StopMonitorAfterAChange(Trio trio, int missing)
+    /// <param name="missing">Number of OSDs that do not get the map with the snapshot.</param>
+    /// <returns>The id of the snapshot.</returns>
+    private static ulong StopMonitorAfterASnapshot(Trio trio, int missing)
     {
         AdminNode admin = new(trio, "operator");
         admin.Start();
         foreach (OsdNode osd in trio.Osds.Take(missing)) { trio.Sim.Network.CutBoth(osd.Host, trio.Mons[0].Host); }
         ulong epoch = ShardOf(trio.Victim).Map.Epoch.Value;
-        _ = admin.Command("a quota",
-            new ControlRequest { PoolQuota = new() { Name = ClusterScenario.PoolName, MaxUsedBytes = 1L << 40 } });
+        SnapshotName name = new() { Image = ImageOf(trio).Value, Name = "last" };
+        ControlReply reply = admin.Command("a snapshot", new() { SnapshotCreate = new() { Snapshots = { name } } });
         trio.Sim.RunFor(100 * Milli);
         trio.Mons[0].Host.Kill();
         Assert.Equal(missing, trio.Osds.Count(osd => ShardOf(osd).Map.Epoch.Value <= epoch));
+        return reply.SnapshotListResult.Id;
     }
+
+    /// <summary>Returns a leader's last answer to a reader with the newest map, who tries for a second.</summary>
+    private static DataStatus AskToRead(Trio trio, OsdNode leader, ulong snapshot)
+    {
+        Epoch newest = new(trio.Osds.Where(osd => osd.IsStarted).Max(osd => ShardOf(osd).Map.Epoch.Value));
+        DataStatus status = DataStatus.Again;
+        for (int i = 0; i < 10 && status is DataStatus.Again; i++)
+        {
+            leader.Host.Process!.Seats[0].Do(
+                () => status = LedBy(leader).First().Stamps.Admit(ImageOf(trio), snapshot, newest));
+            trio.Sim.RunFor(100 * Milli);
+        }
+        return status;
+    }
+
+    private static ImageId ImageOf(Trio trio) => ShardOf(trio.Victim).Map.Images.Single().Id;
+
+    private static ulong[] Terms(Trio trio) => [.. ShardOf(trio.Osds[2]).Pgs.Select(pg => pg.Group!.Term.Value)];
 
     private static OsdShard ShardOf(OsdNode osd) => osd.Server!.Shards[0];
 
