@@ -224,7 +224,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
 
     private static string DigestOf(VstartCluster cluster, string image)
     {
-        string file = Path.Combine(cluster.Root, Path.GetRandomFileName());
+        // An export refuses endings such as .lzo, which a random name can have.
+        string file = Path.Combine(cluster.Root, Path.GetRandomFileName() + ".raw");
         _ = cluster.Cli("image", "export", image, file).Ok();
         return Shell.Run("sha256sum", file).Ok().Output.Split(' ')[0];
     }
