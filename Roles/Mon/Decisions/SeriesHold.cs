@@ -82,14 +82,16 @@ internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlR
     public void Add(MonChanges changes, ulong id, long wallMillis)
     {
         SeriesRecord series = Series!.Clone();
-        if (!IsAsked && series.Waiting.FirstOrDefault(held => !held.Asked) is { } old)
+        HeldSnapshots? old = IsAsked ? null : series.Waiting.FirstOrDefault(held => !held.Asked);
+        if (old is not null) { _ = series.Waiting.Remove(old); }
+        // What the series has let go is removed here at the latest, so the number stays bounded if the upkeep is late.
+        // Former members are left to the upkeep: their own rounds may write their records in this transaction.
+        foreach (ulong image in _images)
         {
-            _ = series.Waiting.Remove(old);
-            // Former members are left to the upkeep: their own rounds may write their records in this transaction.
-            foreach (ulong image in _images)
-            {
-                new SeriesWriter(facts, changes).Release(image, one => one.Id == old.Id && one.HeldBy == series.Id);
-            }
+            // After 'mon recover' a standby's record may not name its true base.
+            bool isStandby = targets.FindImage(image) is { IsStandby: true };
+            new SeriesWriter(facts, changes).Release(image, one => one.HeldBy == series.Id
+                && (isStandby ? one.Id == old?.Id : !SeriesWriter.Names(series, one)));
         }
         HeldSnapshots held = new() { Id = id, Images = { _images }, Asked = IsAsked };
         if (!IsAsked) { (held.Turn, held.Sequence) = (_request.Turn, command.ClientSequence); }

@@ -124,6 +124,7 @@ internal static class FixedSeeds
         // a lost request keeps a small table of requests full; a client comes to a monitor that lags;
         // a flatten brings an earlier view back, whose map is still kept
         ["clones"] = [137, 260, 701240],
+        ["backups"] = [701395], // a group loses a member, and takes two snapshots before the upkeep's next step
         ["writers"] = [701322], // a leader misses the map with a snapshot, and then the monitor stops
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants

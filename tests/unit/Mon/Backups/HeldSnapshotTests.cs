@@ -118,6 +118,23 @@ public sealed class HeldSnapshotTests : SeriesFixture
     }
 
     [Fact]
+    public void A_new_snapshot_removes_those_that_the_upkeep_has_not_come_to()
+    {
+        Ok(Plan(0, NewGroup(A, B)));
+        ulong first = Back(Next());
+        Tend(Hour);
+        JobOrder failed = Next();
+        _ = (Take(SnapshotOf(failed)), Take(Asked()));
+        Fail(failed);
+        Ok(ChangeGroup(GroupChange.Remove, A));
+        Ok(Trash(TrashChange.Move));
+        Pass(Minute);
+        JobOrder job = Next();
+        Assert.Equal((0, 3), (job.Series.Waiting.Count, Of(B).Live.Length));
+        Assert.Equal([first, Take(SnapshotOf(job)), Take(Asked())], Of(B).Live);
+    }
+
+    [Fact]
     public void In_a_full_pool_a_plan_takes_a_snapshot_only_to_replace_its_base()
     {
         _ = Protect();
