@@ -84,11 +84,11 @@ internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlR
         SeriesRecord series = Series!.Clone();
         HeldSnapshots? old = IsAsked ? null : series.Waiting.FirstOrDefault(held => !held.Asked);
         if (old is not null) { _ = series.Waiting.Remove(old); }
-        // What the series has let go is removed here at the latest, so the number stays bounded if the upkeep is late.
+        // What the series has let go is removed here at the latest, so it cannot pile up before the upkeep comes.
         // Former members are left to the upkeep: their own rounds may write their records in this transaction.
         foreach (ulong image in _images)
         {
-            // After 'mon recover' a standby's record may not name its true base.
+            // After 'mon recover' a standby's record may not name its true base. Its next base frees the others.
             bool isStandby = targets.FindImage(image) is { IsStandby: true };
             new SeriesWriter(facts, changes).Release(image, one => one.HeldBy == series.Id
                 && (isStandby ? one.Id == old?.Id : !SeriesWriter.Names(series, one)));

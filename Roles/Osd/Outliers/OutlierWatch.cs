@@ -47,7 +47,7 @@ internal sealed class OutlierWatch
     private string _finding = "";
     private bool _isEnding;
     private bool _isMissed;
-    private Epoch? _oldEpoch; // of this shard's map, once the peers have shown newer ones
+    private bool _isMapOld;
     private bool _isRebuilding;
     private bool _isOverbooked;
     private int _overbookedLooks;
@@ -225,9 +225,9 @@ internal sealed class OutlierWatch
         // While the monitors take this OSD's heartbeats, it is the peers whose maps are old.
         bool isDown = MostSay(VitalFlags.ReceiverIsDown);
         bool hasMonitors = _shard.HasMonitors(now);
-        // The map stays old when the peers that showed it stop, or start again without one.
-        if (hasMonitors) { _oldEpoch = null; } else if (MostHaveNewerMaps()) { _oldEpoch = _shard.Map.Epoch; }
-        bool isMissed = !hasMonitors && (isDown || _oldEpoch == _shard.Map.Epoch);
+        // The verdict outlasts the peers that gave it, while one is left. Others may have no map at all.
+        _isMapOld = !hasMonitors && (MostHaveNewerMaps() || (_isMapOld && AnyHasNewerMap()));
+        bool isMissed = _isMapOld || (!hasMonitors && isDown);
         // Such a shard cannot clean its log, so its writes would soon wait. A short rebuild is not worth a hand-over.
         bool isRebuilding = _shard.Objects.Blobs.IsIncomplete && now - _startedAt >= LookNanos;
         // Such a shard takes no overwrites. As a follower it is spare, and they go on without it.
@@ -338,6 +338,15 @@ internal sealed class OutlierWatch
             if (peer.IsFresh) { _figures.Add(peer.Link.Id.Value, peer.Host, peer.HasNewerMap ? 1 : 0); }
         }
         return _figures.TakeMajority() == 1 && !Sabotage.Is(SabotageKind.OldMapLeads);
+    }
+
+    private bool AnyHasNewerMap()
+    {
+        foreach (PeerVitals peer in _peers.Values)
+        {
+            if (peer.HasSay && peer.Told.Epoch > _shard.Map.Epoch.Value) { return true; }
+        }
+        return false;
     }
 
     private void Ask(PeerVitals peer, long now)

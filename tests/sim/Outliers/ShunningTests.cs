@@ -77,6 +77,22 @@ public sealed class ShunningTests
         Assert.Equal(DataStatus.Ok, AskToRead(trio, trio.Osds[1], snapshot));
     });
 
+    /// <summary>An OSD that starts without monitors has no map at all.</summary>
+    [Fact]
+    public void An_OSD_with_an_old_map_leads_again_when_no_peer_has_a_newer_one() => Run(trio =>
+    {
+        _ = StopMonitorAfterASnapshot(trio, missing: 1);
+        trio.Sim.RunFor(4 * Second);
+        foreach (OsdNode osd in trio.Osds.Skip(1))
+        {
+            Assert.True(ShardOf(trio.Victim).Host.IsShunned);
+            osd.Host.Kill();
+            osd.Start();
+            trio.Sim.RunFor(5 * Second);
+        }
+        Assert.False(ShardOf(trio.Victim).Host.IsShunned);
+    });
+
     /// <summary>With two that miss it, this shows a fault of docs/operate/known-issues.md.</summary>
     [Theory]
     [InlineData(0)]
