@@ -933,4 +933,16 @@ internal enum SabotageKind
 
     /// <summary>A shard without monitors keeps its leaderships, although its peers have a newer map.</summary>
     OldMapLeads,
+
+    /// <summary>A state transfer replaces the last sound history of an object.</summary>
+    LastHistoryReplaced,
+
+    /// <summary>A replica that is backfilled supplies a lost snapshot whose stamp it has never applied.</summary>
+    MissedSnapshotRescued,
+
+    /// <summary>It supplies one from an object that the transfer has removed.</summary>
+    RemovedObjectRescued,
+
+    /// <summary>It keeps only its own rows, although it has missed changes that the lost rows had.</summary>
+    MissedChangesNotKept,
 }

@@ -136,6 +136,10 @@ internal sealed partial class PgReplica : ILogListener
     /// <summary>Follower: true while a state transfer is running on some connection.</summary>
     public bool IsTakingOver { get; set; }
 
+    /// <summary>Follower in a state transfer: true if its state was complete before the first attempt. A
+    /// restart forgets that.</summary>
+    public bool WasWhole { get; set; }
+
     /// <summary>Follower: the sessions received so far, at the state transfer's index.</summary>
     public PgSessions Received { get; } = new();
 
@@ -162,6 +166,7 @@ internal sealed partial class PgReplica : ILogListener
         status = Group!.InstallBase(from);
         if (status != Errno.None) { return status; } // the caller tries again
         Received.Clear();
+        WasWhole = false;
         (_releaseWanted, _storeReleases, _storeApplied) = (0, 0, 0); // these belong to the previous log
         return Errno.None;
     }

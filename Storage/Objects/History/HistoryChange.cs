@@ -11,6 +11,10 @@ namespace Fastblock.Storage.Objects.History;
 /// leaves the old history or the new one.</summary>
 internal sealed class HistoryChange
 {
+    /// <summary>Version of an object that has only got its history. Without one it would get no record. No entry that
+    /// changes an object has this index.</summary>
+    public const ulong VersionWithoutBlocks = 1;
+
     private readonly ObjectStore _store;
     private readonly uint _number;
     private readonly HistoryTables _tables;
@@ -63,8 +67,7 @@ internal sealed class HistoryChange
         Histories histories = _store.History;
         Onode* onode = _store.Onodes[_number];
         ObjectHistory* history = histories.Open(onode);
-        // Without a version the object would get no record. No entry that changes an object has this index.
-        if (_isWritten && onode->HomeVersion == 0) { _store.Touch(_number, onode->HomeVersion = 1); }
+        if (_isWritten && onode->HomeVersion == 0) { _store.Touch(_number, onode->HomeVersion = VersionWithoutBlocks); }
         if (_isWritten) { history->Stored = _tables.Successor(Before, Arrived - Freed.Count); }
         if (_isWritten || lostUpTo != LostUpTo) { histories.NoteChange(_number); }
         histories.SetLost(onode, lostUpTo);

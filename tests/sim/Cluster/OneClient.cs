@@ -92,8 +92,7 @@ internal sealed class OneClient
         data.Release();
     }
 
-    /// <summary>Writes whole blocks from the start of the object.</summary>
-    public void WriteBlocks(OsdShard shard, ulong sequence, int blocks)
+    public void WriteBlocks(OsdShard shard, ulong sequence, int blocks, int firstBlock = 0)
     {
         PooledBuffer data = shard.Reactor.Buffers.TryRent(blocks * Units.BlockBytes)!;
         data.Span(0, blocks * Units.BlockBytes).Fill(unchecked((byte)sequence));
@@ -103,6 +102,7 @@ internal sealed class OneClient
         {
             Tag = 1 + sequence,
             Op = DataOp.Write,
+            OffsetBytes = (uint)(firstBlock * Units.BlockBytes),
             LengthBytes = (uint)(blocks * Units.BlockBytes),
             Sequence = sequence,
             BlockCrcs = crcs,

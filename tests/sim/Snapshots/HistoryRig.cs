@@ -22,8 +22,7 @@ namespace Fastblock.Tests.Sim.Snapshots;
 internal sealed class HistoryRig : IDisposable
 {
     public const int Unreadable = -1;
-
-    private const int Blocks = 16;
+    public const int Blocks = 16;
 
     private static readonly ObjectId Target = new(OneClient.Image.Id, 1);
     private static readonly ObjectKey Key = new(OneShard.Pg, Target);
@@ -41,8 +40,8 @@ internal sealed class HistoryRig : IDisposable
 
     public void Dispose() => Pg.Dispose();
 
-    public void Write(int blocks = Blocks) => Assert.Equal(DataStatus.Ok,
-        Pg.Ask(++_writes + 1, shard => Pg.Client.WriteBlocks(shard, _writes, blocks)));
+    public void Write(int blocks = Blocks, int firstBlock = 0) => Assert.Equal(DataStatus.Ok,
+        Pg.Ask(++_writes + 1, shard => Pg.Client.WriteBlocks(shard, _writes, blocks, firstBlock)));
 
     /// <summary>Leaves the object nothing but its history.</summary>
     public void Discard()
@@ -139,6 +138,15 @@ internal sealed class HistoryRig : IDisposable
         shard.Objects.EndBusy(number);
     });
 
+    /// <summary>Has a replica drop the stored rows, as it does when it has lost their root.</summary>
+    public void GiveUp(OsdNode osd)
+    {
+        Pg.Do(osd, shard => Assert.True(shard.Objects.History.TryGiveUp(Key, shard.Objects.History.Of(Key).Edition)));
+        Pg.World.RunFor(10 * Units.NanosPerSecond);
+    }
+
+    public void RemoveObject(OsdNode osd) => Pg.Do(osd, shard => shard.Objects.RemoveObject(OneShard.Pg, Target));
+
     /// <summary>Reads as a client does.</summary>
     public int Ask(OsdNode osd, ulong snapshot)
     {
@@ -149,16 +157,24 @@ internal sealed class HistoryRig : IDisposable
     }
 
     /// <summary>Reads from one store, without the help of others.</summary>
-    public int Stored(OsdNode osd, ulong snapshot) => Run<int>(osd, async shard =>
+    public int Stored(OsdNode osd, ulong snapshot, int firstBlock = 0) => Run<int>(osd, async shard =>
     {
         PooledBuffer buffer = await shard.Objects.RentAsync(Blocks);
         AwaitedRead read = new(shard.Objects);
-        Errno status = await read.RunAsync(OneShard.Pg, Target, 0, Blocks, buffer, snapshot: snapshot);
+        Errno status = await read.RunAsync(OneShard.Pg, Target, firstBlock, Blocks, buffer, snapshot: snapshot);
         byte[] data = buffer.Span(0, Blocks * Units.BlockBytes).ToArray();
         buffer.Release();
         Assert.True(status != Errno.None || data.Distinct().Count() == 1, "wrong contents");
         return status == Errno.None ? data[0] : Unreadable;
     });
+
+    public BlockSet ChangesSince(OsdNode osd, ulong snapshot)
+    {
+        (Errno status, BlockSet blocks) =
+            Run(osd, shard => shard.Objects.History.Reader.MapChangesAsync(Key, snapshot, until: 0));
+        Assert.Equal(Errno.None, status);
+        return blocks;
+    }
 
     public void AwaitRepairs() =>
         Pg.Until("the repairs end", () => Pg.Osds.All(osd => OnePg.ShardOf(osd).Repairs.Known == 0));

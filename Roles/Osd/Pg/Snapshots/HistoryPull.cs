@@ -22,6 +22,10 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
     private readonly HistoryList _own = new(shard.Objects, pg.Id, obj);
     private long _leavesBytes;
 
+    /// <summary>Set in a transfer for which no other replica can have more than the source. Otherwise a repair
+    /// follows: rescued rows may differ from those of a sound replica.</summary>
+    private HistoryRescue? _rescue;
+
     /// <summary>Id of the newest snapshot that a repair has found damaged here; 0 = none.</summary>
     public ulong NewestDamaged { get; private set; }
 
@@ -41,7 +45,10 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
             return await new HistoryPull(shard, pg, obj).TransferAsync(install, term, isUrgent);
         }
         HistoryPeers peers = new(shard, pg, obj);
-        if (status == Errno.None) { _ = await ChooseAsync(peers, head => head.LeaderTerm == term.Value, null); }
+        if (status == Errno.None && await ChooseAsync(peers, head => head.LeaderTerm == term.Value, null))
+        {
+            _rescue = new HistoryRescue(shard, pg, obj);
+        }
         if (peers.Source is null) { return Errno.Again; }
         _leavesBytes = install.LeavesBytes;
         (status, Errno missing) = await CopyAsync(peers, default, install.Number, isUrgent);
@@ -129,6 +136,12 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         ulong lostUpTo = live.OwnerOf(source.Head.LostUpTo);
         HistoryList.Normalise(source.Rows, live, lostUpTo);
         (List<HistoryRow> own, HistoryRow[] listed, _) = await VerifyAsync(live, suspects);
+        if (live.OwnerOf(_own.LostUpTo) < lostUpTo && _rescue?.Has(lostUpTo) is true
+            && !Sabotage.Is(SabotageKind.LastHistoryReplaced))
+        {
+            source.Rows.InsertRange(0, await _rescue.ListAsync(lostUpTo, own, source));
+            lostUpTo = live.OwnerOf(_own.LostUpTo);
+        }
         using HistoryInstall install = new(shard.Objects, _own) { LeavesBytes = _leavesBytes };
         KeptBlockCopy copy = new(shard, pg, obj, peers, source.Rows, own)
         {

@@ -25,7 +25,7 @@ internal sealed class KeptBlockCopy(
 
     // A row that still needs a page says where its contents come from.
     private const uint FromPeer = HistoryRow.Home;
-    private const uint FromHere = HistoryRow.Beneath;
+    public const uint FromHere = HistoryRow.Beneath;
 
     private static readonly Comparer<HistoryRow> Order = Comparer<HistoryRow>.Create(
         static (a, b) => a.Stamp != b.Stamp ? a.Stamp.CompareTo(b.Stamp) : a.Block - b.Block);

@@ -171,13 +171,16 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
 
     private async ReactorTask<Errno> BeginAsync(PgReplica pg)
     {
+        bool isFirst = !pg.Group!.IsRecovering;
         MarkWaiter marked = new();
-        Errno begun = pg.Group!.BeginRecovery(marked);
+        Errno begun = pg.Group.BeginRecovery(marked);
         if (begun != Errno.None)
         {
             Refuse(pg, begun);
             return begun;
         }
+        // Lost ranges are dropped below, and their holes would then read as zeros.
+        if (isFirst) { pg.WasWhole = shard.Objects.LostRanges.Of(pg.Id).Count == 0; }
         bool durable = await marked.Done;
         if (_isClosed || !durable) { return Errno.Canceled; }
         // An object with a reservation would keep all its room when it is removed to make way for its new contents.
