@@ -940,9 +940,9 @@ internal enum SabotageKind
     /// <summary>A replica that is backfilled supplies a lost snapshot whose stamp it has never applied.</summary>
     MissedSnapshotRescued,
 
-    /// <summary>It supplies one from an object that the transfer has removed.</summary>
+    /// <summary>A replica that is backfilled supplies a snapshot of an object that the transfer has removed.</summary>
     RemovedObjectRescued,
 
-    /// <summary>It keeps only its own rows, although it has missed changes that the lost rows had.</summary>
+    /// <summary>A replica that saves a history keeps only its own rows, although it has missed changes.</summary>
     MissedChangesNotKept,
 }

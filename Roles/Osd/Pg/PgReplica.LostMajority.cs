@@ -34,7 +34,7 @@ internal sealed partial class PgReplica
         LogIndex behind = _isSalvaged ? new LogIndex(_sessions.Applied) : default;
         status = _shard.Host.Refound(old, info.Incarnation, new RefoundWaiter(this), out RaftGroup? group, behind);
         if (status != Errno.None) { return status; }
-        _isSalvaged = _hasCountedSkipped = false;
+        _isSalvaged = _hasCountedSkipped = WasWhole = false;
         IsDurable = false;
         (Aside, MayGo) = (default, false);
         Group = group;

@@ -27,8 +27,7 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
         DataStatus status = FindSnapshot(id, snapshot, asked);
         if (status != DataStatus.Ok) { return status; }
         if (pg.Group is not { IsRecovering: false, IsCorrupted: false } group) { return DataStatus.NotLeader; }
-        // After a start, a session may be ahead of the objects.
-        if ((pg.Sessions.Find(id) is { } session && session.Stamp >= snapshot && session.AsOf <= group.Applied.Value)
+        if (pg.Sessions.Find(id)?.HasApplied(snapshot, group.Applied.Value) is true
             || Sabotage.Is(SabotageKind.SnapshotReadWithoutStamp))
         {
             return DataStatus.Ok;

@@ -70,6 +70,10 @@ internal sealed class ImageSession(ImageId image)
     /// <summary>True if changed since last stored; maintained by <see cref="PgSessions"/>.</summary>
     public bool IsDirty { get; set; }
 
+    /// <summary>True if the objects have every change with a lower stamp.</summary>
+    /// <param name="appliedIndex">Of the PG. After a start, the session may be ahead of it.</param>
+    public bool HasApplied(ulong stamp, ulong appliedIndex) => Stamp >= stamp && AsOf <= appliedIndex;
+
     /// <summary>Judges a write-like request and changes nothing. The leader asks before it proposes,
     /// every replica when it applies.</summary>
     /// <param name="lowestUnfinished">Lowest unfinished sequence that the request names. It may be far ahead of what

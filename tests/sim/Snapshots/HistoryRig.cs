@@ -13,6 +13,7 @@ using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Network;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Snapshots;
@@ -80,6 +81,23 @@ internal sealed class HistoryRig : IDisposable
     public void Fold(OsdNode osd) =>
         Assert.Equal(Errno.None, Run(osd, shard => shard.Mover.TidyAsync(OneShard.Pg, Target, MoveKind.Fold)));
 
+    /// <summary>Isolates the first follower.</summary>
+    public void CutOff()
+    {
+        Pg.World.Network.Isolate(Pg.Followers[0].Host);
+        // Entries that wait in a connection would arrive after all.
+        foreach (SimConnection one in Pg.Followers[0].Host.Process!.Seats[0].Transport.Connections) { one.Break(); }
+    }
+
+    /// <returns>A second snapshot, which the first follower has missed.</returns>
+    public ulong LeaveBehind()
+    {
+        CutOff();
+        ulong second = Take("second");
+        Store(Pg.Leader, Pg.Followers[1]);
+        return second;
+    }
+
     /// <summary>Lets an isolated follower hear the other OSDs, and waits until it has their state.</summary>
     public void BringBack(OsdNode follower, Action? meanwhile = null)
     {
@@ -88,6 +106,39 @@ internal sealed class HistoryRig : IDisposable
         LogIndex last = OnePg.GroupOn(Pg.Leader).LastIndex;
         Pg.Until("the follower catches up", () => OnePg.GroupOn(follower).Applied >= last);
         Pg.World.RunFor(Units.NanosPerSecond);
+    }
+
+    /// <summary>Acts when the leader has chosen the object's version, and waits for a buffer to read it.</summary>
+    public void DuringTransfer(Action act)
+    {
+        List<PooledBuffer> taken = [];
+        Pg.Do(Pg.Leader, shard =>
+        {
+            while (shard.Reactor.Buffers.TryRent(64 * 1024, BufferUse.ReadBack) is { } one) { taken.Add(one); }
+        });
+        BringBack(Pg.Followers[0], meanwhile: () =>
+        {
+            Pg.Until("the state transfer begins", () => OnePg.GroupOn(Pg.Followers[0]).IsRecovering);
+            Pg.World.RunFor(Units.NanosPerSecond);
+            act();
+            Pg.Do(Pg.Leader, _ => taken.ForEach(one => one.Release()));
+        });
+    }
+
+    /// <summary>Ends the other OSDs, and has the PG go on from an incomplete replica.</summary>
+    public void RecoverFrom(OsdNode survivor)
+    {
+        OsdNode[] others = [.. Pg.Osds.Where(osd => osd != survivor)];
+        foreach (OsdNode osd in others) { osd.Host.Kill(); }
+        Pg.World.RunFor(60 * Units.NanosPerSecond); // the monitors must find them down
+        foreach (OsdNode osd in others)
+        {
+            _ = Command(new() { OsdRemove = new() { Id = osd.Id!.Value, Force = true, AllowDataLoss = true } });
+        }
+        Assert.True(OnePg.GroupOn(survivor).IsRecovering);
+        PgRecoverRequest request = new() { Pg = OneShard.Pg.Value, From = survivor.Id!.Value, Damaged = true };
+        _ = Command(new() { PgRecover = request });
+        Pg.Until("the PG is recovered", () => !OnePg.GroupOn(survivor).IsRecovering);
     }
 
     /// <summary>Damages the root of the history, or the oldest kept block.</summary>
@@ -157,12 +208,12 @@ internal sealed class HistoryRig : IDisposable
     }
 
     /// <summary>Reads from one store, without the help of others.</summary>
-    public int Stored(OsdNode osd, ulong snapshot, int firstBlock = 0) => Run<int>(osd, async shard =>
+    public int Stored(OsdNode osd, ulong snapshot, int firstBlock = 0, int n = Blocks) => Run<int>(osd, async shard =>
     {
-        PooledBuffer buffer = await shard.Objects.RentAsync(Blocks);
+        PooledBuffer buffer = await shard.Objects.RentAsync(n);
         AwaitedRead read = new(shard.Objects);
-        Errno status = await read.RunAsync(OneShard.Pg, Target, firstBlock, Blocks, buffer, snapshot: snapshot);
-        byte[] data = buffer.Span(0, Blocks * Units.BlockBytes).ToArray();
+        Errno status = await read.RunAsync(OneShard.Pg, Target, firstBlock, n, buffer, snapshot: snapshot);
+        byte[] data = buffer.Span(0, n * Units.BlockBytes).ToArray();
         buffer.Release();
         Assert.True(status != Errno.None || data.Distinct().Count() == 1, "wrong contents");
         return status == Errno.None ? data[0] : Unreadable;

@@ -26,6 +26,8 @@ internal sealed class HistoryRescue(PgShard shard, PgReplica pg, ObjectId obj)
         ulong snapshot, List<HistoryRow> own, HistoryPeers.Listing source)
     {
         Reached.Mark("osd: last history saved from a state transfer");
+        shard.Log.Info($"pg {pg.Id} image {obj.Image.Value} object {obj.Index}: the other replicas have lost its "
+            + $"snapshots up to the id {snapshot}, so this one tries to save its copy");
         ulong next = source.Rows.Count > 0 ? source.Rows[0].Stamp : ulong.MaxValue;
         // Changes under the stamp of a removed snapshot belong to the one before, and may be among the lost rows.
         bool isLive = shard.Map.Epoch.Value >= source.Head.Epoch && shard.Snapshots.IsLive(obj.Image, next);
@@ -37,8 +39,15 @@ internal sealed class HistoryRescue(PgShard shard, PgReplica pg, ObjectId obj)
         List<HistoryRow> rows = own.FindAll(row => row.Stamp < snapshot);
         PooledBuffer buffer = await shard.Objects.RentAsync(1);
         AwaitedRead read = new(shard.Objects);
-        for (int block = 0; block < pg.BlocksPerObject; block++)
+        for (int block = 0, at = rows.Count; block < pg.BlocksPerObject; block++)
         {
+            // Own rows are reused, so that a retry after the leader's timeout need not read everything again.
+            bool hasRow = at < own.Count && own[at].Stamp == snapshot && own[at].Block == block;
+            if (hasRow && own[at++] is { IsDamaged: false } row)
+            {
+                rows.Add(row);
+                continue;
+            }
             Errno status = await read.RunAsync(pg.Id, obj, block, 1, buffer, snapshot: snapshot);
             HistoryRow hole = new(snapshot, HistoryRow.Hole, 0, (ushort)block);
             rows.Add(status != Errno.None ? hole.AsDamaged()
@@ -48,7 +57,6 @@ internal sealed class HistoryRescue(PgShard shard, PgReplica pg, ObjectId obj)
         return rows;
     }
 
-    /// <summary>True if this replica has every change with a lower stamp, as in <see cref="PgStamps.Admit"/>.</summary>
     private bool HasApplied(ulong stamp) =>
-        pg.Sessions.Find(obj.Image) is { } session && session.Stamp >= stamp && session.AsOf <= pg.Group!.Applied.Value;
+        pg.Sessions.Find(obj.Image)?.HasApplied(stamp, pg.Group!.Applied.Value) is true;
 }

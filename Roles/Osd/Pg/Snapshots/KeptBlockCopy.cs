@@ -123,8 +123,9 @@ internal sealed class KeptBlockCopy(
     /// missed the write over it has no row for it, but may have the last good copy.</summary>
     private async ReactorTask<Errno> SalvageAsync(int index, Errno why)
     {
-        bool mayBeHere = own.BinarySearch(rows[index], Order) < 0 && !SelfCheckedCrcs.Contains(rows[index].Crc)
-            && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced);
+        bool mayBeHere = rows[index].Page == FromHere // its run may have failed for another block
+            || (own.BinarySearch(rows[index], Order) < 0 && !SelfCheckedCrcs.Contains(rows[index].Crc)
+                && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced));
         Errno status = mayBeHere ? await CopyOwnAsync(index, 1) : Errno.BadMessage;
         if (status != Errno.BadMessage) { return status; }
         GoWithout(index, why);
