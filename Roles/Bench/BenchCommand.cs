@@ -97,8 +97,8 @@ internal static class BenchCommand
             HelpName = "off|auto|require",
         };
         ManualCommand rw = new("rw", "Measure reads and writes on an image, in this process over the network.",
-            "fastblock bench rw vol/demo --rw randwrite --bs 4k --qd 32 --time 10 --verify",
-            "fastblock bench rw vol/demo --rw randread --qd 1 --fill --json",
+            "fastblock bench rw vol/bench --rw randwrite --bs 4k --qd 32 --time 10 --verify",
+            "fastblock bench rw vol/bench --rw randread --qd 1 --fill --json",
             "fastblock bench rw vol/vm --images 32 --qd 4 --rw randrw --write-percent 30");
         rw.Arguments.Add(spec);
         foreach (Option option in (Option[])[mode, writePercent, images, blockSize, depth, time, verify, fill, range,
