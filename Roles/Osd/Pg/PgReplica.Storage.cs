@@ -140,6 +140,11 @@ internal sealed partial class PgReplica : ILogListener
     /// restart forgets that.</summary>
     public bool WasWhole { get; set; }
 
+    /// <summary>Follower in a state transfer: an object whose history ran out of room after the leader had stopped
+    /// waiting. The next attempt fails on it at once, and so makes room. A slow disk would retry for ever otherwise.
+    /// </summary>
+    public ObjectId? HistoryWithoutRoom { get; set; }
+
     /// <summary>Follower: the sessions received so far, at the state transfer's index.</summary>
     public PgSessions Received { get; } = new();
 
@@ -166,7 +171,7 @@ internal sealed partial class PgReplica : ILogListener
         status = Group!.InstallBase(from);
         if (status != Errno.None) { return status; } // the caller tries again
         Received.Clear();
-        WasWhole = false;
+        (WasWhole, HistoryWithoutRoom) = (false, null);
         (_releaseWanted, _storeReleases, _storeApplied) = (0, 0, 0); // these belong to the previous log
         return Errno.None;
     }

@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Roles.Osd.Space;
 using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Disk;
@@ -11,6 +12,8 @@ namespace Fastblock.Tests.Sim.Snapshots;
 /// <summary>Goal: a backfill does not replace the last copy of a history, and saves nothing wrong.</summary>
 public sealed class HistoryRescueTests : IDisposable
 {
+    private const int LastRun = (OneClient.ObjectBytes / Units.BlockBytes) - HistoryRig.Blocks;
+
     private readonly HistoryRig _rig = new();
     private readonly ulong _first;
 
@@ -181,14 +184,36 @@ public sealed class HistoryRescueTests : IDisposable
     [Reaches("osd: last history saved from a state transfer")]
     public void A_slow_disk_that_saves_a_full_object_ends_its_transfer()
     {
-        const int ObjectBlocks = OneClient.ObjectBytes / Units.BlockBytes;
-        for (int block = 0; block < ObjectBlocks; block += HistoryRig.Blocks) { _rig.Write(firstBlock: block); }
-        int last = _rig.Stored(Pg.Leader, 0, ObjectBlocks - HistoryRig.Blocks);
+        int last = FillObject();
         _rig.Store(Pg.Osds);
         ulong second = LeaveWithLastHistory(changed: 4);
         Follower.Disk.Faults = new DiskFaults { ReadDelayNanos = 15 * Units.NanosPerMilli };
         _rig.BringBack(Follower, meanwhile: () => Pg.World.RunFor(40 * Units.NanosPerSecond));
-        Assert.Equal(last, _rig.Stored(Follower, second, ObjectBlocks - HistoryRig.Blocks));
+        Assert.Equal(last, _rig.Stored(Follower, second, LastRun));
+    }
+
+    /// <summary>The rows need 12 MiB, and the leader has stopped waiting when the follower finds that out.</summary>
+    [Fact]
+    [Reaches("osd: state transfer makes room for a history that failed after the last attempt")]
+    public void A_slow_disk_without_room_for_the_last_history_ends_its_transfer()
+    {
+        _ = FillObject();
+        _rig.Store(Pg.Osds);
+        ulong second = LeaveWithLastHistory(changed: 4);
+        _rig.GiveUp(Pg.Leader);
+        _rig.GiveUp(Pg.Followers[1]);
+        _ = _rig.Take("third");
+        int last = FillObject();
+        ulong fourth = _rig.Take("fourth");
+        _ = FillObject();
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        Pg.Do(Follower, shard => shard.Objects.Budget.Installing +=
+            (shard.Objects.Room.AvailableBytes - shard.Space.FloorOf(RoomPurpose.CatchUp) - (10 * Units.MiB))
+            / Units.BlockBytes);
+        Follower.Disk.Faults = new DiskFaults { ReadDelayNanos = 15 * Units.NanosPerMilli };
+        _rig.BringBack(Follower, meanwhile: () => Pg.World.RunFor(90 * Units.NanosPerSecond));
+        Assert.Equal(last, _rig.Stored(Follower, fourth, LastRun));
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(Follower, second, LastRun));
     }
 
     /// <summary>A later transfer would take the lost ranges of the recovered PG for holes.</summary>
@@ -228,6 +253,13 @@ public sealed class HistoryRescueTests : IDisposable
             Pg.World.RunFor(5 * Units.NanosPerSecond);
         });
         Assert.Equal(HistoryRig.Unreadable, _rig.Stored(Follower, second));
+    }
+
+    /// <returns>The contents of the last blocks.</returns>
+    private int FillObject()
+    {
+        for (int block = 0; block <= LastRun; block += HistoryRig.Blocks) { _rig.Write(firstBlock: block); }
+        return _rig.Stored(Pg.Leader, 0, LastRun);
     }
 
     /// <returns>A second snapshot, which the follower has, and the others have lost with the first.</returns>

@@ -187,6 +187,12 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// without the connection. A large history would never be complete otherwise.</summary>
     private async ReactorTask<Errno> TakeHistoryAsync(Incoming incoming, Part last)
     {
+        if (last.HasHistory && !_isStopped && pg.HistoryWithoutRoom == incoming.Target)
+        {
+            Reached.Mark("osd: state transfer makes room for a history that failed after the last attempt");
+            pg.HistoryWithoutRoom = null;
+            return Errno.NoSpace;
+        }
         while (last.HasHistory && _pulls == MaxPulls && !_isStopped) { await shard.Reactor.Delay(Units.NanosPerMilli); }
         if (_isStopped || incoming.Install is not { } install) { return Errno.None; }
         if (!last.HasHistory)
@@ -197,6 +203,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
         _pulls++;
         Errno status = await new HistoryPull(shard, pg, incoming.Target).TransferAsync(install, _term, isUrgent);
         _pulls--;
+        if (status == Errno.NoSpace && _isStopped) { pg.HistoryWithoutRoom = incoming.Target; }
         return status;
     }
 
