@@ -13,6 +13,7 @@ internal sealed partial class RaftHost
     private const long MaxLogPaceNanos = 4 * Units.NanosPerSecond;
 
     private long _notesWaitSince;
+    private long _logDueAt = long.MinValue;
 
     /// <summary>Maximum time that the cleaner waits for a role to persist the entries of a segment.
     /// After that it copies them.</summary>
@@ -125,14 +126,20 @@ internal sealed partial class RaftHost
         }
     }
 
-    /// <summary>Time by which the log's next write should be durable, judged by its last one.</summary>
-    internal long LogDueAt { get; private set; } = long.MinValue;
+    /// <summary>Time of a device write on most peers, if they are slow; else 0.</summary>
+    public long SlowPeersWriteNanos { get; set; }
+
+    /// <summary>Time by which the log's next write should be durable: twice as long as its last one, or as one of
+    /// the peers, which takes two device writes. When all devices become slow, only the peers show that in time.
+    /// </summary>
+    internal long LogDueAt => SlowPeersWriteNanos == 0 ? _logDueAt
+        : Math.Max(_logDueAt, _notesWaitSince + (4 * Math.Min(SlowPeersWriteNanos, MaxLogPaceNanos / 4)));
 
     public void OnLogDurable(ulong sequence)
     {
         if (Failure != Errno.None) { return; }
         long now = Reactor.NowNanos, took = _notes.IsEmpty ? 0 : now - _notesWaitSince;
-        (LogDueAt, _notesWaitSince) = (now + Math.Min(2 * took, MaxLogPaceNanos), now);
+        (_logDueAt, _notesWaitSince) = (now + Math.Min(2 * took, MaxLogPaceNanos), now);
         (bool hasEntry, bool hasVote) = (false, false);
         while (!_notes.IsEmpty && _notes[0].Sequence <= sequence)
         {

@@ -170,6 +170,8 @@ internal sealed class OutlierWatch
         Decide(now);
         foreach (PeerVitals peer in _peers.Values) { Ask(peer, now); }
         Host.IsStuck = _device.IsStuck;
+        long peersWrite = FiguresOf(static told => told.WriteNanos).TakeMajority() ?? 0;
+        Host.SlowPeersWriteNanos = peersWrite > FloorNanos ? peersWrite : 0;
         if (Host.IsShunned)
         {
             Host.LetOthersLead();
@@ -306,7 +308,9 @@ internal sealed class OutlierWatch
     private bool IsBusy() => _load >= BusyLoad && _load > 2 * (MedianOf(static told => told.Load) ?? 0);
 
     /// <summary>Returns the median of the peers that have the figure.</summary>
-    private long? MedianOf(Func<Vitals, long> figure)
+    private long? MedianOf(Func<Vitals, long> figure) => FiguresOf(figure).TakeMedian();
+
+    private HostFigures FiguresOf(Func<Vitals, long> figure)
     {
         foreach (PeerVitals peer in _peers.Values)
         {
@@ -315,7 +319,7 @@ internal sealed class OutlierWatch
                 _figures.Add(peer.Link.Id.Value, peer.Host, figure(peer.Told));
             }
         }
-        return _figures.TakeMedian();
+        return _figures;
     }
 
     /// <summary>True if most other hosts hold this opinion, and at least two. One host may itself be at

@@ -106,8 +106,8 @@ internal static class FixedSeeds
     {
         ["cluster"] = [108, 120, 167, 187], // logs are full while the cleaner works
         // a follower that is not heard; a leader's entry waits behind others; a late return to the preferred leader;
-        // an OSD that leads no object of the client
-        ["halves"] = [10201, 10598, 20538, 20879],
+        // an OSD that leads no object of the client; all devices become slow before a leader's log has a write to time
+        ["halves"] = [10201, 10598, 20538, 20879, 701582],
         // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log
         ["full"] = [300038, 165],
         ["replaced"] = [200666], // a deposed leader has added a learner
