@@ -35,7 +35,7 @@ internal sealed partial class PgReplica
         status = _shard.Host.Refound(old, info.Incarnation, new RefoundWaiter(this), out RaftGroup? group, behind);
         if (status != Errno.None) { return status; }
         _isSalvaged = _hasCountedSkipped = WasWhole = false;
-        HistoryWithoutRoom = null;
+        _lateFailures = null;
         IsDurable = false;
         (Aside, MayGo) = (default, false);
         Group = group;

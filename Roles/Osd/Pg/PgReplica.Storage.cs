@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Raft.Host.Records;
@@ -13,6 +14,8 @@ namespace Fastblock.Roles.Osd.Pg;
 /// as needed. <see cref="PgSessions"/> explains why a crash between two batches does no harm.</summary>
 internal sealed partial class PgReplica : ILogListener
 {
+    private Dictionary<ObjectId, int>? _lateFailures;
+
     /// <summary>Maximum number of releases that one stored state serves. A restart applies again what came after the
     /// state, so it must not fall far behind.</summary>
     private const int ReleasesPerStore = 8;
@@ -140,10 +143,9 @@ internal sealed partial class PgReplica : ILogListener
     /// restart forgets that.</summary>
     public bool WasWhole { get; set; }
 
-    /// <summary>Follower in a state transfer: an object whose history ran out of room after the leader had stopped
-    /// waiting. The next attempt fails on it at once, and so makes room. A slow disk would retry for ever otherwise.
-    /// </summary>
-    public ObjectId? HistoryWithoutRoom { get; set; }
+    /// <summary>Follower in a state transfer: how often in a row an object's history ran out of room after the
+    /// leader had stopped waiting. Each attempt adds at most four objects.</summary>
+    public Dictionary<ObjectId, int> LateFailures => _lateFailures ??= [];
 
     /// <summary>Follower: the sessions received so far, at the state transfer's index.</summary>
     public PgSessions Received { get; } = new();
@@ -171,7 +173,7 @@ internal sealed partial class PgReplica : ILogListener
         status = Group!.InstallBase(from);
         if (status != Errno.None) { return status; } // the caller tries again
         Received.Clear();
-        (WasWhole, HistoryWithoutRoom) = (false, null);
+        (WasWhole, _lateFailures) = (false, null);
         (_releaseWanted, _storeReleases, _storeApplied) = (0, 0, 0); // these belong to the previous log
         return Errno.None;
     }

@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.Space;
 using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;
@@ -192,29 +193,14 @@ public sealed class HistoryRescueTests : IDisposable
         Assert.Equal(last, _rig.Stored(Follower, second, LastRun));
     }
 
-    /// <summary>The rows need 12 MiB, and the leader has stopped waiting when the follower finds that out.</summary>
     [Fact]
-    [Reaches("osd: state transfer makes room for a history that failed after the last attempt")]
-    public void A_slow_disk_without_room_for_the_last_history_ends_its_transfer()
-    {
-        _ = FillObject();
-        _rig.Store(Pg.Osds);
-        ulong second = LeaveWithLastHistory(changed: 4);
-        _rig.GiveUp(Pg.Leader);
-        _rig.GiveUp(Pg.Followers[1]);
-        _ = _rig.Take("third");
-        int last = FillObject();
-        ulong fourth = _rig.Take("fourth");
-        _ = FillObject();
-        _rig.Store(Pg.Leader, Pg.Followers[1]);
-        Pg.Do(Follower, shard => shard.Objects.Budget.Installing +=
-            (shard.Objects.Room.AvailableBytes - shard.Space.FloorOf(RoomPurpose.CatchUp) - (10 * Units.MiB))
-            / Units.BlockBytes);
-        Follower.Disk.Faults = new DiskFaults { ReadDelayNanos = 15 * Units.NanosPerMilli };
-        _rig.BringBack(Follower, meanwhile: () => Pg.World.RunFor(90 * Units.NanosPerSecond));
-        Assert.Equal(last, _rig.Stored(Follower, fourth, LastRun));
-        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(Follower, second, LastRun));
-    }
+    [Reaches("osd: state transfer makes room for a history that keeps failing late")]
+    public void A_slow_disk_without_room_for_the_last_history_ends_its_transfer() =>
+        RunOutOfRoom(doesRoomReturn: false);
+
+    [Fact]
+    [Reaches("osd: last history saved from a state transfer")]
+    public void A_slow_disk_that_gets_room_again_saves_the_last_history() => RunOutOfRoom(doesRoomReturn: true);
 
     /// <summary>A later transfer would take the lost ranges of the recovered PG for holes.</summary>
     [Fact]
@@ -253,6 +239,35 @@ public sealed class HistoryRescueTests : IDisposable
             Pg.World.RunFor(5 * Units.NanosPerSecond);
         });
         Assert.Equal(HistoryRig.Unreadable, _rig.Stored(Follower, second));
+    }
+
+    /// <summary>The rows need 12 MiB, and the leader has stopped waiting when the follower finds that out.</summary>
+    private void RunOutOfRoom(bool doesRoomReturn)
+    {
+        int old = FillObject();
+        _rig.Store(Pg.Osds);
+        ulong second = LeaveWithLastHistory(changed: 4);
+        _rig.GiveUp(Pg.Leader);
+        _rig.GiveUp(Pg.Followers[1]);
+        _ = _rig.Take("third");
+        int last = FillObject();
+        ulong fourth = _rig.Take("fourth");
+        _ = FillObject();
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        OsdShard shard = OnePg.ShardOf(Follower);
+        long ballast = (shard.Objects.Room.AvailableBytes - shard.Space.FloorOf(RoomPurpose.CatchUp) - (10 * Units.MiB))
+            / Units.BlockBytes;
+        shard.Objects.Budget.Installing += ballast;
+        Follower.Disk.Faults = new DiskFaults { ReadDelayNanos = 15 * Units.NanosPerMilli };
+        _rig.BringBack(Follower, meanwhile: () =>
+        {
+            Pg.World.RunFor(12 * Units.NanosPerSecond);
+            Pg.Until("the first copy fails", () => shard.Pgs[0].LateFailures.Count > 0);
+            if (doesRoomReturn) { shard.Objects.Budget.Installing -= ballast; }
+            Pg.World.RunFor(90 * Units.NanosPerSecond);
+        });
+        Assert.Equal(last, _rig.Stored(Follower, fourth, LastRun));
+        Assert.Equal(doesRoomReturn ? old : HistoryRig.Unreadable, _rig.Stored(Follower, second, LastRun));
     }
 
     /// <returns>The contents of the last blocks.</returns>

@@ -27,6 +27,11 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// <summary>Maximum number of histories that are fetched at a time.</summary>
     private const int MaxPulls = 4;
 
+    /// <summary>Number of <see cref="PgReplica.LateFailures"/> after which an attempt fails on the object at once, and
+    /// so removes it. A slow disk would retry for ever otherwise. After a single one, there may be room again.
+    /// </summary>
+    private const int MaxLateFailures = 2;
+
     /// <summary>One message.</summary>
     private sealed class Part
     {
@@ -187,10 +192,10 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// without the connection. A large history would never be complete otherwise.</summary>
     private async ReactorTask<Errno> TakeHistoryAsync(Incoming incoming, Part last)
     {
-        if (last.HasHistory && !_isStopped && pg.HistoryWithoutRoom == incoming.Target)
+        _ = pg.LateFailures.Remove(incoming.Target, out int failures);
+        if (failures == MaxLateFailures && last.HasHistory && incoming.Install is not null && !_isStopped)
         {
-            Reached.Mark("osd: state transfer makes room for a history that failed after the last attempt");
-            pg.HistoryWithoutRoom = null;
+            Reached.Mark("osd: state transfer makes room for a history that keeps failing late");
             return Errno.NoSpace;
         }
         while (last.HasHistory && _pulls == MaxPulls && !_isStopped) { await shard.Reactor.Delay(Units.NanosPerMilli); }
@@ -203,7 +208,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
         _pulls++;
         Errno status = await new HistoryPull(shard, pg, incoming.Target).TransferAsync(install, _term, isUrgent);
         _pulls--;
-        if (status == Errno.NoSpace && _isStopped) { pg.HistoryWithoutRoom = incoming.Target; }
+        if (status == Errno.NoSpace && _isStopped) { pg.LateFailures[incoming.Target] = failures + 1; }
         return status;
     }
 
