@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Osd.Pg;
 /// as needed. <see cref="PgSessions"/> explains why a crash between two batches does no harm.</summary>
 internal sealed partial class PgReplica : ILogListener
 {
-    private Dictionary<ObjectId, int>? _lateFailures;
+    private Dictionary<ObjectId, (int Count, long MostRoom)>? _lateFailures;
 
     /// <summary>Maximum number of releases that one stored state serves. A restart applies again what came after the
     /// state, so it must not fall far behind.</summary>
@@ -143,9 +143,10 @@ internal sealed partial class PgReplica : ILogListener
     /// restart forgets that.</summary>
     public bool WasWhole { get; set; }
 
-    /// <summary>Follower in a state transfer: how often in a row an object's history ran out of room after the
-    /// leader had stopped waiting. Each attempt adds at most four objects.</summary>
-    public Dictionary<ObjectId, int> LateFailures => _lateFailures ??= [];
+    /// <summary>Follower in a state transfer: how often an object's history ran out of room after the leader had
+    /// stopped waiting, and the most bytes that these copies began with. Each attempt adds at most four objects.
+    /// </summary>
+    public Dictionary<ObjectId, (int Count, long MostRoom)> LateFailures => _lateFailures ??= [];
 
     /// <summary>Follower: the sessions received so far, at the state transfer's index.</summary>
     public PgSessions Received { get; } = new();

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Osd.Space;
@@ -196,11 +197,26 @@ public sealed class HistoryRescueTests : IDisposable
     [Fact]
     [Reaches("osd: state transfer makes room for a history that keeps failing late")]
     public void A_slow_disk_without_room_for_the_last_history_ends_its_transfer() =>
-        RunOutOfRoom(doesRoomReturn: false);
+        RunOutOfRoom(failures: 1, doesRoomReturn: false);
 
-    [Fact]
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
     [Reaches("osd: last history saved from a state transfer")]
-    public void A_slow_disk_that_gets_room_again_saves_the_last_history() => RunOutOfRoom(doesRoomReturn: true);
+    public void A_slow_disk_that_gets_room_again_saves_the_last_history(int failures) =>
+        RunOutOfRoom(failures, doesRoomReturn: true);
+
+    /// <summary>A link that fails now and then would keep the transfer from ending otherwise.</summary>
+    [Fact]
+    public void A_copy_that_is_cut_off_leaves_the_count_of_failures() =>
+        RunOutOfRoom(failures: 1, doesRoomReturn: false, then: () =>
+        {
+            Pg.World.RunFor(8 * Units.NanosPerSecond);
+            _rig.CutOff();
+            Pg.World.RunFor(30 * Units.NanosPerSecond);
+            Assert.Equal(1, LateFailures());
+            Pg.World.Network.HealAll();
+        });
 
     /// <summary>A later transfer would take the lost ranges of the recovered PG for holes.</summary>
     [Fact]
@@ -242,7 +258,7 @@ public sealed class HistoryRescueTests : IDisposable
     }
 
     /// <summary>The rows need 12 MiB, and the leader has stopped waiting when the follower finds that out.</summary>
-    private void RunOutOfRoom(bool doesRoomReturn)
+    private void RunOutOfRoom(int failures, bool doesRoomReturn, Action? then = null)
     {
         int old = FillObject();
         _rig.Store(Pg.Osds);
@@ -261,14 +277,20 @@ public sealed class HistoryRescueTests : IDisposable
         Follower.Disk.Faults = new DiskFaults { ReadDelayNanos = 15 * Units.NanosPerMilli };
         _rig.BringBack(Follower, meanwhile: () =>
         {
-            Pg.World.RunFor(12 * Units.NanosPerSecond);
-            Pg.Until("the first copy fails", () => shard.Pgs[0].LateFailures.Count > 0);
+            for (int count = 1; count <= failures; count++)
+            {
+                Pg.World.RunFor(12 * Units.NanosPerSecond);
+                Pg.Until($"copy {count} fails", () => LateFailures() == count);
+            }
+            then?.Invoke();
             if (doesRoomReturn) { shard.Objects.Budget.Installing -= ballast; }
             Pg.World.RunFor(90 * Units.NanosPerSecond);
         });
         Assert.Equal(last, _rig.Stored(Follower, fourth, LastRun));
         Assert.Equal(doesRoomReturn ? old : HistoryRig.Unreadable, _rig.Stored(Follower, second, LastRun));
     }
+
+    private int LateFailures() => OnePg.ShardOf(Follower).Pgs[0].LateFailures.Values.Sum(late => late.Count);
 
     /// <returns>The contents of the last blocks.</returns>
     private int FillObject()

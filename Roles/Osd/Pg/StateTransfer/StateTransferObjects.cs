@@ -28,8 +28,8 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     private const int MaxPulls = 4;
 
     /// <summary>Number of <see cref="PgReplica.LateFailures"/> after which an attempt fails on the object at once, and
-    /// so removes it. A slow disk would retry for ever otherwise. After a single one, there may be room again.
-    /// </summary>
+    /// so removes it, unless it has an object's room more than any of them had. A slow disk would retry for ever
+    /// otherwise. A single one can come from a brief shortage.</summary>
     private const int MaxLateFailures = 2;
 
     /// <summary>One message.</summary>
@@ -192,9 +192,12 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     /// without the connection. A large history would never be complete otherwise.</summary>
     private async ReactorTask<Errno> TakeHistoryAsync(Incoming incoming, Part last)
     {
-        _ = pg.LateFailures.Remove(incoming.Target, out int failures);
-        if (failures == MaxLateFailures && last.HasHistory && incoming.Install is not null && !_isStopped)
+        (int failures, long mostRoom) = pg.LateFailures.GetValueOrDefault(incoming.Target);
+        long room = shard.Objects.Room.AvailableBytes - shard.Space.FloorOf(Purpose);
+        bool isHopeless = failures >= MaxLateFailures && room < mostRoom + (pg.BlocksPerObject * Units.BlockBytes);
+        if (isHopeless && last.HasHistory && incoming.Install is not null && !_isStopped)
         {
+            _ = pg.LateFailures.Remove(incoming.Target);
             Reached.Mark("osd: state transfer makes room for a history that keeps failing late");
             return Errno.NoSpace;
         }
@@ -208,7 +211,11 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
         _pulls++;
         Errno status = await new HistoryPull(shard, pg, incoming.Target).TransferAsync(install, _term, isUrgent);
         _pulls--;
-        if (status == Errno.NoSpace && _isStopped) { pg.LateFailures[incoming.Target] = failures + 1; }
+        if (status == Errno.None) { _ = pg.LateFailures.Remove(incoming.Target); }
+        if (status == Errno.NoSpace && _isStopped)
+        {
+            pg.LateFailures[incoming.Target] = (failures + 1, Math.Max(room, mostRoom));
+        }
         return status;
     }
 
