@@ -68,14 +68,15 @@ public sealed class PageCacheTests : IDisposable
         Assert.Equal(0, FileRoom.Measure((int)file.SafeFileHandle.DangerousGetHandle(), 4 * Units.MiB).MissingBytes);
     }
 
-    [Needs("mount", "umount", "losetup", "mkfs.ext4")]
+    /// <summary>XFS takes such sectors from Linux 6.12, and wants 300 MiB. In 6.18, ext4 still refuses them.</summary>
+    [Needs("mount", "umount", "losetup", "mkfs.xfs")]
     public void A_new_sparse_file_over_large_sectors_uses_the_cache()
     {
         string disk = _directory.File("disk");
-        Assert.Equal(Errno.None, UringFile.TryCreate(disk, 32 * Units.MiB));
+        Assert.Equal(Errno.None, UringFile.TryCreate(disk, 320 * Units.MiB));
         Shell.RunOrSkip("sh", "-c", "losetup --detach $(losetup -b 8192 --find --show \"$0\")", disk);
         _loop = Shell.Run("losetup", "-b", "8192", "--find", "--show", disk).Ok().Output.Trim();
-        Shell.RunOrSkip("mkfs.ext4", "-qF", "-b", "8192", _loop);
+        Shell.RunOrSkip("mkfs.xfs", "-q", "-b", "size=8192", "-s", "size=8192", _loop);
         MakeMedium(_loop);
         Assert.True(UringFile.IsCached(Medium));
     }
