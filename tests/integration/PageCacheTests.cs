@@ -68,7 +68,7 @@ public sealed class PageCacheTests : IDisposable
         Assert.Equal(0, FileRoom.Measure((int)file.SafeFileHandle.DangerousGetHandle(), 4 * Units.MiB).MissingBytes);
     }
 
-    /// <summary>XFS takes such sectors from Linux 6.12, and wants 300 MiB. In 6.18, ext4 still refuses them.</summary>
+    /// <summary>In Linux 6.18, ext4 refuses such sectors. XFS takes them, and wants 300 MiB.</summary>
     [Needs("mount", "umount", "losetup", "mkfs.xfs")]
     public void A_new_sparse_file_over_large_sectors_uses_the_cache()
     {
