@@ -206,14 +206,23 @@ public sealed class HistoryRescueTests : IDisposable
     public void A_slow_disk_that_gets_room_again_saves_the_last_history(int failures) =>
         RunOutOfRoom(failures, doesRoomReturn: true);
 
+    /// <summary>A known limit: room that only comes back earns no third copy. PGs that take it from each other would
+    /// retry for ever otherwise.</summary>
+    [Fact]
+    [Reaches("osd: state transfer makes room for a history that keeps failing late")]
+    public void A_shortage_that_begins_during_a_copy_and_lasts_for_two_costs_the_last_history() =>
+        RunOutOfRoom(failures: 2, doesRoomReturn: true, startsWithRoom: true);
+
     /// <summary>A link that fails now and then would keep the transfer from ending otherwise.</summary>
     [Fact]
     public void A_copy_that_is_cut_off_leaves_the_count_of_failures() =>
         RunOutOfRoom(failures: 1, doesRoomReturn: false, then: () =>
         {
             Pg.World.RunFor(8 * Units.NanosPerSecond);
+            long held = OnePg.ShardOf(Follower).Objects.Budget.Installing;
             _rig.CutOff();
             Pg.World.RunFor(30 * Units.NanosPerSecond);
+            Assert.True(OnePg.ShardOf(Follower).Objects.Budget.Installing < held, "no copy was running");
             Assert.Equal(1, LateFailures());
             Pg.World.Network.HealAll();
         });
@@ -258,7 +267,7 @@ public sealed class HistoryRescueTests : IDisposable
     }
 
     /// <summary>The rows need 12 MiB, and the leader has stopped waiting when the follower finds that out.</summary>
-    private void RunOutOfRoom(int failures, bool doesRoomReturn, Action? then = null)
+    private void RunOutOfRoom(int failures, bool doesRoomReturn, bool startsWithRoom = false, Action? then = null)
     {
         int old = FillObject();
         _rig.Store(Pg.Osds);
@@ -273,10 +282,16 @@ public sealed class HistoryRescueTests : IDisposable
         OsdShard shard = OnePg.ShardOf(Follower);
         long ballast = (shard.Objects.Room.AvailableBytes - shard.Space.FloorOf(RoomPurpose.CatchUp) - (10 * Units.MiB))
             / Units.BlockBytes;
-        shard.Objects.Budget.Installing += ballast;
+        if (!startsWithRoom) { shard.Objects.Budget.Installing += ballast; }
         Follower.Disk.Faults = new DiskFaults { ReadDelayNanos = 15 * Units.NanosPerMilli };
         _rig.BringBack(Follower, meanwhile: () =>
         {
+            if (startsWithRoom)
+            {
+                Pg.Until("the first copy begins", () => shard.Objects.Budget.Installing > 0);
+                Pg.World.RunFor(2 * Units.NanosPerSecond);
+                shard.Objects.Budget.Installing += ballast;
+            }
             for (int count = 1; count <= failures; count++)
             {
                 Pg.World.RunFor(12 * Units.NanosPerSecond);
@@ -287,7 +302,8 @@ public sealed class HistoryRescueTests : IDisposable
             Pg.World.RunFor(90 * Units.NanosPerSecond);
         });
         Assert.Equal(last, _rig.Stored(Follower, fourth, LastRun));
-        Assert.Equal(doesRoomReturn ? old : HistoryRig.Unreadable, _rig.Stored(Follower, second, LastRun));
+        bool isSaved = doesRoomReturn && !startsWithRoom;
+        Assert.Equal(isSaved ? old : HistoryRig.Unreadable, _rig.Stored(Follower, second, LastRun));
     }
 
     private int LateFailures() => OnePg.ShardOf(Follower).Pgs[0].LateFailures.Values.Sum(late => late.Count);
