@@ -724,6 +724,12 @@ internal enum SabotageKind
     /// <summary>The monitors take no configuration from replicas that the map does not name.</summary>
     MovesForgotten,
 
+    /// <summary>OSDs delete replicas by the members in a recovered map, which no leader has confirmed.</summary>
+    RecoveredMembersTrusted,
+
+    /// <summary>A working group is deleted because a recovered map has its PG on other OSDs.</summary>
+    RivalGroupDeleted,
+
     /// <summary>A replica without its records is deleted although its PG lists it as diverged or restored.</summary>
     ListedRemainsDeleted,
 

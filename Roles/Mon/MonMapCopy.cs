@@ -158,6 +158,14 @@ internal sealed class MonMapCopy(uint? osd)
         Predicate<SnapshotRecord> isLocked)
     {
         await RecoveredSnapshots.CompleteAsync(_records, _map, store.Map, revision, Steps);
+        foreach (PgInfo pg in _map.Pgs)
+        {
+            if (Steps.IsDue()) { await Steps.RestAsync(); }
+            if (pg.Reported is not { } reported || Sabotage.Is(SabotageKind.RecoveredMembersTrusted)) { continue; }
+            string key = MapKeys.Pg(pg.Id);
+            PgInfo unconfirmed = pg with { Reported = reported with { IsUnconfirmed = true } };
+            _records[key] = RecordFields.Keep(key, _records[key], unconfirmed.ToBytes());
+        }
         List<(string, byte[]?)> records = [];
         await new DroppedImages(_map, store, isLocked).AddToAsync(_records, records, Steps);
         foreach ((string key, byte[] value) in _records)

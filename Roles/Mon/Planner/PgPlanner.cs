@@ -7,6 +7,7 @@ using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Mon.Planner;
 
@@ -68,28 +69,36 @@ internal sealed partial class PgPlanner(MonFacts facts)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (pg.State is not PgState.Active || ReportedMembership(pg) is not { } record) { continue; }
-            if (!PgMembership.TryRead(record, out PgMembership reported) || !IsNewer(reported, pg)) { continue; }
-            changes.Put(pg with { Reported = reported });
+            if (!PgMembership.TryRead(record, out PgMembership reported)) { continue; }
+            if (!IsNewer(reported, pg) && !pg.IsUnconfirmed) { continue; }
+            changes.Put(pg with { Reported = reported with { IsUnconfirmed = false } });
             if (--left == 0) { return; }
         }
     }
 
     /// <summary>Returns the configuration that the PG's leader reports. If the map does not name the leader, its
-    /// followers report in its place.</summary>
+    /// followers report in its place. A leader that cannot confirm one is taken to agree with the map.</summary>
     private PgMembershipRecord? ReportedMembership(PgInfo pg)
     {
-        if (facts.LeaderStat(pg) is { } leader) { return leader.Membership; }
+        if (facts.LeaderStat(pg, out OsdId osd) is { } leader)
+        {
+            return leader.Membership ?? (pg.IsUnconfirmed && CannotConfirm(osd) ? pg.Reported!.ToRecord() : null);
+        }
         PgMembershipRecord? newest = null;
         foreach (PgMember member in pg.Holders)
         {
             if (facts.StatOf(pg, member) is { Role: PgRole.Follower, Membership: { } record }
-                && record.Index > (newest?.Index ?? 0))
+                && (newest is null || record.Index > newest.Index))
             {
                 newest = record;
             }
         }
         return newest;
     }
+
+    /// <summary>True for an OSD whose version reports only configurations that are newer than the map's.</summary>
+    private bool CannotConfirm(OsdId osd) => facts.TryGetReport(osd, out OsdReport? report)
+        && ProductVersion.IsOlder(report!.Version, "0.4.0");
 
     /// <summary>Finds PGs that have left all the OSDs that the map names: 'mon recover' has gone back to a map from
     /// before their move. Any of their replicas tells the committed configuration, also one without a leader.</summary>
@@ -107,7 +116,7 @@ internal sealed partial class PgPlanner(MonFacts facts)
                     continue;
                 }
                 Reached.Mark("mon: a PG is found on OSDs that the map does not name");
-                changes.Put(pg with { Reported = reported });
+                changes.Put(pg with { Reported = reported with { IsUnconfirmed = true } });
                 if (changes.Entries.Count >= MonLimits.PgsPerTransaction) { return; }
             }
         }

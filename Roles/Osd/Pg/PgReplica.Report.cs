@@ -88,7 +88,7 @@ internal sealed partial class PgReplica
         PgMember self = new(_shard.Identity.Id, _shard.Identity.Device);
         always |= Aside.Reason is PgAside.Restored && record is not null
             && (record.Incarnation > Group.Config.Incarnation || !record.IsReported(self));
-        always |= FollowsStranger;
+        always |= FollowsStranger || Confirms;
         (PgAside, ulong) aside = Aside.Reason is PgAside.None ? default : (Aside.Reason, lostAt);
         if (!always && now == _reported && health == _reportedHealth && aside == _reportedAside) { return null; }
         _reportedAside = aside;
@@ -157,6 +157,9 @@ internal sealed partial class PgReplica
     private bool FollowsStranger =>
         Role is PgRole.Follower && Info is { } info && !info.Has(new OsdId(Group!.LeaderHint.Value));
 
+    /// <summary>True if the map waits for this replica to tell its configuration, however old that is.</summary>
+    private bool Confirms => Info is { IsUnconfirmed: true } && (IsServing || FollowsStranger);
+
     /// <summary>Returns the PG's record if that does not name this replica, which still takes part.</summary>
     private PgInfo? RecordWithoutThis => Aside.Reason is PgAside.None && _shard.Map.TryGetPg(Id, out PgInfo? info)
         && info.Incarnation == Group!.Config.Incarnation && !info.Has(_shard.Identity.Id) ? info : null;
@@ -167,7 +170,7 @@ internal sealed partial class PgReplica
     {
         (ulong index, ulong term) = (Group!.CommittedMembersIndex.Value, Group.Term.Value);
         PgInfo? known = RecordWithoutThis ?? (IsServing || FollowsStranger ? Info : null);
-        if (known is null || index <= (known.Reported?.Index ?? 0)) { return null; }
+        if (known is null || (index <= (known.Reported?.Index ?? 0) && !Confirms)) { return null; }
         // The reported term voids later configurations of lower terms. Only a leader can say that of its own term.
         if (!IsServing && !_shard.SharedLog.TryGetTerm(Id, Group.Commit.Value, out term)) { return null; }
         RaftMembers members = Group.CommittedMembers;

@@ -83,6 +83,17 @@ internal sealed partial class OsdShard
     /// <summary>True if the record is newer than the replica's own configuration, or gives the replica up. A log that
     /// is set aside may have terms and indexes that an idle PG never reaches.</summary>
     private static bool HasPassed(PgInfo info, PgReplica pg) =>
-        pg.Group!.MayBeDeleted(new Term(info.Reported?.Term ?? 0), new LogIndex(info.Reported?.Index ?? 0))
+        (!info.IsUnconfirmed && IsAhead(info, pg.Group!))
         || (pg.Aside.Reason is PgAside.Restored && info.Diverged.Any(one => one.IsDiscarded && one.Id == pg.Aside.Id));
+
+    private static bool IsAhead(PgInfo info, RaftGroup group) =>
+        group.MayBeDeleted(new Term(info.Reported?.Term ?? 0), new LogIndex(info.Reported?.Index ?? 0));
+
+    /// <summary>True if the replica's group has a leader, although a recovered map says that the PG has left all its
+    /// members. The group has then gone on from copies, and shares no link on which that could come out.</summary>
+    private bool IsInRivalGroup(PgReplica pg, PgInfo info) =>
+        pg is { Aside.Reason: PgAside.None, Group: { } group } && pg.FollowedEpoch < Map.FirstEpoch
+        && info.Incarnation == group.Config.Incarnation && group.Members.IsVoter(group.LeaderHint)
+        && IsAhead(info, group) && !info.Voters.Any(voter => group.Members.IsMember(new NodeId(voter.Osd.Value)))
+        && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
 }

@@ -168,7 +168,7 @@ internal sealed partial class OsdShard
     private void Join(PgInfo info)
     {
         _ = _lost.Remove(info.Id);
-        if (!info.IsTarget(OwnMember)) { return; }
+        if (!info.IsTarget(OwnMember) || info.IsUnconfirmed) { return; }
         if (ListedAside(info) is not null && IncarnationOfRemains(info.Id) is not null) { return; }
 
         // The new replica would fork a child in which its predecessor may have voted.
@@ -216,6 +216,11 @@ internal sealed partial class OsdShard
         if (isOther && IsKeptSuspended(pg, info)) { return; }
         Copies.Aside.TakeDiscard(pg, info);
         if ((!isOther && pg.Aside.Reason is PgAside.Diverged) || MayBeLastCopy(pg, info)) { return; }
+        if (IsInRivalGroup(pg, info))
+        {
+            Copies.Aside.SetRival(pg);
+            return;
+        }
         bool isTold = info.Incarnation == pg.Group.Config.Incarnation && HasPassed(info, pg);
         if (!isOther && !isTold && !takesAll)
         {

@@ -89,7 +89,10 @@ internal sealed partial class OsdShard
     {
         if (_boots == 0 || !Map.TryGetOsd(Identity.Id, out OsdInfo? self) || self.Boots < _boots) { return false; }
         if (!Map.TryGetPg(id, out PgInfo? info)) { return true; }
-        if (info.Recovery is { IsPending: true } || ListedAside(info) is not null) { return false; }
+        if (info.Recovery is { IsPending: true } || info.IsUnconfirmed || ListedAside(info) is not null)
+        {
+            return false;
+        }
         return !info.Has(Identity.Id, Identity.Device)
             || (SharedLog.TryGetGroup(id, out LogGroupInfo group) && group.Incarnation < info.Incarnation);
     }

@@ -36,6 +36,9 @@ internal sealed class ClusterMap
     /// <summary>Leadership of a monitor in which the map took its current state (ErasRecord); 0 = unknown.</summary>
     public ulong Era { get; private set; }
 
+    /// <summary>First epoch of the oldest leadership on record. 'mon recover' forgets all before its own.</summary>
+    public ulong FirstEpoch { get; private set; }
+
     /// <summary>Records of NVMe over Fabrics.</summary>
     public FabricsMap Fabrics
     {
@@ -250,7 +253,7 @@ internal sealed class ClusterMap
             {
                 return false;
             }
-            Era = eras.Eras[^1].Id;
+            (Era, FirstEpoch) = (eras.Eras[^1].Id, eras.Eras[0].First);
         }
         else if (MapKeys.TryParseOsd(key, out OsdId osdId))
         {
@@ -329,7 +332,7 @@ internal sealed class ClusterMap
         if (delta.Full || delta.Cluster) { Cluster = source.Cluster; }
         Snapshots = source.Snapshots;
         Labels = source.Labels;
-        Era = source.Era;
+        (Era, FirstEpoch) = (source.Era, source.FirstEpoch);
         Advance(source.Epoch);
     }
 
@@ -356,7 +359,7 @@ internal sealed class ClusterMap
         Labels = other.Labels;
         Clones = other.Clones;
         TenantsPerMille = other.TenantsPerMille;
-        Era = other.Era;
+        (Era, FirstEpoch) = (other.Era, other.FirstEpoch);
         Epoch = other.Epoch;
     }
 

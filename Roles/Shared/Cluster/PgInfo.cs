@@ -34,6 +34,9 @@ internal sealed record PgInfo
     /// members were never changed.</summary>
     public PgMembership? Reported { get; init; }
 
+    /// <inheritdoc cref="PgMembership.IsUnconfirmed"/>
+    public bool IsUnconfirmed => Reported is { IsUnconfirmed: true };
+
     /// <summary>Distinguishes this PG from an earlier one under the same id. Comes from a
     /// durable counter, never re-used.</summary>
     public ulong Incarnation { get; init; }

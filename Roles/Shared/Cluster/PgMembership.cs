@@ -20,6 +20,10 @@ internal sealed record PgMembership(ulong Term, ulong Index)
 
     public IReadOnlyList<PgMember> Learners { get; init; } = [];
 
+    /// <summary>True until a group with a leader has reported again. A PG that has gone on from restored devices may
+    /// never have had this configuration, so no replica is made or deleted by it.</summary>
+    public bool IsUnconfirmed { get; init; }
+
     /// <summary>True if no change is in progress: no joint configuration, no learners.</summary>
     public bool IsSettled => Outgoing.Count == 0 && Learners.Count == 0;
 
@@ -34,7 +38,7 @@ internal sealed record PgMembership(ulong Term, ulong Index)
     /// or uuid is out of bounds.</returns>
     public static bool TryRead(PgMembershipRecord record, out PgMembership membership)
     {
-        membership = new PgMembership(record.Term, record.Index);
+        membership = new PgMembership(record.Term, record.Index) { IsUnconfirmed = record.Unconfirmed };
         if (record.Voters.Count == 0 || record.Term > RaftLimits.MaxNumber || record.Index > RaftLimits.MaxNumber)
         {
             return false;
@@ -48,7 +52,7 @@ internal sealed record PgMembership(ulong Term, ulong Index)
 
     public PgMembershipRecord ToRecord()
     {
-        PgMembershipRecord record = new() { Term = Term, Index = Index };
+        PgMembershipRecord record = new() { Term = Term, Index = Index, Unconfirmed = IsUnconfirmed };
         AddMembers(record.Voters, Voters);
         AddMembers(record.Outgoing, Outgoing);
         AddMembers(record.Learners, Learners);

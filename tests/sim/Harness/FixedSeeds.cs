@@ -116,8 +116,9 @@ internal static class FixedSeeds
         // a disk hangs at the end of a move, whose leader writes for other PGs (two seeds)
         ["pairs"] = [115, 125, 133, 169, 10396, 10415],
         ["keys"] = [100045], // a write is sent again while its image is being closed
-        // the recovered map does not name a PG's leader (three seeds), or any of its replicas
-        ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257],
+        // the recovered map does not name a PG's leader (three seeds), or any of its replicas;
+        // it has a move that the restored replicas never made
+        ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257, 701873],
         ["stalls"] = [101004, 101091, 60], // a shortage begins long after the stall; PGs stall in turn (two seeds)
         ["switch"] = [701011], // a replica with half-moved blocks is connected late
         ["tight"] = [72], // a lost request keeps the window of sequences closed

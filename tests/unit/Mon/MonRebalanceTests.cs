@@ -298,6 +298,34 @@ public sealed class MonRebalanceTests
         }
     }
 
+    /// <summary>The leader tells no configuration. One that can confirm has not seen the record yet.</summary>
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("0.3.0", false)]
+    [InlineData("0.4.0", true)]
+    public void Members_that_a_leaderless_replica_told_wait_only_for_a_leader_that_can_confirm(string version,
+        bool waits)
+    {
+        MonFixture mon = new MonFixture().WithOsds(4).WithPool(pgs: 8);
+        Settle(mon);
+        PgInfo pg = mon.Map.Pgs.First(one => !one.Has(new OsdId(3)));
+        uint leader = pg.PreferredLeader.Value;
+        OsdHeartbeatRequest stranger = mon.HeartbeatOf(3);
+        PgStat moved = MonFixture.Stat(pg, 3);
+        (moved.ConfigIndex, moved.Membership) = (500, new PgMembership(9, 500) { Voters = pg.Members }.ToRecord());
+        stranger.Pgs.Add(moved);
+        mon.Do(new ControlRequest { OsdHeartbeat = mon.HeartbeatOf(leader, _ => null) });
+        mon.Do(new ControlRequest { OsdHeartbeat = stranger });
+        mon.Tick();
+        Assert.True(Pg(mon, pg.Id).IsUnconfirmed);
+
+        OsdHeartbeatRequest leads = mon.HeartbeatOf(leader, one => MonFixture.Stat(one, leader));
+        leads.Version = version;
+        mon.Do(new ControlRequest { OsdHeartbeat = leads });
+        mon.Tick();
+        Assert.Equal((waits, 500UL), (Pg(mon, pg.Id).IsUnconfirmed, Pg(mon, pg.Id).Reported!.Index));
+    }
+
     [Fact]
     public void A_change_that_waits_for_an_osd_which_went_out_is_given_up()
     {
