@@ -649,6 +649,9 @@ internal enum SabotageKind
     /// <summary>A Fill passes no gate, but has the stamp of its client's map.</summary>
     FillStamped,
 
+    /// <summary>A discard that waited through a snapshot and a flatten enters that snapshot without a mask.</summary>
+    FlatDiscardKeepsStamp,
+
     /// <summary>A discard of a part of an inherited block takes that block for zeros.</summary>
     EdgeWithoutFill,
 

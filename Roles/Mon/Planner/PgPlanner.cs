@@ -88,7 +88,7 @@ internal sealed partial class PgPlanner(MonFacts facts)
         foreach (PgMember member in pg.Holders)
         {
             if (facts.StatOf(pg, member) is { Role: PgRole.Follower, Membership: { } record }
-                && (newest is null || record.Index > newest.Index))
+                && (newest is null || record.Index > newest.Index) && (!pg.IsUnconfirmed || facts.IsUp(member)))
             {
                 newest = record;
             }

@@ -202,7 +202,7 @@ internal sealed class OsdReports
         if (isStranger)
         {
             report.Strangers[stat.Pg] = stat.ConfigIndex;
-            // The former members may delete their replicas on this word, so it must come from a whole one.
+            // The map may adopt this word, so it must come from a whole replica.
             if (stat is { Membership: not null, Aside: PgAside.None, Role: not (PgRole.Lost or PgRole.CatchingUp) })
             {
                 report.Moved[stat.Pg] = stat;

@@ -157,8 +157,10 @@ internal sealed partial class PgReplica
     private bool FollowsStranger =>
         Role is PgRole.Follower && Info is { } info && !info.Has(new OsdId(Group!.LeaderHint.Value));
 
-    /// <summary>True if the map waits for this replica to tell its configuration, however old that is.</summary>
-    private bool Confirms => Info is { IsUnconfirmed: true } && (IsServing || FollowsStranger);
+    /// <summary>True if the map waits for this replica to tell its configuration, however old that is. A follower
+    /// must have committed an entry of its leader, or it might tell one that the group has left.</summary>
+    private bool Confirms => Info is { IsUnconfirmed: true } && (IsServing || (FollowsStranger
+        && _shard.SharedLog.TryGetTerm(Id, Group!.Commit.Value, out ulong term) && term == Group.Term.Value));
 
     /// <summary>Returns the PG's record if that does not name this replica, which still takes part.</summary>
     private PgInfo? RecordWithoutThis => Aside.Reason is PgAside.None && _shard.Map.TryGetPg(Id, out PgInfo? info)

@@ -89,11 +89,13 @@ internal sealed partial class OsdShard
     private static bool IsAhead(PgInfo info, RaftGroup group) =>
         group.MayBeDeleted(new Term(info.Reported?.Term ?? 0), new LogIndex(info.Reported?.Index ?? 0));
 
-    /// <summary>True if the replica's group has a leader, although a recovered map says that the PG has left all its
-    /// members. The group has then gone on from copies, and shares no link on which that could come out.</summary>
+    /// <summary>True if the replica's group has gone on from copies, and cannot correct a recovered map by which the PG
+    /// has left it and its leader. Either the other group has confirmed that map, or it names no member of this one.
+    /// </summary>
     private bool IsInRivalGroup(PgReplica pg, PgInfo info) =>
         pg is { Aside.Reason: PgAside.None, Group: { } group } && pg.FollowedEpoch < Map.FirstEpoch
-        && info.Incarnation == group.Config.Incarnation && group.Members.IsVoter(group.LeaderHint)
-        && IsAhead(info, group) && !info.Voters.Any(voter => group.Members.IsMember(new NodeId(voter.Osd.Value)))
+        && info.Incarnation == group.Config.Incarnation && IsAhead(info, group)
+        && group.Members.IsVoter(group.LeaderHint) && !info.Has(new OsdId(group.LeaderHint.Value))
+        && !(info.IsUnconfirmed && info.Voters.Any(voter => group.Members.IsMember(new NodeId(voter.Osd.Value))))
         && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
 }

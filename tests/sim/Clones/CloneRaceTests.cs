@@ -4,6 +4,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Network;
 using Fastblock.Tests.Sim.Snapshots;
@@ -84,6 +85,31 @@ public sealed class CloneRaceTests : IDisposable
     [Fact]
     public void A_forgotten_flatten_is_noticed() => Defect.MustBeNoticed(SabotageKind.FlatForgotten, "sector 8",
         A_client_that_missed_the_flatten_brings_no_data_back);
+
+    /// <summary>The discard waits behind a write for the only request. The OSDs hear no monitor meanwhile.</summary>
+    [Fact]
+    public void A_discard_that_waits_through_a_snapshot_and_a_flatten_brings_no_data_back()
+    {
+        Volume clone = _rig.Clone(128);
+        _rig.MaxRequests = 1;
+        VolumePort owner = _rig.Open(clone);
+        _rig.MaxRequests = 64;
+        _rig.Change(owner, ImageOp.Write, 8, 8);
+        foreach (OsdNode osd in _rig.Osds) { _rig.World.Network.Cut(_rig.Mons[0].Host, osd.Host); }
+        _rig.Delay(owner, answerMillis: 400);
+        Func<Errno> write = _rig.Begin(owner.Seat, () => owner.ChangeAsync(ImageOp.Write, 0, 8));
+        Func<Errno> discard = _rig.Begin(owner.Seat, () => owner.ChangeAsync(ImageOp.Discard, 8, 8));
+        TakenSnapshot taken = _rig.Run(_rig.Seat.Seat, () => _rig.Operator.TakeAsync([clone]))[0];
+        _rig.Flatten(clone);
+        Assert.Equal((Errno.None, Errno.None), (write(), discard()));
+        _rig.World.Network.HealAll();
+        _rig.Do("the audit", () => _rig.Operator.AuditAsync(taken));
+    }
+
+    [Fact]
+    public void A_flat_discard_with_an_old_stamp_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.FlatDiscardKeepsStamp, "fits no moment",
+        A_discard_that_waits_through_a_snapshot_and_a_flatten_brings_no_data_back);
 
     [Fact]
     public void An_owner_that_missed_the_flatten_sees_a_cut()

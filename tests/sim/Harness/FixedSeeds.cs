@@ -123,8 +123,9 @@ internal static class FixedSeeds
         ["switch"] = [701011], // a replica with half-moved blocks is connected late
         ["tight"] = [72], // a lost request keeps the window of sequences closed
         // a lost request keeps a small table of requests full; a client comes to a monitor that lags;
-        // a flatten brings an earlier view back, whose map is still kept
-        ["clones"] = [137, 260, 701240],
+        // a flatten brings an earlier view back, whose map is still kept;
+        // a discard waits through a snapshot and a flatten
+        ["clones"] = [137, 260, 701240, 701960],
         ["backups"] = [701395], // a group loses a member, and takes two snapshots before the upkeep's next step
         ["rottensnapshots"] = [701401], // two backfills carry one disk's lost history to the last sound replica
         ["writers"] = [701322], // a leader misses the map with a snapshot, and then the monitor stops

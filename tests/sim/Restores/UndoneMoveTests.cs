@@ -69,6 +69,18 @@ public sealed class UndoneMoveTests : IDisposable
     public void The_deletion_of_a_rival_group_is_noticed() => Defect.MustBeNoticed(
         SabotageKind.RivalGroupDeleted, Deleted, () => A_rival_group_is_kept_until_the_operator_chooses(true));
 
+    /// <summary>The two groups have one member in common, which is down.</summary>
+    [Fact]
+    [Reaches("osd: replica of a rival group kept")]
+    public void A_rival_group_is_kept_without_its_common_member()
+    {
+        _ = MoveAndRestore(_restored[..2]);
+        _restored[2].Host.Kill();
+        _bench.Write(0);
+        _ = Recover();
+        Assert.True(_restored[..2].All(osd => ForkBench.On(osd, 0)?.Aside.Reason is PgAside.Diverged), Deleted);
+    }
+
     /// <summary>A known limit.</summary>
     [Fact]
     public void A_rival_group_that_is_down_during_the_recovery_is_deleted()

@@ -319,6 +319,17 @@ public sealed class MonRebalanceTests
         mon.Tick();
         Assert.True(Pg(mon, pg.Id).IsUnconfirmed);
 
+        // The last report of a follower that is down confirms nothing.
+        uint follower = pg.Members.First(member => member.Osd.Value != leader).Osd.Value;
+        PgStat old = MonFixture.Stat(pg, follower);
+        (old.Role, old.Membership) = (PgRole.Follower, new PgMembership(8, 60) { Voters = pg.Members }.ToRecord());
+        mon.Do(new ControlRequest { OsdHeartbeat = mon.HeartbeatOf(follower, one => one.Id == pg.Id ? old : null) });
+        OsdStopRequest stop =
+            new() { Id = follower, DeviceUuid = UuidBytes.ToBytes(MonFixture.Device(follower)), Boots = 1 };
+        mon.Do(new ControlRequest { OsdStop = stop });
+        mon.Tick();
+        Assert.Equal((true, 500UL), (Pg(mon, pg.Id).IsUnconfirmed, Pg(mon, pg.Id).Reported!.Index));
+
         OsdHeartbeatRequest leads = mon.HeartbeatOf(leader, one => MonFixture.Stat(one, leader));
         leads.Version = version;
         mon.Do(new ControlRequest { OsdHeartbeat = leads });

@@ -59,7 +59,7 @@ internal sealed partial class PgRequests
             Sequence = op.Sequence,
             LowestUnfinished = op.Sequence == 0 ? 0 : Window.LowestUnfinished,
             ImageSizeBytes = (ulong)_image.SizeBytes,
-            Stamp = op.NeedsSequence ? op.Io!.Progress.Stamp : _image.Snapshot?.Id ?? 0,
+            Stamp = op.NeedsSequence ? StampOf(op) : _image.Snapshot?.Id ?? 0,
             Since = op.Op == DataOp.ListObjects ? _image.ListedSince : op.Io?.ChangedSince ?? 0,
             BlockCrcs = crcs,
             Heir = _image.Heir,
@@ -85,6 +85,12 @@ internal sealed partial class PgRequests
         if (_image.Ancestors.Length == 0 && op.Io is { ChangedSince: 0 }) { op.Flags &= ~DataFlags.Inherits; }
         if (op.Op is DataOp.Discard or DataOp.WriteZeroes) { op.Flags |= DataFlags.Flat; }
     }
+
+    /// <summary>A flat clone's discard writes no mask, so it must follow every snapshot that inherits. Its I/O may have
+    /// been stamped before those, and the leader's map may lack them.</summary>
+    private ulong StampOf(ObjectOp op) =>
+        (op.Flags & DataFlags.Flat) == 0 || Sabotage.Is(SabotageKind.FlatDiscardKeepsStamp) ? op.Io!.Progress.Stamp
+            : Math.Max(op.Io!.Progress.Stamp, _image.Info.Snapshots.Taken);
 
     /// <summary>Assembles the payload as whole blocks: zeros up to the data, the data, zeros behind it.</summary>
     /// <returns>Number of parts in the scratch list.</returns>
