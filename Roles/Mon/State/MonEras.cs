@@ -32,7 +32,7 @@ internal static class MonEras
     /// <summary>Returns a record that forgets all earlier eras.</summary>
     public static byte[] BeginAnew(ulong id, ulong first)
     {
-        ErasRecord eras = new();
+        ErasRecord eras = new() { RecoveredAt = first };
         eras.Eras.Add(new EraRecord { Id = id, First = first });
         return eras.ToByteArray();
     }

@@ -93,7 +93,7 @@ internal sealed partial class OsdShard
     /// has left it and its leader. Either the other group has confirmed that map, or it names no member of this one.
     /// </summary>
     private bool IsInRivalGroup(PgReplica pg, PgInfo info) =>
-        pg is { Aside.Reason: PgAside.None, Group: { } group } && pg.FollowedEpoch < Map.FirstEpoch
+        pg is { Aside.Reason: PgAside.None, Group: { } group } && pg.FollowedEpoch < Map.RecoveredAt
         && info.Incarnation == group.Config.Incarnation && IsAhead(info, group)
         && group.Members.IsVoter(group.LeaderHint) && !info.Has(new OsdId(group.LeaderHint.Value))
         && !(info.IsUnconfirmed && info.Voters.Any(voter => group.Members.IsMember(new NodeId(voter.Osd.Value))))

@@ -36,8 +36,8 @@ internal sealed class ClusterMap
     /// <summary>Leadership of a monitor in which the map took its current state (ErasRecord); 0 = unknown.</summary>
     public ulong Era { get; private set; }
 
-    /// <summary>First epoch of the oldest leadership on record. 'mon recover' forgets all before its own.</summary>
-    public ulong FirstEpoch { get; private set; }
+    /// <summary>First epoch after the last 'mon recover'; 0 = none.</summary>
+    public ulong RecoveredAt { get; private set; }
 
     /// <summary>Records of NVMe over Fabrics.</summary>
     public FabricsMap Fabrics
@@ -253,7 +253,7 @@ internal sealed class ClusterMap
             {
                 return false;
             }
-            (Era, FirstEpoch) = (eras.Eras[^1].Id, eras.Eras[0].First);
+            (Era, RecoveredAt) = (eras.Eras[^1].Id, eras.RecoveredAt);
         }
         else if (MapKeys.TryParseOsd(key, out OsdId osdId))
         {
@@ -332,7 +332,7 @@ internal sealed class ClusterMap
         if (delta.Full || delta.Cluster) { Cluster = source.Cluster; }
         Snapshots = source.Snapshots;
         Labels = source.Labels;
-        (Era, FirstEpoch) = (source.Era, source.FirstEpoch);
+        (Era, RecoveredAt) = (source.Era, source.RecoveredAt);
         Advance(source.Epoch);
     }
 
@@ -359,7 +359,7 @@ internal sealed class ClusterMap
         Labels = other.Labels;
         Clones = other.Clones;
         TenantsPerMille = other.TenantsPerMille;
-        (Era, FirstEpoch) = (other.Era, other.FirstEpoch);
+        (Era, RecoveredAt) = (other.Era, other.RecoveredAt);
         Epoch = other.Epoch;
     }
 
