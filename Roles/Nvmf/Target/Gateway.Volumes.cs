@@ -22,12 +22,17 @@ internal sealed partial class Gateway
     /// command has waited for 30 s.</summary>
     private const long KeyProgramNanos = 20 * Units.NanosPerSecond;
 
+    /// <summary>Time for which a stop waits for volumes that are being opened, or have just been removed. An open can
+    /// wait for a key program, and a reader that is left behind only expires later.</summary>
+    private const long UnservedNanos = Units.NanosPerSecond;
+
     private readonly Dictionary<(ImageId Image, ulong Variant), GatewayVolume> _volumes = [];
     private readonly SortedDictionary<string, SubsystemInfo> _subsystems = new(StringComparer.Ordinal);
     private IReadOnlyList<PortRecord> _ports = [];
     private string _discovery = ""; // all that the log depends on
     private ulong _discoveryChanges;
     private bool _areFailuresDue;
+    private int _opensAndCloses; // under way
     private volatile string _trouble = "";
 
     /// <summary>Any thread: one line about the volumes that cannot be opened; empty = there are none.</summary>
@@ -339,12 +344,11 @@ internal sealed partial class Gateway
         while (!_isStopping && IsServed(volume))
         {
             long began = First.Reactor.NowNanos;
+            _opensAndCloses++;
             (IVolume? opened, ImageOpenResult result) = await _backend.OpenAsync(info);
-            if (opened is not null)
-            {
-                await UseAsync(volume, opened);
-                return;
-            }
+            if (opened is not null) { await UseAsync(volume, opened); }
+            _opensAndCloses--;
+            if (opened is not null) { return; }
             // Silent monitors do not bring a missing key.
             if (result != volume.Failure && (IsOwnFault(result) || !IsOwnFault(volume.Failure)))
             {
@@ -384,7 +388,9 @@ internal sealed partial class Gateway
         if (volume.Path is { } path)
         {
             volume.Path = null;
+            _opensAndCloses++;
             await Keeper.RemoveAsync(path);
+            _opensAndCloses--;
         }
     }
 
@@ -392,7 +398,11 @@ internal sealed partial class Gateway
     {
         int left = _volumes.Count;
         foreach (GatewayVolume volume in _volumes.Values) { CloseOneAsync(volume).Start(); }
-        while (left > 0) { await First.Reactor.Delay(Units.NanosPerMilli); }
+        long deadline = First.Reactor.NowNanos + UnservedNanos;
+        while (left > 0 || (_opensAndCloses > 0 && First.Reactor.NowNanos < deadline))
+        {
+            await First.Reactor.Delay(Units.NanosPerMilli);
+        }
         _volumes.Clear();
 
         async ReactorTask CloseOneAsync(GatewayVolume volume)

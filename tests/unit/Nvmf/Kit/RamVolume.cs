@@ -27,5 +27,11 @@ internal sealed class RamVolume(RamImage image) : IVolume
         return ReactorTask.Completed;
     }
 
-    public ReactorTask CloseAsync() => ReactorTask.Completed;
+    public bool IsClosed { get; private set; }
+
+    public ReactorTask CloseAsync()
+    {
+        IsClosed = true;
+        return ReactorTask.Completed;
+    }
 }

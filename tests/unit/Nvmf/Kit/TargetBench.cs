@@ -60,6 +60,12 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     /// <summary>Why <see cref="Other"/> does not open; null = it does.</summary>
     public ImageOpenResult? OtherFailure { get; set; }
 
+    /// <summary>Time that further opens take.</summary>
+    public long OpenNanos { get; set; }
+
+    /// <summary>The volume of the last open that has succeeded.</summary>
+    public RamVolume? LastOpened { get; private set; }
+
     /// <summary>The part of every pool, in a gateway for all hosts; null = it is a gateway of one image.</summary>
     public int? PerMille { get; set; }
 
@@ -191,9 +197,9 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
 
     async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
-        await ReactorTask.Completed;
+        if (OpenNanos > 0) { await Reactor.Delay(OpenNanos); }
         return ImageOf(volume) != Image && OtherFailure is { } failure ? (null, failure)
-            : (new RamVolume(ImageOf(volume)), default);
+            : (LastOpened = new RamVolume(ImageOf(volume)), default);
     }
 
     void ILogOutput.Write(string line) => Lines.Add(line);
