@@ -29,9 +29,12 @@ internal sealed class RamVolume(RamImage image) : IVolume
 
     public bool IsClosed { get; private set; }
 
-    public ReactorTask CloseAsync()
+    /// <summary>What a close waits for; null = nothing.</summary>
+    public Func<ReactorTask>? Closing { get; init; }
+
+    public async ReactorTask CloseAsync()
     {
+        if (Closing is not null) { await Closing(); }
         IsClosed = true;
-        return ReactorTask.Completed;
     }
 }

@@ -60,7 +60,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     /// <summary>Why <see cref="Other"/> does not open; null = it does.</summary>
     public ImageOpenResult? OtherFailure { get; set; }
 
-    /// <summary>Time that further opens take.</summary>
+    /// <summary>Time that further opens take, and the closes of their volumes.</summary>
     public long OpenNanos { get; set; }
 
     /// <summary>The volume of the last open that has succeeded.</summary>
@@ -199,7 +199,9 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     {
         if (OpenNanos > 0) { await Reactor.Delay(OpenNanos); }
         return ImageOf(volume) != Image && OtherFailure is { } failure ? (null, failure)
-            : (LastOpened = new RamVolume(ImageOf(volume)), default);
+            : (LastOpened = new RamVolume(ImageOf(volume)) { Closing = OpenNanos > 0 ? PauseAsync : null }, default);
+
+        async ReactorTask PauseAsync() => await Reactor.Delay(OpenNanos);
     }
 
     void ILogOutput.Write(string line) => Lines.Add(line);
