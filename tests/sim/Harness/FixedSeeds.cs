@@ -110,6 +110,7 @@ internal static class FixedSeeds
         ["halves"] = [10201, 10598, 20538, 20879, 701582],
         // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log
         ["full"] = [300038, 165],
+        ["places"] = [702222], // a fold replaces the rotten place page before the scrub reads it
         ["replaced"] = [200666], // a deposed leader has added a learner
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
         // a disk hangs beside a shunned peer; the pool gets one replica; a shunned follower; a full pool;

@@ -36,30 +36,42 @@ internal sealed class PlacesScenario : DamageScenario
         TroubleNanos = Math.Min(draw.TroubleNanos, 6 * Units.NanosPerSecond),
     };
 
-    protected override void OnRepaired()
+    protected override void OnRepaired() =>
+        Require(TryRotOne() || TryRotOne(), "two place pages were replaced before a scrub could read them");
+
+    /// <returns>False if the rotten page was replaced before anything read it.</returns>
+    private bool TryRotOne()
     {
         World.RunFor(5 * Units.NanosPerSecond); // tidying ends, and leaders are where the map wants them
         foreach (OsdNode osd in Osds)
         {
             List<ScatteredBlock> blocks = ScatteredBlock.Of(osd).FindAll(one => IsForScrub || one.Pg.Group!.IsLeader);
             if (blocks.Count == 0) { continue; }
-            RotAndRepair(osd, blocks[World.Prng.Below(blocks.Count)]);
-            return;
+            return TryRotAndRepair(osd, blocks[World.Prng.Below(blocks.Count)]);
         }
+        return true;
     }
 
-    private void RotAndRepair(OsdNode osd, ScatteredBlock block)
+    private bool TryRotAndRepair(OsdNode osd, ScatteredBlock block)
     {
         bool isPlacePage = !block.TryFind(osd, out long offset) || World.Prng.Below(2) == 0;
         if (!osd.Disk.TryRot(isPlacePage ? block.PlacesOffset : offset, World.Prng.Below(8 * Units.BlockBytes)))
         {
-            return;
+            return true;
         }
         osd.IsDamaged = true;
         // The cache hides a damaged place page from reads. A scrub must find it either way.
-        if (!IsForScrub || World.Seed % 4 == 0) { block.Shard.Objects.CrcPages.Forget(block.Places); }
+        bool staysCached = IsForScrub && World.Seed % 4 != 0;
+        if (!staysCached) { block.Shard.Objects.CrcPages.Forget(block.Places); }
         long before = block.Shard.Counters.RepairedBlocks;
         if (IsForScrub) { ScrubAll(); } else { ReadAllBack(); }
+        // A fold writes a new place page from the cache, and frees the rotten one.
+        if (isPlacePage && staysCached && block.Shard.Counters.RepairedBlocks == before
+            && block.Shard.Repairs.Known == 0 && block.IsPlacePageReplaced)
+        {
+            osd.IsDamaged = false;
+            return false;
+        }
         Await("the rot is repaired",
             () => block.Shard.Counters.RepairedBlocks > before && block.Shard.Repairs.Known == 0,
             60 * Units.NanosPerSecond, State);
@@ -67,5 +79,6 @@ internal sealed class PlacesScenario : DamageScenario
         Reached.Mark($"sim: {page} repaired by a {(IsForScrub ? "scrub" : "read")}");
         osd.IsDamaged = false;
         AwaitEqualReplicas();
+        return true;
     }
 }
