@@ -71,9 +71,10 @@ internal sealed class LogCleaner(DiskLog log) : IRunnable
     private int _fruitless;
 
     // A round asks once for all entries that the log had when it began. If some had to stay, and entries still hold too
-    // many pages, those are no reason to clean for a while.
+    // many pages, those are no reason to clean for a while. Unless it took a payload in: the next round may, too.
     private ulong _roundEnd;
     private bool _hasRoundCopied;
+    private bool _hasRoundTakenIn;
     private long _restNanos;
     private long _restsUntilNanos;
 
@@ -171,9 +172,10 @@ internal sealed class LogCleaner(DiskLog log) : IRunnable
     {
         _hasRoundCopied |= _copies.Count > 0;
         if (log.HoldsTooMuch && log.OldestSegment <= _roundEnd) { return; }
-        _restNanos = log.HoldsTooMuch && _hasRoundCopied ? long.Clamp(2 * _restNanos, FruitlessNanos, LongestRestNanos)
-            : 0;
-        (_restsUntilNanos, _roundEnd, _hasRoundCopied) = (log.Reactor.NowNanos + _restNanos, log.HeadSegment, false);
+        bool wasInVain = log.HoldsTooMuch && _hasRoundCopied && !_hasRoundTakenIn;
+        _restNanos = wasInVain ? long.Clamp(2 * _restNanos, FruitlessNanos, LongestRestNanos) : 0;
+        (_restsUntilNanos, _roundEnd) = (log.Reactor.NowNanos + _restNanos, log.HeadSegment);
+        _hasRoundCopied = _hasRoundTakenIn = false;
     }
 
     /// <summary>One pass; see the steps above.</summary>
@@ -193,6 +195,7 @@ internal sealed class LogCleaner(DiskLog log) : IRunnable
             if (status is not Errno.None) { return status; }
         }
         _isMoved = true;
+        _hasRoundTakenIn |= _leftPlaces.Count > 0;
         _leftPlaces.Clear();
         status = await CopyPairsAsync(segment);
         if (status is Errno.None) { status = await WriteBasesAsync(segment); }

@@ -108,8 +108,9 @@ internal static class FixedSeeds
         // a follower that is not heard; a leader's entry waits behind others; a late return to the preferred leader;
         // an OSD that leads no object of the client; all devices become slow before a leader's log has a write to time
         ["halves"] = [10201, 10598, 20538, 20879, 701582],
-        // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log
-        ["full"] = [300038, 165],
+        // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log;
+        // the log has room for only one such entry's data in each round of the cleaner
+        ["full"] = [300038, 165, 702293],
         ["places"] = [702222], // a fold replaces the rotten place page before the scrub reads it
         ["replaced"] = [200666], // a deposed leader has added a learner
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
