@@ -12,6 +12,8 @@ namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 /// and in even seeds a scrub.</summary>
 internal sealed class PlacesScenario : DamageScenario
 {
+    private bool _isRotRepaired;
+
     public PlacesScenario(SimWorld world) : base(world, Shape, aimsAtPlaces: true) =>
         Victim.WriteOnce = WriteOnceMode.New;
 
@@ -37,7 +39,7 @@ internal sealed class PlacesScenario : DamageScenario
     };
 
     protected override void OnRepaired() =>
-        Require(TryRotOne() || TryRotOne(), "two place pages were replaced before a scrub could read them");
+        Require(TryRotOne() || (TryRotOne() && _isRotRepaired), "no scrub has repaired a second rotten page");
 
     /// <returns>False if the rotten page was replaced before anything read it.</returns>
     private bool TryRotOne()
@@ -79,6 +81,7 @@ internal sealed class PlacesScenario : DamageScenario
         Reached.Mark($"sim: {page} repaired by a {(IsForScrub ? "scrub" : "read")}");
         osd.IsDamaged = false;
         AwaitEqualReplicas();
+        _isRotRepaired = true;
         return true;
     }
 }
