@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 
@@ -71,6 +72,27 @@ internal partial class ClusterScenario
             {
                 osd.Host.Process!.Seats[shard.Index].Do(() => _ = shard.Scrubs.Request(pg));
             }
+        }
+    }
+
+    /// <summary>Moves all blocks of an OSD out of its logs.</summary>
+    protected void BringHome(OsdNode osd)
+    {
+        int pending = 0;
+        foreach (OsdShard shard in osd.Server!.Shards)
+        {
+            pending++;
+            osd.Host.Process!.Seats[shard.Index].Do(() => MoveAsync(shard).Forget());
+        }
+        Await("all at home", () => pending == 0, 10 * Units.NanosPerSecond);
+
+        async ReactorTask MoveAsync(OsdShard shard)
+        {
+            foreach (PgReplica pg in new List<PgReplica>(shard.Pgs))
+            {
+                Require(await shard.Mover.MoveHomeInTurnAsync(pg.Id) == Errno.None, "moving home fails");
+            }
+            pending--;
         }
     }
 

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
-using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Pg.Repair;
@@ -125,6 +124,7 @@ internal sealed class DifferenceScenario : ClusterScenario
                 if (World.Prng.Below(2) == 0) { MakeWrong(wrong, pg.Id); }
             }
             World.RunFor(Units.NanosPerMilli);
+            // The checksum pages then say the same as the wrong contents, and a restart does not help.
             if (World.Prng.Below(2) == 0) { BringHome(wrong); }
             if (World.Prng.Below(2) == 0)
             {
@@ -136,27 +136,6 @@ internal sealed class DifferenceScenario : ClusterScenario
         }
         ReadAllBack();
         AwaitEqualReplicas();
-    }
-
-    /// <summary>The checksum pages say the same as the wrong contents, and a restart does not help.</summary>
-    private void BringHome(OsdNode osd)
-    {
-        int pending = 0;
-        foreach (OsdShard shard in osd.Server!.Shards)
-        {
-            pending++;
-            osd.Host.Process!.Seats[shard.Index].Do(() => MoveAsync(shard).Forget());
-        }
-        Await("all at home", () => pending == 0, 10 * Units.NanosPerSecond);
-
-        async ReactorTask MoveAsync(OsdShard shard)
-        {
-            foreach (PgReplica pg in new List<PgReplica>(shard.Pgs))
-            {
-                Require(await shard.Mover.MoveHomeInTurnAsync(pg.Id) == Errno.None, "moving home fails");
-            }
-            pending--;
-        }
     }
 
     /// <summary>In the middle of scrubs and repairs.</summary>
