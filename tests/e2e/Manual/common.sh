@@ -12,12 +12,12 @@ hidden() {
 # shellcheck disable=SC2120 # the pages give options
 cluster() {
     fastblock vstart --detach --no-bench --pgs 4 "$@"
-    await '^4$' resting_pgs
+    await '^0$' unsettled_pgs
 }
 
-# Counts the clean PGs that their first member leads. Another member may win the first election. It soon hands over,
-# and the PG then shows as inactive until the new leader has reported.
-resting_pgs() { fastblock pg ls | grep -Ec ' clean +[0-9]+ +osd\.([0-9]+) +\[\1,'; }
+# Counts the PGs that are not clean, or not led by their first member. Another member may win the first election. It
+# soon hands over, and the PG then shows as inactive until the new leader has reported.
+unsettled_pgs() { fastblock pg ls | grep -Evc '^PG | clean +[0-9]+ +osd\.([0-9]+) +\[\1,'; }
 
 # A page's own file may replace this.
 start() { cluster; }
