@@ -107,14 +107,10 @@ internal sealed partial class DiskLog
     /// <summary>Log space that was ever used, counted on around the ring.</summary>
     private long EverUsedBytes => ((long)_headSegment * _segmentBytes) + _headOffset;
 
-    /// <summary>True if this many bytes of copies fit, with a segment to spare, even
-    /// if they are packed badly.</summary>
-    internal bool FitsCopies(long bytes)
-    {
-        long usable = _segmentBytes - ((long)_largestRecordBlocks * Units.BlockBytes);
-        return bytes <= Math.Max(0, _segmentBytes - _headOffset - ((long)_largestRecordBlocks * Units.BlockBytes))
-            + (Math.Max(0, FreeSegments - 1) * Math.Max(usable, Units.BlockBytes));
-    }
+    /// <summary>True if this many bytes of copies fit, with about a segment to spare. They come from one segment, so
+    /// they fit into an empty one.</summary>
+    internal bool FitsCopies(long bytes) => FreeSegments >= 2
+        || bytes <= Math.Max(0, _segmentBytes - _headOffset - ((long)_largestRecordBlocks * Units.BlockBytes));
 
     /// <summary>Begins the next segment, so that the present head can be cleaned.</summary>
     /// <returns>None, or Again.</returns>

@@ -291,13 +291,7 @@ internal sealed partial class DiskLog : IIterationHook
     {
         if (_failure is not Errno.None) { return Errno.Io; }
         int max = _options.MaxWriteBytes;
-        // A head segment that was taken from the metadata's reserve still belongs to that reserve. Entries would fill
-        // what the cleaner needs.
-        if (room is LogRoom.Entry && _headIsReserve && !Sabotage.Is(SabotageKind.NoLogReserve)
-            && FreeSegments < LogLimits.MetadataReserveSegments)
-        {
-            return RefuseFull();
-        }
+        if (_headIsReserve && FreeSegments < HeadReserve(room)) { return RefuseFull(); }
         bool speaksForEnough = placedBytes > 0 && _headPlacedBytes > 0
             && _headPlacedBytes + placedBytes > _segmentBytes;
         if (_open is not null && !speaksForEnough && _headOffset + payloadBytes <= _segmentBytes
@@ -349,6 +343,15 @@ internal sealed partial class DiskLog : IIterationHook
         LogRoom.Entry => Sabotage.Is(SabotageKind.NoLogReserve) ? 0 : _entryReserve,
         LogRoom.Metadata => _cleaner.IsCleaning ? LogLimits.CleaningMetadataReserveSegments
             : LogLimits.MetadataReserveSegments,
+        _ => 0,
+    };
+
+    /// <summary>Free segments that a record needs to share a head that was taken from a reserve. That head still
+    /// belongs to the reserve: the record would fill what the cleaner needs.</summary>
+    private static int HeadReserve(LogRoom room) => room switch
+    {
+        LogRoom.Entry => Sabotage.Is(SabotageKind.NoLogReserve) ? 0 : LogLimits.MetadataReserveSegments,
+        LogRoom.Metadata => LogLimits.CleaningMetadataReserveSegments,
         _ => 0,
     };
 

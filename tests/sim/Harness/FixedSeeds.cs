@@ -106,8 +106,9 @@ internal static class FixedSeeds
     {
         ["cluster"] = [108, 120, 167, 187], // logs are full while the cleaner works
         // a follower that is not heard; a leader's entry waits behind others; a late return to the preferred leader;
-        // an OSD that leads no object of the client; all devices become slow before a leader's log has a write to time
-        ["halves"] = [10201, 10598, 20538, 20879, 701582],
+        // an OSD that leads no object of the client; all devices become slow before a leader's log has timed a write;
+        // state transfers to a slow device write metadata while the cleaner copies their replicas' entries
+        ["halves"] = [10201, 10598, 20538, 20879, 701582, 702563],
         // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log;
         // the log has room for only one such entry's data in each round of the cleaner
         ["full"] = [300038, 165, 702293],
