@@ -164,7 +164,7 @@ internal sealed class MonMapCopy(uint? osd)
             if (pg.Reported is not { } reported || Sabotage.Is(SabotageKind.RecoveredMembersTrusted)) { continue; }
             string key = MapKeys.Pg(pg.Id);
             PgInfo unconfirmed = pg with { Reported = reported with { IsUnconfirmed = true } };
-            _records[key] = RecordFields.Keep(key, _records.GetValueOrDefault(key) ?? [], unconfirmed.ToBytes());
+            _records[key] = RecordFields.Keep(key, _records[key], unconfirmed.ToBytes());
         }
         List<(string, byte[]?)> records = [];
         await new DroppedImages(_map, store, isLocked).AddToAsync(_records, records, Steps);

@@ -1,4 +1,5 @@
 using System;
+using System.Buffers;
 using System.Globalization;
 using Fastblock.Native.Base;
 
@@ -53,6 +54,8 @@ internal static class MapKeys
 
     /// <summary>Mark of a copy that has all labels.</summary>
     public const string CopyHasLabels = "copy/labels";
+
+    private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdef");
 
     /// <summary>Prefixes of a narrow watch without PGs.</summary>
     public static string[] AllButPgs => [Cluster, Eras, Osds, Pools, Images];
@@ -169,6 +172,8 @@ internal static class MapKeys
             && TryHex(key.AsSpan(prefix.Length), out value);
     }
 
+    /// <summary>Takes only the spelling that is written. Otherwise two keys could name one record.</summary>
     private static bool TryHex(ReadOnlySpan<char> digits, out ulong value) =>
-        ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value);
+        ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value)
+        && !digits.ContainsAnyExcept(HexDigits);
 }

@@ -11,8 +11,11 @@ namespace Fastblock.Tests.Unit.Mon;
 /// <summary>Goal: no spelling of a PG's key in an OSD's copy of the map ends the monitor that recovers it.</summary>
 public sealed class CopiedPgKeyTests
 {
-    [Fact]
-    public void A_key_with_capital_digits_is_recovered_as_unconfirmed()
+    [Theory]
+    [InlineData("0000000a", true)]
+    [InlineData("0000000A", false)]
+    [InlineData("000000a\0", false)]
+    public void Only_the_written_spelling_names_a_PG(string number, bool isPg)
     {
         MonFixture mon = new MonFixture().WithOsds(3).WithPool(pgs: 16);
         PgInfo pg = mon.Map.Pgs.Single(one => one.Id.Number == 10);
@@ -23,7 +26,7 @@ public sealed class CopiedPgKeyTests
             .Where(one => one.Key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal) && one.Key != MapKeys.Eras)
             .Select(one => new MapEntry
             {
-                Key = one.Key == key ? $"{key[..^1]}A" : one.Key,
+                Key = one.Key == key ? key[..^8] + number : one.Key,
                 Value = ByteString.CopyFrom(one.Key == key ? moved : one.Value.Bytes),
                 Revision = one.Value.Revision,
             })
@@ -33,6 +36,7 @@ public sealed class CopiedPgKeyTests
 
         byte[]? record = copy.RecordsForAsync(mon.Store, mon.Store.Revision + 1, _ => false).TakeResult()
             .Single(one => one.Key == key).Value;
-        Assert.True(PgRecord.Parser.ParseFrom(record).Reported.Unconfirmed);
+        Assert.Equal(isPg, MapKeys.TryParsePg(key[..^8] + number, out _));
+        Assert.Equal(isPg, record is not null && PgRecord.Parser.ParseFrom(record).Reported.Unconfirmed);
     }
 }
