@@ -107,8 +107,8 @@ internal sealed partial class DiskLog
     /// <summary>Log space that was ever used, counted on around the ring.</summary>
     private long EverUsedBytes => ((long)_headSegment * _segmentBytes) + _headOffset;
 
-    /// <summary>True if this many bytes of copies fit, with about a segment to spare. They come from one segment, so
-    /// they fit into an empty one.</summary>
+    /// <summary>True if this many bytes of copies fit, and leave a segment for the rest of the pass. They come from one
+    /// segment, so about one holds them.</summary>
     internal bool FitsCopies(long bytes) => FreeSegments >= 2
         || bytes <= Math.Max(0, _segmentBytes - _headOffset - ((long)_largestRecordBlocks * Units.BlockBytes));
 

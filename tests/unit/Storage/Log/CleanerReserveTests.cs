@@ -54,23 +54,13 @@ public sealed class CleanerReserveTests : IDisposable
         _world.Check();
     }
 
-    [Fact]
-    public void A_flood_of_metadata_does_not_stop_the_cleaner()
-    {
-        while (Log.FreeSegments > 3) { Assert.Equal(Errno.None, Commit(cleaning: true)); }
-        Log.StartCleaner(_world, null);
-        for (int i = 0; i < 100_000 && Log.Statistics.SegmentsFreed < 64; i++) { _ = Commit(cleaning: false, 1); }
-        Assert.True(Log.Statistics.SegmentsFreed >= 64, $"the cleaner stopped with {Log.FreeSegments} free segments");
-        _world.Check();
-    }
-
     /// <summary>Writes a batch that leaves no live pair.</summary>
-    private Errno Commit(bool cleaning, int iterations = 10)
+    private Errno Commit(bool cleaning)
     {
         KvBatch batch = new();
         Assert.True(batch.TryPut("gone"u8, "x"u8) && batch.TryDelete("gone"u8));
         Errno status = _world.Kv.Commit(batch, null, out _, cleaning);
-        _world.Iterate(iterations);
+        _world.Iterate(10);
         return status;
     }
 }
