@@ -150,6 +150,7 @@ internal sealed partial class PgImages
     private void ProposeCut(ImageInfo image)
     {
         ImageSession? session = _pg.Sessions.Find(image.Id);
+        if (session is null && IsMapBeforePurge) { return; }
         // One cut after the other: the next one may be to a larger size.
         if (session is not null && (session.SizeGeneration >= image.SizeGeneration || HasRestOfCut(session)))
         {

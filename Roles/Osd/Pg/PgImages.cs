@@ -18,6 +18,10 @@ internal sealed partial class PgImages(PgReplica replica, PgShard shard)
     private readonly PgReplica _pg = replica;
     private readonly PgShard _shard = shard;
 
+    /// <summary>True if the map may list a purged image as live. No image gets a session by such a map.</summary>
+    private bool IsMapBeforePurge =>
+        _shard.Map.Epoch < _pg.Sessions.PurgeEpoch && !Sabotage.Is(SabotageKind.PurgesForgotten);
+
     /// <summary>True if the image may have objects in this PG.</summary>
     public bool Meets(ImageInfo image) => image.Pool == _pg.Id.Pool && _pg.Range.Meets(image.Id);
 
@@ -28,7 +32,7 @@ internal sealed partial class PgImages(PgReplica replica, PgShard shard)
     {
         ImageSession? session = _pg.Sessions.Find(id);
         (sizeBytes, sizeGeneration) = session is null ? (0, 0) : (session.SizeBytes, session.SizeGeneration);
-        if (session is null && _shard.Map.Epoch < _pg.Sessions.PurgeEpoch && !Sabotage.Is(SabotageKind.PurgesForgotten))
+        if (session is null && IsMapBeforePurge)
         {
             if (_shard.Map.TryGetImage(id, out _)) { Reached.Mark("osd: a map from before a purge is not believed"); }
             return DataStatus.Again;

@@ -139,7 +139,8 @@ internal static class FixedSeeds
         ["fullsnapshots"] = [103, 106, 148, 700063],
         ["links"] = [19], // other images leave a crowded table while one request is stuck
         ["shards"] = [128], // the first OSD with other shards comes after one was lost
-        ["splits"] = [3291], // a fence ends two fills that one write waits for
+        // a fence ends two fills that one write waits for; a new leader's map asks for the cut of a purged image
+        ["splits"] = [3291, 702645],
         // new peers get the grants of a slow, small OSD; the splitter starts an emptied OSD early
         ["hardsplits"] = [779, 700025],
         ["bands"] = [2591, 2913], // a replica misses a split, and the other two are destroyed during its backfill
