@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Raft;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Forks;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
@@ -18,6 +19,10 @@ public sealed class LateCutTests
     {
         using ForkBench bench = new(osds: 3);
         (OsdNode deaf, ImageId image, string name) = (bench.Followers[0], new ImageId(1), bench.Images[0].Name);
+        ImageAcquireRequest owner = new() { Image = image.Value, Instance = UuidBytes.ToBytes(bench.ClusterUuid) };
+        ImageReleaseRequest release = new() { Image = image.Value, Instance = owner.Instance, Generation = 1 };
+        _ = bench.Admin.Command("acquire", new ControlRequest { ImageAcquire = owner }); // else nothing is cut
+        _ = bench.Admin.Command("release", new ControlRequest { ImageRelease = release });
         bench.Admin.Send(new ControlRequest
         {
             ImageResize = new() { Pool = "vol", Name = name, SizeBytes = ForkBench.ObjectBytes, AllowShrink = true },
