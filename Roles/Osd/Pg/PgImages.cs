@@ -18,7 +18,7 @@ internal sealed partial class PgImages(PgReplica replica, PgShard shard)
     private readonly PgReplica _pg = replica;
     private readonly PgShard _shard = shard;
 
-    /// <summary>True if the map may list a purged image as live. No image gets a session by such a map.</summary>
+    /// <summary>True if the map may list a purged image as live. No entry may then make a session.</summary>
     private bool IsMapBeforePurge =>
         _shard.Map.Epoch < _pg.Sessions.PurgeEpoch && !Sabotage.Is(SabotageKind.PurgesForgotten);
 

@@ -311,8 +311,9 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             Finish(op, DataStatus.Again);
             return;
         }
-        // No session would refuse a Fill that follows the purge of its image.
-        if (op.Header.IsFill && _pg.Images.FindImage(op.Header.ImageId, default, out _, out _) != DataStatus.Ok)
+        // These make a session, and so would bring back an image whose purge has overtaken them.
+        if ((op.Header.IsFill || op.Header.Kind == PgOpKind.OpenSession)
+            && _pg.Images.FindImage(op.Header.ImageId, default, out _, out _) != DataStatus.Ok)
         {
             Finish(op, DataStatus.Again);
             return;

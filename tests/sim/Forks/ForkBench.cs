@@ -33,7 +33,7 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
     private readonly byte[] _written = new byte[Objects];
     private ulong _sequence;
 
-    public ForkBench(int osds, WriteOnceMode writeOnce = WriteOnceMode.All) : base(new(7), draw => draw with
+    public ForkBench(int osds, WriteOnceMode writeOnce = WriteOnceMode.All, int ops = 64) : base(new(7), d => d with
     {
         Mons = 1,
         Osds = osds,
@@ -44,7 +44,7 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
         ObjectBytes = ObjectBytes,
         ImageBytes = Objects * ObjectBytes,
         LogBytes = 2 * Units.MiB,
-        MaxOps = 64,
+        MaxOps = ops,
         DriftPpm = 0,
     })
     {
@@ -119,7 +119,7 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
     /// <summary>Sends a request for the first block of an object.</summary>
     /// <param name="sequence">Of a write; 0 = the next one.</param>
     public AnswerRecorder Send(OsdNode osd, uint pg, DataOp op, uint index, ulong sequence = 0,
-        DataFlags flags = default)
+        DataFlags flags = default, ulong generation = 1)
     {
         AnswerRecorder answers = new(features: Features);
         if (op is DataOp.Write && sequence == 0) { sequence = ++_sequence; }
@@ -138,7 +138,7 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
                 Image = ObjectOf(index).Image,
                 ObjectIndex = index,
                 LengthBytes = op is DataOp.OpenSession ? 0U : Units.BlockBytes,
-                OwnerGeneration = op is DataOp.Read ? 0UL : 1,
+                OwnerGeneration = op is DataOp.Read ? 0 : generation,
                 Sequence = sequence,
                 LowestUnfinished = op is DataOp.Write ? 1UL : 0,
                 BlockCrcs = crcs,
