@@ -147,10 +147,11 @@ internal sealed partial class PgPlanner
     }
 
     /// <summary>Finds the replica that a pair has left behind. It stays a member while no OSD can replace it, and so
-    /// gets only the changes when it returns.</summary>
+    /// gets only the changes when it returns. If its replacement has failed, it becomes a member again.</summary>
     private PgMember? FindSecondCopy(PgInfo pg, PgMember only) => ReplicasNeeded(pg) != 2 ? null
         : FindBeside(pg, [only], pg.Members,
-            (member, _) => pg.IsLeftBehind(member) || PgMembership.Contains(pg.Voters, member));
+            (member, _) => pg.IsLeftBehind(member) || PgMembership.Contains(pg.Voters, member))
+        ?? FindBeside(pg, [only], pg.SecondCopy is { } left ? [left] : [], static (_, osd) => osd.Up);
 
     /// <summary>Puts off all replacements but one. Newcomers that are a majority of a target would stop the PG if they
     /// were lost during the change. Those that fill empty places stay together.</summary>

@@ -116,8 +116,9 @@ internal static class FixedSeeds
         ["replaced"] = [200666], // a deposed leader has added a learner
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
         // a disk hangs beside a shunned peer; the pool gets one replica; a shunned follower; a full pool;
-        // a disk hangs at the end of a move, whose leader writes for other PGs (two seeds)
-        ["pairs"] = [115, 125, 133, 169, 10396, 10415],
+        // a disk hangs at the end of a move, whose leader writes for other PGs (two seeds);
+        // a failover within a move, after which no newcomer has room
+        ["pairs"] = [115, 125, 133, 169, 10396, 10415, 702694],
         ["keys"] = [100045], // a write is sent again while its image is being closed
         // the recovered map does not name a PG's leader (three seeds), or any of its replicas;
         // it has a move that the restored replicas never made
