@@ -65,20 +65,6 @@ public sealed class KeeperTests : IDisposable
     }
 
     [Fact]
-    public void The_older_copy_returns_if_nothing_can_replace_it()
-    {
-        BeginReplacement();
-        Write(sequence: 2, block: 1);
-        _behind.Start();
-        OsdNode spare = _pg.Followers.Single(osd => osd != _behind);
-        _ = _admin.Command("osd out", new() { OsdMark = new() { Ids = { spare.Id!.Value } } });
-        _pg.Until("two voters", () => Info.Keeper is null);
-        Assert.Contains(Info.Voters, voter => voter.Osd.Value == _behind.Id);
-        Assert.Equal(Keeper.Objects.VersionOf(OneShard.Pg, Target),
-            OnePg.ShardOf(_behind).Objects.VersionOf(OneShard.Pg, Target));
-    }
-
-    [Fact]
     public void A_restored_monitor_forgets_the_older_copy_that_is_being_replaced()
     {
         MonNode mon = _pg.Mons[0];

@@ -95,6 +95,26 @@ public sealed class PairMonitorTests
         Assert.Equal(all[1], Pgs[0].Permit!.Left);
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 1)]
+    public void A_small_and_nearly_full_OSD_becomes_a_member_again_if_it_has_the_older_copy(bool hasCopy, int members)
+    {
+        Report(isOsd1Small: true);
+        PgMember[] both = [.. Pgs[0].Members.OrderBy(member => member.Osd.Value)];
+        MonChanges changes = new(_mon.Store);
+        changes.Put(Pgs[0] with
+        {
+            Members = both[..1],
+            PreferredLeader = both[0].Osd,
+            Reported = new(2, 7) { Voters = both[..1] },
+            Permit = new PgPermit(2) { Left = hasCopy ? both[1] : null },
+        });
+        _mon.Apply(changes);
+        Report(isOsd1Small: true);
+        Assert.Equal(members, Pgs[0].Members.Count);
+    }
+
     [Fact]
     public void A_replaced_member_has_missed_a_split_only_if_it_does_not_vote_in_the_parent()
     {
@@ -230,11 +250,12 @@ public sealed class PairMonitorTests
         _mon.Apply(changes);
     }
 
-    private void Report(Action<PgStat>? change = null)
+    private void Report(Action<PgStat>? change = null, bool isOsd1Small = false)
     {
         for (uint round = 0; round < 12; round++)
         {
             OsdHeartbeatRequest beat = _mon.HeartbeatOf(round % 2);
+            if (isOsd1Small && beat.Id == 1) { (beat.SizeBytes, beat.UsedBytes) = (500 * Units.MiB, 430 * Units.MiB); }
             foreach (PgStat stat in beat.Pgs)
             {
                 stat.SettledCommit = stat.Role is PgRole.Leader ? stat.Commit : 0;
