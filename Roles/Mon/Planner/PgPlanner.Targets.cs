@@ -143,15 +143,21 @@ internal sealed partial class PgPlanner
         // Lack of room removes no voter, not even one that is gone: its OSD may come back.
         if (open > 0) { next = new List<PgMember>(pg.Voters).FindAll(voter => !HasLost(pg, voter)); }
         if (next is [PgMember only] && FindSecondCopy(pg, only) is { } second) { next.Add(second); }
+        if (open > 0 && next is [PgMember keeper] && FindFormerCopy(pg, keeper) is { } former) { next.Add(former); }
         return next.Count > 0 ? next : [.. pg.Members];
     }
 
     /// <summary>Finds the replica that a pair has left behind. It stays a member while no OSD can replace it, and so
-    /// gets only the changes when it returns. If its replacement has failed, it becomes a member again.</summary>
+    /// gets only the changes when it returns.</summary>
     private PgMember? FindSecondCopy(PgInfo pg, PgMember only) => ReplicasNeeded(pg) != 2 ? null
         : FindBeside(pg, [only], pg.Members,
-            (member, _) => pg.IsLeftBehind(member) || PgMembership.Contains(pg.Voters, member))
-        ?? FindBeside(pg, [only], pg.SecondCopy is { } left ? [left] : [], static (_, osd) => osd.Up);
+            (member, _) => pg.IsLeftBehind(member) || PgMembership.Contains(pg.Voters, member));
+
+    /// <summary>Finds a pair's older copy that is a member no more, but is still there and can catch up.</summary>
+    private PgMember? FindFormerCopy(PgInfo pg, PgMember only) => ReplicasNeeded(pg) != 2 ? null
+        : FindBeside(pg, [only], pg.SecondCopy is { } left ? [left] : [],
+            (member, osd) => facts.StatOf(pg, member) is not null && TakesIn(pg, member)
+                && !Progress.HasStalled(osd.Id));
 
     /// <summary>Puts off all replacements but one. Newcomers that are a majority of a target would stop the PG if they
     /// were lost during the change. Those that fill empty places stay together.</summary>

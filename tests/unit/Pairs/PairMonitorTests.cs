@@ -96,11 +96,14 @@ public sealed class PairMonitorTests
     }
 
     [Theory]
-    [InlineData(true, 2)]
-    [InlineData(false, 1)]
-    public void A_small_and_nearly_full_OSD_becomes_a_member_again_if_it_has_the_older_copy(bool hasCopy, int members)
+    [InlineData(true, true, 2)]
+    [InlineData(false, true, 1)]
+    [InlineData(true, false, 1)]
+    public void An_OSD_without_room_for_a_newcomer_gets_its_older_copy_back(bool isLeft, bool hasReplica, int members)
     {
-        Report(isOsd1Small: true);
+        PgStat copy = _mon.StatOf(Pgs[0], osd: 1);
+        copy.Role = PgRole.Follower;
+        Report(shape: Shape);
         PgMember[] both = [.. Pgs[0].Members.OrderBy(member => member.Osd.Value)];
         MonChanges changes = new(_mon.Store);
         changes.Put(Pgs[0] with
@@ -108,11 +111,19 @@ public sealed class PairMonitorTests
             Members = both[..1],
             PreferredLeader = both[0].Osd,
             Reported = new(2, 7) { Voters = both[..1] },
-            Permit = new PgPermit(2) { Left = hasCopy ? both[1] : null },
+            Permit = new PgPermit(2) { Left = isLeft ? both[1] : null },
         });
         _mon.Apply(changes);
-        Report(isOsd1Small: true);
+        Report(shape: Shape);
         Assert.Equal(members, Pgs[0].Members.Count);
+
+        void Shape(OsdHeartbeatRequest beat)
+        {
+            if (beat.Id != 1) { return; }
+            (beat.SizeBytes, beat.UsedBytes) = (500 * Units.MiB, 430 * Units.MiB);
+            if (beat.Pgs.FirstOrDefault(stat => stat.Pg == copy.Pg) is { } usual) { _ = beat.Pgs.Remove(usual); }
+            if (hasReplica) { beat.Pgs.Add(copy.Clone()); }
+        }
     }
 
     [Fact]
@@ -250,12 +261,12 @@ public sealed class PairMonitorTests
         _mon.Apply(changes);
     }
 
-    private void Report(Action<PgStat>? change = null, bool isOsd1Small = false)
+    private void Report(Action<PgStat>? change = null, Action<OsdHeartbeatRequest>? shape = null)
     {
         for (uint round = 0; round < 12; round++)
         {
             OsdHeartbeatRequest beat = _mon.HeartbeatOf(round % 2);
-            if (isOsd1Small && beat.Id == 1) { (beat.SizeBytes, beat.UsedBytes) = (500 * Units.MiB, 430 * Units.MiB); }
+            shape?.Invoke(beat);
             foreach (PgStat stat in beat.Pgs)
             {
                 stat.SettledCommit = stat.Role is PgRole.Leader ? stat.Commit : 0;
