@@ -17,6 +17,16 @@ internal readonly record struct ScatteredBlock(OsdShard Shard, PgReplica Pg, Obj
     /// <summary>Offset of the place page on the disk.</summary>
     public long PlacesOffset => OffsetOf(Places);
 
+    /// <summary>The object no longer uses that place page.</summary>
+    public unsafe bool HasNewPlacePage
+    {
+        get
+        {
+            OnodeTable onodes = Shard.Objects.Onodes;
+            return onodes[onodes.Find(new ObjectKey(Pg.Id, Object))]->Places.Page != Places;
+        }
+    }
+
     /// <summary>Lists those of an OSD.</summary>
     public static List<ScatteredBlock> Of(OsdNode osd)
     {

@@ -112,7 +112,7 @@ internal static class FixedSeeds
         // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log;
         // the log has room for only one such entry's data in each round of the cleaner
         ["full"] = [300038, 165, 702293],
-        ["places"] = [702222], // a fold replaces the rotten place page before the scrub reads it
+        ["places"] = [702222], // a move home replaces the rotten place page before the scrub reads it
         ["replaced"] = [200666], // a deposed leader has added a learner
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
         // a disk hangs beside a shunned peer; the pool gets one replica; a shunned follower; a full pool;

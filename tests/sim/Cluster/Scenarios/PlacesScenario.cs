@@ -41,35 +41,47 @@ internal sealed class PlacesScenario : DamageScenario
 
     protected override void OnRepaired()
     {
-        // A later move could replace the rotten page with one from the cache, and leave nothing to repair.
-        foreach (OsdNode osd in StaysCached ? Osds : []) { BringHome(osd); }
+        if (TryRotAndRepair(hasBlocksInLog: true)) { return; }
+        foreach (OsdNode osd in Osds) { BringHome(osd); }
+        _ = TryRotAndRepair(hasBlocksInLog: false);
+    }
+
+    /// <returns>False if a move home replaced the rotten page from the cache, and left nothing to repair.</returns>
+    private bool TryRotAndRepair(bool hasBlocksInLog)
+    {
         World.RunFor(5 * Units.NanosPerSecond); // tidying ends, and leaders are where the map wants them
         foreach (OsdNode osd in Osds)
         {
             List<ScatteredBlock> blocks = ScatteredBlock.Of(osd).FindAll(one => IsForScrub || one.Pg.Group!.IsLeader);
             if (blocks.Count == 0) { continue; }
-            RotAndRepair(osd, blocks[World.Prng.Below(blocks.Count)]);
-            return;
+            return TryRotAndRepair(osd, blocks[World.Prng.Below(blocks.Count)], hasBlocksInLog);
         }
+        return true;
     }
 
-    private void RotAndRepair(OsdNode osd, ScatteredBlock block)
+    private bool TryRotAndRepair(OsdNode osd, ScatteredBlock block, bool hasBlocksInLog)
     {
         bool isPlacePage = !block.TryFind(osd, out long offset) || World.Prng.Below(2) == 0;
         if (!osd.Disk.TryRot(isPlacePage ? block.PlacesOffset : offset, World.Prng.Below(8 * Units.BlockBytes)))
         {
-            return;
+            return true;
         }
         osd.IsDamaged = true;
         if (!StaysCached) { block.Shard.Objects.CrcPages.Forget(block.Places); }
         long before = block.Shard.Counters.RepairedBlocks;
         if (IsForScrub) { ScrubAll(); } else { ReadAllBack(); }
-        Await("the rot is repaired",
-            () => block.Shard.Counters.RepairedBlocks > before && block.Shard.Repairs.Known == 0,
-            60 * Units.NanosPerSecond, State);
-        string page = isPlacePage ? "place page" : "scattered page";
-        Reached.Mark($"sim: {page} repaired by a {(IsForScrub ? "scrub" : "read")}");
+        bool isReplaced = hasBlocksInLog && StaysCached && isPlacePage && block.HasNewPlacePage
+            && block.Shard.Counters.RepairedBlocks == before && block.Shard.Repairs.Known == 0;
+        if (!isReplaced)
+        {
+            Await("the rot is repaired",
+                () => block.Shard.Counters.RepairedBlocks > before && block.Shard.Repairs.Known == 0,
+                60 * Units.NanosPerSecond, State);
+            string page = isPlacePage ? "place page" : "scattered page";
+            Reached.Mark($"sim: {page} repaired by a {(IsForScrub ? "scrub" : "read")}");
+        }
         osd.IsDamaged = false;
         AwaitEqualReplicas();
+        return !isReplaced;
     }
 }
