@@ -45,6 +45,8 @@ internal sealed class CopyRoom
         public long Left => beginBytes - Kept - Others;
         public bool IsOverbooked => Kept > goOnBytes;
 
+        public bool MayGrowBy(long bytes) => bytes <= goOnBytes - Kept - Others;
+
         /// <summary>Returns the bytes that may begin to come until this shard is as full as another one.</summary>
         public long LeftLike(Space peer) => Math.Min(LevelOf(peer) - Planned, brimBytes - Kept - Others);
 
@@ -137,6 +139,14 @@ internal sealed class CopyRoom
         Space shard = ShardOf(spaces, pg);
         if (!osd.Full && !(isCopying && shard.IsOverbooked)) { return false; }
         return PgMembership.Contains(pg.Voters, member) || !PeersOf(pg, osd).Exists(shard.MayGoOnLike);
+    }
+
+    /// <summary>True if a replica that is no member has room for the bytes that it lacks.</summary>
+    public bool CanCatchUp(PgInfo pg, PgMember member)
+    {
+        long bytes = _facts.BytesTo(pg, member);
+        return bytes == 0 || (SpacesOf(member.Osd) is { } spaces && ShardOf(spaces, pg).MayGrowBy(bytes)
+            && spaces.Source?.MayGrowBy(bytes) is not false);
     }
 
     /// <summary>Looks for an OSD with room for one more replica of the PG, and prefers one with much room.</summary>

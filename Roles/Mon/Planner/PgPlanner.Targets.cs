@@ -143,7 +143,7 @@ internal sealed partial class PgPlanner
         // Lack of room removes no voter, not even one that is gone: its OSD may come back.
         if (open > 0) { next = new List<PgMember>(pg.Voters).FindAll(voter => !HasLost(pg, voter)); }
         if (next is [PgMember only] && FindSecondCopy(pg, only) is { } second) { next.Add(second); }
-        if (open > 0 && next is [PgMember keeper] && FindFormerCopy(pg, keeper) is { } former) { next.Add(former); }
+        if (open > 0 && next is [PgMember keeper] && FindFormerCopy(pg, room, keeper) is { } old) { next.Add(old); }
         return next.Count > 0 ? next : [.. pg.Members];
     }
 
@@ -154,10 +154,10 @@ internal sealed partial class PgPlanner
             (member, _) => pg.IsLeftBehind(member) || PgMembership.Contains(pg.Voters, member));
 
     /// <summary>Finds a pair's older copy that is a member no more, but is still there and can catch up.</summary>
-    private PgMember? FindFormerCopy(PgInfo pg, PgMember only) => ReplicasNeeded(pg) != 2 ? null
+    private PgMember? FindFormerCopy(PgInfo pg, CopyRoom room, PgMember only) => ReplicasNeeded(pg) != 2 ? null
         : FindBeside(pg, [only], pg.SecondCopy is { } left ? [left] : [],
-            (member, osd) => facts.StatOf(pg, member) is not null && TakesIn(pg, member)
-                && !Progress.HasStalled(osd.Id));
+            (member, osd) => facts.StatOf(pg, member) is { Role: not PgRole.Lost } && TakesIn(pg, member)
+                && !Progress.HasStalled(osd.Id) && (pg.IsTarget(member) || room.CanCatchUp(pg, member)));
 
     /// <summary>Puts off all replacements but one. Newcomers that are a majority of a target would stop the PG if they
     /// were lost during the change. Those that fill empty places stay together.</summary>

@@ -96,13 +96,17 @@ public sealed class PairMonitorTests
     }
 
     [Theory]
-    [InlineData(true, true, 2)]
-    [InlineData(false, true, 1)]
-    [InlineData(true, false, 1)]
-    public void An_OSD_without_room_for_a_newcomer_gets_its_older_copy_back(bool isLeft, bool hasReplica, int members)
+    [InlineData(true, (int)PgRole.Follower, 0, 2)]
+    [InlineData(false, (int)PgRole.Follower, 0, 1)]
+    [InlineData(true, null, 0, 1)]
+    [InlineData(true, (int)PgRole.Lost, 0, 1)]
+    [InlineData(true, (int)PgRole.Follower, 1, 2)]
+    [InlineData(true, (int)PgRole.Follower, 30, 1)]
+    public void An_OSD_without_room_for_a_newcomer_gets_its_older_copy_back_if_that_can_catch_up(
+        bool isLeft, int? role, int lackingMiB, int members)
     {
         PgStat copy = _mon.StatOf(Pgs[0], osd: 1);
-        copy.Role = PgRole.Follower;
+        (copy.Role, copy.UsedBytes) = ((PgRole)(role ?? 0), 0);
         Report(shape: Shape);
         PgMember[] both = [.. Pgs[0].Members.OrderBy(member => member.Osd.Value)];
         MonChanges changes = new(_mon.Store);
@@ -119,10 +123,15 @@ public sealed class PairMonitorTests
 
         void Shape(OsdHeartbeatRequest beat)
         {
-            if (beat.Id != 1) { return; }
+            PgStat? usual = beat.Pgs.FirstOrDefault(stat => stat.Pg == copy.Pg);
+            if (beat.Id != 1)
+            {
+                usual!.UsedBytes = lackingMiB * Units.MiB;
+                return;
+            }
             (beat.SizeBytes, beat.UsedBytes) = (500 * Units.MiB, 430 * Units.MiB);
-            if (beat.Pgs.FirstOrDefault(stat => stat.Pg == copy.Pg) is { } usual) { _ = beat.Pgs.Remove(usual); }
-            if (hasReplica) { beat.Pgs.Add(copy.Clone()); }
+            if (usual is not null) { _ = beat.Pgs.Remove(usual); }
+            if (role is not null) { beat.Pgs.Add(copy.Clone()); }
         }
     }
 
