@@ -82,6 +82,9 @@ internal sealed partial class SimDisk
     /// <summary>Writes that were submitted so far, served or not.</summary>
     public long BegunWrites { get; set; }
 
+    /// <summary>When the last request is due. A slowed one keeps its time when the disk gets well.</summary>
+    public long LastDueAt { get; set; }
+
     /// <summary>Newest completed write.</summary>
     internal ulong Sequence => _sequence;
 

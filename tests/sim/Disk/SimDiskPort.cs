@@ -71,7 +71,9 @@ internal sealed class SimDiskPort : IBlockDevice
             + (request.Kind is IoKind.Read ? faults.ReadDelayNanos : faults.WriteDelayNanos);
         _busyUntil = long.Max(_busyUntil, world.TimeNow) + faults.ServiceNanos
             + (request.LengthBytes / Units.BlockBytes * faults.BlockServiceNanos);
-        world.ScheduleAt((faults.ServiceNanos > 0 ? _busyUntil : world.TimeNow) + latency, operation);
+        long dueAt = (faults.ServiceNanos > 0 ? _busyUntil : world.TimeNow) + latency;
+        _disk.LastDueAt = long.Max(_disk.LastDueAt, dueAt);
+        world.ScheduleAt(dueAt, operation);
     }
 
     internal void OnProcessEnded(bool powerCut)

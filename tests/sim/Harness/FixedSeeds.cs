@@ -113,6 +113,7 @@ internal static class FixedSeeds
         // the log has room for only one such entry's data in each round of the cleaner
         ["full"] = [300038, 165, 702293],
         ["places"] = [702222], // a move home replaces the rotten place page before the scrub reads it
+        ["disk"] = [703105], // a prewrite hangs for 220 s
         ["replaced"] = [200666], // a deposed leader has added a learner
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
         // a disk hangs beside a shunned peer; the pool gets one replica; a shunned follower; a full pool;

@@ -48,6 +48,17 @@ internal sealed class BadDiskScenario(SimWorld world) : ClusterScenario(world, S
         }
     }
 
+    /// <summary>A large write can hang for minutes, and no replica catches up on a hung disk. So the minute in which
+    /// the replicas must become equal begins at most 45 s before the last write ends.</summary>
+    protected override void Settle()
+    {
+        EndWork();
+        ReadAllBack();
+        long excess = Osds.Max(osd => osd.Disk.LastDueAt) - World.Now - (45 * Units.NanosPerSecond);
+        if (excess > 0) { World.RunFor(excess); }
+        AwaitEqualReplicas();
+    }
+
     private void FailOne()
     {
         OsdNode victim = Osds[World.Prng.Below(Osds.Count)];
