@@ -62,21 +62,22 @@ internal sealed partial class RaftGroup
     }
 
     /// <summary>Gets a full voter past an entry that it keeps refusing: the trim that makes room comes after that
-    /// entry. See docs/design/devices.md, "Full shards".</summary>
+    /// entry. The same holds for a pair's learner, which no other OSD may be able to replace. See
+    /// docs/design/devices.md, "Full shards".</summary>
     private void TendFullVoters(long now)
     {
         long timeout = _host.ElectionTimeoutNanos;
         for (int i = 0; i < _peers.Length && IsLeader; i++)
         {
             Progress peer = _node.Peers[i];
-            if (!_peers[i].Link.IsFull || !peer.IsVoter || peer.State == ProgressState.Snapshot
+            if (!_peers[i].Link.IsFull || !(peer.IsVoter || _node.IsPair) || peer.State == ProgressState.Snapshot
                 || peer.RefusedAt < now - timeout || peer.RefusesSince > now - (RefusedTimeouts * timeout))
             {
                 continue;
             }
             bool needsState = peer.Match < _applied
                 && (_node.CanCommitWithout(i, now) || Machine.HasRemovedSince(peer.Match));
-            bool isBlocking = peer.Match >= _node.Commit && peer.Match < _node.Log.LastIndex
+            bool isBlocking = peer.IsVoter && peer.Match >= _node.Commit && peer.Match < _node.Log.LastIndex
                 && _pending[(int)(peer.Match - _applied)].PayloadBytes > 0 && !Voters.IsSpare(i)
                 && (_node.IsReady || CanOthersElect(now));
             if (!needsState && !isBlocking) { continue; }

@@ -118,8 +118,9 @@ internal static class FixedSeeds
         ["poolset"] = [200505], // an OSD starts with a discarded replica of a PG that wants it back
         // a disk hangs beside a shunned peer; the pool gets one replica; a shunned follower; a full pool;
         // a disk hangs at the end of a move, whose leader writes for other PGs (two seeds);
-        // a failover within a move, after which no newcomer has room
-        ["pairs"] = [115, 125, 133, 169, 10396, 10415, 702694],
+        // a failover within a move, after which no newcomer has room;
+        // the replica that was left behind is full, and the trims come after the write that it refuses
+        ["pairs"] = [115, 125, 133, 169, 10396, 10415, 702694, 703377],
         ["keys"] = [100045], // a write is sent again while its image is being closed
         // the recovered map does not name a PG's leader (three seeds), or any of its replicas;
         // it has a move that the restored replicas never made
