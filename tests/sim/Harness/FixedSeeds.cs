@@ -133,7 +133,9 @@ internal static class FixedSeeds
         // a discard waits through a snapshot and a flatten
         ["clones"] = [137, 260, 701240, 701960],
         ["backups"] = [701395], // a group loses a member, and takes two snapshots before the upkeep's next step
-        ["rottensnapshots"] = [701401], // two backfills carry one disk's lost history to the last sound replica
+        // two backfills carry one disk's lost history to the last sound replica;
+        // a leader has lost both tables of an object, and one follower needs a backfill
+        ["rottensnapshots"] = [701401, 703602],
         ["writers"] = [701322], // a leader misses the map with a snapshot, and then the monitor stops
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants

@@ -337,6 +337,26 @@ public sealed class HistoryRepairTests : IDisposable
     }
 
     [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void One_other_replica_repairs_an_object_that_has_lost_both_tables(int intactChecksums)
+    {
+        (OsdNode victim, OsdNode third) = (Pg.Followers[0], Pg.Followers[1]);
+        _rig.Write();
+        _rig.Write(blocks: 1, firstBlock: 1);
+        Pg.World.RunFor(Units.NanosPerSecond);
+        _rig.MoveHome(victim);
+        _rig.Fold(victim);
+        _rig.LoseTables(victim, intactChecksums);
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(victim, snapshot: 0, firstBlock: 1, n: 1));
+        third.Host.Kill();
+        Pg.World.Network.HealAll();
+        Pg.World.RunFor(90 * Units.NanosPerSecond);
+        Assert.Equal(3, _rig.Stored(victim, snapshot: 0, firstBlock: 1, n: 1));
+        Assert.Equal(2, _rig.Stored(victim, snapshot: 0, firstBlock: 2, n: 14));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void Fsck_checks_the_blocks_of_live_snapshots_only(bool isRemoved)

@@ -181,6 +181,25 @@ internal sealed class HistoryRig : IDisposable
         Pg.World.RunFor(90 * Units.NanosPerSecond); // it may be shunned for a minute
     }
 
+    /// <summary>Puts other bytes in both tables of a follower, as one lost write does. The follower then folds the
+    /// object while it is isolated, and stays so.</summary>
+    public unsafe void LoseTables(OsdNode follower, int intactChecksums)
+    {
+        Onode* onode = OnePg.ShardOf(follower).Objects.History.Find(Key);
+        Assert.True(onode->Places.Exists);
+        byte[] other = new byte[Units.BlockBytes];
+        follower.Disk.Peek(OffsetOf(follower, onode->Crcs.Page), other);
+        other.AsSpan(intactChecksums * sizeof(uint)).Fill(0xA5);
+        follower.Disk.Poke(OffsetOf(follower, onode->Crcs.Page), other);
+        follower.Disk.Poke(OffsetOf(follower, onode->Places.Page), other);
+        Pg.World.Network.Isolate(follower.Host);
+        Restart(follower);
+        Fold(follower);
+    }
+
+    public void MoveHome(OsdNode osd) =>
+        Assert.Equal(Errno.None, Run(osd, shard => shard.Mover.MoveHomeInTurnAsync(OneShard.Pg)));
+
     /// <summary>Makes a replica forget the history without a trace, as a bug might.</summary>
     public void Forget(OsdNode osd) => Pg.Do(osd, shard =>
     {

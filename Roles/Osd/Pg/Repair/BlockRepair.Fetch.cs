@@ -15,7 +15,8 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 // object's version. The asker waits until it has applied as much, and checks that its own block is still where it was.
 // If so, nothing has changed the block between the two states, and the answer holds the contents that the damaged copy
 // should have. An asker that cannot be sure asks again. The contents must also match the checksum that this replica has
-// kept, if it has one.
+// kept, if it has one. But a block that has lost its page reads as zeros, and the same lost write may have damaged its
+// checksum. So for zeros, one other replica that stores the block is enough, if none confirms that checksum.
 internal sealed partial class BlockRepair : IChecksumSource
 {
     /// <summary>Number of milliseconds to wait until the entries that another replica has
@@ -34,22 +35,24 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// <param name="found">Result of the read that found the damage. BadMessage = <paramref name="into"/> holds what
     /// the device has there.</param>
     /// <returns>None and the checksum. It differs from the expected one if two sources agree on it, among the other
-    /// replicas and the contents on the device: then the checksum kept here is what is damaged. Stale = the block has
-    /// changed meanwhile: check again. BadMessage = every other replica's copy is damaged too, or differs; the checksum
-    /// is what the block should have. NoData = the same, but some replicas are still being filled, and may turn out to
-    /// have the block. NotConnected = at least one could not be asked. Canceled = this replica is gone. With None,
-    /// PlainCrc is the block's CRC-32C; otherwise it equals Crc.</returns>
+    /// replicas and the contents on the device, or one if those are zeros: then the checksum kept here is what is
+    /// damaged. Stale = the block has changed meanwhile: check again. BadMessage = every other replica's copy is
+    /// damaged too, or differs; the checksum is what the block should have. NoData = the same, but some replicas are
+    /// still being filled, and may turn out to have the block. NotConnected = at least one could not be asked.
+    /// Canceled = this replica is gone. With None, PlainCrc is the block's CRC-32C; otherwise it equals Crc.</returns>
     public async ReactorTask<(Errno Status, uint Crc, uint PlainCrc)> FetchBlockAsync(
         PgReplica pg, ObjectId obj, int block, BlockSource place, uint? crc, Errno found, PooledBuffer into, int offset)
     {
         uint? own = found is Errno.BadMessage ? Crc32C.Compute(into.Span(offset, Units.BlockBytes)) : null;
         // devices may also return zeros for data that they have lost
-        if (own == _shard.Objects.ZeroBlockCrc || LostBlock.Is(into.Span(offset, Units.BlockBytes))) { own = null; }
+        bool isBlank = own == _shard.Objects.ZeroBlockCrc;
+        if (isBlank || LostBlock.Is(into.Span(offset, Units.BlockBytes))) { own = null; }
         uint? ownSum = own is { } ownCrc ? BlockSum.Of(into.Span(offset, Units.BlockBytes), ownCrc) : null;
         uint plain = 0;
         bool isComplete = pg.Info is not null; // after a restart it takes a moment to know the others
         bool isBeingFilled = false;
         uint? contradicted = null;
+        uint? stored = null; // the same, but not from a hole: that may be a loss, too
         foreach (OsdId peer in PeersOf(pg))
         {
             (Errno status, RepairCall call) = await AskAsync(pg, peer, RepairOp.Block, obj, block);
@@ -62,6 +65,7 @@ internal sealed partial class BlockRepair : IChecksumSource
                     && own != call.Crc && ownSum != call.Crc && contradicted != call.Crc)
                 {
                     contradicted ??= call.Crc;
+                    if (call.IsStored) { stored ??= call.Crc; }
                     status = Errno.BadMessage;
                 }
             }
@@ -82,6 +86,12 @@ internal sealed partial class BlockRepair : IChecksumSource
             isBeingFilled |= status is Errno.NoData;
         }
         uint due = crc ?? LostCrc;
+        if (isBlank && stored is not null)
+        {
+            var second = await FetchBlockAsync(pg, obj, block, place, stored, Errno.Io, into, offset);
+            return second.Status is Errno.None or Errno.Stale or Errno.Canceled ? second
+                : (Errno.NotConnected, due, due);
+        }
         return (!isComplete ? Errno.NotConnected : isBeingFilled ? Errno.NoData : Errno.BadMessage, due, due);
     }
 
@@ -118,9 +128,11 @@ internal sealed partial class BlockRepair : IChecksumSource
         (await FetchPageAsync(group, obj, page)).Version;
 
     /// <summary>Gets the checksums of an object from another replica.</summary>
+    /// <param name="known">An entry that the page must have. Another replica may have kept a damaged page, too.</param>
     /// <returns>None and the object's version; BadMessage = the page of every other replica is damaged, too;
-    /// NotConnected = at least one could not be asked.</returns>
-    public async ReactorTask<(Errno Status, ulong Version)> FetchPageAsync(PgId group, ObjectId obj, uint[] page)
+    /// NotConnected = at least one could not be asked, or has another entry.</returns>
+    public async ReactorTask<(Errno Status, ulong Version)> FetchPageAsync(PgId group, ObjectId obj, uint[] page,
+        (int Block, uint Crc)? known = null)
     {
         if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return (Errno.NotConnected, 0); }
         bool areAllDamaged = pg.Info is not null && pg.Group.IsLeader;
@@ -137,6 +149,7 @@ internal sealed partial class BlockRepair : IChecksumSource
                 // A page with lost checksums was made when this replica's page could not be read. That page may become
                 // readable again.
                 if (page.AsSpan(0, pg.BlocksPerObject).Contains(LostCrc)) { status = Errno.BadMessage; }
+                else if (known is { } entry && page[entry.Block] != entry.Crc) { status = Errno.Again; }
             }
             call.Release();
             areAllDamaged &= status is Errno.BadMessage or Errno.Io;

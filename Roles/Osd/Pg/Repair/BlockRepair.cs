@@ -453,7 +453,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         (Errno fetched, uint got, _) = await FetchBlockAsync(pg, damaged.Object, damaged.Block, place, crc,
             found, buffer, 0);
         if (fetched is not Errno.None) { return (fetched, false); }
-        if (got != crc) { return (await RepairPageAsync(pg, damaged.Object), false); }
+        if (got != crc) { return (await RepairPageAsync(pg, damaged.Object, (damaged.Block, got)), false); }
         Errno status = await _shard.Objects.Repair.RewriteHomeAsync(damaged.Pg, damaged.Object, damaged.Block,
             place, got, buffer, 0);
         return status switch
@@ -465,12 +465,13 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     }
 
     /// <summary>Gives up the object's place page, unless that would lose the last chance to read the block.</summary>
+    /// <param name="buffer">Holds the zeros of the failed read.</param>
     /// <returns>Again = check the block again.</returns>
     private async ReactorTask<Errno> RepairPlacesAsync(
         PgReplica pg, DamagedBlock damaged, BlockSource place, uint crc, PooledBuffer buffer)
     {
         (Errno status, _, _) =
-            await FetchBlockAsync(pg, damaged.Object, damaged.Block, place, crc, Errno.Io, buffer, 0);
+            await FetchBlockAsync(pg, damaged.Object, damaged.Block, place, crc, Errno.BadMessage, buffer, 0);
         if (status is Errno.None) { status = await _shard.Mover.TidyAsync(pg.Id, damaged.Object, MoveKind.Replace); }
         if (status is not Errno.None) { return status; }
         Reached.Mark("osd: blocks without a place get new ones");
@@ -481,8 +482,8 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     }
 
     /// <returns>Again = check the block again.</returns>
-    private async ReactorTask<Errno> RepairPageAsync(PgReplica pg, ObjectId obj) =>
-        await Tables.ReplaceChecksumsAsync(pg, obj) is var status and not Errno.None ? status : Errno.Again;
+    private async ReactorTask<Errno> RepairPageAsync(PgReplica pg, ObjectId obj, (int, uint)? known = null) =>
+        await Tables.ReplaceChecksumsAsync(pg, obj, known) is var status and not Errno.None ? status : Errno.Again;
 
     private sealed class WakeTimer(BlockRepair repair) : TimerEntry
     {

@@ -64,10 +64,11 @@ internal sealed class TableRepair(PgShard shard, Log log)
     /// <summary>Gives an object the checksums of another replica.</summary>
     /// <returns>None; BadMessage = no replica has them; <see cref="BlockRepair.NotKept"/>; anything else = not now.
     /// </returns>
-    public async ReactorTask<Errno> ReplaceChecksumsAsync(PgReplica pg, ObjectId obj)
+    /// <param name="known">A block's checksum that they must have.</param>
+    public async ReactorTask<Errno> ReplaceChecksumsAsync(PgReplica pg, ObjectId obj, (int, uint)? known = null)
     {
         uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
-        (Errno status, ulong version) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs);
+        (Errno status, ulong version) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
         if (status is not Errno.None) { return status; }
         status = await shard.Objects.Repair.ReplaceCrcPageAsync(pg.Id, obj, crcs, version);
         if (status is not Errno.None) { return status is Errno.Io ? BlockRepair.NotKept : status; }
