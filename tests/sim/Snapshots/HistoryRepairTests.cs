@@ -337,9 +337,10 @@ public sealed class HistoryRepairTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(2)]
-    public void One_other_replica_repairs_an_object_that_has_lost_both_tables(int intactChecksums)
+    [InlineData(0, false)]
+    [InlineData(2, false)]
+    [InlineData(0, true)]
+    public void One_other_replica_repairs_an_object_that_has_lost_both_tables(int intactChecksums, bool meansZeros)
     {
         (OsdNode victim, OsdNode third) = (Pg.Followers[0], Pg.Followers[1]);
         _rig.Write();
@@ -347,7 +348,7 @@ public sealed class HistoryRepairTests : IDisposable
         Pg.World.RunFor(Units.NanosPerSecond);
         _rig.MoveHome(victim);
         _rig.Fold(victim);
-        _rig.LoseTables(victim, intactChecksums);
+        _rig.LoseTables(victim, intactChecksums, meansZeros ? OnePg.ShardOf(victim).Objects.ZeroBlockCrc : 77);
         Assert.Equal(HistoryRig.Unreadable, _rig.Stored(victim, snapshot: 0, firstBlock: 1, n: 1));
         third.Host.Kill();
         Pg.World.Network.HealAll();

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
@@ -183,13 +184,13 @@ internal sealed class HistoryRig : IDisposable
 
     /// <summary>Puts other bytes in both tables of a follower, as one lost write does. The follower then folds the
     /// object while it is isolated, and stays so.</summary>
-    public unsafe void LoseTables(OsdNode follower, int intactChecksums)
+    public unsafe void LoseTables(OsdNode follower, int intactChecksums, uint wrongChecksum)
     {
         Onode* onode = OnePg.ShardOf(follower).Objects.History.Find(Key);
         Assert.True(onode->Places.Exists);
         byte[] other = new byte[Units.BlockBytes];
         follower.Disk.Peek(OffsetOf(follower, onode->Crcs.Page), other);
-        other.AsSpan(intactChecksums * sizeof(uint)).Fill(0xA5);
+        MemoryMarshal.Cast<byte, uint>(other.AsSpan())[intactChecksums..].Fill(wrongChecksum);
         follower.Disk.Poke(OffsetOf(follower, onode->Crcs.Page), other);
         follower.Disk.Poke(OffsetOf(follower, onode->Places.Page), other);
         Pg.World.Network.Isolate(follower.Host);
