@@ -61,16 +61,15 @@ internal sealed partial class RaftGroup
             || !_node.CanCommitWithout(at, _host.Reactor.NowNanos);
     }
 
-    /// <summary>Gets a full voter past an entry that it keeps refusing: the trim that makes room comes after that
-    /// entry. The same holds for a pair's learner, which no other OSD may be able to replace. See
-    /// docs/design/devices.md, "Full shards".</summary>
-    private void TendFullVoters(long now)
+    /// <summary>Gets a full member past an entry that it keeps refusing: the trim that makes room comes after that
+    /// entry. See docs/design/devices.md, "Full shards".</summary>
+    private void TendFullMembers(long now)
     {
         long timeout = _host.ElectionTimeoutNanos;
         for (int i = 0; i < _peers.Length && IsLeader; i++)
         {
             Progress peer = _node.Peers[i];
-            if (!_peers[i].Link.IsFull || !(peer.IsVoter || _node.IsPair) || peer.State == ProgressState.Snapshot
+            if (!_peers[i].Link.IsFull || peer.State == ProgressState.Snapshot
                 || peer.RefusedAt < now - timeout || peer.RefusesSince > now - (RefusedTimeouts * timeout))
             {
                 continue;

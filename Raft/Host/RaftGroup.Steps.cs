@@ -117,7 +117,7 @@ internal sealed partial class RaftGroup
         _node.AllowStandstillUntil(_host.LogDueAt);
         _node.OnTimer(now, effects);
         EndStep(effects);
-        TendFullVoters(now);
+        TendFullMembers(now);
         bool isMoving = _target is not null && !_isTargetReached && _node.IsLeader;
         if (isMoving || _node.IsGoingAlone) { _host.MarkReady(this); }
     }

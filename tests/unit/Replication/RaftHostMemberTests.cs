@@ -181,6 +181,25 @@ public sealed class RaftHostMemberTests
         Await(world, "the change ends", () => IsReached(world, 0, 1, 3));
     }
 
+    /// <summary>The trims that would make room come after the entry that it refuses.</summary>
+    [Fact]
+    public void A_full_learner_gets_the_whole_state()
+    {
+        using ReplicaWorld world = NewWorld(4);
+        ReplicaNode leader = world.WaitForLeader();
+        foreach (ReplicaNode node in world.Nodes.Take(3)) { node.Group!.SetKnownMembers(default); }
+        Join(world, 3);
+        SetTarget(world, 0, 1, 3);
+        world.Sim.RunFor(5 * Units.NanosPerSecond);
+        ReplicaNode learner = world.Nodes[3];
+        (learner.Machine.IsFull, learner.Host!.IsStoreFull) = (true, true);
+        leader.Machine.StateTransfersAsked.Clear();
+        _ = world.Propose(leader, 1, blocks: 1);
+        Await(world, "the learner has the write", () => learner.Machine.Applied.ContainsValue(1));
+        Assert.True(leader.Group!.Members.IsLearner(learner.Id));
+        Assert.Equal([learner.Id], leader.Machine.StateTransfersAsked);
+    }
+
     /// <summary>Its map is from before they were taken in: it must not take them out again.</summary>
     [Fact]
     public void A_leader_with_an_old_map_changes_nothing()
