@@ -565,6 +565,9 @@ internal enum SabotageKind
     /// <summary>A row keeps the checksum that another replica has for the newer contents.</summary>
     RowWithNewerChecksum,
 
+    /// <summary>A fold keeps the entries of a damaged checksum page without reading their blocks.</summary>
+    StaleChecksumKept,
+
     /// <summary>A trim judges the rows of a removed snapshot without those of the snapshot before it.</summary>
     TrimWithoutOlderSnapshot,
 

@@ -20,6 +20,7 @@ internal sealed unsafe partial class ObjectMover
         public int Moves;
         public ObjectFold? Fold; // null = the blocks become patches
         public int History; // index in the KeepMover
+        public int? PlaceRead; // index among the reads of place pages
         public bool PrefersOwnPages; // room is short: copies overwrite the pages that the object has
         public bool AreCrcsRead; // from the device, and not verified yet
         public bool IsSwitched; // the onode names the new pages

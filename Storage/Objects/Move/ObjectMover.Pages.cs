@@ -27,10 +27,11 @@ internal sealed unsafe partial class ObjectMover
     {
         _io.Begin();
         _placeReads.Begin();
-        for (int i = 0; i < _objectCount; i++)
+        for (int i = 0, reads = 0; i < _objectCount; i++)
         {
             if (_objects[i].Fold is not { } fold) { continue; }
             Onode* onode = _store.Onodes[_objects[i].Onode];
+            _objects[i].PlaceRead = onode->Places.Exists ? reads++ : null;
             if (onode->Places.Exists) { _placeReads.Add(onode->Key, onode->Places); }
             uint* cached = onode->Crcs.Exists ? _store.CrcPages.TryGet(onode->Crcs.Page) : null;
             _objects[i].AreCrcsRead = onode->Crcs.Exists && cached is null;
@@ -110,16 +111,20 @@ internal sealed unsafe partial class ObjectMover
         _store.History.OnChecksumsReplaced(_store.Onodes[_objects[i].Onode]);
     }
 
+    /// <summary>Returns an object's place page, or nothing if it has none or has lost it.</summary>
+    private ReadOnlySpan<uint> PlacesOf(int i) =>
+        _objects[i].PlaceRead is { } read && !_placeReads.IsLost(read) ? _placeReads[read] : default;
+
     /// <returns>False if a place page is lost.</returns>
     private bool OpenFolds()
     {
         bool areAllRead = true;
-        for (int i = 0, read = 0; i < _objectCount; i++)
+        for (int i = 0; i < _objectCount; i++)
         {
             if (_objects[i].Fold is not { } fold) { continue; }
             Onode* onode = _store.Onodes[_objects[i].Onode];
-            bool isLost = onode->Places.Exists && _placeReads.IsLost(read);
-            if (onode->Places.Exists) { _placeReads[read++].CopyTo(fold.Places); }
+            bool isLost = _objects[i].PlaceRead is { } read && _placeReads.IsLost(read);
+            PlacesOf(i).CopyTo(fold.Places);
             int history = _objects[i].History;
             fold.Open(onode, arePlacesLost: isLost, rows: _keeps.RowsOf(history), hidden: _keeps.HiddenOf(history));
             areAllRead &= !isLost;

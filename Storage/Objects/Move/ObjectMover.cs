@@ -312,8 +312,8 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     }
 
     /// <summary>Replaces damaged checksum pages, which say nothing about the blocks that stay, with those of other
-    /// replicas. If no replica answers in time, the damaged page is kept as it is. Blocks with wrong entries are then
-    /// unreadable until they are repaired, and the others are saved.</summary>
+    /// replicas. If no replica answers in time, the entries that match their blocks are kept. The other blocks are
+    /// then unreadable until they are repaired.</summary>
     /// <returns>False if a damaged page is kept.</returns>
     private async ReactorTask<bool> ReplaceLostPagesAsync()
     {
@@ -329,6 +329,9 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
             if (TryTakeFetchedPage(i, version)) { continue; }
             kept++;
             ReportKeptPage(i);
+            if (IsOptional || Sabotage.Is(SabotageKind.StaleChecksumKept)) { continue; }
+            using SuspectChecksums suspects = new(_store, _objects[i].Onode, PlacesOf(i));
+            await suspects.SiftAsync(_objects[i].Fold!);
         }
         return kept == 0;
     }

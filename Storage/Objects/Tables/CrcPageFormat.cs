@@ -14,6 +14,10 @@ internal static class CrcPageFormat
     /// <summary>Maximum number of blocks in an object.</summary>
     public const int MaxBlocks = Bytes / sizeof(uint);
 
+    /// <summary>Replaces an entry of a damaged page that its block did not match. Unlike the checksum of a lost block,
+    /// it stays open to repair after a backfill, and other replicas still take the rest of the page.</summary>
+    public const uint Unconfirmed = 0x4F4E4E55;
+
     /// <summary>CRC-32C over the object's name, the page's own number and the page. It is kept in the object's
     /// record. So a page that is torn, rotten, outdated, misplaced or of another object does not match.</summary>
     public static uint Sum(ObjectKey key, uint page, ReadOnlySpan<byte> contents)

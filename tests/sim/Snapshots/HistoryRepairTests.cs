@@ -337,35 +337,6 @@ public sealed class HistoryRepairTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0, false)]
-    [InlineData(2, false)]
-    [InlineData(0, true)]
-    public void One_other_replica_repairs_an_object_that_has_lost_both_tables(int intactChecksums, bool meansZeros) =>
-        Assert.Equal(2, ReadAfterLossOfTables(intactChecksums, meansZeros));
-
-    /// <summary>A known fault: the right byte is 2.</summary>
-    [Fact]
-    public void Stale_checksums_of_zeros_beside_a_right_one_match_the_fresh_pages() =>
-        Assert.Equal(0, ReadAfterLossOfTables(intactChecksums: 2, meansZeros: true));
-
-    private int ReadAfterLossOfTables(int intactChecksums, bool meansZeros)
-    {
-        (OsdNode victim, OsdNode third) = (Pg.Followers[0], Pg.Followers[1]);
-        _rig.Write();
-        _rig.Write(blocks: 1, firstBlock: 1);
-        Pg.World.RunFor(Units.NanosPerSecond);
-        _rig.MoveHome(victim);
-        _rig.Fold(victim);
-        _rig.LoseTables(victim, intactChecksums, meansZeros ? OnePg.ShardOf(victim).Objects.ZeroBlockCrc : 77);
-        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(victim, snapshot: 0, firstBlock: 1, n: 1));
-        third.Host.Kill();
-        Pg.World.Network.HealAll();
-        Pg.World.RunFor(90 * Units.NanosPerSecond);
-        Assert.Equal(3, _rig.Stored(victim, snapshot: 0, firstBlock: 1, n: 1));
-        return _rig.Stored(victim, snapshot: 0, firstBlock: 2, n: 14);
-    }
-
-    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void Fsck_checks_the_blocks_of_live_snapshots_only(bool isRemoved)

@@ -45,6 +45,12 @@ internal sealed class HistoryRig : IDisposable
     public void Write(int blocks = Blocks, int firstBlock = 0) => Assert.Equal(DataStatus.Ok,
         Pg.Ask(++_writes + 1, shard => Pg.Client.WriteBlocks(shard, _writes, blocks, firstBlock)));
 
+    /// <summary>Writes until the byte wraps around.</summary>
+    public void WriteZeros()
+    {
+        do { Write(); } while (unchecked((byte)_writes) != 0);
+    }
+
     /// <summary>Leaves the object nothing but its history.</summary>
     public void Discard()
     {
@@ -157,6 +163,27 @@ internal sealed class HistoryRig : IDisposable
         OsdShard shard = OnePg.ShardOf(osd);
         Assert.True(
             osd.Disk.TryRot(OsdNode.OffsetOf(shard, shard.Objects.Locator.Locate(OneShard.Pg, Target, 0).Address), 9));
+    }
+
+    /// <summary>Gives the object's first block the checksum of older contents, as the lost write of a checksum page
+    /// does. The replica then folds the object while it is isolated, and stays so.</summary>
+    /// <param name="withBlock">True if the block has those contents, too.</param>
+    public unsafe void FoldStaleChecksum(OsdNode osd, byte older, bool withBlock = false)
+    {
+        MoveHome(osd);
+        Fold(osd);
+        OsdShard shard = OnePg.ShardOf(osd);
+        (byte[] block, byte[] page) = (new byte[Units.BlockBytes], new byte[Units.BlockBytes]);
+        Array.Fill(block, older);
+        long checksums = OffsetOf(osd, shard.Objects.History.Find(Key)->Crcs.Page);
+        osd.Disk.Peek(checksums, page);
+        MemoryMarshal.Write(page, BlockSum.Of(block, Crc32C.Compute(block)));
+        osd.Disk.Poke(checksums, page);
+        long home = OsdNode.OffsetOf(shard, shard.Objects.Locator.Locate(OneShard.Pg, Target, 0).Address);
+        if (withBlock) { osd.Disk.Poke(home, block); }
+        Pg.World.Network.Isolate(osd.Host);
+        Restart(osd);
+        Fold(osd);
     }
 
     /// <summary>Damages the object's page of checksums, and empties the cache by a restart.</summary>

@@ -8,6 +8,7 @@ using Fastblock.Raft.Host.Wire;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Lost;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
 
@@ -15,8 +16,7 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 // object's version. The asker waits until it has applied as much, and checks that its own block is still where it was.
 // If so, nothing has changed the block between the two states, and the answer holds the contents that the damaged copy
 // should have. An asker that cannot be sure asks again. The contents must also match the checksum that this replica has
-// kept, if it has one. But a block that has lost its page reads as zeros, and the same lost write may have damaged its
-// checksum. So for zeros, one other replica that stores the block is enough, if none confirms that checksum.
+// kept, if it has one.
 internal sealed partial class BlockRepair : IChecksumSource
 {
     /// <summary>Number of milliseconds to wait until the entries that another replica has
@@ -35,24 +35,22 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// <param name="found">Result of the read that found the damage. BadMessage = <paramref name="into"/> holds what
     /// the device has there.</param>
     /// <returns>None and the checksum. It differs from the expected one if two sources agree on it, among the other
-    /// replicas and the contents on the device, or one if those are zeros: then the checksum kept here is what is
-    /// damaged. Stale = the block has changed meanwhile: check again. BadMessage = every other replica's copy is
-    /// damaged too, or differs; the checksum is what the block should have. NoData = the same, but some replicas are
-    /// still being filled, and may turn out to have the block. NotConnected = at least one could not be asked.
-    /// Canceled = this replica is gone. With None, PlainCrc is the block's CRC-32C; otherwise it equals Crc.</returns>
+    /// replicas and the contents on the device: then the checksum kept here is what is damaged. Stale = the block has
+    /// changed meanwhile: check again. BadMessage = every other replica's copy is damaged too, or differs; the checksum
+    /// is what the block should have. NoData = the same, but some replicas are still being filled, and may turn out to
+    /// have the block. NotConnected = at least one could not be asked. Canceled = this replica is gone. With None,
+    /// PlainCrc is the block's CRC-32C; otherwise it equals Crc.</returns>
     public async ReactorTask<(Errno Status, uint Crc, uint PlainCrc)> FetchBlockAsync(
         PgReplica pg, ObjectId obj, int block, BlockSource place, uint? crc, Errno found, PooledBuffer into, int offset)
     {
         uint? own = found is Errno.BadMessage ? Crc32C.Compute(into.Span(offset, Units.BlockBytes)) : null;
         // devices may also return zeros for data that they have lost
-        bool isBlank = own == _shard.Objects.ZeroBlockCrc;
-        if (isBlank || LostBlock.Is(into.Span(offset, Units.BlockBytes))) { own = null; }
+        if (own == _shard.Objects.ZeroBlockCrc || LostBlock.Is(into.Span(offset, Units.BlockBytes))) { own = null; }
         uint? ownSum = own is { } ownCrc ? BlockSum.Of(into.Span(offset, Units.BlockBytes), ownCrc) : null;
         uint plain = 0;
         bool isComplete = pg.Info is not null; // after a restart it takes a moment to know the others
         bool isBeingFilled = false;
         uint? contradicted = null;
-        uint? stored = null; // the same, but not from a hole: that may be a loss, too
         foreach (OsdId peer in PeersOf(pg))
         {
             (Errno status, RepairCall call) = await AskAsync(pg, peer, RepairOp.Block, obj, block);
@@ -61,11 +59,10 @@ internal sealed partial class BlockRepair : IChecksumSource
             else if (!Sabotage.Is(SabotageKind.RepairFromAnotherVersion))
             {
                 if (_shard.Objects.Locator.Locate(pg.Id, obj, block) != place) { status = Errno.Stale; }
-                else if (status is Errno.None && crc is { } wanted && wanted != LostCrc && wanted != call.Crc
-                    && own != call.Crc && ownSum != call.Crc && contradicted != call.Crc)
+                else if (status is Errno.None && crc is not (null or LostCrc or CrcPageFormat.Unconfirmed)
+                    && crc != call.Crc && own != call.Crc && ownSum != call.Crc && contradicted != call.Crc)
                 {
                     contradicted ??= call.Crc;
-                    if (call.IsStored) { stored ??= call.Crc; }
                     status = Errno.BadMessage;
                 }
             }
@@ -86,12 +83,6 @@ internal sealed partial class BlockRepair : IChecksumSource
             isBeingFilled |= status is Errno.NoData;
         }
         uint due = crc ?? LostCrc;
-        if (isBlank && stored is not null)
-        {
-            var second = await FetchBlockAsync(pg, obj, block, place, stored, Errno.Io, into, offset);
-            return second.Status is Errno.None or Errno.Stale or Errno.Canceled ? second
-                : (Errno.NotConnected, due, due);
-        }
         return (!isComplete ? Errno.NotConnected : isBeingFilled ? Errno.NoData : Errno.BadMessage, due, due);
     }
 

@@ -465,18 +465,12 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     }
 
     /// <summary>Gives up the object's place page, unless that would lose the last chance to read the block.</summary>
-    /// <param name="buffer">Holds the zeros of the failed read.</param>
     /// <returns>Again = check the block again.</returns>
     private async ReactorTask<Errno> RepairPlacesAsync(
         PgReplica pg, DamagedBlock damaged, BlockSource place, uint crc, PooledBuffer buffer)
     {
-        (Errno status, uint got, _) =
-            await FetchBlockAsync(pg, damaged.Object, damaged.Block, place, crc, Errno.BadMessage, buffer, 0);
-        // The fresh pages hold zeros, which a wrong checksum might match.
-        if (status is Errno.None && got != crc && crc != LostCrc)
-        {
-            return await RepairPageAsync(pg, damaged.Object, (damaged.Block, got));
-        }
+        (Errno status, _, _) =
+            await FetchBlockAsync(pg, damaged.Object, damaged.Block, place, crc, Errno.Io, buffer, 0);
         if (status is Errno.None) { status = await _shard.Mover.TidyAsync(pg.Id, damaged.Object, MoveKind.Replace); }
         if (status is not Errno.None) { return status; }
         Reached.Mark("osd: blocks without a place get new ones");

@@ -1,0 +1,94 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Harness;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Snapshots;
+
+/// <summary>Goal: a damaged checksum page that no other replica can replace in time costs few blocks, and never
+/// vouches for wrong ones.</summary>
+public sealed class SuspectChecksumTests : IDisposable
+{
+    private readonly HistoryRig _rig = new();
+
+    public SuspectChecksumTests()
+    {
+        _ = _rig.Take("first");
+        _rig.Write();
+        Pg.World.RunFor(Units.NanosPerSecond);
+    }
+
+    private OnePg Pg => _rig.Pg;
+    private OsdNode Follower => Pg.Followers[0];
+
+    public void Dispose() => _rig.Dispose();
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(2, false)]
+    [InlineData(0, true)]
+    [InlineData(2, true)]
+    public void One_other_replica_repairs_an_object_that_has_lost_both_tables(int intactChecksums, bool meansZeros)
+    {
+        _rig.Write(blocks: 1, firstBlock: 1);
+        Pg.World.RunFor(Units.NanosPerSecond);
+        _rig.MoveHome(Follower);
+        _rig.Fold(Follower);
+        _rig.LoseTables(Follower, intactChecksums, meansZeros ? OnePg.ShardOf(Follower).Objects.ZeroBlockCrc : 77);
+        Assert.Equal(HistoryRig.Unreadable, Stored(Follower, firstBlock: 1));
+        Pg.Followers[1].Host.Kill();
+        Heal();
+        Assert.True((Stored(Follower, firstBlock: 1), Stored(Follower, firstBlock: 2, n: 14)) == (3, 2),
+            "wrong contents");
+    }
+
+    /// <summary>The follower has missed the writes since the contents that the stale checksum stands for.</summary>
+    [Fact]
+    public void A_stale_checksum_does_not_revive_an_older_copy_in_a_backfill()
+    {
+        _rig.CutOff();
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        _rig.FoldStaleChecksum(Pg.Followers[1], older: 2);
+        _rig.FoldStaleChecksum(Pg.Leader, older: 2);
+        Heal();
+        Assert.All(Pg.Osds, osd => Assert.True(Stored(osd) == HistoryRig.Unreadable, "wrong contents"));
+        Assert.Equal(Stored(Pg.Leader, firstBlock: 1, n: 15), Stored(Follower, firstBlock: 1, n: 15));
+        Assert.True(Stored(Follower, firstBlock: 1) > 2);
+    }
+
+    [Fact]
+    public void A_stale_checksum_that_is_kept_is_noticed() => Defect.MustBeNoticed(SabotageKind.StaleChecksumKept,
+        "wrong contents", A_stale_checksum_does_not_revive_an_older_copy_in_a_backfill);
+
+    [Fact]
+    public void Stored_zeros_keep_their_checksums()
+    {
+        _rig.WriteZeros();
+        Pg.World.RunFor(Units.NanosPerSecond);
+        _rig.FoldStaleChecksum(Follower, older: 1);
+        Assert.Equal((HistoryRig.Unreadable, 0), (Stored(Follower), Stored(Follower, firstBlock: 1, n: 15)));
+        Heal();
+        Assert.Equal(0, Stored(Follower, n: 16));
+    }
+
+    /// <summary>A known limit: the right byte is 2.</summary>
+    [Fact]
+    public void A_block_that_is_as_stale_as_its_checksum_is_believed_until_a_scrub()
+    {
+        _rig.FoldStaleChecksum(Follower, older: 1, withBlock: true);
+        Heal();
+        Assert.Equal(1, Stored(Follower));
+        Pg.Scrub();
+        _rig.AwaitRepairs();
+        Assert.Equal(2, Stored(Follower));
+    }
+
+    private int Stored(OsdNode osd, int firstBlock = 0, int n = 1) => _rig.Stored(osd, snapshot: 0, firstBlock, n);
+
+    private void Heal()
+    {
+        Pg.World.Network.HealAll();
+        Pg.World.RunFor(90 * Units.NanosPerSecond); // an OSD may be shunned for a minute
+    }
+}
