@@ -51,9 +51,11 @@ internal sealed class ObjectRepair(
     }
 
     /// <summary>Gives an object a new checksum page.</summary>
-    /// <param name="crcs">Checksum of every block, as another replica has it.</param>
+    /// <param name="crcs">Checksum of every block, as another replica has it. Where it has none, the object's
+    /// present page supplies it.</param>
     /// <param name="version">Version that the checksums belong to; see <see cref="IChecksumSource"/>.</param>
-    /// <returns>None; Stale = the object has moved home or gone since; Busy; NoSpace; Io.</returns>
+    /// <returns>None; Stale = the object has moved home or gone since; Again = the present page is needed, but not in
+    /// memory; Busy; NoSpace; Io.</returns>
     public async ReactorTask<Errno> ReplaceCrcPageAsync(PgId group, ObjectId obj, uint[] crcs, ulong version)
     {
         Errno status = BeginPage(group, obj, crcs, version, out uint number, out uint page, out uint sum);
@@ -136,6 +138,13 @@ internal sealed class ObjectRepair(
         // version from there up to the local one are right for it.
         bool tells = version >= onode->HomeVersion && version <= onode->Version;
         if (!onode->Is(OnodeFlags.Exists) || !onode->Crcs.Exists || !tells) { return Errno.Stale; }
+        uint* present = crcPages.TryGet(onode->Crcs.Page);
+        for (int block = 0; block < onodes.Blocks; block++)
+        {
+            if (!CrcPageFormat.IsUnknown(crcs[block])) { continue; }
+            if (present is null) { return Errno.Again; }
+            crcs[block] = present[block];
+        }
         page = owner.TryAllocateCrcPage();
         if (page == BlobGeometry.None) { return Errno.NoSpace; }
         onode->Flags |= OnodeFlags.Busy;

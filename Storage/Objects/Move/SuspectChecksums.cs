@@ -3,7 +3,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Device;
-using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Places;
 using Fastblock.Storage.Objects.Tables;
 
@@ -14,6 +13,12 @@ namespace Fastblock.Storage.Objects.Move;
 /// one.</summary>
 internal sealed class SuspectChecksums : IDisposable
 {
+    /// <summary>Pause before the first repetition of failed reads. Each further one is four times as long, up to the
+    /// last: 850 ms for the whole object.</summary>
+    private const long FirstPauseNanos = 10 * Units.NanosPerMilli;
+
+    private const long LastPauseNanos = 640 * Units.NanosPerMilli;
+
     private readonly ObjectStore _store;
     private readonly IoGroup _io;
     private readonly AlignedMemory _data;
@@ -37,11 +42,20 @@ internal sealed class SuspectChecksums : IDisposable
     /// <summary>Reads the blocks, a slot at a time, and replaces the entries that they do not match.</summary>
     public async ReactorTask SiftAsync(ObjectFold fold)
     {
-        for (int first = 0; first < _pages.Length; first += _store.Options.BlocksPerAu)
+        long pause = FirstPauseNanos;
+        for (int first = 0; first < _pages.Length && !_store.IsDisposed;)
         {
             PrepareReads(fold, first);
-            _ = await _io.RunAsync();
-            Sift(fold, first);
+            if (await _io.RunAsync() is not Errno.None && pause <= LastPauseNanos)
+            {
+                await _store.Reactor.Delay(pause);
+                pause *= 4;
+            }
+            else if (!_store.IsDisposed)
+            {
+                Sift(fold, first);
+                first += _store.Options.BlocksPerAu;
+            }
         }
     }
 
@@ -57,7 +71,7 @@ internal sealed class SuspectChecksums : IDisposable
         _io.Begin();
         for (int i = 0; i < _store.Options.BlocksPerAu; i++)
         {
-            if (fold.Crcs[first + i] == LostMarks.Crc) { continue; }
+            if (CrcPageFormat.IsUnknown(fold.Crcs[first + i])) { continue; }
             if (_pages[first + i] == BlobGeometry.None)
             {
                 fold.Crcs[first + i] = CrcPageFormat.Unconfirmed;

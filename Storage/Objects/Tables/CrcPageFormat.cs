@@ -15,8 +15,13 @@ internal static class CrcPageFormat
     public const int MaxBlocks = Bytes / sizeof(uint);
 
     /// <summary>Replaces an entry of a damaged page that its block did not match. Unlike the checksum of a lost block,
-    /// it stays open to repair after a backfill, and other replicas still take the rest of the page.</summary>
+    /// it stays open to repair after a backfill.</summary>
     public const uint Unconfirmed = 0x4F4E4E55;
+
+    /// <summary>True if an entry says nothing about its block.</summary>
+    public static bool IsUnknown(uint crc) => crc is 0 or Unconfirmed;
+
+    public static bool HasUnknown(ReadOnlySpan<uint> crcs) => crcs.ContainsAny(0U, Unconfirmed);
 
     /// <summary>CRC-32C over the object's name, the page's own number and the page. It is kept in the object's
     /// record. So a page that is torn, rotten, outdated, misplaced or of another object does not match.</summary>

@@ -13,6 +13,8 @@ internal sealed partial class SimDisk
     /// <summary>Makes a block unreadable until it is written again.</summary>
     public void AddLatentError(long offsetBytes) => _ = _unreadable.Add(BlockOf(offsetBytes));
 
+    public void RemoveLatentError(long offsetBytes) => _ = _unreadable.Remove(BlockOf(offsetBytes));
+
     /// <summary>Makes a block unreadable for good, whatever is written to it.</summary>
     public void AddDeadBlock(long offsetBytes) => _ = _dead.Add(BlockOf(offsetBytes));
 

@@ -165,10 +165,10 @@ internal sealed class HistoryRig : IDisposable
             osd.Disk.TryRot(OsdNode.OffsetOf(shard, shard.Objects.Locator.Locate(OneShard.Pg, Target, 0).Address), 9));
     }
 
-    /// <summary>Gives the object's first block the checksum of older contents, as the lost write of a checksum page
-    /// does. The replica then folds the object while it is isolated, and stays so.</summary>
+    /// <summary>Gives a block the checksum of older contents, as the lost write of a checksum page does. The
+    /// replica then folds the object while it is isolated, and stays so.</summary>
     /// <param name="withBlock">True if the block has those contents, too.</param>
-    public unsafe void FoldStaleChecksum(OsdNode osd, byte older, bool withBlock = false)
+    public unsafe void FoldStaleChecksum(OsdNode osd, byte older, int index = 0, bool withBlock = false)
     {
         MoveHome(osd);
         Fold(osd);
@@ -177,13 +177,30 @@ internal sealed class HistoryRig : IDisposable
         Array.Fill(block, older);
         long checksums = OffsetOf(osd, shard.Objects.History.Find(Key)->Crcs.Page);
         osd.Disk.Peek(checksums, page);
-        MemoryMarshal.Write(page, BlockSum.Of(block, Crc32C.Compute(block)));
+        MemoryMarshal.Write(page.AsSpan(index * sizeof(uint)), BlockSum.Of(block, Crc32C.Compute(block)));
         osd.Disk.Poke(checksums, page);
-        long home = OsdNode.OffsetOf(shard, shard.Objects.Locator.Locate(OneShard.Pg, Target, 0).Address);
+        long home = OsdNode.OffsetOf(shard, shard.Objects.Locator.Locate(OneShard.Pg, Target, index).Address);
         if (withBlock) { osd.Disk.Poke(home, block); }
         Pg.World.Network.Isolate(osd.Host);
         Restart(osd);
         Fold(osd);
+    }
+
+    /// <summary>Folds the object while a block is unreadable, until 100 ms after the fold has met a damaged checksum
+    /// page.</summary>
+    public void FoldWhileUnreadable(OsdNode osd, int index)
+    {
+        OsdShard shard = OnePg.ShardOf(osd);
+        long home = OsdNode.OffsetOf(shard, shard.Objects.Locator.Locate(OneShard.Pg, Target, index).Address);
+        osd.Disk.AddLatentError(home);
+        long before = shard.Objects.Counters.BadCrcPages;
+        Pg.Do(osd, _ => FoldAsync().Start());
+        Pg.Until("the fold meets the page", () => shard.Objects.Counters.BadCrcPages > before);
+        Pg.World.RunFor(100 * Units.NanosPerMilli);
+        osd.Disk.RemoveLatentError(home);
+        Pg.World.RunFor(Units.NanosPerSecond);
+
+        async ReactorTask FoldAsync() => _ = await shard.Mover.TidyAsync(OneShard.Pg, Target, MoveKind.Fold);
     }
 
     /// <summary>Damages the object's page of checksums, and empties the cache by a restart.</summary>

@@ -72,6 +72,42 @@ public sealed class SuspectChecksumTests : IDisposable
         Assert.Equal(0, Stored(Follower, n: 16));
     }
 
+    [Fact]
+    public void A_passing_read_error_costs_no_checksum()
+    {
+        _rig.MoveHome(Follower);
+        _rig.Fold(Follower);
+        Pg.World.Network.Isolate(Follower.Host);
+        _rig.RotChecksums(Follower);
+        _rig.FoldWhileUnreadable(Follower, index: 1);
+        Assert.Equal(2, Stored(Follower, firstBlock: 1, n: 15));
+    }
+
+    [Fact]
+    public void Two_replicas_fill_each_others_gaps()
+    {
+        Pg.Followers[1].Host.Kill();
+        _rig.FoldStaleChecksum(Follower, older: 1, index: 3);
+        _rig.FoldStaleChecksum(Pg.Leader, older: 1, index: 5);
+        Heal();
+        Assert.Equal((2, 2), (Stored(Follower, n: 16), Stored(Pg.Leader, n: 16)));
+    }
+
+    /// <summary>Only the leader's damaged page has the checksum that the follower lacks.</summary>
+    [Fact]
+    public void A_damaged_page_is_not_replaced_by_one_with_gaps()
+    {
+        Pg.Followers[1].Host.Kill();
+        _rig.MoveHome(Pg.Leader);
+        _rig.Fold(Pg.Leader);
+        _rig.FoldStaleChecksum(Follower, older: 1, index: 3);
+        _rig.RotChecksums(Pg.Leader);
+        Heal();
+        _rig.Fold(Pg.Leader);
+        Heal();
+        Assert.Equal((2, 2), (Stored(Follower, n: 16), Stored(Pg.Leader, n: 16)));
+    }
+
     /// <summary>A known limit: the right byte is 2.</summary>
     [Fact]
     public void A_block_that_is_as_stale_as_its_checksum_is_believed_until_a_scrub()

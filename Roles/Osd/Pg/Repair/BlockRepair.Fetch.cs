@@ -59,8 +59,8 @@ internal sealed partial class BlockRepair : IChecksumSource
             else if (!Sabotage.Is(SabotageKind.RepairFromAnotherVersion))
             {
                 if (_shard.Objects.Locator.Locate(pg.Id, obj, block) != place) { status = Errno.Stale; }
-                else if (status is Errno.None && crc is not (null or LostCrc or CrcPageFormat.Unconfirmed)
-                    && crc != call.Crc && own != call.Crc && ownSum != call.Crc && contradicted != call.Crc)
+                else if (status is Errno.None && crc is { } wanted && !CrcPageFormat.IsUnknown(wanted)
+                    && wanted != call.Crc && own != call.Crc && ownSum != call.Crc && contradicted != call.Crc)
                 {
                     contradicted ??= call.Crc;
                     status = Errno.BadMessage;
@@ -119,7 +119,8 @@ internal sealed partial class BlockRepair : IChecksumSource
         (await FetchPageAsync(group, obj, page)).Version;
 
     /// <summary>Gets the checksums of an object from another replica.</summary>
-    /// <param name="known">An entry that the page must have. Another replica may have kept a damaged page, too.</param>
+    /// <param name="known">An entry that the page must have, for an asker whose own page is sound. That page then
+    /// fills the gaps. Without it, a page with unknown entries is refused.</param>
     /// <returns>None and the object's version; BadMessage = the page of every other replica is damaged, too;
     /// NotConnected = at least one could not be asked, or has another entry.</returns>
     public async ReactorTask<(Errno Status, ulong Version)> FetchPageAsync(PgId group, ObjectId obj, uint[] page,
@@ -137,10 +138,9 @@ internal sealed partial class BlockRepair : IChecksumSource
             if (status is Errno.None)
             {
                 MemoryMarshal.Cast<byte, uint>(call.Payload!.Span(0, Units.BlockBytes)).CopyTo(page);
-                // A page with lost checksums was made when this replica's page could not be read. That page may become
-                // readable again.
-                if (page.AsSpan(0, pg.BlocksPerObject).Contains(LostCrc)) { status = Errno.BadMessage; }
-                else if (known is { } entry && page[entry.Block] != entry.Crc) { status = Errno.Again; }
+                if (known is { } entry) { status = page[entry.Block] == entry.Crc ? Errno.None : Errno.Again; }
+                // The damaged page here may have the missing entries, or become readable again.
+                else if (CrcPageFormat.HasUnknown(page.AsSpan(0, pg.BlocksPerObject))) { status = Errno.BadMessage; }
             }
             call.Release();
             areAllDamaged &= status is Errno.BadMessage or Errno.Io;

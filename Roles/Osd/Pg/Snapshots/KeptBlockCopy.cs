@@ -52,7 +52,8 @@ internal sealed class KeptBlockCopy(
         {
             while (at < own.Count && Order.Compare(own[at], rows[i]) < 0) { at++; }
             bool isHere = at < own.Count && Order.Compare(own[at], rows[i]) == 0 && own[at].HasData
-                && (rows[i].IsDamaged || (rows[i].HasData && own[at].Crc == rows[i].Crc));
+                && (rows[i].IsDamaged
+                    || (rows[i].HasData && (own[at].Crc == rows[i].Crc || rows[i].Crc == CrcPageFormat.Unconfirmed)));
             if (isHere) { rows[i] = own[at].HasPage ? own[at] : own[at] with { Page = FromHere }; }
             else if (rows[i].IsDamaged) { rows[i] = rows[i] with { Page = FromPeer }; }
         }
