@@ -51,14 +51,16 @@ internal sealed class ObjectRepair(
     }
 
     /// <summary>Gives an object a new checksum page.</summary>
-    /// <param name="crcs">Checksum of every block, as another replica has it. Where it has none, the object's
-    /// present page supplies it.</param>
+    /// <param name="crcs">Checksum of every block, as another replica has it. Unknown entries are filled in
+    /// from the object's present page.</param>
+    /// <param name="verified">A block whose entry is right, even if it looks unknown.</param>
     /// <param name="version">Version that the checksums belong to; see <see cref="IChecksumSource"/>.</param>
     /// <returns>None; Stale = the object has moved home or gone since; Again = the present page is needed, but not in
     /// memory; Busy; NoSpace; Io.</returns>
-    public async ReactorTask<Errno> ReplaceCrcPageAsync(PgId group, ObjectId obj, uint[] crcs, ulong version)
+    public async ReactorTask<Errno> ReplaceCrcPageAsync(PgId group, ObjectId obj, uint[] crcs, int? verified,
+        ulong version)
     {
-        Errno status = BeginPage(group, obj, crcs, version, out uint number, out uint page, out uint sum);
+        Errno status = BeginPage(group, obj, crcs, verified, version, out uint number, out uint page, out uint sum);
         if (status is not Errno.None) { return status; }
         status = await WriteAsync();
         ulong sequence = 0;
@@ -125,8 +127,8 @@ internal sealed class ObjectRepair(
         return Errno.None;
     }
 
-    private unsafe Errno BeginPage(PgId group, ObjectId obj, uint[] crcs, ulong version, out uint number, out uint page,
-        out uint sum)
+    private unsafe Errno BeginPage(PgId group, ObjectId obj, uint[] crcs, int? verified, ulong version,
+        out uint number, out uint page, out uint sum)
     {
         (page, sum) = (BlobGeometry.None, 0);
         ObjectKey key = new(group, obj);
@@ -141,7 +143,7 @@ internal sealed class ObjectRepair(
         uint* present = crcPages.TryGet(onode->Crcs.Page);
         for (int block = 0; block < onodes.Blocks; block++)
         {
-            if (!CrcPageFormat.IsUnknown(crcs[block])) { continue; }
+            if (!CrcPageFormat.IsUnknown(crcs[block]) || block == verified) { continue; }
             if (present is null) { return Errno.Again; }
             crcs[block] = present[block];
         }

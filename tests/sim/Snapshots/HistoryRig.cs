@@ -26,7 +26,7 @@ internal sealed class HistoryRig : IDisposable
     public const int Unreadable = -1;
     public const int Blocks = 16;
 
-    private static readonly ObjectId Target = new(OneClient.Image.Id, 1);
+    public static readonly ObjectId Target = new(OneClient.Image.Id, 1);
     private static readonly ObjectKey Key = new(OneShard.Pg, Target);
 
     private readonly AdminNode _admin;

@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
@@ -103,7 +104,7 @@ public sealed class SuspectChecksumTests : IDisposable
         _rig.FoldStaleChecksum(Follower, older: 1, index: 3);
         _rig.RotChecksums(Pg.Leader);
         Heal();
-        _rig.Fold(Pg.Leader);
+        Pg.Do(Pg.Leader, shard => shard.Repairs.Add(OneShard.Pg, HistoryRig.Target, DamagedBlock.Checksums));
         Heal();
         Assert.Equal((2, 2), (Stored(Follower, n: 16), Stored(Pg.Leader, n: 16)));
     }

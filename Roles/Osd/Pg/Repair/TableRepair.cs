@@ -56,7 +56,7 @@ internal sealed class TableRepair(PgShard shard, Log log)
     {
         if (shard.Objects.IsBusy(pg.Id, obj)) { return Errno.Busy; }
         (Errno found, _) = await shard.Repairs.CopyChecksumsAsync(pg.Id, obj, buffer);
-        if (found is not Errno.None) { return await ReplaceChecksumsAsync(pg, obj); }
+        if (found is not Errno.None) { return await ReplaceChecksumsAsync(pg, obj, mayFold: found is not Errno.Io); }
         _ = await pg.Scrub.ReadAsync(obj);
         return Errno.None;
     }
@@ -65,12 +65,20 @@ internal sealed class TableRepair(PgShard shard, Log log)
     /// <returns>None; BadMessage = no replica has them; <see cref="BlockRepair.NotKept"/>; anything else = not now.
     /// </returns>
     /// <param name="known">A block's checksum that they must have.</param>
-    public async ReactorTask<Errno> ReplaceChecksumsAsync(PgReplica pg, ObjectId obj, (int, uint)? known = null)
+    /// <param name="mayFold">True if the damaged page is readable. If other replicas have gaps in theirs, a fold then
+    /// saves its good entries, which may be the missing ones.</param>
+    public async ReactorTask<Errno> ReplaceChecksumsAsync(PgReplica pg, ObjectId obj, (int Block, uint)? known = null,
+        bool mayFold = false)
     {
         uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
-        (Errno status, ulong version) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
+        (Errno status, ulong version, bool hasRefused) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
+        if (hasRefused && mayFold)
+        {
+            status = await shard.Mover.TidyAsync(pg.Id, obj, MoveKind.Fold);
+            return status is Errno.None ? Errno.Again : status;
+        }
         if (status is not Errno.None) { return status; }
-        status = await shard.Objects.Repair.ReplaceCrcPageAsync(pg.Id, obj, crcs, version);
+        status = await shard.Objects.Repair.ReplaceCrcPageAsync(pg.Id, obj, crcs, known?.Block, version);
         if (status is not Errno.None) { return status is Errno.Io ? BlockRepair.NotKept : status; }
         Reached.Mark("osd: checksum page repaired");
         shard.OnRepaired(pg.Id, blocks: 1);

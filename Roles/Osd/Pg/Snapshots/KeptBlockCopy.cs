@@ -52,8 +52,7 @@ internal sealed class KeptBlockCopy(
         {
             while (at < own.Count && Order.Compare(own[at], rows[i]) < 0) { at++; }
             bool isHere = at < own.Count && Order.Compare(own[at], rows[i]) == 0 && own[at].HasData
-                && (rows[i].IsDamaged
-                    || (rows[i].HasData && (own[at].Crc == rows[i].Crc || rows[i].Crc == CrcPageFormat.Unconfirmed)));
+                && (rows[i].IsDamaged || (rows[i].HasData && own[at].Crc == rows[i].Crc));
             if (isHere) { rows[i] = own[at].HasPage ? own[at] : own[at] with { Page = FromHere }; }
             else if (rows[i].IsDamaged) { rows[i] = rows[i] with { Page = FromPeer }; }
         }
@@ -124,8 +123,13 @@ internal sealed class KeptBlockCopy(
     /// missed the write over it has no row for it, but may have the last good copy.</summary>
     private async ReactorTask<Errno> SalvageAsync(int index, Errno why)
     {
+        int at = own.BinarySearch(rows[index], Order);
+        if (at >= 0 && own[at].HasData && CrcPageFormat.IsUnknown(rows[index].Crc))
+        {
+            rows[index] = own[at] with { Page = FromHere };
+        }
         bool mayBeHere = rows[index].Page == FromHere // its run may have failed for another block
-            || (own.BinarySearch(rows[index], Order) < 0 && !SelfCheckedCrcs.Contains(rows[index].Crc)
+            || (at < 0 && !SelfCheckedCrcs.Contains(rows[index].Crc)
                 && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced));
         Errno status = mayBeHere ? await CopyOwnAsync(index, 1) : Errno.BadMessage;
         if (status != Errno.BadMessage) { return status; }
