@@ -14,6 +14,7 @@ internal sealed class RepairCall(RepairLink link, RepairMessage message, long as
     /// <summary>Status of the answer, or the reason why there is none: NotConnected, TimedOut.</summary>
     public ReactorSignal<Errno> Done { get; } = new();
 
+    public bool IsSent { get; set; }
     public uint Crc { get; set; }
     public bool IsStored { get; set; }
     public bool HasSums { get; set; }

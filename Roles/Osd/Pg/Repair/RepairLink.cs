@@ -8,7 +8,9 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Osd.Pg.Repair;
 
 /// <summary>The connection to one shard for questions about damaged blocks and scrubs. It is opened for the first
-/// question, and closed after a while without any. Many questions may be pending.</summary>
+/// question, and closed after a while without any. Many questions may be pending, but only as many are sent as the
+/// peer takes. A read needs the answers of all replicas, and might never get them if each refused another half.
+/// </summary>
 internal sealed class RepairLink : IConnectionHandler
 {
     /// <summary>Time within which a peer that is alive answers, or says that it cannot now.</summary>
@@ -22,7 +24,9 @@ internal sealed class RepairLink : IConnectionHandler
     private readonly OsdId _peer;
     private readonly int _peerShard;
     private readonly SortedDictionary<uint, RepairCall> _calls = [];
+    private readonly Queue<RepairCall> _unsent = new();
     private readonly CallbackTimer _idle;
+    private int _sent;
     private IConnection? _connection;
     private long _connectedNanos;
     private uint _lastTag;
@@ -38,11 +42,12 @@ internal sealed class RepairLink : IConnectionHandler
     {
         RepairCall call = new(this, message with { Tag = ++_lastTag }, _shard.Reactor.NowNanos);
         _calls.Add(call.Message.Tag, call);
+        _unsent.Enqueue(call);
         _shard.Reactor.Disarm(_idle);
         _shard.Reactor.Arm(call, call.AskedNanos + AnswerNanos);
         if (_connection is null) { Connect(); }
         else if (_connection.IsOutdated && !Sabotage.Is(SabotageKind.OutdatedConnectionKept)) { Renew(_connection); }
-        else if (_connection.IsUp) { Send(call); }
+        else { SendMore(); }
         Errno status = await call.Done;
         return (status, call);
     }
@@ -65,7 +70,14 @@ internal sealed class RepairLink : IConnectionHandler
             connection.Close(Errno.Stale); // another server has this address now
             return;
         }
-        foreach (RepairCall call in new List<RepairCall>(_calls.Values)) { Send(call); }
+        _unsent.Clear();
+        _sent = 0;
+        foreach (RepairCall call in _calls.Values)
+        {
+            call.IsSent = false;
+            _unsent.Enqueue(call);
+        }
+        SendMore();
     }
 
     public void OnFrame(IConnection connection, in Frame frame)
@@ -120,17 +132,28 @@ internal sealed class RepairLink : IConnectionHandler
         connection?.Close(Errno.ShutDown);
     }
 
-    private void Send(RepairCall call)
+    private void SendMore()
     {
         Span<byte> body = stackalloc byte[RepairMessage.SizeBytes];
-        call.Message.Write(body);
-        _ = _connection!.TrySend(FrameType.RepairRequest, body); // what is not sent is not answered
+        while (_unsent.TryPeek(out RepairCall? call))
+        {
+            bool isPending = _calls.ContainsKey(call.Message.Tag);
+            if (isPending && (_connection is not { IsUp: true } || _sent == RepairServer.MaxUnderWay)) { return; }
+            _ = _unsent.Dequeue();
+            if (!isPending) { continue; }
+            call.IsSent = true;
+            _sent++;
+            call.Message.Write(body);
+            _ = _connection!.TrySend(FrameType.RepairRequest, body); // what is not sent is not answered
+        }
     }
 
     private void Finish(RepairCall call, Errno status)
     {
         if (!_calls.Remove(call.Message.Tag)) { return; }
         _shard.Reactor.Disarm(call);
+        _sent -= call.IsSent ? 1 : 0;
+        SendMore();
         if (_calls.Count == 0 && _connection is not null)
         {
             _shard.Reactor.Arm(_idle, _shard.Reactor.NowNanos + IdleNanos);

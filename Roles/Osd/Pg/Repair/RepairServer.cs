@@ -14,7 +14,7 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 internal sealed class RepairServer(PgShard shard, IConnection connection) : IConnectionHandler
 {
     /// <summary>Maximum number of pending questions of one peer; the peer has to ask again for more.</summary>
-    private const int MaxUnderWay = 32;
+    public const int MaxUnderWay = 32;
 
     /// <summary>Number of milliseconds to wait until the entries that the asker has applied are applied here.</summary>
     private const int AppliedTries = 200;
