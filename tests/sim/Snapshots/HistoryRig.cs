@@ -65,6 +65,11 @@ internal sealed class HistoryRig : IDisposable
     public ulong Take(string name)
     {
         Write();
+        return Snap(name);
+    }
+
+    public ulong Snap(string name)
+    {
         SnapshotName snapshot = new() { Image = Target.Image.Value, Name = name };
         return Command(new() { SnapshotCreate = new() { Snapshots = { snapshot } } }).SnapshotListResult.Id;
     }

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Tests.Sim.Cluster;
@@ -94,19 +95,62 @@ public sealed class SuspectChecksumTests : IDisposable
         Assert.Equal((2, 2), (Stored(Follower, n: 16), Stored(Pg.Leader, n: 16)));
     }
 
-    /// <summary>Only the leader's damaged page has the checksum that the follower lacks.</summary>
+    /// <summary>Only the leader's damaged page has the checksum that the followers lack.</summary>
     [Fact]
     public void A_damaged_page_is_not_replaced_by_one_with_gaps()
     {
-        Pg.Followers[1].Host.Kill();
-        _rig.MoveHome(Pg.Leader);
-        _rig.Fold(Pg.Leader);
-        _rig.FoldStaleChecksum(Follower, older: 1, index: 3);
-        _rig.RotChecksums(Pg.Leader);
+        foreach (OsdNode osd in Pg.Followers) { _rig.FoldStaleChecksum(osd, older: 1, index: 3); }
+        RotChecksums(Pg.Leader);
         Heal();
         Pg.Do(Pg.Leader, shard => shard.Repairs.Add(OneShard.Pg, HistoryRig.Target, DamagedBlock.Checksums));
         Heal();
         Assert.Equal((2, 2), (Stored(Follower, n: 16), Stored(Pg.Leader, n: 16)));
+    }
+
+    [Fact]
+    public void A_flipped_bit_on_every_replica_costs_one_block()
+    {
+        RotChecksums(Pg.Osds);
+        Pg.Scrub();
+        Assert.All(Pg.Osds, osd => Assert.Equal(HistoryRig.Unreadable, Stored(osd, firstBlock: 1))); // it may pass
+        Heal();
+        Assert.All(Pg.Osds,
+            osd => Assert.Equal((HistoryRig.Unreadable, 2), (Stored(osd), Stored(osd, firstBlock: 1, n: 15))));
+    }
+
+    [Fact]
+    public void A_backfill_that_meets_a_flipped_bit_brings_the_other_blocks()
+    {
+        _rig.CutOff();
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        int newest = Stored(Pg.Leader);
+        RotChecksums(Pg.Leader, Pg.Followers[1]);
+        Heal();
+        Assert.Equal(newest, Stored(Follower, firstBlock: 1, n: 15));
+    }
+
+    /// <summary>The blocks of the second snapshot lie beneath patches, so the checksum page has their checksums.
+    /// </summary>
+    [Fact]
+    public void A_repair_of_the_history_saves_the_checksums_of_its_recent_rows()
+    {
+        foreach (OsdNode osd in Pg.Osds)
+        {
+            _rig.MoveHome(osd);
+            _rig.Fold(osd);
+        }
+        ulong second = _rig.Snap("second");
+        _rig.Write(blocks: 1, firstBlock: 3);
+        Pg.World.RunFor(Units.NanosPerSecond);
+        foreach (OsdNode osd in Pg.Osds) { _rig.RotChecksums(osd); }
+        foreach (OsdNode osd in Pg.Osds)
+        {
+            Pg.Do(osd, shard => shard.Repairs.AddHistory(OneShard.Pg, HistoryRig.Target, block: 3));
+        }
+        Heal();
+        Pg.Scrub();
+        Heal();
+        Assert.All(Pg.Osds, osd => Assert.Equal(2, _rig.Stored(osd, second, firstBlock: 1, n: 15)));
     }
 
     /// <summary>A known limit: the right byte is 2.</summary>
@@ -122,6 +166,16 @@ public sealed class SuspectChecksumTests : IDisposable
     }
 
     private int Stored(OsdNode osd, int firstBlock = 0, int n = 1) => _rig.Stored(osd, snapshot: 0, firstBlock, n);
+
+    private void RotChecksums(params IEnumerable<OsdNode> osds)
+    {
+        foreach (OsdNode osd in osds)
+        {
+            _rig.MoveHome(osd);
+            _rig.Fold(osd);
+            _rig.RotChecksums(osd);
+        }
+    }
 
     private void Heal()
     {

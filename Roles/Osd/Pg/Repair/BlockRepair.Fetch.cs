@@ -122,13 +122,14 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// <param name="known">An entry that the page must have, for an asker whose own page is sound. That page then
     /// fills the gaps. Without it, a page with unknown entries is refused.</param>
     /// <returns>None and the object's version; BadMessage = the page of every other replica is damaged or
-    /// refused; NotConnected = at least one could not be asked, or has another entry.</returns>
-    public async ReactorTask<(Errno Status, ulong Version, bool HasRefused)> FetchPageAsync(PgId group, ObjectId obj,
+    /// refused; NotConnected = at least one could not be asked, or has another entry. IsInVain is true if
+    /// those that may be asked have all answered, so waiting for them gains nothing.</returns>
+    public async ReactorTask<(Errno Status, ulong Version, bool IsInVain)> FetchPageAsync(PgId group, ObjectId obj,
         uint[] page, (int Block, uint Crc)? known = null)
     {
         if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return (Errno.NotConnected, 0, false); }
         bool areAllDamaged = pg.Info is not null && pg.Group.IsLeader;
-        bool hasRefused = false;
+        bool? isInVain = null;
         foreach (OsdId peer in PeersOf(pg))
         {
             // A leader's state is consistent at any time. A follower that has just received its state may have blocks
@@ -141,17 +142,15 @@ internal sealed partial class BlockRepair : IChecksumSource
                 MemoryMarshal.Cast<byte, uint>(call.Payload!.Span(0, Units.BlockBytes)).CopyTo(page);
                 if (known is { } entry) { status = page[entry.Block] == entry.Crc ? Errno.None : Errno.Again; }
                 // The damaged page here may have the missing entries, or become readable again.
-                else if (CrcPageFormat.HasUnknown(page.AsSpan(0, pg.BlocksPerObject)))
-                {
-                    (status, hasRefused) = (Errno.BadMessage, true);
-                }
+                else if (CrcPageFormat.HasUnknown(page.AsSpan(0, pg.BlocksPerObject))) { status = Errno.BadMessage; }
             }
             call.Release();
             areAllDamaged &= status is Errno.BadMessage or Errno.Io;
+            isInVain = isInVain != false && status is Errno.BadMessage or Errno.Io or Errno.NoData;
             if (IsGone(pg)) { return (Errno.NotConnected, 0, false); }
             if (status is Errno.None) { return (call.Version == 0 ? Errno.NotConnected : status, call.Version, false); }
         }
-        return (areAllDamaged ? Errno.BadMessage : Errno.NotConnected, 0, hasRefused);
+        return (areAllDamaged ? Errno.BadMessage : Errno.NotConnected, 0, isInVain ?? areAllDamaged);
     }
 
     /// <summary>Copies the checksums of all blocks of an object here.</summary>

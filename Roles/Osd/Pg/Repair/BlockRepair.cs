@@ -49,6 +49,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
 
     private sealed class State
     {
+        public long NotedNanos { get; init; }
         public long DueNanos { get; set; }
 
         /// <summary>Pause before the next attempt. It doubles with each move of tables that does not help.</summary>
@@ -204,12 +205,13 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         if (_known.Count >= MaxKnown || _known.ContainsKey(damaged)) { return; }
         if (isSuspect) { _suspects++; } else if (!isReported) { Report(damaged); }
         // Repaired later: the caller has more to do, and often meets the same damage repeatedly.
-        _known.Add(damaged, new State { DueNanos = _shard.Reactor.NowNanos, IsSuspect = isSuspect });
+        long now = _shard.Reactor.NowNanos;
+        _known.Add(damaged, new State { NotedNanos = now, DueNanos = now, IsSuspect = isSuspect });
         if (_known.Count == MaxKnown)
         {
             _log.Error($"{MaxKnown} damaged blocks are known: others are noted when some of these are repaired");
         }
-        Wake(_shard.Reactor.NowNanos);
+        Wake(now);
     }
 
     private void Report(DamagedBlock damaged)
@@ -376,7 +378,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             else if (pg.Group.IsRecovering) { status = Errno.NotConnected; }
             else if (damaged.Block == DamagedBlock.Checksums)
             {
-                status = await Tables.RepairChecksumsAsync(pg, damaged.Object, buffer);
+                status = await Tables.RepairChecksumsAsync(pg, damaged.Object, _known[damaged].NotedNanos, buffer);
             }
             else
             {

@@ -11,6 +11,13 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 /// that the cache lacks comes from another replica.</summary>
 internal sealed class TableRepair(PgShard shard, Log log)
 {
+    /// <summary>Maximum number of pauses of a millisecond while other objects are moving.</summary>
+    private const int MostWaits = 1000;
+
+    /// <summary>Time after which damage counts as lasting. A fold gives up entries for good, whereas a misread may
+    /// pass, and the leader may get a whole page from a third replica.</summary>
+    private const long LastingNanos = 30 * Units.NanosPerSecond;
+
     /// <summary>Rewrites an object's damaged tables in place. Those that stay damaged join the list of
     /// <see cref="BlockRepair"/>.</summary>
     /// <param name="buffer">Two blocks of scratch memory.</param>
@@ -51,28 +58,49 @@ internal sealed class TableRepair(PgShard shard, Log log)
 
     /// <summary>Repairs a checksum page that was found damaged. A move may have copied the damage into a page that
     /// looks sound, so all blocks are read in any case.</summary>
+    /// <param name="notedNanos">Time at which the damage was found.</param>
     /// <inheritdoc cref="ReplaceChecksumsAsync"/>
-    public async ReactorTask<Errno> RepairChecksumsAsync(PgReplica pg, ObjectId obj, PooledBuffer buffer)
+    public async ReactorTask<Errno> RepairChecksumsAsync(PgReplica pg, ObjectId obj, long notedNanos,
+        PooledBuffer buffer)
     {
         if (shard.Objects.IsBusy(pg.Id, obj)) { return Errno.Busy; }
         (Errno found, _) = await shard.Repairs.CopyChecksumsAsync(pg.Id, obj, buffer);
-        if (found is not Errno.None) { return await ReplaceChecksumsAsync(pg, obj, mayFold: found is not Errno.Io); }
+        bool mayFold = found is Errno.BadMessage && shard.Reactor.NowNanos - notedNanos >= LastingNanos;
+        if (found is not Errno.None) { return await ReplaceChecksumsAsync(pg, obj, mayFold: mayFold); }
         _ = await pg.Scrub.ReadAsync(obj);
         return Errno.None;
+    }
+
+    /// <summary>Folds an object whose checksum page is damaged but readable, which saves the good entries. For callers
+    /// that are about to give up its blocks.</summary>
+    /// <returns>True if it has folded, or has to be called again.</returns>
+    public async ReactorTask<bool> SaveChecksumsAsync(PgId pg, ObjectId obj)
+    {
+        PooledBuffer? buffer = shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
+        if (buffer is null) { return true; }
+        (Errno found, _) = await shard.Repairs.CopyChecksumsAsync(pg, obj, buffer);
+        buffer.Release();
+        for (int waits = 0; found is Errno.BadMessage && waits < MostWaits; waits++)
+        {
+            Errno status = await shard.Mover.TidyAsync(pg, obj, MoveKind.Fold);
+            if (status is not Errno.Busy) { return status is Errno.None; }
+            await shard.Reactor.Delay(Units.NanosPerMilli);
+        }
+        return found is Errno.BadMessage;
     }
 
     /// <summary>Gives an object the checksums of another replica.</summary>
     /// <returns>None; BadMessage = no replica has them; <see cref="BlockRepair.NotKept"/>; anything else = not now.
     /// </returns>
     /// <param name="known">A block's checksum that they must have.</param>
-    /// <param name="mayFold">True if the damaged page is readable. If other replicas have gaps in theirs, a fold then
-    /// saves its good entries, which may be the missing ones.</param>
+    /// <param name="mayFold">True if the damaged page is readable. If no replica has a whole one, a fold then saves its
+    /// good entries.</param>
     public async ReactorTask<Errno> ReplaceChecksumsAsync(PgReplica pg, ObjectId obj, (int Block, uint)? known = null,
         bool mayFold = false)
     {
         uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
-        (Errno status, ulong version, bool hasRefused) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
-        if (hasRefused && mayFold)
+        (Errno status, ulong version, bool isInVain) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
+        if (isInVain && mayFold)
         {
             status = await shard.Mover.TidyAsync(pg.Id, obj, MoveKind.Fold);
             return status is Errno.None ? Errno.Again : status;

@@ -85,6 +85,7 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
     private async ReactorTask<Errno> ReadSinglyAsync(PgReplica pg, int start, int blocks, bool takesLost)
     {
         uint[] crc = new uint[1];
+        bool hasTriedFold = false;
         BlockSet replaced = takesLost ? HalfMovedBlocks.CandidatesIn(pg, Object) : default;
         for (int i = 0; i < blocks; i++)
         {
@@ -92,6 +93,13 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
             // Other replicas come first: the block may have rotted, and a snapshot may need it.
             Errno status =
                 await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
+            if (status is Errno.BadMessage or Errno.NoData && crc[0] == LostMarks.Crc && !hasTriedFold)
+            {
+                hasTriedFold = true;
+                _ = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object);
+                status =
+                    await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
+            }
             _crcs[i] = crc[0];
             if (status == Errno.None) { continue; }
             bool isHalfMoved = replaced.Has(start + i)
