@@ -282,6 +282,23 @@ public sealed class FullVoterTests : IDisposable
         Assert.True(HasLogged("it gets the whole state"));
     }
 
+    [Fact]
+    public void A_backfill_that_finds_no_room_is_repeated_seldom_until_the_PG_shrinks()
+    {
+        OsdNode full = _pg.Followers[0];
+        _pg.Do(full, TakeAllRoom);
+        Assert.Equal(DataStatus.Ok, _pg.Ask(tag: 2, shard => _pg.Client.Write(shard, sequence: 1, Units.BlockBytes)));
+        _pg.World.RunFor(150 * Units.NanosPerSecond);
+        List<string> lines = _pg.Leader.Lines!;
+        lines.Clear();
+        _pg.World.RunFor(65 * Units.NanosPerSecond);
+        Assert.InRange(lines.Count(line => line.Contains("hands its state over", StringComparison.Ordinal)), 2, 3);
+        lines.Clear();
+        Assert.True(_pg.World.RunUntil(() => HasLogged("no room in the log here"), 35 * Units.NanosPerSecond));
+        Assert.Equal(DataStatus.Ok, _pg.Ask(tag: 3, shard => _pg.Client.DiscardObject(shard, sequence: 2)));
+        _pg.Until("it has the trim", () => OnePg.GroupOn(full).Applied == OnePg.GroupOn(_pg.Leader).Applied);
+    }
+
     public void Dispose() => _pg.Dispose();
 
     private bool HasLogged(string text) =>

@@ -42,6 +42,9 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     /// <summary>True while writes wait for a follower.</summary>
     public bool HoldsWritesBack => Pace?.HoldsBack(_shard.Reactor.NowNanos) is true;
 
+    private long UsedBytes => _shard.Objects.UsedBytesOf(_pg.Id);
+    private ulong Epoch => _shard.Map.Epoch.Value;
+
     /// <summary>Called when the follower of the running state transfer has taken units or entries.</summary>
     public void OnProgress(long credit)
     {
@@ -64,6 +67,8 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         // Urgent if clients wait for this state transfer, or if an attempt could not even keep up with the changes.
         StateTransferChanges changes = ChangesFor(peer);
         bool isUrgent = !_pg.Group.IsReady || changes.IsLosing;
+        bool isFutile = IsFull(peer) && changes.Futile.IsPausing(_shard.Reactor.NowNanos, UsedBytes, Epoch);
+        if (isFutile && !isUrgent) { return; }
         if (!_shard.Recovery.TryBeginOut(_pg, peer, isUrgent))
         {
             PutOff(peer);
@@ -87,6 +92,10 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         }
         _stateTransfer = null;
         if (status == Errno.Busy) { PutOff(peer); }
+        if (status == Errno.NoSpace && !source.HasLetLogGo)
+        {
+            changes.Futile.Add(_shard.Reactor.NowNanos, UsedBytes, Epoch);
+        }
         // not set for a follower without room: urgency does not help it
         if (source.HasLetLogGo && !source.HasProgressed) { changes.OnLost(); }
         Pace = PaceFor(peer, source.HasLetLogGo ? changes.Price : 0, _shard.Objects.Options.BlocksPerAu);

@@ -47,6 +47,8 @@ internal sealed class StateTransferChanges
     /// <summary>True if an attempt has ended because the follower had no room.</summary>
     public bool LackedRoom { get; set; }
 
+    public FutileAttempts Futile { get; } = new();
+
     /// <summary>True if the present attempt has sent the follower an object beyond all those that earlier attempts had
     /// reached.</summary>
     public bool HasProgressed { get; private set; }
