@@ -250,6 +250,15 @@ internal sealed class HistoryRig : IDisposable
     public void MoveHome(OsdNode osd) =>
         Assert.Equal(Errno.None, Run(osd, shard => shard.Mover.MoveHomeInTurnAsync(OneShard.Pg)));
 
+    /// <summary>Marks the object as busy, which keeps folds away.</summary>
+    /// <returns>The action that ends this.</returns>
+    public Action KeepBusy(OsdNode osd)
+    {
+        uint number = 0;
+        Pg.Do(osd, shard => Assert.True(shard.Objects.TryBeginBusy(Key, out number)));
+        return () => Pg.Do(osd, shard => shard.Objects.EndBusy(number));
+    }
+
     /// <summary>Makes a replica forget the history without a trace, as a bug might.</summary>
     public void Forget(OsdNode osd) => Pg.Do(osd, shard =>
     {

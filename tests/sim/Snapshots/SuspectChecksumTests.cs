@@ -118,15 +118,23 @@ public sealed class SuspectChecksumTests : IDisposable
             osd => Assert.Equal((HistoryRig.Unreadable, 2), (Stored(osd), Stored(osd, firstBlock: 1, n: 15))));
     }
 
-    [Fact]
-    public void A_backfill_that_meets_a_flipped_bit_brings_the_other_blocks()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(80)]
+    public void A_backfill_that_meets_a_flipped_bit_brings_the_other_blocks(int busySeconds)
     {
         _rig.CutOff();
         _rig.Store(Pg.Leader, Pg.Followers[1]);
         int newest = Stored(Pg.Leader);
-        RotChecksums(Pg.Leader, Pg.Followers[1]);
+        (OsdNode behind, OsdNode[] sources) = (Follower, [Pg.Leader, Pg.Followers[1]]);
+        RotChecksums(sources);
+        Action[] releases = Array.ConvertAll(sources, _rig.KeepBusy);
+        Pg.World.Network.HealAll();
+        Pg.World.RunFor(busySeconds * Units.NanosPerSecond);
+        Assert.NotEqual(HistoryRig.Unreadable, Stored(behind, firstBlock: 1));
+        foreach (Action release in releases) { release(); }
         Heal();
-        Assert.Equal(newest, Stored(Follower, firstBlock: 1, n: 15));
+        Assert.Equal(newest, Stored(behind, firstBlock: 1, n: 15));
     }
 
     /// <summary>The blocks of the second snapshot lie beneath patches, so the checksum page has their checksums.

@@ -9,8 +9,8 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 
 /// <summary>The connection to one shard for questions about damaged blocks and scrubs. It is opened for the first
 /// question, and closed after a while without any. Many questions may be pending, but only as many are sent as the
-/// peer takes. A read needs the answers of all replicas, and might never get them if each refused another half.
-/// </summary>
+/// peer takes. A read needs the answers of all replicas, and might never get them if each refused different
+/// questions.</summary>
 internal sealed class RepairLink : IConnectionHandler
 {
     /// <summary>Time within which a peer that is alive answers, or says that it cannot now.</summary>

@@ -73,20 +73,24 @@ internal sealed class TableRepair(PgShard shard, Log log)
 
     /// <summary>Folds an object whose checksum page is damaged but readable, which saves the good entries. For callers
     /// that are about to give up its blocks.</summary>
-    /// <returns>True if it has folded, or has to be called again.</returns>
-    public async ReactorTask<bool> SaveChecksumsAsync(PgId pg, ObjectId obj)
+    /// <returns>None = there is nothing to save; Again = it has folded; Busy or NoSpace = not now.</returns>
+    public async ReactorTask<Errno> SaveChecksumsAsync(PgId pg, ObjectId obj)
     {
         PooledBuffer? buffer = shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
-        if (buffer is null) { return true; }
+        if (buffer is null) { return Errno.Busy; }
         (Errno found, _) = await shard.Repairs.CopyChecksumsAsync(pg, obj, buffer);
         buffer.Release();
-        for (int waits = 0; found is Errno.BadMessage && waits < MostWaits; waits++)
+        if (found is not Errno.BadMessage) { return Errno.None; }
+        for (int waits = 0; waits < MostWaits; waits++)
         {
-            Errno status = await shard.Mover.TidyAsync(pg, obj, MoveKind.Fold);
-            if (status is not Errno.Busy) { return status is Errno.None; }
+            // Both pass soon, but the mover would report success for a busy object, and NoSpace for a full log.
+            bool mustWait = shard.Objects.IsBusy(pg, obj) || !shard.Objects.Records.HasRoomToSpare;
+            Errno status = mustWait ? Errno.Busy : await shard.Mover.TidyAsync(pg, obj, MoveKind.Fold);
+            if (status is Errno.None) { return Errno.Again; }
+            if (status is not Errno.Busy) { return status is Errno.NoSpace ? status : Errno.None; }
             await shard.Reactor.Delay(Units.NanosPerMilli);
         }
-        return found is Errno.BadMessage;
+        return Errno.Busy;
     }
 
     /// <summary>Gives an object the checksums of another replica.</summary>

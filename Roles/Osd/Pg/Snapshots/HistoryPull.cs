@@ -86,7 +86,8 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
             return Errno.NoSpace;
         }
         // Recent rows without their checksums would be given up, although they may be the last copies.
-        if (await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, obj)) { return Errno.Again; }
+        Errno saved = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, obj);
+        if (saved != Errno.None) { return saved == Errno.NoSpace ? saved : Errno.Again; }
         (Errno status, Errno missing) = await CopyAsync(peers, suspects, null, isUrgent: false);
         return status != Errno.None ? Errno.Again : missing == Errno.BadMessage && theirs != 0 ? hopeless : missing;
     }

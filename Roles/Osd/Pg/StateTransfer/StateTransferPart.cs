@@ -96,7 +96,8 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
             if (status is Errno.BadMessage or Errno.NoData && crc[0] == LostMarks.Crc && !hasTriedFold)
             {
                 hasTriedFold = true;
-                _ = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object);
+                // A lack of space is no reason to wait: only this backfill may be able to end it.
+                if (await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object) is Errno.Busy) { return Errno.Again; }
                 status =
                     await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
             }
