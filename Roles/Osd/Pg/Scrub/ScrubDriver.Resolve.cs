@@ -78,7 +78,7 @@ internal sealed partial class ScrubDriver
     }
 
     /// <summary>Logs once more every block in which a replica differs from the majority.</summary>
-    /// <returns>Number of blocks; 0 = not now.</returns>
+    /// <returns>Number of blocks; 0 = some are left for later.</returns>
     private async ReactorTask<int> AlignAsync(PgReplica pg, Difference difference, List<Found> most)
     {
         (ObjectId obj, List<Found> found) = (difference.Key.Object, difference.Found);
@@ -113,16 +113,18 @@ internal sealed partial class ScrubDriver
         List<OsdId> holders = isUnreferenced ? [] : most.ConvertAll(one => one.Osd);
         if (holders.Remove(_shard.Identity.Id)) { holders.Insert(0, _shard.Identity.Id); }
         else if (!isUnreferenced) { Reached.Mark("osd: wrong copy is the leader's"); }
-        int blocks = 0;
+        (int blocks, bool areAllDone) = (0, true);
         for (int block = 0; block < right.Length; block++)
         {
             if (!differs[block]) { continue; }
             BlockRewrite rewrite = new(StoredZeros.Unmark(right[block], _shard.Objects), holders);
-            if (await pg.Writes.RewriteAsync(obj, block, rewrite) != DataStatus.Ok) { return 0; }
-            blocks++;
+            DataStatus status = await pg.Writes.RewriteAsync(obj, block, rewrite);
+            // A block that the majority cannot read must not keep the later ones from their repair.
+            if (status is not (DataStatus.Ok or DataStatus.Again)) { return 0; }
+            (blocks, areAllDone) = (blocks + 1, areAllDone && status is DataStatus.Ok);
             await PaceAsync(Units.BlockBytes);
         }
-        return blocks;
+        return areAllDone ? blocks : 0;
     }
 
     /// <summary>Returns the checksums of all blocks of an object at one replica; null
