@@ -38,6 +38,7 @@ public sealed class PacedTransferTests
     {
         public bool IsUrgent => false;
         public bool TakesLost => false;
+        public bool MayWaitForFold() => false;
 
         public Errno TrySend(StateTransferPart part) => Errno.NotConnected;
 

@@ -119,9 +119,10 @@ public sealed class SuspectChecksumTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(80)]
-    public void A_backfill_that_meets_a_flipped_bit_brings_the_other_blocks(int busySeconds)
+    [InlineData(0, false)]
+    [InlineData(55, false)]
+    [InlineData(90, true)]
+    public void A_backfill_that_meets_a_flipped_bit_brings_the_other_blocks(int busySeconds, bool stopsWaiting)
     {
         _rig.CutOff();
         _rig.Store(Pg.Leader, Pg.Followers[1]);
@@ -131,9 +132,10 @@ public sealed class SuspectChecksumTests : IDisposable
         Action[] releases = Array.ConvertAll(sources, _rig.KeepBusy);
         Pg.World.Network.HealAll();
         Pg.World.RunFor(busySeconds * Units.NanosPerSecond);
-        Assert.NotEqual(HistoryRig.Unreadable, Stored(behind, firstBlock: 1));
+        Assert.Equal(stopsWaiting, Stored(behind, firstBlock: 1) == HistoryRig.Unreadable);
         foreach (Action release in releases) { release(); }
         Heal();
+        if (stopsWaiting) { Pg.Scrub(); } // block 0 stays unreadable on all replicas
         Assert.Equal(newest, Stored(behind, firstBlock: 1, n: 15));
     }
 

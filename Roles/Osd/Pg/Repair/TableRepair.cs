@@ -73,7 +73,7 @@ internal sealed class TableRepair(PgShard shard, Log log)
 
     /// <summary>Folds an object whose checksum page is damaged but readable, which saves the good entries. For callers
     /// that are about to give up its blocks.</summary>
-    /// <returns>None = there is nothing to save; Again = it has folded; Busy or NoSpace = not now.</returns>
+    /// <returns>None = there is nothing to save; Again = it has folded; anything else = not now.</returns>
     public async ReactorTask<Errno> SaveChecksumsAsync(PgId pg, ObjectId obj)
     {
         PooledBuffer? buffer = shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
@@ -83,11 +83,10 @@ internal sealed class TableRepair(PgShard shard, Log log)
         if (found is not Errno.BadMessage) { return Errno.None; }
         for (int waits = 0; waits < MostWaits; waits++)
         {
-            // Both pass soon, but the mover would report success for a busy object, and NoSpace for a full log.
-            bool mustWait = shard.Objects.IsBusy(pg, obj) || !shard.Objects.Records.HasRoomToSpare;
-            Errno status = mustWait ? Errno.Busy : await shard.Mover.TidyAsync(pg, obj, MoveKind.Fold);
-            if (status is Errno.None) { return Errno.Again; }
-            if (status is not Errno.Busy) { return status is Errno.NoSpace ? status : Errno.None; }
+            // The mover would skip a busy object, and report success.
+            Errno status =
+                shard.Objects.IsBusy(pg, obj) ? Errno.Busy : await shard.Mover.TidyAsync(pg, obj, MoveKind.Fold);
+            if (status is not Errno.Busy) { return status is Errno.None ? Errno.Again : status; }
             await shard.Reactor.Delay(Units.NanosPerMilli);
         }
         return Errno.Busy;

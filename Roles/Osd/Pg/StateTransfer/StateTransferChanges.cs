@@ -19,6 +19,9 @@ internal sealed class StateTransferChanges
     /// distinguished.</summary>
     public const int MaxUnits = 64;
 
+    /// <summary>Longest wait for folds. A fold may need space that only this state transfer can free.</summary>
+    private const long FoldWaitNanos = 60 * Units.NanosPerSecond;
+
     private struct Change
     {
         /// <summary>Version that the follower has if it got the object, or had it when the first state transfer began;
@@ -43,6 +46,7 @@ internal sealed class StateTransferChanges
     private readonly Dictionary<ObjectId, Change> _changes = [];
     private ObjectId? _furthest;
     private uint _attempt;
+    private long? _firstFoldWaitNanos;
 
     /// <summary>True if an attempt has ended because the follower had no room.</summary>
     public bool LackedRoom { get; set; }
@@ -58,6 +62,10 @@ internal sealed class StateTransferChanges
 
     /// <summary>Price of writes during the next attempt (<see cref="WritePace"/>); 0 = they are not paced.</summary>
     public int Price { get; private set; }
+
+    /// <summary>Called when a damaged checksum page cannot be folded now.</summary>
+    /// <returns>True = try again later; false = send its blocks as lost.</returns>
+    public bool MayWaitForFold(long nowNanos) => nowNanos - (_firstFoldWaitNanos ??= nowNanos) < FoldWaitNanos;
 
     /// <summary>Called after each attempt that could not send all changes.</summary>
     public void OnLost() => Price = int.Clamp(2 * Price, WritePace.LeastPrice, WritePace.MostPrice);

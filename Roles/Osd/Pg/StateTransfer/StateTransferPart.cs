@@ -69,23 +69,22 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
 
     /// <summary>Reads the blocks that the map names from <paramref name="start"/> to <paramref name="end"/>. A damaged
     /// block comes from another replica. A block that no replica has is sent as lost, so that it does not hold up the
-    /// rest of the PG.</summary>
-    /// <param name="takesLost">True if the follower accepts lost blocks. Otherwise they end the state transfer: the
-    /// follower would mistake their zeros for data.</param>
-    public async ReactorTask<Errno> ReadAsync(PgReplica pg, ulong[] map, int start, int end, bool takesLost)
+    /// rest of the PG. If the follower does not accept lost blocks, they end the state transfer: it would mistake their
+    /// zeros for data.</summary>
+    public async ReactorTask<Errno> ReadAsync(PgReplica pg, ulong[] map, int start, int end, IStateTransferPath path)
     {
         // Holes between the blocks are read as well, since that costs nothing.
         Errno status = await _reader.RunAsync(pg.Id, Object, start, end - start, Buffer!);
         if (status == Errno.None) { _reader.Crcs.CopyTo(_crcs); }
-        else { status = await ReadSinglyAsync(pg, start, end - start, takesLost); }
+        else { status = await ReadSinglyAsync(pg, start, end - start, path); }
         if (status == Errno.None) { CloseUp(map, start, end); }
         return status;
     }
 
-    private async ReactorTask<Errno> ReadSinglyAsync(PgReplica pg, int start, int blocks, bool takesLost)
+    private async ReactorTask<Errno> ReadSinglyAsync(PgReplica pg, int start, int blocks, IStateTransferPath path)
     {
         uint[] crc = new uint[1];
-        bool hasTriedFold = false;
+        (bool takesLost, bool hasTriedFold) = (path.TakesLost, false);
         BlockSet replaced = takesLost ? HalfMovedBlocks.CandidatesIn(pg, Object) : default;
         for (int i = 0; i < blocks; i++)
         {
@@ -96,8 +95,8 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
             if (status is Errno.BadMessage or Errno.NoData && crc[0] == LostMarks.Crc && !hasTriedFold)
             {
                 hasTriedFold = true;
-                // A lack of space is no reason to wait: only this backfill may be able to end it.
-                if (await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object) is Errno.Busy) { return Errno.Again; }
+                Errno saved = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object);
+                if (saved is not (Errno.None or Errno.Again) && path.MayWaitForFold()) { return Errno.Again; }
                 status =
                     await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
             }

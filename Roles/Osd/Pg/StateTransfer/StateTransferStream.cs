@@ -147,7 +147,7 @@ internal sealed class StateTransferStream
     private async ReactorTask ReadAsync(StateTransferPart part, ulong[] map, int start, int end)
     {
         Errno status = end > start && _status == Errno.None
-            ? await part.ReadAsync(_pg, map, start, end, _path.TakesLost) : _status;
+            ? await part.ReadAsync(_pg, map, start, end, _path) : _status;
         _reading--;
         part.IsRead = true;
         if (status != Errno.None) { Fail(status); }
