@@ -6,6 +6,8 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster;
 using Xunit;
 
@@ -145,12 +147,25 @@ public sealed class KeeperTests : IDisposable
         Assert.Equal(Enumerable.Repeat((byte)1, Units.BlockBytes), _pg.Client.LastData);
     }
 
-    /// <summary>A limit that two-hosts.md names: nothing tells that the older copy of block 0 is current.</summary>
     [Fact]
-    public void Blocks_whose_checksums_the_keeper_has_lost_fail_after_a_backfill()
+    public void A_backfill_saves_the_good_entries_of_the_keepers_damaged_checksum_page()
     {
         Write(sequence: 2, block: 1);
         _pg.Do(_pg.Leader, shard => RepairTests.InvertSumOfChecksums(shard.Objects, Target));
+        Assert.Equal(DataStatus.Ok, ReadAfterBackfill());
+        Assert.Equal(Enumerable.Repeat((byte)1, Units.BlockBytes), _pg.Client.LastData);
+    }
+
+    /// <summary>A limit that two-hosts.md names: nothing tells that the older copy of block 0 is current.</summary>
+    [Fact]
+    public unsafe void Blocks_whose_checksums_the_keeper_has_lost_fail_after_a_backfill()
+    {
+        Write(sequence: 2, block: 1);
+        ObjectStore store = Keeper.Objects;
+        uint page = store.Onodes[store.Onodes.Find(new ObjectKey(OneShard.Pg, Target))]->Crcs.Page;
+        long checksumOfBlock0 = OsdNode.OffsetOf(Keeper, store.Blobs.Geometry.AddressOfPage(page));
+        Assert.True(_pg.Leader.Disk.TryRot(checksumOfBlock0, bit: 5));
+        _pg.Do(_pg.Leader, _ => store.CrcPages.Forget(page));
         Assert.NotEqual(DataStatus.Ok, ReadAfterBackfill());
     }
 
