@@ -164,8 +164,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode PgDamaged = new("PG_DAMAGED", HealthLevel.HealthWarn,
         "{0} PG[|s] [has|have] damaged blocks that are not repaired yet",
-        "usually over in a moment; if it stays, bring back the OSD with a good copy, or replace a device that "
-            + "keeps failing: the OSDs' logs tell");
+        "usually over in a moment; if it stays, bring back the OSD with a good copy, remove it if it is lost for good, "
+            + "or replace a device that keeps failing: the OSDs' logs tell");
 
     public static readonly HealthCode ObjectUnrepairable = new("OBJECT_UNREPAIRABLE", HealthLevel.HealthErr,
         "{0} PG[|s] [has|have] blocks without a good copy, or objects whose replicas differ",

@@ -137,16 +137,21 @@ internal sealed class HistoryRig : IDisposable
         });
     }
 
-    /// <summary>Ends the other OSDs, and has the PG go on from an incomplete replica.</summary>
-    public void RecoverFrom(OsdNode survivor)
+    /// <summary>Kills OSDs, and removes them from the cluster.</summary>
+    public void Lose(params OsdNode[] osds)
     {
-        OsdNode[] others = [.. Pg.Osds.Where(osd => osd != survivor)];
-        foreach (OsdNode osd in others) { osd.Host.Kill(); }
+        foreach (OsdNode osd in osds) { osd.Host.Kill(); }
         Pg.World.RunFor(60 * Units.NanosPerSecond); // the monitors must find them down
-        foreach (OsdNode osd in others)
+        foreach (OsdNode osd in osds)
         {
             _ = Command(new() { OsdRemove = new() { Id = osd.Id!.Value, Force = true, AllowDataLoss = true } });
         }
+    }
+
+    /// <summary>Ends the other OSDs, and has the PG go on from an incomplete replica.</summary>
+    public void RecoverFrom(OsdNode survivor)
+    {
+        Lose([.. Pg.Osds.Where(osd => osd != survivor)]);
         Assert.True(OnePg.GroupOn(survivor).IsRecovering);
         PgRecoverRequest request = new() { Pg = OneShard.Pg.Value, From = survivor.Id!.Value, Damaged = true };
         _ = Command(new() { PgRecover = request });
@@ -209,9 +214,10 @@ internal sealed class HistoryRig : IDisposable
     }
 
     /// <summary>Damages the object's page of checksums, and empties the cache by a restart.</summary>
-    public unsafe void RotChecksums(OsdNode osd)
+    public unsafe void RotChecksums(OsdNode osd, int index = 0)
     {
-        RotPage(osd, OnePg.ShardOf(osd).Objects.History.Find(Key)->Crcs.Page);
+        long page = OffsetOf(osd, OnePg.ShardOf(osd).Objects.History.Find(Key)->Crcs.Page);
+        Assert.True(osd.Disk.TryRot(page, bit: (32 * index) + 9));
         Restart(osd);
     }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -121,7 +122,7 @@ public sealed class SuspectChecksumTests : IDisposable
     [Theory]
     [InlineData(0, false)]
     [InlineData(55, false)]
-    [InlineData(90, true)]
+    [InlineData(120, true)]
     public void A_backfill_that_meets_a_flipped_bit_brings_the_other_blocks(int busySeconds, bool stopsWaiting)
     {
         _rig.CutOff();
@@ -137,6 +138,34 @@ public sealed class SuspectChecksumTests : IDisposable
         Heal();
         if (stopsWaiting) { Pg.Scrub(); } // block 0 stays unreadable on all replicas
         Assert.Equal(newest, Stored(behind, firstBlock: 1, n: 15));
+    }
+
+    /// <summary>Only the other follower has block 0 with its checksum, and it leaves once the backfill has ended.
+    /// </summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_backfill_waits_for_a_good_block_behind_a_damaged_page(bool isLeadersPageDamaged)
+    {
+        _rig.CutOff();
+        _rig.Store(Pg.Leader, Pg.Followers[1]);
+        int newest = Stored(Pg.Leader);
+        foreach (OsdNode osd in (OsdNode[])[Pg.Leader, Pg.Followers[1]])
+        {
+            _rig.MoveHome(osd);
+            _rig.Fold(osd);
+        }
+        if (isLeadersPageDamaged) { _rig.RotChecksums(Pg.Leader); } else { _rig.RotLive(Pg.Leader); }
+        _rig.RotChecksums(Pg.Followers[1], index: 1);
+        Assert.True(OnePg.GroupOn(Pg.Leader).IsLeader);
+        Pg.World.Network.HealAll();
+        LogIndex last = OnePg.GroupOn(Pg.Leader).LastIndex;
+        for (int ms = 0; ms < 200_000 && OnePg.GroupOn(Follower).Applied < last; ms++)
+        {
+            Pg.World.RunFor(Units.NanosPerMilli);
+        }
+        Pg.Followers[1].Host.Kill();
+        Assert.Equal(newest, Stored(Follower, n: 16));
     }
 
     /// <summary>The blocks of the second snapshot lie beneath patches, so the checksum page has their checksums.

@@ -177,7 +177,8 @@ internal sealed partial class BlockRepair : IChecksumSource
         }
     }
 
-    /// <summary>Returns the other replicas: the leader first, then those that are up.</summary>
+    /// <summary>Returns the other replicas: the leader first, then those that are up. Members whose device has left
+    /// the cluster do not count, although the PG names them until a backfill has replaced them.</summary>
     public List<OsdId> PeersOf(PgReplica pg)
     {
         List<OsdId> peers = [];
@@ -188,9 +189,9 @@ internal sealed partial class BlockRepair : IChecksumSource
             foreach (PgMember member in pg.Info.Holders)
             {
                 if (member.Osd == _shard.Identity.Id) { continue; }
+                if (!_shard.Map.TryGetOsd(member.Osd, out OsdInfo? osd) || osd.Device != member.Device) { continue; }
                 bool leads = new NodeId(member.Osd.Value) == leader;
-                bool isUp = _shard.Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Up;
-                if (pass == (leads ? 0 : isUp ? 1 : 2)) { peers.Add(member.Osd); }
+                if (pass == (leads ? 0 : osd.Up ? 1 : 2)) { peers.Add(member.Osd); }
             }
         }
         return peers;

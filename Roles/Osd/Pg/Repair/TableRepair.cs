@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
@@ -90,6 +91,21 @@ internal sealed class TableRepair(PgShard shard, Log log)
             await shard.Reactor.Delay(Units.NanosPerMilli);
         }
         return Errno.Busy;
+    }
+
+    /// <summary>Tells whether another replica refuses an object's blocks for lack of its checksum page. It may have
+    /// good copies of them. The question makes it notice the damage, and repair or fold that page.</summary>
+    public async ReactorTask<bool> IsPeerPageDamagedAsync(PgReplica pg, ObjectId obj)
+    {
+        bool isDamaged = false;
+        foreach (OsdId peer in shard.Repairs.PeersOf(pg))
+        {
+            if (!shard.TryGetPg(pg.Id, out PgReplica? now) || now != pg) { break; }
+            (Errno status, RepairCall call) = await shard.Repairs.AskAsync(pg, peer, RepairOp.Checksums, obj, 0);
+            call.Release();
+            isDamaged |= status is Errno.BadMessage or Errno.Io;
+        }
+        return isDamaged;
     }
 
     /// <summary>Gives an object the checksums of another replica.</summary>

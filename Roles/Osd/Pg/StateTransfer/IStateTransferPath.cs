@@ -12,7 +12,7 @@ internal interface IStateTransferPath
     bool TakesLost { get; }
 
     /// <inheritdoc cref="StateTransferChanges.MayWaitForFold"/>
-    bool MayWaitForFold();
+    bool MayWaitForFold(ObjectId target);
 
     /// <summary>Sends a part; its buffer is retained until it is sent.</summary>
     /// <returns>None, or the reason why the state transfer cannot continue.</returns>

@@ -19,8 +19,9 @@ internal sealed class StateTransferChanges
     /// distinguished.</summary>
     public const int MaxUnits = 64;
 
-    /// <summary>Longest wait for folds. A fold may need space that only this state transfer can free.</summary>
-    private const long FoldWaitNanos = 60 * Units.NanosPerSecond;
+    /// <summary>Longest wait for the folds of one object. Another replica folds a minute after it has noticed the
+    /// damage, but a fold may need space that only this state transfer can free.</summary>
+    private const long FoldWaitNanos = 90 * Units.NanosPerSecond;
 
     private struct Change
     {
@@ -46,7 +47,7 @@ internal sealed class StateTransferChanges
     private readonly Dictionary<ObjectId, Change> _changes = [];
     private ObjectId? _furthest;
     private uint _attempt;
-    private long? _firstFoldWaitNanos;
+    private (ObjectId Target, long SinceNanos)? _foldWait;
 
     /// <summary>True if an attempt has ended because the follower had no room.</summary>
     public bool LackedRoom { get; set; }
@@ -63,9 +64,14 @@ internal sealed class StateTransferChanges
     /// <summary>Price of writes during the next attempt (<see cref="WritePace"/>); 0 = they are not paced.</summary>
     public int Price { get; private set; }
 
-    /// <summary>Called when a damaged checksum page cannot be folded now.</summary>
+    /// <summary>Called while a replica has a damaged checksum page that is not folded yet. Only a later object begins a
+    /// new wait, so the waits end.</summary>
     /// <returns>True = try again later; false = send its blocks as lost.</returns>
-    public bool MayWaitForFold(long nowNanos) => nowNanos - (_firstFoldWaitNanos ??= nowNanos) < FoldWaitNanos;
+    public bool MayWaitForFold(ObjectId target, long nowNanos)
+    {
+        if (_foldWait is not { } wait || Compare(target, wait.Target) > 0) { _foldWait = (target, nowNanos); }
+        return nowNanos - _foldWait.Value.SinceNanos < FoldWaitNanos;
+    }
 
     /// <summary>Called after each attempt that could not send all changes.</summary>
     public void OnLost() => Price = int.Clamp(2 * Price, WritePace.LeastPrice, WritePace.MostPrice);

@@ -92,11 +92,14 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
             // Other replicas come first: the block may have rotted, and a snapshot may need it.
             Errno status =
                 await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
-            if (status is Errno.BadMessage or Errno.NoData && crc[0] == LostMarks.Crc && !hasTriedFold)
+            if (status is Errno.BadMessage or Errno.NoData && !hasTriedFold)
             {
                 hasTriedFold = true;
+                // The replica with the only good copy may be the one that this transfer replaces.
                 Errno saved = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object);
-                if (saved is not (Errno.None or Errno.Again) && path.MayWaitForFold()) { return Errno.Again; }
+                bool needsFold = saved is not (Errno.None or Errno.Again)
+                    || await shard.Repairs.Tables.IsPeerPageDamagedAsync(pg, Object);
+                if (needsFold && path.MayWaitForFold(Object)) { return Errno.Again; }
                 status =
                     await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
             }
