@@ -1,6 +1,5 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
@@ -93,19 +92,19 @@ internal sealed class TableRepair(PgShard shard, Log log)
         return Errno.Busy;
     }
 
-    /// <summary>Tells whether another replica refuses an object's blocks for lack of its checksum page. It may have
-    /// good copies of them. The question makes it notice the damage, and repair or fold that page.</summary>
-    public async ReactorTask<bool> IsPeerPageDamagedAsync(PgReplica pg, ObjectId obj)
+    /// <summary>Tells whether another replica may refuse good blocks of an object because its checksum page is damaged.
+    /// One that does not answer may. The question makes it notice the damage, and repair or fold that page.</summary>
+    public async ReactorTask<bool> MayPeerLackChecksumsAsync(PgReplica pg, ObjectId obj)
     {
-        bool isDamaged = false;
+        bool mayLack = false;
         foreach (OsdId peer in shard.Repairs.PeersOf(pg))
         {
             if (!shard.TryGetPg(pg.Id, out PgReplica? now) || now != pg) { break; }
             (Errno status, RepairCall call) = await shard.Repairs.AskAsync(pg, peer, RepairOp.Checksums, obj, 0);
             call.Release();
-            isDamaged |= status is Errno.BadMessage or Errno.Io;
+            mayLack |= status is not (Errno.None or Errno.Stale or Errno.NoData);
         }
-        return isDamaged;
+        return mayLack;
     }
 
     /// <summary>Gives an object the checksums of another replica.</summary>

@@ -45,9 +45,9 @@ internal sealed class StateTransferChanges
     }
 
     private readonly Dictionary<ObjectId, Change> _changes = [];
+    private readonly Dictionary<ObjectId, long> _foldWaitsSince = [];
     private ObjectId? _furthest;
     private uint _attempt;
-    private (ObjectId Target, long SinceNanos)? _foldWait;
 
     /// <summary>True if an attempt has ended because the follower had no room.</summary>
     public bool LackedRoom { get; set; }
@@ -64,14 +64,10 @@ internal sealed class StateTransferChanges
     /// <summary>Price of writes during the next attempt (<see cref="WritePace"/>); 0 = they are not paced.</summary>
     public int Price { get; private set; }
 
-    /// <summary>Called while a replica has a damaged checksum page that is not folded yet. Only a later object begins a
-    /// new wait, so the waits end.</summary>
+    /// <summary>Called while a replica has a damaged checksum page that is not folded yet.</summary>
     /// <returns>True = try again later; false = send its blocks as lost.</returns>
-    public bool MayWaitForFold(ObjectId target, long nowNanos)
-    {
-        if (_foldWait is not { } wait || Compare(target, wait.Target) > 0) { _foldWait = (target, nowNanos); }
-        return nowNanos - _foldWait.Value.SinceNanos < FoldWaitNanos;
-    }
+    public bool MayWaitForFold(ObjectId target, long nowNanos) =>
+        _foldWaitsSince.TryAdd(target, nowNanos) || nowNanos - _foldWaitsSince[target] < FoldWaitNanos;
 
     /// <summary>Called after each attempt that could not send all changes.</summary>
     public void OnLost() => Price = int.Clamp(2 * Price, WritePace.LeastPrice, WritePace.MostPrice);

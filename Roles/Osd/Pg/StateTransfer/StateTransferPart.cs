@@ -92,13 +92,14 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
             // Other replicas come first: the block may have rotted, and a snapshot may need it.
             Errno status =
                 await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
-            if (status is Errno.BadMessage or Errno.NoData && !hasTriedFold)
+            if (status is Errno.BadMessage or Errno.NoData && !hasTriedFold
+                && !shard.Objects.IsLost(pg.Id, Object, start + i))
             {
                 hasTriedFold = true;
                 // The replica with the only good copy may be the one that this transfer replaces.
                 Errno saved = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object);
                 bool needsFold = saved is not (Errno.None or Errno.Again)
-                    || await shard.Repairs.Tables.IsPeerPageDamagedAsync(pg, Object);
+                    || await shard.Repairs.Tables.MayPeerLackChecksumsAsync(pg, Object);
                 if (needsFold && path.MayWaitForFold(Object)) { return Errno.Again; }
                 status =
                     await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
