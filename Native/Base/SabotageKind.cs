@@ -957,4 +957,10 @@ internal enum SabotageKind
 
     /// <summary>A replica that saves a history keeps only its own rows, although it has missed changes.</summary>
     MissedChangesNotKept,
+
+    /// <summary>A new replica goes without a snapshot's data although a voter has not answered.</summary>
+    SilentVoterNotAwaited,
+
+    /// <summary>A replica calls a block bad whose checksum page it has yet to repair.</summary>
+    ChecksumsNotAwaited,
 }

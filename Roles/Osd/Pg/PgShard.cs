@@ -268,6 +268,9 @@ internal abstract class PgShard
 
     public abstract void OnPgDiverged(PgReplica pg);
 
+    /// <summary>True if a PG counts on this device by the map, but is missing here.</summary>
+    public abstract bool IsLost(PgId id);
+
     /// <summary>Called when the connection for a state transfer has come up, or has failed to.</summary>
     public abstract void OnPeerDialed(NodeId peer, bool isConnected);
 }

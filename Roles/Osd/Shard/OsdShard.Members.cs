@@ -35,8 +35,8 @@ internal sealed partial class OsdShard
     private ulong _boots;
     private bool _hasHeardOfBoot;
 
-    /// <summary>True if a PG counts on this device by the map, but is missing here.</summary>
-    public bool IsLost(PgId id) =>
+    /// <inheritdoc/>
+    public override bool IsLost(PgId id) =>
         _lost.Contains(id) && (!Map.TryGetPg(id, out PgInfo? info) || !info.IsCalledOff(OwnMember));
 
     private PgMember OwnMember => new(Identity.Id, Identity.Device);

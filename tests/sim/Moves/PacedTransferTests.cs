@@ -38,7 +38,6 @@ public sealed class PacedTransferTests
     {
         public bool IsUrgent => false;
         public bool TakesLost => false;
-        public bool MayWaitForFold(ObjectId target) => false;
 
         public Errno TrySend(StateTransferPart part) => Errno.NotConnected;
 

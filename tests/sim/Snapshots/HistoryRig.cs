@@ -148,6 +148,15 @@ internal sealed class HistoryRig : IDisposable
         }
     }
 
+    /// <summary>Marks an OSD out, and starts a new one for its replica.</summary>
+    public OsdNode Replace(OsdNode osd)
+    {
+        _ = Command(new() { OsdMark = new() { Ids = { osd.Id!.Value } } });
+        OsdNode spare = new(Pg, Pg.Osds.Count);
+        spare.Start();
+        return spare;
+    }
+
     /// <summary>Ends the other OSDs, and has the PG go on from an incomplete replica.</summary>
     public void RecoverFrom(OsdNode survivor)
     {

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
-using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
@@ -167,17 +166,6 @@ public sealed class SuspectChecksumTests : IDisposable
         }
         Pg.Followers[1].Host.Kill();
         Assert.Equal(newest, Stored(Follower, n: 16));
-    }
-
-    [Fact]
-    public void Each_object_of_a_backfill_has_its_own_wait()
-    {
-        StateTransferChanges changes = new();
-        ObjectId earlier = new(HistoryRig.Target.Image, 0);
-        Assert.True(changes.MayWaitForFold(HistoryRig.Target, 0));
-        Assert.False(changes.MayWaitForFold(HistoryRig.Target, 90 * Units.NanosPerSecond));
-        Assert.True(changes.MayWaitForFold(earlier, 90 * Units.NanosPerSecond));
-        Assert.False(changes.MayWaitForFold(earlier, 180 * Units.NanosPerSecond));
     }
 
     /// <summary>The blocks of the second snapshot lie beneath patches, so the checksum page has their checksums.

@@ -38,8 +38,8 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// replicas and the contents on the device: then the checksum kept here is what is damaged. Stale = the block has
     /// changed meanwhile: check again. BadMessage = every other replica's copy is damaged too, or differs; the checksum
     /// is what the block should have. NoData = the same, but some replicas are still being filled, and may turn out to
-    /// have the block. NotConnected = at least one could not be asked. Canceled = this replica is gone. With None,
-    /// PlainCrc is the block's CRC-32C; otherwise it equals Crc.</returns>
+    /// have the block. NotConnected = at least one could not be asked, or cannot say yet. Canceled = this replica is
+    /// gone. With None, PlainCrc is the block's CRC-32C; otherwise it equals Crc.</returns>
     public async ReactorTask<(Errno Status, uint Crc, uint PlainCrc)> FetchBlockAsync(
         PgReplica pg, ObjectId obj, int block, BlockSource place, uint? crc, Errno found, PooledBuffer into, int offset)
     {
@@ -122,12 +122,12 @@ internal sealed partial class BlockRepair : IChecksumSource
     /// <param name="known">An entry that the page must have, for an asker whose own page is sound. That page then
     /// fills the gaps. Without it, a page with unknown entries is refused.</param>
     /// <returns>None and the object's version; BadMessage = the page of every other replica is damaged or
-    /// refused; NotConnected = at least one could not be asked, or has another entry. IsInVain is true if
-    /// those that may be asked have all answered, so waiting for them gains nothing.</returns>
-    public async ReactorTask<(Errno Status, ulong Version, bool IsInVain)> FetchPageAsync(PgId group, ObjectId obj,
+    /// refused; NoData = the same, but some are being filled, or only the leader may ask them; NotConnected = at least
+    /// one has not answered, or has another entry.</returns>
+    public async ReactorTask<(Errno Status, ulong Version)> FetchPageAsync(PgId group, ObjectId obj,
         uint[] page, (int Block, uint Crc)? known = null)
     {
-        if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return (Errno.NotConnected, 0, false); }
+        if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return (Errno.NotConnected, 0); }
         bool areAllDamaged = pg.Info is not null && pg.Group.IsLeader;
         bool? isInVain = null;
         foreach (OsdId peer in PeersOf(pg))
@@ -147,10 +147,10 @@ internal sealed partial class BlockRepair : IChecksumSource
             call.Release();
             areAllDamaged &= status is Errno.BadMessage or Errno.Io;
             isInVain = isInVain != false && status is Errno.BadMessage or Errno.Io or Errno.NoData;
-            if (IsGone(pg)) { return (Errno.NotConnected, 0, false); }
-            if (status is Errno.None) { return (call.Version == 0 ? Errno.NotConnected : status, call.Version, false); }
+            if (IsGone(pg)) { return (Errno.NotConnected, 0); }
+            if (status is Errno.None) { return (call.Version == 0 ? Errno.NotConnected : status, call.Version); }
         }
-        return (areAllDamaged ? Errno.BadMessage : Errno.NotConnected, 0, isInVain ?? areAllDamaged);
+        return (areAllDamaged ? Errno.BadMessage : isInVain is true ? Errno.NoData : Errno.NotConnected, 0);
     }
 
     /// <summary>Copies the checksums of all blocks of an object here.</summary>

@@ -31,7 +31,8 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 /// <summary>The known damaged blocks of a shard, and their repair in the background.</summary>
 internal sealed partial class BlockRepair : IObjectDamageSink
 {
-    /// <summary>Maximum number of noted blocks. A scrub finds the others again once the list is shorter.</summary>
+    /// <summary>Maximum number of noted blocks. A scrub finds the others again once the list is shorter. Checksum pages
+    /// may take as many entries again, since other replicas wait only for those that are noted.</summary>
     private const int MaxKnown = 4096;
 
     /// <summary>Rounds of one repair before another one has its turn.</summary>
@@ -44,6 +45,10 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     private const long RetryNanos = Units.NanosPerSecond;
     private const long HopelessRetryNanos = 60 * Units.NanosPerSecond;
 
+    /// <summary>Longest wait for the repair of a checksum page while the other replicas answer. Its fold comes within
+    /// a minute, but may need space that only a waiting backfill can free.</summary>
+    private const long ChecksumWaitNanos = 90 * Units.NanosPerSecond;
+
     /// <summary>Outcome of a repair: the device does not keep what is written to the block.</summary>
     public const Errno NotKept = Errno.NoDevice;
 
@@ -51,6 +56,12 @@ internal sealed partial class BlockRepair : IObjectDamageSink
     {
         public long NotedNanos { get; init; }
         public long DueNanos { get; set; }
+
+        /// <summary>Time since which no attempt has lacked the answer of another replica.</summary>
+        public long AnsweredNanos { get; set; }
+
+        /// <summary>Time at which the last attempt ended.</summary>
+        public long TriedNanos { get; set; }
 
         /// <summary>Pause before the next attempt. It doubles with each move of tables that does not help.</summary>
         public long PauseNanos { get; set; } = RetryNanos;
@@ -133,7 +144,24 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         if (read.KnowsHistory && !read.HasKeptBlocks) { OnBadRead(read, ObjectDamage.BadBlock, read.FirstBlock); }
         else if (read.HasStoredLoss) { AddLostHistory(read.Group, read.Object, read.FirstBlock); }
         else if (!read.HasLostBlocks) { AddHistory(read.Group, read.Object, read.FirstBlock); }
+        if (read.KnowsHistory && !read.KnowsCrcs) { Add(read.Group, read.Object, DamagedBlock.Checksums); }
     }
+
+    /// <summary>Notes what a read of one block for another replica has found bad.</summary>
+    /// <returns>The status to answer. Busy = the block may be good, so the asker must not give it up yet.</returns>
+    public Errno OnPeerReadFailed(ObjectRead read, Errno status)
+    {
+        OnReadFailed(read);
+        bool mayBeGood = !read.KnowsCrcs && ExpectsChecksums(read.Group, read.Object);
+        return mayBeGood && !Sabotage.Is(SabotageKind.ChecksumsNotAwaited) ? Errno.Busy : status;
+    }
+
+    /// <summary>True if an object's checksum page is damaged, and its repair is worth waiting for. A repair that
+    /// has had no turn at which it could fold always is.</summary>
+    public bool ExpectsChecksums(PgId pg, ObjectId obj) =>
+        _known.TryGetValue(new DamagedBlock(pg, obj, DamagedBlock.Checksums), out State? state)
+        && (_shard.Reactor.NowNanos - state.AnsweredNanos < ChecksumWaitNanos
+            || state.TriedNanos - state.AnsweredNanos < TableRepair.LastingNanos);
 
     /// <summary>Notes a history that could not map the blocks of a snapshot.</summary>
     public void OnMapFailed(PgId pg, ObjectId obj, ulong snapshot)
@@ -202,11 +230,12 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         // known, and no replica has it
         bool isBlock = damaged.Block >= 0;
         if (isBlock && _shard.Objects.IsLost(damaged.Pg, damaged.Object, damaged.Block)) { return; }
-        if (_known.Count >= MaxKnown || _known.ContainsKey(damaged)) { return; }
+        int limit = damaged.Block == DamagedBlock.Checksums ? 2 * MaxKnown : MaxKnown;
+        if (_known.Count >= limit || _known.ContainsKey(damaged)) { return; }
         if (isSuspect) { _suspects++; } else if (!isReported) { Report(damaged); }
         // Repaired later: the caller has more to do, and often meets the same damage repeatedly.
         long now = _shard.Reactor.NowNanos;
-        _known.Add(damaged, new State { NotedNanos = now, DueNanos = now, IsSuspect = isSuspect });
+        _known.Add(damaged, new State { NotedNanos = now, DueNanos = now, AnsweredNanos = now, IsSuspect = isSuspect });
         if (_known.Count == MaxKnown)
         {
             _log.Error($"{MaxKnown} damaged blocks are known: others are noted when some of these are repaired");
@@ -351,6 +380,8 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             state.IsNotKept = true;
             _log.Error($"{block}: the device does not keep what is written there; it is read from other replicas");
         }
+        state.TriedNanos = _shard.Reactor.NowNanos;
+        if (status is Errno.NotConnected) { state.AnsweredNanos = state.TriedNanos; }
         bool isSoon = !hopeless && status is not NotKept;
         state.DueNanos = _shard.Reactor.NowNanos + (isSoon ? state.PauseNanos : HopelessRetryNanos);
         if (block.Block == DamagedBlock.Tables && status is Errno.Io)

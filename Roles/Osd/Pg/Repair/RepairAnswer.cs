@@ -15,9 +15,9 @@ internal ref struct RepairAnswer
 
     public RepairOp Op;
 
-    /// <summary>None; NotFound = no such replica; NoData = the replica is itself waiting for the PG's state; Stale = it
-    /// has no such object; Again = not now; Io, BadMessage = its copy is damaged, too; Busy = the scrub is not done
-    /// yet.</summary>
+    /// <summary>None; NotFound = no such replica; NoData = the replica is lost, or is itself waiting for the PG's
+    /// state; Stale = it has no such object; Again = not now; Io, BadMessage = its copy is damaged, too; Busy = the
+    /// scrub, or the repair of the block's checksum page, is not done yet.</summary>
     public Errno Status;
 
     public uint Tag;

@@ -82,7 +82,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         if (pg is not null && !IsHolder(pg)) { return Errno.NotFound; }
         if (sound) { return Errno.None; }
         bool waits = pg?.Group is { IsRecovering: true } mine && mine.Config.Incarnation == message.Incarnation;
-        return waits ? Errno.NoData : Errno.NotFound;
+        return waits || shard.IsLost(message.Pg) ? Errno.NoData : Errno.NotFound;
     }
 
     /// <summary>True if a split has given the object away, also during the answer. Its holes here mean nothing.
@@ -105,8 +105,7 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         Errno status = await read.RunAsync(pg.Id, message.Object, message.Block, 1, buffer);
         if (status != Errno.None)
         {
-            shard.Repairs.OnReadFailed(read);
-            Answer(in message, status);
+            Answer(in message, shard.Repairs.OnPeerReadFailed(read, status));
             return;
         }
         if (read.Version == 0) { Answer(in message, Errno.Stale); }

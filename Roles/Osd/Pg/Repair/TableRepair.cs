@@ -16,7 +16,7 @@ internal sealed class TableRepair(PgShard shard, Log log)
 
     /// <summary>Time after which damage counts as lasting. A fold gives up entries for good, whereas a misread may
     /// pass, and the leader may get a whole page from a third replica.</summary>
-    private const long LastingNanos = 30 * Units.NanosPerSecond;
+    public const long LastingNanos = 30 * Units.NanosPerSecond;
 
     /// <summary>Rewrites an object's damaged tables in place. Those that stay damaged join the list of
     /// <see cref="BlockRepair"/>.</summary>
@@ -92,21 +92,6 @@ internal sealed class TableRepair(PgShard shard, Log log)
         return Errno.Busy;
     }
 
-    /// <summary>Tells whether another replica may refuse good blocks of an object because its checksum page is damaged.
-    /// One that does not answer may. The question makes it notice the damage, and repair or fold that page.</summary>
-    public async ReactorTask<bool> MayPeerLackChecksumsAsync(PgReplica pg, ObjectId obj)
-    {
-        bool mayLack = false;
-        foreach (OsdId peer in shard.Repairs.PeersOf(pg))
-        {
-            if (!shard.TryGetPg(pg.Id, out PgReplica? now) || now != pg) { break; }
-            (Errno status, RepairCall call) = await shard.Repairs.AskAsync(pg, peer, RepairOp.Checksums, obj, 0);
-            call.Release();
-            mayLack |= status is not (Errno.None or Errno.Stale or Errno.NoData);
-        }
-        return mayLack;
-    }
-
     /// <summary>Gives an object the checksums of another replica.</summary>
     /// <returns>None; BadMessage = no replica has them; <see cref="BlockRepair.NotKept"/>; anything else = not now.
     /// </returns>
@@ -117,8 +102,8 @@ internal sealed class TableRepair(PgShard shard, Log log)
         bool mayFold = false)
     {
         uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
-        (Errno status, ulong version, bool isInVain) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
-        if (isInVain && mayFold)
+        (Errno status, ulong version) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
+        if (mayFold && status is Errno.BadMessage or Errno.NoData)
         {
             status = await shard.Mover.TidyAsync(pg.Id, obj, MoveKind.Fold);
             return status is Errno.None ? Errno.Again : status;

@@ -43,7 +43,10 @@ internal sealed class HistoryAnswers(PgShard shard, PgReplica pg, RepairMessage 
         AwaitedRead read = new(shard.Objects);
         Errno status = await read.RunAsync(
             pg.Id, question.Object, question.Block, (int)question.Number, buffer, snapshot: question.Stamp);
-        if (status is Errno.BadMessage or Errno.Io && read.Blocks == 1) { shard.Repairs.OnReadFailed(read); }
+        if (status is Errno.BadMessage or Errno.Io && read.Blocks == 1)
+        {
+            status = shard.Repairs.OnPeerReadFailed(read, status);
+        }
         if (status != Errno.None) { return (status, []); }
         bool isWhole = shard.TryGetPg(pg.Id, out PgReplica? now) && now == pg && !pg.Group!.IsRecovering;
         return isWhole ? (Errno.None, Head().With(read.Crcs)) : (Errno.Again, []);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg.Repair;
@@ -24,6 +25,14 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
     /// <summary>A replica that receives its state may have applied entries that no longer count.</summary>
     private ulong _applied = pg.Group!.IsRecovering ? 1 : pg.Group.Applied.Value;
 
+    private bool _lacksVotersAnswer;
+
+    /// <summary>True if this replica must not go without any data yet. A voter that has not answered may have them, and
+    /// may lose its replica when this one gets its vote. A voter that catches up replaces nobody, and does not wait.
+    /// </summary>
+    public bool MustWait =>
+        pg.Group!.IsRecovering && (pg.Info is null || (_lacksVotersAnswer && !IsVoter(shard.Identity.Id)));
+
     /// <summary>The list that is copied. Its replica is asked first for blocks.</summary>
     public Listing? Source { get; set; }
 
@@ -47,8 +56,8 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
 
     /// <summary>Gets blocks as a snapshot has them. The caller releases the call, whose items have the checksums.
     /// </summary>
-    /// <returns>None; BadMessage = the copy of every other replica is damaged; NoData = that of the source is, and
-    /// others have not answered; NotConnected.</returns>
+    /// <returns>None; BadMessage = the copy of every other replica is damaged; NoData = the source has no good one
+    /// now, and some replica cannot say yet; NotConnected.</returns>
     public async ReactorTask<(Errno Status, RepairCall? Call)> ReadAsync(ulong snapshot, int firstBlock, int blocks)
     {
         (bool areAllDamaged, bool isSourceDamaged) = (pg.Info is not null, false);
@@ -57,9 +66,10 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
             (Errno status, RepairCall call) = await AskAsync(osd, RepairOp.KeptBlocks, snapshot, firstBlock, blocks);
             if (status == Errno.None && IsGood(osd, call, blocks)) { return (Errno.None, call); }
             call.Release();
+            _lacksVotersAnswer |= status == Errno.None && IsVoter(osd); // its map may lack the snapshot
             bool isDamaged = status is Errno.BadMessage or Errno.Io;
             areAllDamaged &= isDamaged;
-            isSourceDamaged |= isDamaged && osd == Source?.Osd;
+            isSourceDamaged |= (isDamaged || status == Errno.Busy) && osd == Source?.Osd;
         }
         return (areAllDamaged ? Errno.BadMessage : isSourceDamaged ? Errno.NoData : Errno.NotConnected, null);
     }
@@ -83,9 +93,15 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
         {
             (Errno status, RepairCall call) =
                 await shard.Repairs.AskAsync(pg, osd, question with { Applied = _applied });
-            if (status != Errno.Again || shard.Reactor.NowNanos >= until) { return (status, call); }
+            if (status == Errno.Again && shard.Reactor.NowNanos < until) { continue; }
+            bool isAnswer = status is Errno.None or Errno.BadMessage or Errno.Io or Errno.NoData;
+            _lacksVotersAnswer |= !isAnswer && IsVoter(osd) && !Sabotage.Is(SabotageKind.SilentVoterNotAwaited);
+            return (status, call);
         }
     }
+
+    private bool IsVoter(OsdId osd) =>
+        pg.Info is { } info && info.Voters.Concat(info.Reported?.Outgoing ?? []).Any(voter => voter.Osd == osd);
 
     private bool TryTakeRows(byte[] answer, ulong from, List<HistoryRow> into)
     {

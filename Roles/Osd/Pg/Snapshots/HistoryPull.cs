@@ -50,6 +50,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
             _rescue = new HistoryRescue(shard, pg, obj);
         }
         if (peers.Source is null) { return Errno.Again; }
+        if (Live.OwnerOf(peers.Source.Head.LostUpTo) != 0 && peers.MustWait) { return Errno.Again; }
         _leavesBytes = install.LeavesBytes;
         (status, Errno missing) = await CopyAsync(peers, default, install.Number, isUrgent);
         if (status == Errno.None && missing != Errno.None) { shard.Repairs.AddLostHistory(pg.Id, obj); }

@@ -133,6 +133,7 @@ internal sealed class KeptBlockCopy(
                 && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced));
         Errno status = mayBeHere ? await CopyOwnAsync(index, 1) : Errno.BadMessage;
         if (status != Errno.BadMessage) { return status; }
+        if (peers.MustWait) { return Errno.NotConnected; }
         GoWithout(index, why);
         return Errno.None;
     }

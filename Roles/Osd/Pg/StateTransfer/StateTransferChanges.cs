@@ -19,10 +19,6 @@ internal sealed class StateTransferChanges
     /// distinguished.</summary>
     public const int MaxUnits = 64;
 
-    /// <summary>Longest wait for the folds of one object. Another replica folds a minute after it has noticed the
-    /// damage, but a fold may need space that only this state transfer can free.</summary>
-    private const long FoldWaitNanos = 90 * Units.NanosPerSecond;
-
     private struct Change
     {
         /// <summary>Version that the follower has if it got the object, or had it when the first state transfer began;
@@ -45,7 +41,6 @@ internal sealed class StateTransferChanges
     }
 
     private readonly Dictionary<ObjectId, Change> _changes = [];
-    private readonly Dictionary<ObjectId, long> _foldWaitsSince = [];
     private ObjectId? _furthest;
     private uint _attempt;
 
@@ -63,11 +58,6 @@ internal sealed class StateTransferChanges
 
     /// <summary>Price of writes during the next attempt (<see cref="WritePace"/>); 0 = they are not paced.</summary>
     public int Price { get; private set; }
-
-    /// <summary>Called while a replica has a damaged checksum page that is not folded yet.</summary>
-    /// <returns>True = try again later; false = send its blocks as lost.</returns>
-    public bool MayWaitForFold(ObjectId target, long nowNanos) =>
-        _foldWaitsSince.TryAdd(target, nowNanos) || nowNanos - _foldWaitsSince[target] < FoldWaitNanos;
 
     /// <summary>Called after each attempt that could not send all changes.</summary>
     public void OnLost() => Price = int.Clamp(2 * Price, WritePace.LeastPrice, WritePace.MostPrice);

@@ -98,9 +98,8 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
                 hasTriedFold = true;
                 // The replica with the only good copy may be the one that this transfer replaces.
                 Errno saved = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, Object);
-                bool needsFold = saved is not (Errno.None or Errno.Again)
-                    || await shard.Repairs.Tables.MayPeerLackChecksumsAsync(pg, Object);
-                if (needsFold && path.MayWaitForFold(Object)) { return Errno.Again; }
+                bool needsFold = saved is not (Errno.None or Errno.Again);
+                if (needsFold && shard.Repairs.ExpectsChecksums(pg.Id, Object)) { return Errno.Again; }
                 status =
                     await pg.Reads.ReadAroundDamageAsync(Object, start + i, 1, Buffer!, offset, crc, asStored: true);
             }

@@ -350,8 +350,6 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
 
     bool IStateTransferPath.TakesLost => (_connection!.PeerHello.Features & HelloFeatures.LostBlocks) != 0;
 
-    bool IStateTransferPath.MayWaitForFold(ObjectId target) => _changes.MayWaitForFold(target, _shard.Reactor.NowNanos);
-
     /// <summary>Sends blocks of one object; the buffer is retained until they are sent.</summary>
     Errno IStateTransferPath.TrySend(StateTransferPart part)
     {
