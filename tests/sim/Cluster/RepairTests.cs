@@ -305,6 +305,9 @@ public sealed class RepairTests
     {
         using OneShard world = new(25);
         AddPeer(world).Contents = (byte)contents;
+        // An OSD that the map lacks is removed, not away.
+        OsdInfo away = new() { Id = new OsdId(2), Device = new Guid(7, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11), Shards = 1 };
+        world.Do(shard => OneShard.Put(shard, MapKeys.Osd(away.Id), away.ToBytes(), 21));
         Errno? status = null;
         world.Do(shard => FetchAsync(shard).Forget());
         world.Require(() => status is not null, "the search ends");
