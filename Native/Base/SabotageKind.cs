@@ -963,4 +963,10 @@ internal enum SabotageKind
 
     /// <summary>A replica calls a block bad whose checksum page it has yet to repair.</summary>
     ChecksumsNotAwaited,
+
+    /// <summary>A block is given up although an outdated replica has it.</summary>
+    OutdatedCopyNotAsked,
+
+    /// <summary>A block of an outdated replica is taken whatever its checksum.</summary>
+    OutdatedCopyTrusted,
 }

@@ -143,6 +143,10 @@ internal sealed partial class PgReplica : ILogListener
     /// restart forgets that.</summary>
     public bool WasWhole { get; set; }
 
+    /// <summary>The first and the latest time in a row at which an outdated replica did not answer for a bad block.
+    /// </summary>
+    public (long FirstNanos, long LastNanos)? OutdatedSilence { get; set; }
+
     /// <summary>Follower in a state transfer: how often an object's history ran out of room after the leader had
     /// stopped waiting, and the most bytes that these copies began with. Each attempt adds at most four objects.
     /// </summary>

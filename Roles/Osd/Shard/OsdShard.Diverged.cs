@@ -56,9 +56,11 @@ internal sealed partial class OsdShard
         _ = _unsettled.Add(pg.Id);
     }
 
-    /// <inheritdoc cref="PgInfo.SecondCopy"/>
+    /// <summary>See <see cref="PgInfo.SecondCopy"/>. One in the middle of a backfill can still supply bad blocks, and
+    /// stays while a fifth of the shard is free.</summary>
     private bool IsSecondCopy(PgReplica pg) =>
-        Map.TryGetPg(pg.Id, out PgInfo? info) && info.SecondCopy?.Osd == Identity.Id && pg.IsWhole;
+        Map.TryGetPg(pg.Id, out PgInfo? info) && info.SecondCopy?.Osd == Identity.Id
+        && (pg.IsWhole || (pg.Group!.IsRecovering && Space.FreeBytes > Space.SizeBytes / 5));
 
     /// <summary>True if the replica stays although the map may have no place for it. It is on an old copy, or the
     /// monitors have not told yet. An old copy is restored because newer data are lost.</summary>

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -70,6 +71,9 @@ internal sealed record PgInfo
 
     /// <summary>Voters as last reported.</summary>
     public IReadOnlyList<PgMember> Voters => Reported?.Voters ?? Members;
+
+    /// <summary>True for a voter, also one that a change of members is removing.</summary>
+    public bool MayVote(OsdId osd) => Voters.Concat(Reported?.Outgoing ?? []).Any(voter => voter.Osd == osd);
 
     /// <summary>True if the reported members are those of the target, and no change is in progress.</summary>
     public bool IsSettled =>

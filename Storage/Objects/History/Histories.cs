@@ -78,6 +78,9 @@ internal sealed unsafe class Histories : IDisposable
         return number == ChunkedSlab.None || _store.Onodes[number]->History is null ? null : _store.Onodes[number];
     }
 
+    /// <summary>Returns the checksum page of an object with a history.</summary>
+    public TablePage CrcsOf(ObjectKey key) => Find(key) is var onode && onode is null ? TablePage.None : onode->Crcs;
+
     public KeptCounts CountsOf(Onode* onode) => Catalog.CountsOf(onode->Group, onode->Image)!;
 
     /// <summary>Returns the object's history, which is new if it had none.</summary>
@@ -215,7 +218,7 @@ internal sealed unsafe class Histories : IDisposable
         new PgId(key.Group), new ObjectId(new ImageId(key.Image), key.Index), ObjectDamage.BadHistory, block);
 
     /// <summary>Reports the rows that take their checksums from the object's page, since another replica's page is
-    /// replacing it. That one has the checksums of the newer contents.</summary>
+    /// replacing it. It may have the checksums of the newer contents.</summary>
     public void OnChecksumsReplaced(Onode* onode)
     {
         if (onode->History is null || Sabotage.Is(SabotageKind.RowWithNewerChecksum)) { return; }

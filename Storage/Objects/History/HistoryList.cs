@@ -33,6 +33,12 @@ internal sealed class HistoryList(ObjectStore store, PgId group, ObjectId obj)
     /// <summary>True if <see cref="VerifyAsync"/> has found a bad block that was not stored as a loss.</summary>
     public bool HasReadFailed { get; private set; }
 
+    /// <summary>The object's checksum page, if rows needed it.</summary>
+    public TablePage Crcs { get; private set; } = TablePage.None;
+
+    /// <summary>None; BadMessage or Io = <see cref="Crcs"/> is damaged, so those rows are listed as damaged.</summary>
+    public Errno CrcsStatus { get; private set; }
+
     /// <summary>Lists the rows as they are at the call. Of several with the same stamp and block, only the first is
     /// listed. A stamp's rows are never split.</summary>
     /// <param name="from">Lowest stamp.</param>
@@ -150,12 +156,15 @@ internal sealed class HistoryList(ObjectStore store, PgId group, ObjectId obj)
     {
         if (!Array.Exists(rows, static row => row.Page == HistoryRow.Beneath)) { return rows; }
         using AlignedMemory page = new(CrcPageFormat.Bytes);
+        Errno read = Errno.None;
         if (crcs.Exists && !TryCopyCached(crcs, page))
         {
             long address = store.Blobs.Geometry.AddressOfPage(crcs.Page);
-            _ = await page.Request(IoKind.Read, address, 0, page.Bytes).RunAsync(store.Device);
+            read = await page.Request(IoKind.Read, address, 0, page.Bytes).RunAsync(store.Device);
         }
         bool isGood = CrcPageFormat.Sum(Key, crcs.Page, page.Span(0, page.Bytes)) == crcs.Sum;
+        Crcs = crcs;
+        CrcsStatus = isGood || !crcs.Exists ? Errno.None : read is Errno.None ? Errno.BadMessage : Errno.Io;
         foreach (ref HistoryRow row in rows.AsSpan())
         {
             if (row.Page != HistoryRow.Beneath) { continue; }

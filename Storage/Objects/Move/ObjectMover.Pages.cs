@@ -88,19 +88,37 @@ internal sealed unsafe partial class ObjectMover
         return (new PgId(onode->Group), new ObjectId(new ImageId(onode->Image), onode->Index));
     }
 
-    /// <summary>Takes a checksum page from another replica. Blocks that stay at home are unchanged since the
-    /// home's version. Any later version has the same checksums for them, unless a newer block covers them.
-    /// Covered blocks do not matter here.</summary>
-    /// <returns>False if the page is of no use.</returns>
-    private bool TryTakeFetchedPage(int i, ulong version)
+    /// <summary>Blocks that stay at home are unchanged since the home's version. Any later version has the same
+    /// checksums for them, unless a newer block covers them.</summary>
+    private bool IsFetchedPageUsable(int i, ulong version)
     {
         Onode* onode = _store.Onodes[_objects[i].Onode];
-        if (version < onode->HomeVersion || version > onode->Version || version == 0) { return false; }
-        Reached.Mark("objects: checksum page taken from another replica");
-        _store.History.OnChecksumsReplaced(onode);
-        _fetchedCrcs.CopyTo(_objects[i].Fold!.Crcs);
-        return true;
+        return version >= onode->HomeVersion && version <= onode->Version && version != 0;
     }
+
+    /// <summary>Takes the known entries of another replica's checksum page.</summary>
+    private void TakeFetchedPage(int i)
+    {
+        Reached.Mark("objects: checksum page taken from another replica");
+        _store.History.OnChecksumsReplaced(_store.Onodes[_objects[i].Onode]);
+        Span<uint> crcs = _objects[i].Fold!.Crcs;
+        for (int block = 0; block < crcs.Length; block++)
+        {
+            if (!IsGap(block)) { crcs[block] = _fetchedCrcs[block]; }
+        }
+    }
+
+    /// <summary>Drops the entries that the fetched page replaces, so that their blocks are not read.</summary>
+    private void KeepOnlyGaps(int i)
+    {
+        Span<uint> crcs = _objects[i].Fold!.Crcs;
+        for (int block = 0; block < crcs.Length; block++)
+        {
+            if (!IsGap(block)) { crcs[block] = CrcPageFormat.Unconfirmed; }
+        }
+    }
+
+    private bool IsGap(int block) => block < _options.BlocksPerObject && CrcPageFormat.IsUnknown(_fetchedCrcs[block]);
 
     /// <summary>Reports a damaged checksum page, and the rows that take their checksums from it. The page's successor
     /// looks sound, so only reads of the blocks can show what is wrong.</summary>

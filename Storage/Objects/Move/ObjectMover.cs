@@ -312,8 +312,8 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     }
 
     /// <summary>Replaces damaged checksum pages, which say nothing about the blocks that stay, with those of other
-    /// replicas. If no replica answers in time, the entries that match their blocks are kept. The other blocks are
-    /// then unreadable until they are repaired.</summary>
+    /// replicas. Of the entries that no replica supplies in time, those that match their blocks are kept. The other
+    /// blocks are then unreadable until they are repaired.</summary>
     /// <returns>False if a damaged page is kept.</returns>
     private async ReactorTask<bool> ReplaceLostPagesAsync()
     {
@@ -326,12 +326,17 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
             ulong version = _store.ChecksumSource is null || _waitedForPages >= PagesNanos ? 0
                 : await _store.ChecksumSource.FetchChecksumsAsync(group, obj, _fetchedCrcs);
             _waitedForPages += _reactor.NowNanos - started;
-            if (TryTakeFetchedPage(i, version)) { continue; }
-            kept++;
-            ReportKeptPage(i);
-            if (IsOptional || Sabotage.Is(SabotageKind.StaleChecksumKept)) { continue; }
-            using SuspectChecksums suspects = new(_store, _objects[i].Onode, PlacesOf(i));
-            await suspects.SiftAsync(_objects[i].Fold!);
+            bool isUsable = IsFetchedPageUsable(i, version);
+            if (!isUsable || CrcPageFormat.HasUnknown(_fetchedCrcs.AsSpan(0, _options.BlocksPerObject)))
+            {
+                kept++;
+                ReportKeptPage(i);
+                if (IsOptional || Sabotage.Is(SabotageKind.StaleChecksumKept)) { continue; }
+                if (isUsable) { KeepOnlyGaps(i); }
+                using SuspectChecksums suspects = new(_store, _objects[i].Onode, PlacesOf(i));
+                await suspects.SiftAsync(_objects[i].Fold!);
+            }
+            if (isUsable) { TakeFetchedPage(i); }
         }
         return kept == 0;
     }

@@ -32,6 +32,9 @@ internal readonly record struct HistoryRow(ulong Stamp, uint Page, uint Crc, ush
     /// <summary>True if this replica has lost contents that another one may have.</summary>
     public bool IsDamaged => Page == Lost && Crc != 0;
 
+    /// <summary>For a listed row with contents: false if their checksum is lost.</summary>
+    public bool KnowsCrc => !CrcPageFormat.IsUnknown(Crc) && !(IsDamaged && Crc == 1);
+
     /// <summary>Returns the row with contents that a repair must fetch.</summary>
     public HistoryRow AsDamaged() => this with { Page = Lost, Crc = uint.Max(Crc, 1) };
 }

@@ -3,6 +3,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
+using Fastblock.Raft;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Settings;
@@ -145,6 +146,37 @@ public sealed class KeeperTests : IDisposable
         Assert.True(_pg.Leader.Disk.TryRot(home, bit: 5));
         Assert.Equal(DataStatus.Ok, ReadAfterBackfill());
         Assert.Equal(Enumerable.Repeat((byte)1, Units.BlockBytes), _pg.Client.LastData);
+    }
+
+    /// <param name="cutSeconds">Time for which it is up, but cannot reach the keeper.</param>
+    /// <param name="isSaved">False shows a known limit.</param>
+    [Theory]
+    [InlineData(true, 20, true)]
+    [InlineData(true, 200, false)]
+    [InlineData(false, 20, false)]
+    public void An_older_copy_that_is_being_replaced_supplies_a_rotten_block(bool isUp, int cutSeconds, bool isSaved)
+    {
+        LogIndex first = OnePg.GroupOn(_pg.Leader).LastIndex;
+        ulong sequence = 1;
+        while (OnePg.GroupOn(_pg.Leader).BaseIndex < first) // the log must not supply the block
+        {
+            sequence++;
+            _ = _pg.Ask(1 + sequence, shard => _pg.Client.WriteBlocks(shard, sequence, blocks: 16, firstBlock: 16));
+        }
+        long home = OsdNode.OffsetOf(Keeper, Keeper.Objects.Locator.Locate(OneShard.Pg, Target, 0).Address);
+        Assert.True(_pg.Leader.Disk.TryRot(home, bit: 5));
+        BeginReplacement();
+        if (isUp) { _behind.Start(); }
+        Wait();
+        _pg.World.Network.HealAll();
+        _pg.World.Network.CutBoth(_pg.Leader.Host, _behind.Host);
+        _pg.World.RunFor(cutSeconds * Units.NanosPerSecond);
+        Assert.Equal(isSaved, Info.Keeper is not null);
+        _pg.World.Network.HealAll();
+        _pg.Until("two voters", () => Info.Keeper is null);
+        ulong tag = sequence + 2;
+        Assert.Equal(isSaved, _pg.Ask(tag, shard => _pg.Client.Read(shard, tag, blocks: 1)) == DataStatus.Ok);
+        if (isSaved) { Assert.Equal(Enumerable.Repeat((byte)1, Units.BlockBytes), _pg.Client.LastData); }
     }
 
     [Fact]

@@ -32,13 +32,15 @@ internal sealed class HistoryRig : IDisposable
     private readonly AdminNode _admin;
     private ulong _writes;
 
-    public HistoryRig()
+    /// <param name="isPair">True for two replicas beside a spare OSD.</param>
+    public HistoryRig(bool isPair = false)
     {
+        Pg = new(31, WriteOnceMode.All, isPair: isPair);
         _admin = new AdminNode(Pg, "backup");
         _admin.Start();
     }
 
-    public OnePg Pg { get; } = new(31, WriteOnceMode.All);
+    public OnePg Pg { get; }
 
     public void Dispose() => Pg.Dispose();
 
@@ -148,10 +150,14 @@ internal sealed class HistoryRig : IDisposable
         }
     }
 
+    public void MarkOut(OsdNode osd) =>
+        _admin.Command("osd out", new() { OsdMark = new() { Ids = { osd.Id!.Value } } });
+
     /// <summary>Marks an OSD out, and starts a new one for its replica.</summary>
     public OsdNode Replace(OsdNode osd)
     {
-        _ = Command(new() { OsdMark = new() { Ids = { osd.Id!.Value } } });
+        MarkOut(osd);
+        Pg.World.RunFor(Units.NanosPerSecond);
         OsdNode spare = new(Pg, Pg.Osds.Count);
         spare.Start();
         return spare;
@@ -230,13 +236,22 @@ internal sealed class HistoryRig : IDisposable
         Restart(osd);
     }
 
+    /// <summary>Makes the object's page of checksums unreadable, and empties the cache by a restart.</summary>
+    /// <returns>The action that makes it readable again.</returns>
+    public Action BreakChecksums(OsdNode osd)
+    {
+        long page = OffsetOf(osd, OnePg.ShardOf(osd).Objects.History.CrcsOf(Key).Page);
+        osd.Disk.AddLatentError(page);
+        Restart(osd);
+        return () => osd.Disk.RemoveLatentError(page);
+    }
+
     /// <summary>Has a follower fold the object while it can neither read its page of checksums nor ask for one.
     /// </summary>
     /// <param name="isReported">False = the report is lost, as by a restart.</param>
-    public unsafe void LoseChecksums(OsdNode follower, bool isReported = false)
+    public void LoseChecksums(OsdNode follower, bool isReported = false)
     {
-        follower.Disk.AddLatentError(OffsetOf(follower, OnePg.ShardOf(follower).Objects.History.Find(Key)->Crcs.Page));
-        Restart(follower);
+        _ = BreakChecksums(follower);
         Pg.World.Network.Isolate(follower.Host);
         OsdShard shard = OnePg.ShardOf(follower);
         if (!isReported) { shard.Objects.DamageSink = null; }
@@ -288,6 +303,13 @@ internal sealed class HistoryRig : IDisposable
         Pg.Do(osd, shard => Assert.True(shard.Objects.History.TryGiveUp(Key, shard.Objects.History.Of(Key).Edition)));
         Pg.World.RunFor(10 * Units.NanosPerSecond);
     }
+
+    /// <summary>Marks a replica's snapshots up to an id as lost, and reports nothing.</summary>
+    public unsafe void LoseSnapshots(OsdNode osd, ulong upTo) => Pg.Do(osd, shard =>
+    {
+        shard.Objects.History.DropRecent(shard.Objects.Onodes.Find(Key));
+        shard.Objects.History.SetLost(shard.Objects.History.Find(Key), upTo);
+    });
 
     public void RemoveObject(OsdNode osd) => Pg.Do(osd, shard => shard.Objects.RemoveObject(OneShard.Pg, Target));
 

@@ -1,5 +1,10 @@
 using System;
+using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Raft;
+using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
@@ -10,12 +15,21 @@ namespace Fastblock.Tests.Sim.Snapshots;
 public sealed class LeavingReplicaTests : IDisposable
 {
     /// <summary>What is damaged on the replicas that stay.</summary>
-    public enum Damage { LiveBlock, BlockBeneathPatch, KeptBlock, Root }
+    public enum Damage { LiveBlock, BlockBeneathPatch, OverwrittenObject, KeptBlock, Root }
 
     /// <summary>Why the leaving replica cannot supply it at once.</summary>
     public enum Obstacle { Down, OwnPage, AllPages, AllPagesAndRestart, AllPagesAndCut }
 
+    /// <summary>What meets a damaged checksum page first.</summary>
+    public enum Finder { Scrub, Fold, Read }
+
     private readonly HistoryRig _rig = new();
+
+    public static IEnumerable<object[]> Overwrites =>
+        from damage in new[] { Damage.BlockBeneathPatch, Damage.OverwrittenObject }
+        from finder in Enum.GetValues<Finder>()
+        from isUnreadable in new[] { false, true }
+        select new object[] { damage, finder, isUnreadable };
 
     private OnePg Pg => _rig.Pg;
     private OsdNode Leaving => Pg.Followers[0];
@@ -30,7 +44,12 @@ public sealed class LeavingReplicaTests : IDisposable
     [InlineData(Damage.LiveBlock, Obstacle.AllPagesAndRestart)]
     [InlineData(Damage.LiveBlock, Obstacle.AllPagesAndCut)]
     [InlineData(Damage.BlockBeneathPatch, Obstacle.Down)]
+    [InlineData(Damage.BlockBeneathPatch, Obstacle.OwnPage)]
     [InlineData(Damage.BlockBeneathPatch, Obstacle.AllPages)]
+    [InlineData(Damage.BlockBeneathPatch, Obstacle.AllPagesAndRestart)]
+    [InlineData(Damage.BlockBeneathPatch, Obstacle.AllPagesAndCut)]
+    [InlineData(Damage.OverwrittenObject, Obstacle.OwnPage)]
+    [InlineData(Damage.OverwrittenObject, Obstacle.AllPages)]
     [InlineData(Damage.KeptBlock, Obstacle.Down)]
     [InlineData(Damage.Root, Obstacle.Down)]
     public void The_last_good_copy_reaches_the_new_replica(Damage damage, Obstacle obstacle)
@@ -95,37 +114,166 @@ public sealed class LeavingReplicaTests : IDisposable
         Assert.Equal(HistoryRig.Unreadable, _rig.Stored(spare, snapshot));
     }
 
-    /// <summary>A known limit, also without a backfill. The page that replaces the damaged one has the patch's
-    /// checksum.</summary>
-    [Fact]
-    public void A_block_beneath_a_patch_is_lost_with_its_checksum_page()
+    /// <summary>The page that replaces the damaged one has the patch's checksum.</summary>
+    [Theory]
+    [MemberData(nameof(Overwrites))]
+    public void An_overwritten_block_outlives_its_checksum_page(Damage damage, Finder finder, bool isUnreadable)
     {
-        (ulong snapshot, int contents) = Rot(Damage.BlockBeneathPatch);
-        Assert.Equal(contents, _rig.Stored(Leaving, snapshot));
-        _rig.RotChecksums(Leaving, index: 1);
+        (ulong snapshot, int contents) = Rot(damage);
+        if (isUnreadable) { _ = _rig.BreakChecksums(Leaving); } else { _rig.RotChecksums(Leaving); }
+        if (finder is Finder.Fold) { _rig.Fold(Leaving); }
+        if (finder is Finder.Read) { _ = _rig.Ask(Pg.Leader, snapshot); }
         Pg.Scrub();
         Run(seconds: 120);
-        Assert.Equal(HistoryRig.Unreadable, _rig.Ask(Leaving, snapshot));
-        Assert.Equal(contents, _rig.Stored(Leaving, snapshot, firstBlock: 1, n: 15));
+        Assert.True(Pg.Osds.All(osd => _rig.Stored(osd, snapshot) == contents), "the last good copy is lost");
+        Assert.All(Pg.Osds, osd => Assert.Equal(contents + 1, _rig.Stored(osd, snapshot: 0, n: 1)));
     }
 
-    /// <summary>A known limit. The busy object makes the leaving replica's own backfill fail again and again.</summary>
     [Fact]
-    public void A_backfill_does_not_wait_for_an_incomplete_replica()
+    public void A_page_with_the_checksum_of_the_patch_is_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.RowWithNewerChecksum, "the last good copy is lost",
+            () => An_overwritten_block_outlives_its_checksum_page(Damage.BlockBeneathPatch, Finder.Scrub, false));
+
+    /// <summary>The leader's history says nothing about the block, so the checksum comes from the third replica.
+    /// </summary>
+    [Fact]
+    [Reaches("osd: checksum of a kept block taken from another replica")]
+    public void The_checksum_of_a_kept_block_comes_from_any_replica()
+    {
+        (ulong snapshot, int contents) = Rot(Damage.BlockBeneathPatch);
+        _rig.RotChecksums(Leaving);
+        _rig.LoseSnapshots(Pg.Leader, snapshot);
+        _rig.Fold(Leaving);
+        Assert.Equal(contents, _rig.Stored(Leaving, snapshot));
+    }
+
+    /// <summary>A known limit if the kept block's own entry is lost. The live blocks must not depend on it.</summary>
+    /// <param name="entry">The damaged one; null = the page is unreadable.</param>
+    [Theory]
+    [InlineData(null)]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_page_is_repaired_although_no_replica_lists_a_kept_checksum(int? entry)
+    {
+        (ulong snapshot, int contents) = Rot(Damage.BlockBeneathPatch);
+        if (entry is { } index) { _rig.RotChecksums(Leaving, index); } else { _ = _rig.BreakChecksums(Leaving); }
+        foreach (OsdNode osd in Staying) { _rig.LoseSnapshots(osd, snapshot); }
+        Pg.Scrub();
+        Run(seconds: 40);
+        Assert.Equal(contents, _rig.Stored(Leaving, snapshot: 0, firstBlock: 1, n: 15));
+        Assert.Equal(entry == 1 ? contents : HistoryRig.Unreadable, _rig.Stored(Leaving, snapshot, n: 1));
+    }
+
+    [Theory]
+    [InlineData(5)]
+    [InlineData(200)]
+    public void An_unreadable_page_that_only_a_snapshot_needs_may_come_back(int seconds)
+    {
+        (ulong snapshot, int contents) = Rot(Damage.OverwrittenObject);
+        Action mend = _rig.BreakChecksums(Leaving);
+        foreach (OsdNode osd in Staying) { _rig.LoseSnapshots(osd, snapshot); }
+        Pg.Do(Leaving, shard => shard.Repairs.Add(OneShard.Pg, HistoryRig.Target, DamagedBlock.Checksums));
+        Run(seconds);
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(Leaving, snapshot));
+        mend();
+        Assert.Equal(contents, _rig.Stored(Leaving, snapshot));
+    }
+
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(60, false)]
+    public void A_page_waits_a_while_for_the_replica_that_lists_a_kept_checksum(int downSeconds, bool isSaved)
+    {
+        (ulong snapshot, int contents) = Rot(Damage.BlockBeneathPatch);
+        _rig.RotChecksums(Leaving);
+        _rig.LoseSnapshots(Pg.Leader, snapshot);
+        Pg.Followers[1].Host.Kill();
+        Pg.Do(Leaving, shard => shard.Repairs.Add(OneShard.Pg, HistoryRig.Target, DamagedBlock.Checksums));
+        Run(downSeconds);
+        Assert.Equal(isSaved ? HistoryRig.Unreadable : contents, _rig.Stored(Leaving, snapshot: 0, 1, n: 15));
+        Pg.Followers[1].Start();
+        Run(seconds: 15);
+        Assert.Equal(isSaved ? contents : HistoryRig.Unreadable, _rig.Stored(Leaving, snapshot, n: 1));
+    }
+
+    [Theory]
+    [InlineData(Damage.LiveBlock)]
+    [InlineData(Damage.KeptBlock)]
+    [Reaches("osd: block taken from an outdated replica")]
+    public void An_incomplete_replica_supplies_the_last_good_copy(Damage damage)
     {
         ulong first = _rig.Take("first");
         _rig.Store(Pg.Osds);
-        _ = _rig.LeaveBehind();
-        foreach (OsdNode osd in Staying) { _rig.Rot(osd, root: false); }
-        Assert.Equal(1, _rig.Stored(Leaving, first));
-        _ = _rig.KeepBusy(Leaving);
-        Pg.World.Network.HealAll();
-        Run(seconds: 90);
-        Assert.True(OnePg.GroupOn(Leaving).IsRecovering);
+        ulong snapshot = damage is Damage.KeptBlock ? first : 0;
+        int contents = _rig.Stored(Leaving, snapshot, n: 1);
+        OsdNode spare = ReplaceIncomplete(damage, firstBlock: 16);
+        Assert.True(_rig.Stored(spare, snapshot, n: 1) == contents, "the last good copy is lost");
+    }
+
+    [Theory]
+    [InlineData(Damage.LiveBlock)]
+    [InlineData(Damage.KeptBlock)]
+    public void An_incomplete_replica_that_is_not_asked_is_noticed(Damage damage) =>
+        Defect.MustBeNoticed(SabotageKind.OutdatedCopyNotAsked, "the last good copy is lost",
+            () => An_incomplete_replica_supplies_the_last_good_copy(damage));
+
+    [Fact]
+    public void An_incomplete_replica_supplies_no_older_contents()
+    {
+        _ = _rig.Take("first");
+        _rig.Store(Pg.Osds);
+        OsdNode spare = ReplaceIncomplete(Damage.LiveBlock, firstBlock: 0);
+        Assert.True(_rig.Stored(spare, snapshot: 0, n: 1) == HistoryRig.Unreadable, "older contents");
+    }
+
+    /// <summary>It has missed the snapshot and the write before it.</summary>
+    [Fact]
+    public void An_incomplete_replica_supplies_no_older_contents_of_a_snapshot()
+    {
+        _rig.Write();
+        Run(seconds: 1);
+        _rig.CutOff();
+        ulong first = _rig.Take("first");
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(ReplaceIncomplete(Damage.KeptBlock, 0), first, n: 1));
+    }
+
+    [Fact]
+    public void An_outdated_copy_that_is_trusted_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.OutdatedCopyTrusted, "older contents", An_incomplete_replica_supplies_no_older_contents);
+
+    /// <summary>A known limit. Without the list of its blocks, nothing can vouch for an outdated copy.</summary>
+    [Fact]
+    public void An_incomplete_replica_supplies_no_history()
+    {
+        ulong first = _rig.Take("first");
+        _rig.Store(Pg.Osds);
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(ReplaceIncomplete(Damage.Root, firstBlock: 16), first));
+    }
+
+    [Theory]
+    [InlineData(Damage.LiveBlock)]
+    [InlineData(Damage.KeptBlock)]
+    public void A_waiting_backfill_slows_down_until_the_voter_returns(Damage damage)
+    {
+        _ = Rot(damage);
+        Leaving.Host.Kill();
         OsdNode spare = _rig.Replace(Leaving);
-        Run(seconds: 60);
+        Run(seconds: 180);
+        List<string> lines = Pg.Leader.Lines!;
+        lines.Clear();
+        for (int i = 0; i < 300; i++)
+        {
+            _rig.Write(blocks: 1 + (i % 16), firstBlock: 16);
+            Run(seconds: 1);
+        }
+        string reason = $"may be good on osd.{Leaving.Id}, which is down";
+        Assert.InRange(lines.Count(line => line.Contains(reason, StringComparison.Ordinal)), 5, 10);
+        PgStat stat = new();
+        OnePg.ShardOf(Pg.Leader).Pgs[0].Followers.AddPutOff(stat);
+        Assert.Empty(stat.PutOff); // that would hide the stall from the monitors
+        Leaving.Start();
+        Run(seconds: 15);
         Assert.False(OnePg.GroupOn(spare).IsRecovering);
-        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(spare, first));
     }
 
     /// <summary>The PG has no majority without it.</summary>
@@ -161,9 +309,35 @@ public sealed class LeavingReplicaTests : IDisposable
         foreach (OsdNode osd in Staying) { _rig.RotLive(osd); }
         if (damage is Damage.LiveBlock) { return (0, newest); }
         ulong second = _rig.Snap("second");
-        _rig.Write(blocks: 1);
+        _rig.Write(blocks: damage is Damage.OverwrittenObject ? HistoryRig.Blocks : 1);
         Run(seconds: 1);
         return (second, newest);
+    }
+
+    /// <summary>Replaces a replica that has missed writes. A busy object makes its own backfill fail again and again.
+    /// </summary>
+    /// <param name="firstBlock">Start of the first write that it misses.</param>
+    private OsdNode ReplaceIncomplete(Damage damage, int firstBlock)
+    {
+        _rig.CutOff();
+        _rig.Write(firstBlock: firstBlock);
+        LogIndex missed = OnePg.GroupOn(Pg.Leader).LastIndex;
+        while (Staying.Any(osd => OnePg.GroupOn(osd).BaseIndex < missed)) { _rig.Write(firstBlock: 16); }
+        foreach (OsdNode osd in Staying)
+        {
+            _rig.MoveHome(osd);
+            _rig.Fold(osd);
+            if (damage is Damage.LiveBlock) { _rig.RotLive(osd); } else { _rig.Rot(osd, root: damage is Damage.Root); }
+        }
+        _rig.MoveHome(Leaving);
+        _ = _rig.KeepBusy(Leaving);
+        Pg.World.Network.HealAll();
+        Run(seconds: 90);
+        Assert.True(OnePg.GroupOn(Leaving).IsRecovering);
+        OsdNode spare = _rig.Replace(Leaving);
+        Run(seconds: 60);
+        Assert.False(OnePg.GroupOn(spare).IsRecovering);
+        return spare;
     }
 
     private void Run(int seconds) => Pg.World.RunFor(seconds * Units.NanosPerSecond);

@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Raft;
 using Fastblock.Raft.Host.Wire;
+using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Lost;
@@ -51,6 +52,7 @@ internal sealed partial class BlockRepair : IChecksumSource
         bool isComplete = pg.Info is not null; // after a restart it takes a moment to know the others
         bool isBeingFilled = false;
         uint? contradicted = null;
+        OutdatedCopies outdated = new(_shard, pg, obj);
         foreach (OsdId peer in PeersOf(pg))
         {
             (Errno status, RepairCall call) = await AskAsync(pg, peer, RepairOp.Block, obj, block);
@@ -81,8 +83,19 @@ internal sealed partial class BlockRepair : IChecksumSource
             }
             isComplete &= status is Errno.BadMessage or Errno.Io or Errno.NoData;
             isBeingFilled |= status is Errno.NoData;
+            if (status is Errno.NoData) { outdated.Add(peer); }
         }
         uint due = crc ?? LostCrc;
+        if (isComplete && contradicted is null) // an outdated copy must not confirm a checksum that is in doubt
+        {
+            (Errno status, RepairCall? call) = await outdated.FindAsync(snapshot: 0, block, due);
+            call?.Payload!.Span(0, Units.BlockBytes).CopyTo(into.Span(offset, Units.BlockBytes));
+            call?.Release();
+            if (IsGone(pg)) { return (Errno.Canceled, 0, 0); }
+            if (_shard.Objects.Locator.Locate(pg.Id, obj, block) != place) { return (Errno.Stale, 0, 0); }
+            if (call is not null) { return (status, call.Crc, Crc32C.Compute(into.Span(offset, Units.BlockBytes))); }
+            isComplete = status is Errno.BadMessage;
+        }
         return (!isComplete ? Errno.NotConnected : isBeingFilled ? Errno.NoData : Errno.BadMessage, due, due);
     }
 
@@ -120,12 +133,14 @@ internal sealed partial class BlockRepair : IChecksumSource
 
     /// <summary>Gets the checksums of an object from another replica.</summary>
     /// <param name="known">An entry that the page must have, for an asker whose own page is sound. That page then
-    /// fills the gaps. Without it, a page with unknown entries is refused.</param>
+    /// fills the gaps. Without it, a page with unknown entries is refused, but those that only rows need may be
+    /// unknown in the result.</param>
+    /// <param name="isPatient">See <see cref="KeptChecksums.TryCorrectAsync"/>.</param>
     /// <returns>None and the object's version; BadMessage = the page of every other replica is damaged or
     /// refused; NoData = the same, but some are being filled, or only the leader may ask them; NotConnected = at least
     /// one has not answered, or has another entry.</returns>
     public async ReactorTask<(Errno Status, ulong Version)> FetchPageAsync(PgId group, ObjectId obj,
-        uint[] page, (int Block, uint Crc)? known = null)
+        uint[] page, (int Block, uint Crc)? known = null, bool isPatient = false)
     {
         if (!_shard.TryGetPg(group, out PgReplica? pg) || pg.Group is null) { return (Errno.NotConnected, 0); }
         bool areAllDamaged = pg.Info is not null && pg.Group.IsLeader;
@@ -145,6 +160,12 @@ internal sealed partial class BlockRepair : IChecksumSource
                 else if (CrcPageFormat.HasUnknown(page.AsSpan(0, pg.BlocksPerObject))) { status = Errno.BadMessage; }
             }
             call.Release();
+            if (status is Errno.None)
+            {
+                KeptChecksums kept = new(_shard, pg, obj);
+                if (known is { } entry) { kept.Clear(page, except: entry.Block); }
+                else if (!await kept.TryCorrectAsync(page, peer, isPatient)) { return (Errno.NotConnected, 0); }
+            }
             areAllDamaged &= status is Errno.BadMessage or Errno.Io;
             isInVain = isInVain != false && status is Errno.BadMessage or Errno.Io or Errno.NoData;
             if (IsGone(pg)) { return (Errno.NotConnected, 0); }

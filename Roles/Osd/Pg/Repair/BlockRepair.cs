@@ -163,6 +163,12 @@ internal sealed partial class BlockRepair : IObjectDamageSink
         && (_shard.Reactor.NowNanos - state.AnsweredNanos < ChecksumWaitNanos
             || state.TriedNanos - state.AnsweredNanos < TableRepair.LastingNanos);
 
+    /// <summary>True if an object's checksum page was found damaged so recently that the cause may still pass.
+    /// </summary>
+    public bool IsChecksumDamageNew(PgId pg, ObjectId obj) =>
+        _known.TryGetValue(new DamagedBlock(pg, obj, DamagedBlock.Checksums), out State? state)
+        && _shard.Reactor.NowNanos - state.NotedNanos < TableRepair.LastingNanos;
+
     /// <summary>Notes a history that could not map the blocks of a snapshot.</summary>
     public void OnMapFailed(PgId pg, ObjectId obj, ulong snapshot)
     {
@@ -409,7 +415,7 @@ internal sealed partial class BlockRepair : IObjectDamageSink
             else if (pg.Group.IsRecovering) { status = Errno.NotConnected; }
             else if (damaged.Block == DamagedBlock.Checksums)
             {
-                status = await Tables.RepairChecksumsAsync(pg, damaged.Object, _known[damaged].NotedNanos, buffer);
+                status = await Tables.RepairChecksumsAsync(pg, damaged.Object, buffer);
             }
             else
             {

@@ -25,12 +25,15 @@ internal readonly record struct RepairMessage
     /// <summary>Lowest index that the answering replica must have applied. ScrubResult: the mark's index.</summary>
     public ulong Applied { get; init; }
 
-    /// <summary>Rows: the lowest stamp. KeptBlocks: the snapshot.</summary>
+    /// <summary>Rows: the lowest stamp. KeptBlocks, or with <see cref="TakesAnyVersion"/>: the snapshot.</summary>
     public ulong Stamp { get; init; }
 
     /// <summary>KeptBlocks: the number of blocks. CopyHistory: the OSD to copy from. Checksums: 1 asks for
-    /// <see cref="StoredZeros.Mark"/>.</summary>
+    /// <see cref="StoredZeros.Mark"/>. Block: see <see cref="TakesAnyVersion"/>.</summary>
     public uint Number { get; init; }
+
+    /// <summary>True if the asker knows the block's checksum, so that an incomplete replica may answer.</summary>
+    public bool TakesAnyVersion => Op == RepairOp.Block && Number == 1;
 
     public void Write(Span<byte> body)
     {

@@ -5,12 +5,14 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Snapshots;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Objects;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
 
 /// <summary>Answers other replicas' questions: blocks and checksums of objects, and results of scrubs. The answering
-/// state is at least as new as the asker's. Nothing is sent that does not match its own checksum.</summary>
+/// state is at least as new as the asker's, unless that takes any version. Nothing is sent that does not match its own
+/// checksum.</summary>
 internal sealed class RepairServer(PgShard shard, IConnection connection) : IConnectionHandler
 {
     /// <summary>Maximum number of pending questions of one peer; the peer has to ask again for more.</summary>
@@ -77,7 +79,8 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         bool sound = shard.TryGetPg(message.Pg, out pg) && pg.Group is { } group
             && group.Config.Incarnation == message.Incarnation && message.Block < pg.BlocksPerObject
             && pg.Aside == default // its versions may be those of another history
-            && (!(group.IsRecovering || group.IsCorrupted) || Sabotage.Is(SabotageKind.RepairFromAnotherVersion));
+            && (!(group.IsRecovering || group.IsCorrupted) || message.TakesAnyVersion
+                || Sabotage.Is(SabotageKind.RepairFromAnotherVersion));
         if (HasGiven(in message)) { return Errno.NotFound; }
         if (pg is not null && !IsHolder(pg)) { return Errno.NotFound; }
         if (sound) { return Errno.None; }
@@ -96,16 +99,20 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         ref readonly Hello peer = ref connection.PeerHello;
         NodeId id = new(peer.NodeId);
         return (pg.Group?.Members is { } members && members.IsMember(id) && members.InstanceOf(id) == peer.Instance)
-            || pg.Info?.Has(new OsdId(peer.NodeId), peer.Instance) == true;
+            || pg.Info?.Has(new OsdId(peer.NodeId), peer.Instance) == true
+            // A pair's older copy follows the map no more once it is being replaced.
+            || (shard.Map.TryGetPg(pg.Id, out PgInfo? info) && info.SecondCopy?.Osd == shard.Identity.Id
+                && info.Has(new OsdId(peer.NodeId), peer.Instance));
     }
 
     private async ReactorTask AnswerBlockAsync(RepairMessage message, PgReplica pg, PooledBuffer buffer)
     {
         AwaitedRead read = new(shard.Objects);
-        Errno status = await read.RunAsync(pg.Id, message.Object, message.Block, 1, buffer);
+        ulong snapshot = message.TakesAnyVersion ? message.Stamp : 0;
+        Errno status = await read.RunAsync(pg.Id, message.Object, message.Block, 1, buffer, snapshot: snapshot);
         if (status != Errno.None)
         {
-            Answer(in message, shard.Repairs.OnPeerReadFailed(read, status));
+            Answer(in message, message.TakesAnyVersion ? status : shard.Repairs.OnPeerReadFailed(read, status));
             return;
         }
         if (read.Version == 0) { Answer(in message, Errno.Stale); }

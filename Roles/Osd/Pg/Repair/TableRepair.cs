@@ -1,6 +1,8 @@
+using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 
@@ -58,14 +60,12 @@ internal sealed class TableRepair(PgShard shard, Log log)
 
     /// <summary>Repairs a checksum page that was found damaged. A move may have copied the damage into a page that
     /// looks sound, so all blocks are read in any case.</summary>
-    /// <param name="notedNanos">Time at which the damage was found.</param>
     /// <inheritdoc cref="ReplaceChecksumsAsync"/>
-    public async ReactorTask<Errno> RepairChecksumsAsync(PgReplica pg, ObjectId obj, long notedNanos,
-        PooledBuffer buffer)
+    public async ReactorTask<Errno> RepairChecksumsAsync(PgReplica pg, ObjectId obj, PooledBuffer buffer)
     {
         if (shard.Objects.IsBusy(pg.Id, obj)) { return Errno.Busy; }
-        (Errno found, _) = await shard.Repairs.CopyChecksumsAsync(pg.Id, obj, buffer);
-        bool mayFold = found is Errno.BadMessage && shard.Reactor.NowNanos - notedNanos >= LastingNanos;
+        Errno found = await ReadChecksumsAsync(pg.Id, obj, buffer);
+        bool mayFold = found is Errno.BadMessage && !shard.Repairs.IsChecksumDamageNew(pg.Id, obj);
         if (found is not Errno.None) { return await ReplaceChecksumsAsync(pg, obj, mayFold: mayFold); }
         _ = await pg.Scrub.ReadAsync(obj);
         return Errno.None;
@@ -78,7 +78,7 @@ internal sealed class TableRepair(PgShard shard, Log log)
     {
         PooledBuffer? buffer = shard.Reactor.Buffers.TryRent(Units.BlockBytes, BufferUse.ReadBack);
         if (buffer is null) { return Errno.Busy; }
-        (Errno found, _) = await shard.Repairs.CopyChecksumsAsync(pg, obj, buffer);
+        Errno found = await ReadChecksumsAsync(pg, obj, buffer);
         buffer.Release();
         if (found is not Errno.BadMessage) { return Errno.None; }
         for (int waits = 0; waits < MostWaits; waits++)
@@ -102,8 +102,14 @@ internal sealed class TableRepair(PgShard shard, Log log)
         bool mayFold = false)
     {
         uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
-        (Errno status, ulong version) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known);
-        if (mayFold && status is Errno.BadMessage or Errno.NoData)
+        bool isPatient = shard.Repairs.IsChecksumDamageNew(pg.Id, obj);
+        (Errno status, ulong version) = await shard.Repairs.FetchPageAsync(pg.Id, obj, crcs, known, isPatient);
+        // Entries that only the damaged page may have must be checked against their blocks, which a fold does.
+        bool hasGaps = status is Errno.None && known is null
+            && CrcPageFormat.HasUnknown(crcs.AsSpan(0, pg.BlocksPerObject));
+        if (hasGaps && isPatient) { return Errno.NoData; }
+        if (hasGaps && !await IsFoldUsefulAsync(pg.Id, obj)) { return Errno.BadMessage; }
+        if (hasGaps || (mayFold && status is Errno.BadMessage or Errno.NoData))
         {
             status = await shard.Mover.TidyAsync(pg.Id, obj, MoveKind.Fold);
             return status is Errno.None ? Errno.Again : status;
@@ -117,6 +123,28 @@ internal sealed class TableRepair(PgShard shard, Log log)
         // Until now its blocks could not be checked: scrubs have skipped them.
         _ = await pg.Scrub.ReadAsync(obj);
         return Errno.None;
+    }
+
+    /// <summary>False for an unreadable page that only snapshots need. It may become readable again.</summary>
+    private async ReactorTask<bool> IsFoldUsefulAsync(PgId pg, ObjectId obj)
+    {
+        PooledBuffer buffer = await shard.Objects.RentAsync(1);
+        bool isUseful = (await shard.Repairs.CopyChecksumsAsync(pg, obj, buffer)).Status is not Errno.None
+            || await ReadChecksumsAsync(pg, obj, buffer) is Errno.BadMessage;
+        buffer.Release();
+        return isUseful;
+    }
+
+    /// <summary>Reads an object's checksum page if live blocks or snapshots need it, and notes its damage.</summary>
+    /// <returns>None; BadMessage; Io.</returns>
+    private async ReactorTask<Errno> ReadChecksumsAsync(PgId pg, ObjectId obj, PooledBuffer buffer)
+    {
+        (Errno found, _) = await shard.Repairs.CopyChecksumsAsync(pg, obj, buffer);
+        if (found is not Errno.None) { return found; }
+        HistoryList list = new(shard.Objects, pg, obj);
+        _ = await list.ReadAsync(from: ulong.MaxValue);
+        if (list.CrcsStatus is not Errno.None) { shard.Repairs.Add(pg, obj, DamagedBlock.Checksums); }
+        return list.CrcsStatus;
     }
 
     private async ReactorTask<(int Damaged, int Rewritten)> CompareAsync(DamagedBlock tables, PooledBuffer buffer)

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg.Repair;
@@ -25,6 +24,7 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
     /// <summary>A replica that receives its state may have applied entries that no longer count.</summary>
     private ulong _applied = pg.Group!.IsRecovering ? 1 : pg.Group.Applied.Value;
 
+    private readonly OutdatedCopies _outdated = new(shard, pg, obj);
     private bool _lacksVotersAnswer;
 
     /// <summary>True if this replica must not go without any data yet. A voter that has not answered may have them, and
@@ -36,16 +36,17 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
     /// <summary>The list that is copied. Its replica is asked first for blocks.</summary>
     public Listing? Source { get; set; }
 
+    /// <param name="lowest">Lowest stamp.</param>
     /// <returns>Null if the replica cannot say now.</returns>
-    public async ReactorTask<Listing?> ListAsync(OsdId osd)
+    public async ReactorTask<Listing?> ListAsync(OsdId osd, ulong lowest = 1)
     {
         List<HistoryRow> rows = [];
-        for ((ulong from, ulong edition) = (1, 0); rows.Count < MostRows;)
+        for ((ulong from, ulong edition) = (lowest, 0); rows.Count < MostRows;)
         {
             (Errno status, RepairCall call) = await AskAsync(osd, RepairOp.Rows, from, 0, 0);
             if (status != Errno.None) { return null; }
             HistoryHead head = HistoryHead.Of(call.Items);
-            if ((from > 1 && head.Edition != edition) || !TryTakeRows(call.Items, from, rows)) { return null; }
+            if ((from > lowest && head.Edition != edition) || !TryTakeRows(call.Items, from, rows)) { return null; }
             _applied = Math.Max(_applied, head.Applied);
             if (head.Next == 0) { return new Listing(osd, head, rows); }
             if (rows.Count == 0 || rows[^1].Stamp < from || head.Next <= rows[^1].Stamp) { return null; }
@@ -74,6 +75,16 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
         return (areAllDamaged ? Errno.BadMessage : isSourceDamaged ? Errno.NoData : Errno.NotConnected, null);
     }
 
+    /// <summary>Looks for the block of a row on outdated replicas, after <see cref="ReadAsync"/> has failed.</summary>
+    /// <returns>Null if none has it. The caller releases the call.</returns>
+    public async ReactorTask<RepairCall?> ReadOutdatedAsync(HistoryRow row)
+    {
+        if (!row.KnowsCrc) { return null; }
+        (Errno status, RepairCall? call) = await _outdated.FindAsync(row.Stamp, row.Block, row.Crc);
+        _lacksVotersAnswer |= status == Errno.NotConnected;
+        return call;
+    }
+
     /// <summary>Returns the other replicas.</summary>
     public List<OsdId> StartingWith(OsdId? first)
     {
@@ -94,14 +105,14 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
             (Errno status, RepairCall call) =
                 await shard.Repairs.AskAsync(pg, osd, question with { Applied = _applied });
             if (status == Errno.Again && shard.Reactor.NowNanos < until) { continue; }
+            if (status == Errno.NoData) { _outdated.Add(osd); }
             bool isAnswer = status is Errno.None or Errno.BadMessage or Errno.Io or Errno.NoData;
             _lacksVotersAnswer |= !isAnswer && IsVoter(osd) && !Sabotage.Is(SabotageKind.SilentVoterNotAwaited);
             return (status, call);
         }
     }
 
-    private bool IsVoter(OsdId osd) =>
-        pg.Info is { } info && info.Voters.Concat(info.Reported?.Outgoing ?? []).Any(voter => voter.Osd == osd);
+    private bool IsVoter(OsdId osd) => pg.Info?.MayVote(osd) is true;
 
     private bool TryTakeRows(byte[] answer, ulong from, List<HistoryRow> into)
     {

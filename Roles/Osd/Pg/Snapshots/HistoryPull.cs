@@ -89,6 +89,11 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         // Recent rows without their checksums would be given up, although they may be the last copies.
         Errno saved = await shard.Repairs.Tables.SaveChecksumsAsync(pg.Id, obj);
         if (saved != Errno.None) { return saved == Errno.NoSpace ? saved : Errno.Again; }
+        if (_own.CrcsStatus != Errno.None
+            && (Histories.CrcsOf(_own.Key) != _own.Crcs || shard.Repairs.IsChecksumDamageNew(pg.Id, obj)))
+        {
+            return Errno.Again; // the next list will know more
+        }
         (Errno status, Errno missing) = await CopyAsync(peers, suspects, null, isUrgent: false);
         return status != Errno.None ? Errno.Again : missing == Errno.BadMessage && theirs != 0 ? hopeless : missing;
     }

@@ -119,8 +119,9 @@ internal sealed class KeptBlockCopy(
         return status;
     }
 
-    /// <summary>Looks for a block that no peer has in this replica's old version of the object. A replica that has
-    /// missed the write over it has no row for it, but may have the last good copy.</summary>
+    /// <summary>Looks for a block that no peer has in this replica's old version of the object, and then on other
+    /// outdated replicas. One that has missed the write over it has no row for it, but may have the last good copy.
+    /// </summary>
     private async ReactorTask<Errno> SalvageAsync(int index, Errno why)
     {
         int at = own.BinarySearch(rows[index], Order);
@@ -133,6 +134,13 @@ internal sealed class KeptBlockCopy(
                 && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced));
         Errno status = mayBeHere ? await CopyOwnAsync(index, 1) : Errno.BadMessage;
         if (status != Errno.BadMessage) { return status; }
+        if (await peers.ReadOutdatedAsync(rows[index]) is { } call)
+        {
+            rows[index] = rows[index] with { Crc = call.Crc };
+            status = await WriteAsync(index, 1, call.Payload!);
+            call.Release();
+            return status;
+        }
         if (peers.MustWait) { return Errno.NotConnected; }
         GoWithout(index, why);
         return Errno.None;

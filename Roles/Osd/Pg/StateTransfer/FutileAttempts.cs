@@ -2,9 +2,9 @@ using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Osd.Pg.StateTransfer;
 
-/// <summary>Slows down the state transfers to a full follower once they have found no room for minutes. Each sends the
-/// same data in vain. They stay quick at first, and after any change that may make room: a smaller PG, or a newer map,
-/// which may have removed an image.</summary>
+/// <summary>Slows down the state transfers to a follower once they have failed for minutes. Each sends the same data in
+/// vain. They stay quick at first, and after any change that may help: a smaller PG, or a newer map, which may have
+/// removed an image or brought an OSD back.</summary>
 internal sealed class FutileAttempts
 {
     private const long QuickNanos = 120 * Units.NanosPerSecond;
@@ -21,6 +21,8 @@ internal sealed class FutileAttempts
         if (HasChanged(usedBytes, epoch)) { _firstNanos = nowNanos; }
         (_lastNanos, _usedBytes, _epoch) = (nowNanos, usedBytes, epoch);
     }
+
+    public void Clear() => _usedBytes = long.MaxValue;
 
     public bool IsPausing(long nowNanos, long usedBytes, ulong epoch) =>
         _lastNanos - _firstNanos >= QuickNanos && nowNanos - _lastNanos < PauseNanos && !HasChanged(usedBytes, epoch);

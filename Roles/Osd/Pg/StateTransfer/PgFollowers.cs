@@ -5,6 +5,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Raft.Host;
 using Fastblock.Raft.Host.Wire;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Osd.Pg.StateTransfer;
@@ -45,6 +46,9 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     private long UsedBytes => _shard.Objects.UsedBytesOf(_pg.Id);
     private ulong Epoch => _shard.Map.Epoch.Value;
 
+    /// <summary>Stands for the epoch while a transfer is held up. Under load the map changes all the time.</summary>
+    private ulong DownPeers => (ulong)ListDownPeers().Count;
+
     /// <summary>Called when the follower of the running state transfer has taken units or entries.</summary>
     public void OnProgress(long credit)
     {
@@ -68,6 +72,8 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         StateTransferChanges changes = ChangesFor(peer);
         bool isUrgent = !_pg.Group.IsReady || changes.IsLosing;
         bool isFutile = IsFull(peer) && changes.Futile.IsPausing(_shard.Reactor.NowNanos, UsedBytes, Epoch);
+        // Not reported as put off: the monitors must see that it makes no progress.
+        isFutile |= changes.HeldUp.IsPausing(_shard.Reactor.NowNanos, usedBytes: 0, DownPeers);
         if (isFutile && !isUrgent) { return; }
         if (!_shard.Recovery.TryBeginOut(_pg, peer, isUrgent))
         {
@@ -96,6 +102,11 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         {
             changes.Futile.Add(_shard.Reactor.NowNanos, UsedBytes, Epoch);
         }
+        if (changes.HasProgressed) { changes.HeldUp.Clear(); }
+        else if (source.WasHeldUp && _pg.Info?.MayVote(new OsdId(peer.Value)) is false)
+        {
+            changes.HeldUp.Add(_shard.Reactor.NowNanos, usedBytes: 0, DownPeers);
+        }
         // not set for a follower without room: urgency does not help it
         if (source.HasLetLogGo && !source.HasProgressed) { changes.OnLost(); }
         Pace = PaceFor(peer, source.HasLetLogGo ? changes.Price : 0, _shard.Objects.Options.BlocksPerAu);
@@ -106,7 +117,7 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         }
         // After a catch-up, this only gives the next follower its turn.
         _pg.Group?.OnStateTransferEnded(peer, status == Errno.None && !catchesUp, index);
-        if (!source.WasRefused) { OnTransferEnded(peer, status); }
+        if (!source.WasRefused) { OnTransferEnded(peer, status, source.WasHeldUp); }
         else if (_shard.Recovery.OnFollowerBusy(peer, askedNanos))
         {
             _shard.Log.Info(
@@ -121,7 +132,7 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     }
 
     /// <summary>Called at the end of a state transfer that the follower has not refused.</summary>
-    public void OnTransferEnded(NodeId peer, Errno status)
+    public void OnTransferEnded(NodeId peer, Errno status, bool wasHeldUp = false)
     {
         _shard.Space.OnLogUnpinned();
         if (status == Errno.None)
@@ -129,9 +140,10 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
             Reached.Mark("osd: state handed over");
             _shard.Log.Info($"pg {_pg.Id}: osd.{peer.Value} has the state");
         }
-        else if (status is Errno.Again or Errno.Busy or Errno.Stale)
+        else if (wasHeldUp || status is Errno.Again or Errno.Busy or Errno.Stale)
         {
-            string why = status is Errno.Stale ? "the PG has changed meanwhile" : "one side is not ready";
+            string why = wasHeldUp ? WhyHeldUp()
+                : status is Errno.Stale ? "the PG has changed meanwhile" : "one side is not ready";
             _shard.Log.Info(
                 $"pg {_pg.Id}: the hand-over to osd.{peer.Value} stopped ({why}), it will continue where it was");
         }
@@ -147,6 +159,13 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
                 $"pg {_pg.Id}: the hand-over to osd.{peer.Value} stopped ({why}), it will continue where it was");
         }
     }
+
+    private string WhyHeldUp() => ListDownPeers() is [OsdId down, ..]
+        ? $"an object is busy, or is damaged here and may be good on osd.{down.Value}, which is down"
+        : "an object is busy, or is damaged and waits for the answers of all replicas";
+
+    private List<OsdId> ListDownPeers() =>
+        _shard.Repairs.PeersOf(_pg).FindAll(id => _shard.Map.TryGetOsd(id, out OsdInfo? osd) && !osd.Up);
 
     /// <summary>Keeps the entries after the state until the follower has them, and lets writes add half as many as it
     /// takes. Otherwise a busy log would leave it behind again.</summary>
@@ -183,8 +202,8 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     /// <summary>Called when a replica fetches a history. Its state transfer makes progress then.</summary>
     public void OnHistoryAsked(NodeId peer)
     {
-        if (_stateTransfer?.Peer != peer) { return; }
-        _stateTransfer.NoteProgress();
+        if (!IsFilling(peer)) { return; }
+        _stateTransfer!.NoteProgress();
         OnProgress(1);
     }
 
@@ -208,6 +227,9 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
 
     /// <summary>True if a follower says that it takes no new data.</summary>
     public bool IsFull(NodeId peer) => LinkTo(peer) is { IsFull: true };
+
+    /// <summary>True while a follower gets the state from this replica.</summary>
+    public bool IsFilling(NodeId peer) => _stateTransfer?.Peer == peer;
 
     private bool IsMember(NodeId peer) => LinkTo(peer) is not null;
 

@@ -47,7 +47,11 @@ internal sealed class StateTransferChanges
     /// <summary>True if an attempt has ended because the follower had no room.</summary>
     public bool LackedRoom { get; set; }
 
+    /// <summary>Attempts that have found no room.</summary>
     public FutileAttempts Futile { get; } = new();
+
+    /// <summary>Attempts for a new replica that have stopped at an object, with no progress.</summary>
+    public FutileAttempts HeldUp { get; } = new();
 
     /// <summary>True if the present attempt has sent the follower an object beyond all those that earlier attempts had
     /// reached.</summary>

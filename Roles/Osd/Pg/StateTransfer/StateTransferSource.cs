@@ -87,6 +87,9 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     /// <summary>True if the follower was busy with other state transfers, so that this one has not begun.</summary>
     public bool WasRefused { get; private set; }
 
+    /// <summary>True if the state transfer has stopped at an object that could not be copied yet.</summary>
+    public bool WasHeldUp { get; private set; }
+
     /// <summary>Bytes of the log that the entries kept for this state transfer may take.</summary>
     public long PinLimit => _shard.SharedLog.TotalBytes / PinnedParts / Math.Max(1, _shard.Recovery.Out);
 
@@ -185,8 +188,10 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         {
             status = await SendObjectsAsync(onlyList: true);
         }
-        if (status == Errno.None) { status = await SendObjectsAsync(onlyList: false); }
+        if (status != Errno.None) { return status; }
+        status = await SendObjectsAsync(onlyList: false);
         if (status == Errno.None) { status = await _stream.DrainAsync(); }
+        WasHeldUp = status is Errno.Again or Errno.NotConnected && IsAlive;
         int pageBytes = _body.Length - StateTransferMessage.HeaderBytes;
         foreach (byte[] page in LostRangePages.Pack(_shard.Objects.LostRanges.Of(_pg.Id), pageBytes))
         {
