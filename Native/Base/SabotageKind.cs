@@ -969,4 +969,7 @@ internal enum SabotageKind
 
     /// <summary>A block of an outdated replica is taken whatever its checksum.</summary>
     OutdatedCopyTrusted,
+
+    /// <summary>A shard answers a knock only when its old connection, attempt or pause has ended.</summary>
+    KnockAnsweredLate,
 }

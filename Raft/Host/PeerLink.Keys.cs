@@ -13,7 +13,6 @@ internal sealed partial class PeerLink
     /// <summary>First and longest pause between attempts. Several fit into <see cref="RefusedNanos"/>.</summary>
     private const long RenewFirstNanos = Units.NanosPerSecond / 2, RenewLastNanos = 5 * Units.NanosPerSecond;
 
-    private IConnection? _next;
     private long _renewAfter;
     private int _renewals;
     private long? _refusedSince;
@@ -44,14 +43,5 @@ internal sealed partial class PeerLink
             _next = _host.Transport.Connect(_address!, _host.HelloTo(End.Shard), this);
         }
         return false;
-    }
-
-    /// <summary>Goes on with the new connection in place of the old one.</summary>
-    private void ChangeOver()
-    {
-        IConnection? old = _connection;
-        LoseConnection();
-        (_connection, _next) = (_next, null);
-        old?.Close(Errno.Stale);
     }
 }

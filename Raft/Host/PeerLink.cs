@@ -28,6 +28,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     private readonly CallbackTimer _dialTimer;
     private readonly CallbackTimer _retryTimer;
     private IConnection? _connection;
+    private IConnection? _next; // replaces _connection when it is up
     private IConnection? _knock;
     private long _knockedAt = long.MinValue;
     private NetAddress? _address;
@@ -183,9 +184,9 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// only after it has given that up.</summary>
     public bool Accept(IConnection connection)
     {
-        if (IsDialer) { DialFor(_host.ElectionTimeoutNanos); } // a knock
-        if (IsDialer || !_host.IsStarted) { return false; }
-        if (_instance != Guid.Empty && connection.PeerHello.Instance != _instance) { return false; }
+        bool isRightDevice = _instance == Guid.Empty || connection.PeerHello.Instance == _instance;
+        if (IsDialer && isRightDevice) { CallBack(); }
+        if (IsDialer || !_host.IsStarted || !isRightDevice) { return false; }
         IConnection? old = _connection;
         if (old != null)
         {
@@ -377,10 +378,29 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         _host.Reactor.Arm(_dialTimer, _host.Reactor.NowNanos + delay);
     }
 
+    /// <summary>Answers a knock at once, since a peer that starts waits only briefly for its witnesses. A connection or
+    /// an attempt from before its power cut may hang for seconds, so the new one is made beside it.</summary>
+    private void CallBack()
+    {
+        DialFor(_host.ElectionTimeoutNanos);
+        if (!_host.IsStarted || _address is null || Sabotage.Is(SabotageKind.KnockAnsweredLate)) { return; }
+        if (_connection is null) { _host.Reactor.Arm(_dialTimer, _host.Reactor.NowNanos); }
+        else { _next ??= _host.Transport.Connect(_address, _host.HelloTo(End.Shard), this); }
+    }
+
     private void Dial()
     {
         if (_connection != null || _address == null || !IsWanted || !_host.IsStarted) { return; }
         _connection = _host.Transport.Connect(_address, _host.HelloTo(End.Shard), this);
+    }
+
+    /// <summary>Goes on with the new connection in place of the old one.</summary>
+    private void ChangeOver()
+    {
+        IConnection? old = _connection;
+        LoseConnection();
+        (_connection, _next) = (_next, null);
+        old?.Close(Errno.Stale);
     }
 
     private void LoseConnection()

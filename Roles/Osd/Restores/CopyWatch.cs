@@ -25,8 +25,8 @@ namespace Fastblock.Roles.Osd.Restores;
 /// </summary>
 internal sealed class CopyWatch : ILinkGate
 {
-    /// <summary>Time after the start for which a replica waits for all its witnesses. A running peer dials within
-    /// 500 ms.</summary>
+    /// <summary>Time after the start for which a replica waits for all its witnesses. A running peer is connected
+    /// after the first knock, which takes up to 500 ms.</summary>
     private const long PatienceNanos = 700 * Units.NanosPerMilli;
 
     /// <summary>Time after the start for which a replica waits for the monitors, which may have to elect a

@@ -124,7 +124,7 @@ internal static class FixedSeeds
         ["keys"] = [100045], // a write is sent again while its image is being closed
         // the recovered map does not name a PG's leader (three seeds), or any of its replicas;
         // it has a move that the restored replicas never made
-        ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257, 701873],
+        ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257, 701873, 705046],
         ["stalls"] = [101004, 101091, 60], // a shortage begins long after the stall; PGs stall in turn (two seeds)
         ["switch"] = [701011], // a replica with half-moved blocks is connected late
         ["tight"] = [72], // a lost request keeps the window of sequences closed
