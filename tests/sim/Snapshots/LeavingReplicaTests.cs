@@ -226,6 +226,22 @@ public sealed class LeavingReplicaTests : IDisposable
         Assert.True(_rig.Stored(spare, snapshot: 0, n: 1) == HistoryRig.Unreadable, "older contents");
     }
 
+    /// <summary>All versions of a block that ends in its own CRC have the same plain CRC.</summary>
+    [Theory]
+    [InlineData(Damage.LiveBlock)]
+    [InlineData(Damage.KeptBlock)]
+    public void A_plain_CRC_does_not_vouch_for_an_incomplete_replica(Damage damage)
+    {
+        Sabotage.Use(SabotageKind.PlainSums); // as before the cluster's switch
+        try
+        {
+            ulong first = _rig.Take("first"), snapshot = damage is Damage.KeptBlock ? first : 0;
+            _rig.Store(Pg.Osds);
+            Assert.Equal(HistoryRig.Unreadable, _rig.Stored(ReplaceIncomplete(damage, firstBlock: 16), snapshot, n: 1));
+        }
+        finally { Sabotage.Use(SabotageKind.None); }
+    }
+
     /// <summary>It has missed the snapshot and the write before it.</summary>
     [Fact]
     public void An_incomplete_replica_supplies_no_older_contents_of_a_snapshot()

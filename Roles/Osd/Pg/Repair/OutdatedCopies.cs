@@ -9,7 +9,7 @@ namespace Fastblock.Roles.Osd.Pg.Repair;
 
 /// <summary>The last resort for a block that is bad on all current replicas: those whose backfill has not ended, and
 /// the one that a pair has left behind. They may be about to be removed. Their versions say nothing, so contents count
-/// only if they have the checksum that the block should have.</summary>
+/// only if they have the sum that the block should have. A plain CRC may be that of all its versions.</summary>
 internal sealed class OutdatedCopies(PgShard shard, PgReplica pg, ObjectId obj)
 {
     /// <summary>Longest wait for silent replicas, for all blocks of a PG together. It lacks a copy meanwhile.</summary>
@@ -33,14 +33,14 @@ internal sealed class OutdatedCopies(PgShard shard, PgReplica pg, ObjectId obj)
     public async ReactorTask<(Errno Status, RepairCall? Call)> FindAsync(ulong snapshot, int block, uint crc)
     {
         Errno result = Errno.BadMessage;
-        if (CrcPageFormat.IsUnknown(crc) || SelfCheckedCrcs.Contains(crc)) { return (result, null); }
+        if (CrcPageFormat.IsUnknown(crc)) { return (result, null); }
         RepairMessage question =
             new() { Op = RepairOp.Block, Object = obj, Block = block, Stamp = snapshot, Number = 1 };
         foreach (OsdId osd in Candidates())
         {
             (Errno status, RepairCall call) = await shard.Repairs.AskAsync(pg, osd, question);
             if (status is Errno.None && Sabotage.Is(SabotageKind.OutdatedCopyTrusted)) { return (status, call); }
-            if (status is Errno.None && BlockSum.Matches(call.Payload!.Span(0, Units.BlockBytes), crc))
+            if (status is Errno.None && BlockSum.Of(call.Payload!.Span(0, Units.BlockBytes)) == crc)
             {
                 Reached.Mark("osd: block taken from an outdated replica");
                 call.Crc = crc;
