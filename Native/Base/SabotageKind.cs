@@ -972,4 +972,7 @@ internal enum SabotageKind
 
     /// <summary>A shard answers a knock only when its old connection, attempt or pause has ended.</summary>
     KnockAnsweredLate,
+
+    /// <summary>A starting replica's wait for its voters runs out before the OSD can be reached.</summary>
+    PatienceFromStart,
 }

@@ -25,9 +25,12 @@ namespace Fastblock.Roles.Osd.Restores;
 /// </summary>
 internal sealed class CopyWatch : ILinkGate
 {
-    /// <summary>Time after the start for which a replica waits for all its witnesses. A running peer is connected
-    /// after the first knock, which takes up to 500 ms.</summary>
+    /// <summary>Time for which a replica waits for the other voters once the monitors have confirmed it. Only then is
+    /// the OSD sure to listen, and to have its address in the map. That is enough for two knocks.</summary>
     private const long PatienceNanos = 700 * Units.NanosPerMilli;
+
+    /// <summary>Time between checks while replicas wait.</summary>
+    private const long CheckNanos = 100 * Units.NanosPerMilli;
 
     /// <summary>Time after the start for which a replica waits for the monitors, which may have to elect a
     /// leader.</summary>
@@ -41,8 +44,9 @@ internal sealed class CopyWatch : ILinkGate
     private readonly PeerPositions _remembered;
     private readonly OrderedTable<PeerShard, Peer> _peers = new();
     private readonly List<RaftGroup> _held = [];
-    private readonly CallbackTimer _patience;
+    private readonly CallbackTimer _checkTimer;
     private long _confirmedAt = long.MinValue;
+    private long? _patientUntil;
     private long _startedAt;
     private bool _hasComplained;
     private bool _hasServed;
@@ -53,7 +57,7 @@ internal sealed class CopyWatch : ILinkGate
         Aside = new AsideReplicas(shard, log);
         Own = new OwnPosition(shard, Aside, onFailed);
         _remembered = new PeerPositions(shard);
-        _patience = new CallbackTimer(_ => Release());
+        _checkTimer = new CallbackTimer(_ => CheckWitnesses());
     }
 
     public AsideReplicas Aside { get; }
@@ -85,16 +89,16 @@ internal sealed class CopyWatch : ILinkGate
         foreach (PeerShard peer in _remembered.OtherShards()) { _ = Host.LinkIfKnown(peer); } // each word has a link
         _startedAt = _shard.Reactor.NowNanos;
         foreach (PgReplica pg in _shard.Pgs) { _held.Add(pg.Group!); }
-        if (_held.Count > 0) { _shard.Reactor.Arm(_patience, _startedAt + PatienceNanos); }
-        Release();
+        CheckWitnesses();
     }
 
-    public void Stop() => _shard.Reactor.Disarm(_patience);
+    public void Stop() => _shard.Reactor.Disarm(_checkTimer);
 
     /// <summary>Called when the monitors have answered, and their word has passed.</summary>
     public void OnConfirmed()
     {
         _confirmedAt = _shard.Reactor.NowNanos;
+        _patientUntil ??= (Sabotage.Is(SabotageKind.PatienceFromStart) ? _startedAt : _confirmedAt) + PatienceNanos;
         Release();
     }
 
@@ -166,12 +170,7 @@ internal sealed class CopyWatch : ILinkGate
         _ = Aside.TrySave();
         _remembered.Save();
         foreach (Peer peer in _peers.Values) { Answer(peer); }
-        foreach (PeerLink link in Host.Links)
-        {
-            // The peer's groups may have removed this OSD. It must hear the word all the same.
-            if (link is { Users: > 0, IsConnected: false } && MustHear(link)) { link.Knock(); }
-        }
-        Release();
+        CheckWitnesses();
         if (_held.Count == 0 || _hasComplained || _shard.Reactor.NowNanos < _startedAt + ComplainNanos) { return; }
         _hasComplained = true;
         _log.Warn(
@@ -216,6 +215,17 @@ internal sealed class CopyWatch : ILinkGate
     /// <summary>True if this shard has a word on the peer, and the peer is not known to run an older version.</summary>
     private bool MustHear(PeerLink link) =>
         (link.Features & HelloFeatures.Positions) is not 0 && !_remembered.Of(link.End).IsNone;
+
+    private void CheckWitnesses()
+    {
+        foreach (PeerLink link in Host.Links)
+        {
+            // The peer's groups may have removed this OSD. It must hear the word all the same.
+            if (link is { Users: > 0, IsConnected: false } && (_held.Count > 0 || MustHear(link))) { link.Knock(); }
+        }
+        Release();
+        if (_held.Count > 0) { _shard.Reactor.Arm(_checkTimer, _shard.Reactor.NowNanos + CheckNanos); }
+    }
 
     /// <summary>Takes the next step with a peer.</summary>
     private void Answer(Peer peer)
@@ -338,9 +348,8 @@ internal sealed class CopyWatch : ILinkGate
             if (peer is { Word: not null, Link.IsConnected: true }) { return false; }
             byVoters = false;
         }
-        long waited = _shard.Reactor.NowNanos - _startedAt;
-        return _confirmedAt != long.MinValue ? byVoters || waited >= PatienceNanos
-            : byVoters && waited >= MonitorsNanos;
+        long now = _shard.Reactor.NowNanos;
+        return _patientUntil is { } until ? byVoters || now >= until : byVoters && now >= _startedAt + MonitorsNanos;
     }
 
     /// <summary>The exchange with one peer.</summary>
