@@ -137,14 +137,12 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
         bool changed = _address != null && (_address != address || _instance != instance);
         _address = address;
         _instance = instance;
-        if (changed && _next is { } next)
+        if (changed)
         {
-            _next = null;
-            next.Close(Errno.Stale);
-        }
-        if (changed && _connection != null && (IsDialer || PeerInstance != instance))
-        {
-            _connection.Close(Errno.Stale);
+            (IConnection? next, _next) = (_next, null);
+            next?.Close(Errno.Stale);
+            _knock?.Close(Errno.Stale);
+            if (IsDialer || PeerInstance != instance) { _connection?.Close(Errno.Stale); }
         }
         MaybeDial();
     }

@@ -26,7 +26,7 @@ namespace Fastblock.Roles.Osd.Restores;
 internal sealed class CopyWatch : ILinkGate
 {
     /// <summary>Time for which a replica waits for the other voters once the monitors have confirmed it. Only then is
-    /// the OSD sure to listen, and to have its address in the map. That is enough for two knocks.</summary>
+    /// the OSD sure to listen, and to have its address in the map.</summary>
     private const long PatienceNanos = 700 * Units.NanosPerMilli;
 
     /// <summary>Time between checks while replicas wait.</summary>

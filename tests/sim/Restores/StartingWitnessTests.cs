@@ -18,6 +18,8 @@ public sealed class StartingWitnessTests
 {
     private const string Unheard = "a running peer was not heard";
 
+    private static readonly NetAddress Nowhere = new(IPAddress.Parse("10.9.9.9"), 6800);
+
     [Theory]
     [InlineData(100)] // the peers still have their connections
     [InlineData(4500)] // they dial, and get no answer
@@ -69,16 +71,34 @@ public sealed class StartingWitnessTests
         OsdNode last = LastOf(bench), first = bench.Osds.MinBy(osd => osd.Id)!;
         OsdInfo known = bench.Admin.Map.Osds[^1];
         bench.Mons[0].Host.Kill();
-        Tell(new NetAddress(IPAddress.Parse("10.9.9.9"), 6800));
+        Tell(first, known, Nowhere);
         bench.World.RunFor(Units.NanosPerSecond); // the peer knocks
         Assert.False(HasAllLinks(last));
-        Tell(known.ClusterAddress!);
+        Tell(first, known, known.ClusterAddress!);
         bench.World.RunFor(50 * Units.NanosPerMilli);
         Assert.True(HasAllLinks(last));
-
-        void Tell(NetAddress address) => first.Host.Process!.Seats[0].Do(
-            () => OnePg.ShardOf(first).Host.SetPeerAddress(new NodeId(known.Id.Value), address, known.Device));
     }
+
+    [Fact]
+    public void A_knock_at_an_old_address_does_not_delay_the_next_one()
+    {
+        using ForkBench bench = new(osds: 3);
+        (OsdNode last, OsdInfo first) = (LastOf(bench), bench.Admin.Map.Osds[0]);
+        bench.Mons[0].Host.Kill();
+        bench.World.RunFor(Units.NanosPerSecond);
+        last.Host.CutPower();
+        last.Start();
+        bench.Until("the OSD starts", () => last.IsStarted);
+        Tell(last, first, Nowhere);
+        bench.World.RunFor(500 * Units.NanosPerMilli);
+        Assert.False(HasAllLinks(last));
+        Tell(last, first, first.ClusterAddress!);
+        bench.World.RunFor(300 * Units.NanosPerMilli);
+        Assert.True(HasAllLinks(last));
+    }
+
+    private static void Tell(OsdNode osd, OsdInfo peer, NetAddress address) => osd.Host.Process!.Seats[0].Do(
+        () => OnePg.ShardOf(osd).Host.SetPeerAddress(new NodeId(peer.Id.Value), address, peer.Device));
 
     /// <summary>Each callback replaces a connection, which must not go on for ever.</summary>
     [Theory]
