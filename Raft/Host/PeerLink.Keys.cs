@@ -1,5 +1,4 @@
 using Fastblock.Native.Base;
-using Fastblock.Net.Transport;
 
 namespace Fastblock.Raft.Host;
 
