@@ -67,8 +67,8 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
         }
         if (rows == 0) { return 0; }
         int former = history is null ? 0 : history->Count;
-        pages += (former == 0 ? Histories.TablePages : 0)
-            + (((former % store.Options.SheetRows) + rows) / store.Options.SheetRows);
+        // The table page of the former rows does not count: a fold may give it back before the discard is applied.
+        pages += Histories.TablePages + (((former % store.Options.SheetRows) + rows) / store.Options.SheetRows);
         int endSlot = onode is null ? 0 : (firstBlock + blocks) / size;
         for (int slot = (firstBlock + size - 1) / size; slot < endSlot; slot++)
         {

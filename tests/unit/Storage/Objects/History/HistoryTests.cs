@@ -56,6 +56,23 @@ public sealed class HistoryTests
         Assert.Equal(free, world.Store.Budget.Free);
     }
 
+    [Fact]
+    public void A_discard_takes_no_more_than_it_was_promised_before_a_fold()
+    {
+        using HistoryWorld world = New(4, sheetRows: 100);
+        ulong stamp = world.Take();
+        for (int first = 16; first < Blocks; first += 4) { _ = world.Shard.Write(0, 0, first, 4); }
+        world.Shard.Settle();
+        Assert.Equal(Blocks - 16, world.Store.History.Of(KeyOf(0)).Count);
+        int promised = world.Store.History.Keeper.PagesOfDiscard(KeyOf(0), stamp, 9, 3, out int credit);
+        world.MoveHome();
+        Assert.Equal(0, world.Store.History.Of(KeyOf(0)).Count);
+        long kept = world.Store.Budget.Kept;
+        world.Shard.Discard(0, 0, 9, 3);
+        world.Shard.Settle();
+        Assert.Equal((4, 4), (promised + credit, world.Store.Budget.Kept - kept));
+    }
+
     /// <summary>Other writes may have taken that space meanwhile.</summary>
     [Theory]
     [InlineData(true, true)]
