@@ -14,6 +14,9 @@ internal enum SabotageKind
     /// <summary>A repeated write is applied again, however late it comes.</summary>
     LateDuplicateWrite,
 
+    /// <summary>New writes go out while a late copy of one that has failed could still be applied after them.</summary>
+    FailedWriteOvertaken,
+
     /// <summary>A replica whose device came back empty takes part as if it had lost nothing.</summary>
     EmptiedDeviceVotes,
 
@@ -392,6 +395,9 @@ internal enum SabotageKind
 
     /// <summary>Writes keep their buffers for as long as the log takes no entries.</summary>
     ClosedLogAwaited,
+
+    /// <summary>A PG that a closed log has stalled takes any number of writes before it has committed again.</summary>
+    StalledPgTrustedAgain,
 
     /// <summary>Reads of a stalled PG keep their operations, although the shard lacks them.</summary>
     StalledReadsKept,

@@ -25,12 +25,20 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     /// <summary>Number of entries whose operations were given up in a stall, and whose fate is open.</summary>
     private int _givenUp;
 
+    /// <summary>True if this leader has given up writes, and no entry has been decided since.</summary>
+    private bool _hasStalled;
+
     /// <summary>True if any operation, or its entry, has not ended.</summary>
     public bool HasPending => _first is not null || _givenUp > 0;
 
     /// <summary>True while no write may be taken or merged. The list lacks the entries that were given up, so neither
     /// a repetition nor an overlap would be seen.</summary>
     private bool IsStalled => _givenUp > 0 && !Sabotage.Is(SabotageKind.GivenUpWritesOvertaken);
+
+    /// <summary>True while the first entry after a stall shows whether the PG commits again. Writes behind it could use
+    /// up the shard's buffers once more.</summary>
+    private bool IsOnTrial => _hasStalled && Awaited is { Stage: WriteOp.OpStage.Proposed }
+        && !Sabotage.Is(SabotageKind.StalledPgTrustedAgain);
 
     /// <summary>Takes a session, write, discard or write-zeroes request. Retains the
     /// payload if it is needed later.</summary>
@@ -69,7 +77,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             return;
         }
         // No refusal may be final now: this may be the repetition of an entry that will still commit.
-        if (IsStalled
+        if ((IsStalled || IsOnTrial)
             && !(Sabotage.Is(SabotageKind.StalledComparisonRefused) && RefusalOfComparison(in header) is not null))
         {
             _pg.RefuseStalled(link, request.Tag);
@@ -377,6 +385,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     /// visible to every later read.</summary>
     public void OnWriteApplied(WriteOp op)
     {
+        _hasStalled = false;
         ServerTimes times = default;
         if (op.Link is not null && !op.IsMask)
         {
@@ -429,6 +438,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             next = op.Next;
             if (op.Link is not { } link || op.Stage is WriteOp.OpStage.Merging) { continue; }
             Reached.Mark("osd: write of a stalled PG given up");
+            _hasStalled = true;
             if (op.Stage is WriteOp.OpStage.Proposed)
             {
                 op.LeaveTicket();
@@ -444,6 +454,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     public void OnGivenUpEnded(long durableNanos)
     {
         if (durableNanos > 0) { _shard.Stalls.OnCommitted(_shard.Reactor.NowNanos - durableNanos); }
+        _hasStalled = false;
         if (--_givenUp == 0 && _unproposed > 0) { _shard.PumpLater(_pg); }
     }
 
@@ -465,6 +476,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
     /// clients ask the new leader.</summary>
     public void RefuseWaiting()
     {
+        _hasStalled = false;
         WriteOp? op = _first;
         while (op is not null)
         {

@@ -31,6 +31,7 @@ public sealed class LinkSeedTests
     [InlineData(nameof(SabotageKind.StalledReadsKept), 4)]
     [InlineData(nameof(SabotageKind.SlowPgTakenForStalled), 5)]
     [InlineData(nameof(SabotageKind.ClosedLogAwaited), 6)]
+    [InlineData(nameof(SabotageKind.StalledPgTrustedAgain), 706254)]
     [InlineData(nameof(SabotageKind.SharedLinkClosed), 1)]
     [InlineData(nameof(SabotageKind.LostLinkToldOnce), 1)]
     public void The_scenario_notices(string kind, ulong first) =>
