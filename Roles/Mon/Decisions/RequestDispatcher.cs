@@ -133,13 +133,40 @@ internal sealed class RequestDispatcher
         if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(caller), out byte[] earlier)
             && ProtoReader.TryParse(ControlReply.Parser, earlier, out ControlReply reply))
         {
-            if (reply.ReservationResult is { Record: null } result && request.Reservation is { } asked
-                && Access.WhyNot(request, caller, rights) is null)
-            {
-                result.Record = _facts.Map.Fabrics.ReservationOf(new ImageId(asked.Image)).ToRecord();
-            }
-            return new MonVerdict(reply, null);
+            return AnswerAgain(reply, request, caller, rights);
         }
+        // A command that has succeeded is decided again, so that a read gets a current answer.
+        ControlReply? answer = _facts.Answers.Find(client, request, NameOf(caller));
+        if (answer is { Status: not ControlStatus.StatusOk }) { return Answer(answer); }
+        MonVerdict verdict = await DecideAsync(request, caller, rights, nowNanos, wallMillis);
+        if (verdict.Changes is not { IsEmpty: false } changes)
+        {
+            _facts.Answers.Note(client, request, NameOf(caller), verdict.Reply);
+        }
+        else if (answer is not null) { return AnswerAgain(answer, request, caller, rights); }
+        // These requests would push all other outcomes out, and may be repeated without one.
+        else if (client != Guid.Empty && request is { WorkPoll: null, JobStep: null, PairPermit: null })
+        {
+            changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,
+                _facts.CountKeptOutcomes());
+        }
+        return verdict;
+    }
+
+    /// <summary>Repeats an earlier answer. A reservation's record may have been left out of it.</summary>
+    private MonVerdict AnswerAgain(ControlReply reply, ControlRequest request, Caller caller, ClientInfo? rights)
+    {
+        if (reply.ReservationResult is { Record: null } result && request.Reservation is { } asked
+            && Access.WhyNot(request, caller, rights) is null)
+        {
+            result.Record = _facts.Map.Fabrics.ReservationOf(new ImageId(asked.Image)).ToRecord();
+        }
+        return Answer(reply);
+    }
+
+    private async ReactorTask<MonVerdict> DecideAsync(ControlRequest request, Caller caller, ClientInfo? rights,
+        long nowNanos, long wallMillis)
+    {
         if (Access.WhyNot(request, caller, rights) is { } refusal) { return refusal; }
         if (RequestChecks.WhyNotAllMons(_facts, RequestRules.Of(request.CommandCase).MonsNeed) is { } old)
         {
@@ -148,15 +175,7 @@ internal sealed class RequestDispatcher
         if (RequestChecks.WhyNotThisSide(_facts, request, caller, nowNanos) is { } split) { return split; }
         if (_standbys.WhyNot(request, rights, nowNanos) is { } mirrored) { return mirrored; }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
-        if (_guard.WhyNot(verdict.Changes, rights) is { } beyond) { return beyond; }
-        // These requests would push all other outcomes out, and may be repeated without one.
-        if (verdict.Changes is { IsEmpty: false } && client != Guid.Empty
-            && request is { WorkPoll: null, JobStep: null, PairPermit: null })
-        {
-            verdict.Changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,
-                _facts.CountKeptOutcomes());
-        }
-        return verdict;
+        return _guard.WhyNot(verdict.Changes, rights) ?? verdict;
     }
 
     /// <summary>Decides a command that needs no steps: a heartbeat, or any command if

@@ -79,6 +79,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Revision and time at which this leadership began.</summary>
     public (ulong Revision, long Nanos) Began { get; private set; }
 
+    public RecentAnswers Answers => field ??= new RecentAnswers(PartOf);
     public PeersSeen PeersSeen { get; } = new();
     public ServersSeen Servers => field ??= new ServersSeen(PartOf);
 
@@ -116,6 +117,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         Servers.Reset();
         Workers.Reset();
         JobPauses.Reset();
+        Answers.Reset();
         Locks.Reset(nowNanos);
         Began = (Store.Revision, nowNanos);
     }

@@ -5,6 +5,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Mon;
 using Fastblock.Roles.Mon.Events;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Osd.Pg.Shares;
 using Fastblock.Roles.Shared.Cluster;
@@ -126,6 +127,15 @@ public sealed class TenantRuleTests
         _ = Ok(Remove("bob", "spare"));
         _world.Report();
         _ = Ok(Remove("alice", "i5"));
+    }
+
+    [Fact]
+    public void Refusals_of_a_tenant_do_not_push_out_those_of_another()
+    {
+        ControlRequest remove = new() { ImageRemove = new() { Pool = "bob", Name = "late" } };
+        Refused(_world.Ask("bob", remove), StatusNotFound, "bob/late");
+        for (int i = 0; i < MonLimits.RememberedRequests; i++) { _ = Remove("alice", "none"); }
+        Assert.NotNull(_world.Mon.Facts.Answers.Find(_world.Mon.Client, remove, "bob"));
     }
 
     [Fact]
