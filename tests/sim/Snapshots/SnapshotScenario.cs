@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Images;
+using Fastblock.Roles.Osd.Shard;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
@@ -206,10 +207,22 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         foreach (TakenSnapshot snapshot in Operator.Live)
         {
             TakenSnapshot? since = Operator.Before(snapshot).FindLast(one => one.Id >= RecoveredAt);
-            int compared = Osds.Where(osd => !IsRetired(osd))
-                .Sum(osd => osd.Server!.Shards.Sum(shard => new ReplicaAudit(this, osd, shard, snapshot).Run(since)));
-            Require(compared >= Draw.Replicas * snapshot.Contents!.Length, $"{snapshot} lacks replicas");
+            long wanted = Draw.Replicas * snapshot.Contents!.Length;
+            int?[] compared;
+            HashSet<(OsdShard, PgId)> before;
+            int rounds = 0;
+            do // a replica that has moved meanwhile is audited at its new place
+            {
+                Require(rounds++ < 10, $"the replicas of {snapshot} keep moving");
+                before = Replicas();
+                compared = [.. Osds.Where(osd => !IsRetired(osd)).SelectMany(osd =>
+                    osd.Server!.Shards.Select(shard => new ReplicaAudit(this, osd, shard, snapshot).Run(since)))];
+            }
+            while (compared.Contains(null) || (compared.Sum() < wanted && !before.SetEquals(Replicas())));
+            Require(compared.Sum() >= wanted, $"{snapshot} lacks replicas");
         }
+
+        HashSet<(OsdShard, PgId)> Replicas() => [.. Shards().SelectMany(shard => shard.Pgs, (at, pg) => (at, pg.Id))];
     }
 
     /// <summary>Without snapshots and data, the volumes must take no room. They stay, since their removal would also
