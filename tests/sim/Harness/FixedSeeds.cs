@@ -110,8 +110,9 @@ internal static class FixedSeeds
         // state transfers to a slow device write metadata while the cleaner copies their replicas' entries
         ["halves"] = [10201, 10598, 20538, 20879, 701582, 702563],
         // a state transfer needs pages that its own replica's entries hold; the entries that it pins close the log;
-        // the log has room for only one such entry's data in each round of the cleaner
-        ["full"] = [300038, 165, 702293],
+        // the log has room for only one such entry's data in each round of the cleaner;
+        // a copy of a refused write arrives after a discard of its sectors
+        ["full"] = [300038, 165, 702293, 706031],
         ["places"] = [702222], // a move home replaces the rotten place page before the scrub reads it
         ["disk"] = [703105], // a prewrite hangs for 220 s
         ["replaced"] = [200666], // a deposed leader has added a learner
@@ -125,13 +126,16 @@ internal static class FixedSeeds
         // the recovered map does not name a PG's leader (three seeds), or any of its replicas;
         // it has a move that the restored replicas never made
         ["restores"] = [10996, 20687, 21469, 37, 81, 125, 169, 257, 701873, 705046],
-        ["stalls"] = [101004, 101091, 60], // a shortage begins long after the stall; PGs stall in turn (two seeds)
+        // a shortage begins long after the stall; PGs stall in turn (two seeds);
+        // PGs without a quorum get their first entry only when the closed log opens
+        ["stalls"] = [101004, 101091, 60, 706254],
         ["switch"] = [701011], // a replica with half-moved blocks is connected late
         ["tight"] = [72], // a lost request keeps the window of sequences closed
         // a lost request keeps a small table of requests full; a client comes to a monitor that lags;
         // a flatten brings an earlier view back, whose map is still kept;
-        // a discard waits through a snapshot and a flatten
-        ["clones"] = [137, 260, 701240, 701960],
+        // a discard waits through a snapshot and a flatten; a removal arrives after its retry was refused
+        ["clones"] = [137, 260, 701240, 701960, 705525],
+        ["snapshots"] = [706234], // a move takes a replica away while it is audited
         ["backups"] = [701395], // a group loses a member, and takes two snapshots before the upkeep's next step
         // two backfills carry one disk's lost history to the last sound replica;
         // a leader has lost both tables of an object, and one follower needs a backfill
@@ -140,8 +144,8 @@ internal static class FixedSeeds
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
         // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim;
-        // a trim comes during a move
-        ["fullsnapshots"] = [103, 106, 148, 700063],
+        // a trim comes during a move; an object folds while its discard is pending
+        ["fullsnapshots"] = [103, 106, 148, 700063, 706927],
         ["links"] = [19], // other images leave a crowded table while one request is stuck
         ["shards"] = [128], // the first OSD with other shards comes after one was lost
         // a fence ends two fills that one write waits for; a new leader's map asks for the cut of a purged image

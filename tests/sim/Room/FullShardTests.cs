@@ -94,6 +94,30 @@ public sealed class FullShardTests
         Assert.Equal(DataStatus.Ok, Run(world, client, 2, (s, n) => client.WriteBlocks(s, n, 1)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_late_copy_of_a_refused_write_is_applied_until_its_writer_writes_again(bool writesAgain)
+    {
+        using OneShard world = new(35);
+        OneClient client = new(world);
+        world.MarkFull();
+        world.Do(shard => shard.OnHeartbeat(shard.Reactor.NowNanos));
+        Assert.Equal(DataStatus.NoSpace, Run(world, client, 1, (s, n) => client.Write(s, n, Units.BlockBytes)));
+        world.Sim.RunFor(RoomSpell.PatienceNanos + Units.NanosPerSecond);
+        if (writesAgain)
+        {
+            client.LowestUnfinished = 2;
+            Assert.Equal(DataStatus.Ok, Run(world, client, 2, (s, n) => client.Write(s, n, Units.BlockBytes)));
+        }
+        client.LowestUnfinished = 1;
+        world.Do(shard => client.Write(shard, sequence: 1, Units.BlockBytes, tag: 8));
+        world.Require(() => client.Answers.ContainsKey(8), "the copy is answered");
+        world.Do(shard => client.Read(shard, tag: 9, blocks: 1));
+        world.Require(() => client.Answers.ContainsKey(9), "the read is answered");
+        Assert.Equal(writesAgain ? 2 : 1, client.LastData[0]);
+    }
+
     [Fact]
     public void A_refusal_without_a_mark_is_noticed() => Defect.MustBeNoticed(SabotageKind.RefusalUnexplained,
         "without a mark", A_write_without_room_waits_for_the_mark_in_the_map_but_not_for_ever);

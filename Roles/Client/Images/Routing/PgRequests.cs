@@ -309,13 +309,14 @@ internal sealed partial class PgRequests : TimerEntry
         return IsOpen && (!op.NeedsSequence || op.Sequence != 0 || Window.HasRoomFor(op.Sequences));
     }
 
-    /// <summary>Requests go in order. A parked one, also of another core, may keep the window full for long: requests
-    /// that need no sequence then pass those that wait for one.</summary>
+    /// <summary>Requests go in order. A parked one, also of another core, or a failure may keep the window full for
+    /// long: requests that need no sequence then pass those that wait for one.</summary>
     private ObjectOp? NextToSend()
     {
         ObjectOp? op = _queue.First;
         if (op is null || MaySend(op)) { return op; }
-        bool isStuck = _parked.Count > 0 || _router.Reactor.NowNanos - op.QueuedNanos > _router.Options.FullRetryNanos;
+        bool isStuck = _parked.Count > 0 || Window.IsShut
+            || _router.Reactor.NowNanos - op.QueuedNanos > _router.Options.FullRetryNanos;
         if (!IsOpen || !isStuck) { return null; }
         while (op is not null && !MaySend(op)) { op = op.Next; }
         return op;
@@ -511,20 +512,21 @@ internal sealed partial class PgRequests : TimerEntry
     private void Finish(ObjectOp op, Errno status)
     {
         Unlink(op);
-        EndSequence(op);
+        EndSequence(op, hasFailed: status is not (Errno.None or Errno.Differs)
+            && !Sabotage.Is(SabotageKind.FailedWriteOvertaken));
         _router.Listener.OnFinished(op, status);
     }
 
-    private void EndSequence(ObjectOp op)
+    private void EndSequence(ObjectOp op, bool hasFailed = false)
     {
-        FinishSequences(op);
+        FinishSequences(op, hasFailed);
         op.Sequence = 0;
     }
 
-    private void FinishSequences(ObjectOp op)
+    private void FinishSequences(ObjectOp op, bool hasFailed = false)
     {
         if (op.Sequence == 0) { return; }
-        Window.Finish(op.Sequence, KnownSplits);
+        Window.Finish(op.Sequence, KnownSplits, hasFailed);
         if (op.Sequences == 2) { Window.Finish(op.Sequence + 1, KnownSplits); }
     }
 
@@ -539,9 +541,9 @@ internal sealed partial class PgRequests : TimerEntry
             long retry = _waitsForLink ? _link!.ConnectDeadlineNanos : _pausedUntilNanos;
             if (!_waitsForTurn) { due = Math.Min(due, Math.Max(retry, _pausedUntilNanos)); }
         }
-        else if (_queue.First is not null && IsOpen && _router.IsShared)
+        else if (IsOpen && _router.IsShared && (_queue.First is not null || (_parked.Count > 0 && Window.IsShut)))
         {
-            // no event tells when another client has made room
+            // no event tells when another client has made room, or waits for the number of a parked request
             due = Math.Min(due, _router.Reactor.NowNanos + _router.Options.BackOffMinNanos);
         }
         if (due != long.MaxValue && (!IsArmed || DueNanos > due)) { _router.Reactor.Arm(this, due); }
