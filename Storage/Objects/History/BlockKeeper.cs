@@ -57,22 +57,24 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
         ObjectHistory* history = onode is null ? null : onode->History;
         bool hasKept = history is not null && OwnerOf(key, stamp) <= history->Stamp;
         int lost = store.LostRanges.BlocksOf(new PgId(key.Group), new ObjectId(new ImageId(key.Image), key.Index));
+        // A pending write from before the snapshot may fill holes, which the discard then has to keep.
+        bool mayFill = onode is not null && onode->Pending > 0 && !hasKept;
         (int rows, int pages) = (0, 0);
         for (int block = firstBlock; block < firstBlock + blocks; block++)
         {
             if (hasKept && history->Kept.Has(block)) { continue; }
-            bool hasData = onode is not null && HasData(number, block, 1);
+            bool hasData = onode is not null
+                && (HasData(number, block, 1) || (mayFill && IsTaken(onode, block / size)));
             pages += hasData ? 1 : 0;
             rows += hasData || block < lost || (onode is not null && store.LostMarks.Has(onode, block)) ? 1 : 0;
         }
         if (rows == 0) { return 0; }
-        int former = history is null ? 0 : history->Count;
-        // The table page of the former rows does not count: a fold may give it back before the discard is applied.
-        pages += Histories.TablePages + (((former % store.Options.SheetRows) + rows) / store.Options.SheetRows);
+        // The table page of former rows does not count: a fold may give it back before the discard is applied.
+        pages += Histories.TablePages + (rows / store.Options.SheetRows);
         int endSlot = onode is null ? 0 : (firstBlock + blocks) / size;
         for (int slot = (firstBlock + size - 1) / size; slot < endSlot; slot++)
         {
-            credit += HasData(number, slot * size, size) ? size : 0;
+            credit += HasData(number, slot * size, size) || (mayFill && IsTaken(onode, slot)) ? size : 0;
         }
         credit = Math.Min(credit, pages);
         return pages - credit;
@@ -189,6 +191,10 @@ internal sealed unsafe class BlockKeeper(ObjectStore store, Histories histories)
 
     private ulong OwnerOf(ObjectKey key, ulong stamp) =>
         stamp == 0 ? 0 : histories.Catalog.LiveOf(key.Image).OwnerOf(stamp);
+
+    /// <summary>True if a slot has room, or the promise of it, and no discard has given that back.</summary>
+    private static bool IsTaken(Onode* onode, int slot) => OnodeTable.Units(onode)[slot] != Onode.Unmapped
+        && (onode->History is null || (onode->History->EmptiedSlots >> slot & 1) == 0);
 
     private bool HasData(uint number, int firstBlock, int blocks)
     {

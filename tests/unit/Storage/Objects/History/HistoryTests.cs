@@ -73,6 +73,20 @@ public sealed class HistoryTests
         Assert.Equal((4, 4), (promised + credit, world.Store.Budget.Kept - kept));
     }
 
+    [Fact]
+    public void A_discard_is_promised_the_blocks_of_a_pending_write()
+    {
+        using HistoryWorld world = New(5, sheetRows: 100);
+        _ = world.Shard.Write(0, 0, 8, 4);
+        ulong stamp = world.Take();
+        Assert.True(world.Store.HasPendingWrites(default, Obj(0)));
+        int promised = world.Store.History.Keeper.PagesOfDiscard(KeyOf(0), stamp, 9, 3, out int credit);
+        long kept = world.Store.Budget.Kept;
+        world.Shard.Discard(0, 0, 9, 3);
+        world.Shard.Settle();
+        Assert.Equal((4, 4), (promised + credit, world.Store.Budget.Kept - kept));
+    }
+
     /// <summary>Other writes may have taken that space meanwhile.</summary>
     [Theory]
     [InlineData(true, true)]
