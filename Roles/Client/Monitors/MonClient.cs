@@ -181,7 +181,7 @@ internal sealed partial class MonClient : IControlChannelOwner
     private async ReactorTask<ControlReply> RepeatAsync(ControlRequest request, long deadline)
     {
         request.ClientInstance = UuidBytes.ToBytes(_options.Instance);
-        request.ClientSequence = ++_sequence;
+        (request.ClientSequence, request.HasOpenAttempt) = (++_sequence, false);
         string why = "";
         bool reached = false, wasPutOff = false;
         int redirects = 0;
@@ -199,6 +199,9 @@ internal sealed partial class MonClient : IControlChannelOwner
             long sentNanos = _reactor.NowNanos;
             ControlReply reply = await channel.RequestAsync(WithKnown(request), attemptEnd);
             if (request.ImageAcquire is not null) { AdjustTurns(reply, _reactor.NowNanos - sentNanos); }
+            // A monitor that passes a command on names the leader if it gets no answer itself.
+            request.HasOpenAttempt |= reply.Status is ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection
+                || (request.Relay && reply.Status is ControlStatus.StatusNotLeader);
             switch (reply.Status)
             {
                 case ControlStatus.StatusTimeout:

@@ -137,20 +137,28 @@ internal sealed class RequestDispatcher
         }
         // A command that has succeeded is decided again, so that a read gets a current answer.
         ControlReply? answer = _facts.Answers.Find(client, request, NameOf(caller));
-        if (answer is { Status: not ControlStatus.StatusOk }) { return Answer(answer); }
-        MonVerdict verdict = await DecideAsync(request, caller, rights, nowNanos, wallMillis);
-        if (verdict.Changes is not { IsEmpty: false } changes)
+        MonVerdict verdict = answer is { Status: not ControlStatus.StatusOk } ? Answer(answer)
+            : await DecideAsync(request, caller, rights, nowNanos, wallMillis);
+        if (verdict.Changes is { IsEmpty: false } changes)
         {
-            _facts.Answers.Note(client, request, NameOf(caller), verdict.Reply);
+            if (answer is not null) { verdict = AnswerAgain(answer, request, caller, rights); }
+            // These requests would push all other outcomes out, and may be repeated without one.
+            else if (client == Guid.Empty || request is not { WorkPoll: null, JobStep: null, PairPermit: null })
+            {
+                return verdict;
+            }
+            else { return Remember(changes, verdict.Reply); }
         }
-        else if (answer is not null) { return AnswerAgain(answer, request, caller, rights); }
-        // These requests would push all other outcomes out, and may be repeated without one.
-        else if (client != Guid.Empty && request is { WorkPoll: null, JobStep: null, PairPermit: null })
+        // A key that may only read must not be able to make the monitors write, or to push outcomes out.
+        return _facts.Answers.Note(client, request, NameOf(caller), verdict.Reply) is { } kept
+            && request.HasOpenAttempt && rights is null or { MayChange: true }
+            ? Remember(new MonChanges(_facts.Store) { IsOnlyOutcome = true }, kept) : verdict;
+
+        MonVerdict Remember(MonChanges into, ControlReply outcome)
         {
-            changes.RememberOutcome(client, request.ClientSequence, NameOf(caller), verdict.Reply,
-                _facts.CountKeptOutcomes());
+            into.RememberOutcome(client, request.ClientSequence, NameOf(caller), outcome, _facts.CountKeptOutcomes());
+            return verdict with { Changes = into };
         }
-        return verdict;
     }
 
     /// <summary>Repeats an earlier answer. A reservation's record may have been left out of it.</summary>

@@ -9,9 +9,9 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Mon.State;
 
-/// <summary>The leader's answers to commands that it has refused, or that had nothing to change. The store has no
-/// outcome of those. But TCP may deliver an earlier attempt after the retry was answered, and that attempt must not
-/// take effect.</summary>
+/// <summary>The leader's answers to commands that it has refused, or that had nothing to change. TCP may deliver an
+/// earlier attempt after the retry was answered, and that attempt must not take effect. The store has the outcome only
+/// if the client has said that such an attempt exists, which clients before 0.4.0 do not.</summary>
 /// <param name="partOf">Finds the tenant of a key. The tenant with the most answers loses its oldest first.</param>
 internal sealed class RecentAnswers(Func<string, TenantPart> partOf)
 {
@@ -36,18 +36,31 @@ internal sealed class RecentAnswers(Func<string, TenantPart> partOf)
 
     /// <summary>Keeps an answer that has changed nothing, if it is final and the command could change something.
     /// </summary>
-    public void Note(Guid client, ControlRequest request, string key, ControlReply reply)
+    /// <returns>The answer as it is kept; null if it is not.</returns>
+    public ControlReply? Note(Guid client, ControlRequest request, string key, ControlReply reply)
     {
-        bool mayChange = RequestRules.Of(request.CommandCase).Right is CommandRight.Admin or CommandRight.Manage
-            or CommandRight.Write or CommandRight.Backup or CommandRight.AddOsds;
-        Identity command = new(client, request.ClientSequence, key);
-        if (client == Guid.Empty || !mayChange
+        if (client == Guid.Empty || !MayChange(request)
             || reply.Status is ControlStatus.StatusAgain or ControlStatus.StatusNotLeader
-            || Shorten(reply) is not { } kept || !_answers.TryAdd(command, kept.ToByteArray()))
+            || Shorten(reply) is not { } kept)
         {
-            return;
+            return null;
         }
-        uint pool = partOf(key).Pool.Value;
+        Identity command = new(client, request.ClientSequence, key);
+        if (_answers.TryAdd(command, kept.ToByteArray())) { Enqueue(command); }
+        return kept;
+    }
+
+    /// <summary>Some reads need as high a right as a change. Each open asks for the revision by an empty change of the
+    /// flags.</summary>
+    private static bool MayChange(ControlRequest request) =>
+        RequestRules.Of(request.CommandCase).Right is CommandRight.Admin or CommandRight.Manage or CommandRight.Write
+            or CommandRight.Backup or CommandRight.AddOsds
+        && request is { ClusterFlags: null or not { Set: 0, Clear: 0 }, ConfigList: null, HostSecrets: null }
+            and { MonBackup: null };
+
+    private void Enqueue(Identity command)
+    {
+        uint pool = partOf(command.Key).Pool.Value;
         if (!_ofPools.TryGetValue(pool, out Queue<Identity>? own)) { _ofPools[pool] = own = new(); }
         own.Enqueue(command);
         if (_answers.Count <= MonLimits.RememberedRequests) { return; }

@@ -68,12 +68,38 @@ public sealed class LateCommandTests
         Assert.Equal(takesEffect, _mon.Repeat(_remove).Status is ControlStatus.StatusOk);
     }
 
-    [Fact]
-    public void A_new_leader_knows_no_refusals()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_new_leader_knows_a_refusal_only_if_the_retry_told_of_its_open_attempt(bool tells)
     {
+        _remove.HasOpenAttempt = tells;
         _ = RefuseThenCreate();
         _mon.Facts.Reset(_mon.Now);
-        Assert.Equal(ControlStatus.StatusOk, _mon.Repeat(_remove).Status);
+        _remove.HasOpenAttempt = false;
+        Assert.Equal(tells ? ControlStatus.StatusNotFound : ControlStatus.StatusOk, _mon.Repeat(_remove).Status);
+    }
+
+    [Fact]
+    public void A_refusal_whose_answer_was_lost_is_stored_at_the_retry()
+    {
+        ControlReply refusal = RefuseThenCreate();
+        _remove.HasOpenAttempt = true;
+        Assert.Equal(refusal, _mon.Repeat(_remove));
+        _mon.Facts.Reset(_mon.Now);
+        Assert.Equal(refusal, _mon.Repeat(_remove));
+    }
+
+    [Fact]
+    public void A_repeated_read_costs_no_write()
+    {
+        ulong revision = _mon.Store.Revision;
+        ControlRequest[] reads = [new() { ClusterFlags = new() }, new() { ConfigList = new() }, new() { Df = new() }];
+        foreach (ControlRequest read in reads)
+        {
+            read.HasOpenAttempt = true;
+            Assert.Equal((ControlStatus.StatusOk, revision), (_mon.Do(read).Status, _mon.Store.Revision));
+        }
     }
 
     private ControlReply RefuseThenCreate()

@@ -130,6 +130,18 @@ public sealed class TenantRuleTests
     }
 
     [Fact]
+    public void A_refusal_is_stored_only_for_a_key_that_may_change_something()
+    {
+        _ = Ok(_world.AddKey("reader", AuthLevel.Read, ["alice"]));
+        ulong revision = _world.Mon.Store.Revision;
+        ControlRequest release = new() { ImageRelease = new() { Image = 999 }, HasOpenAttempt = true };
+        Assert.NotEqual(StatusOk, _world.Ask("reader", release).Status);
+        Assert.Equal(revision, _world.Mon.Store.Revision);
+        Assert.NotEqual(StatusOk, _world.Ask("alice", release).Status);
+        Assert.Equal(revision + 1, _world.Mon.Store.Revision);
+    }
+
+    [Fact]
     public void Refusals_of_a_tenant_do_not_push_out_those_of_another()
     {
         ControlRequest remove = new() { ImageRemove = new() { Pool = "bob", Name = "late" } };
