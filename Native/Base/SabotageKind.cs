@@ -17,6 +17,9 @@ internal enum SabotageKind
     /// <summary>New writes go out while a late copy of one that has failed could still be applied after them.</summary>
     FailedWriteOvertaken,
 
+    /// <summary>A write with an unanswered attempt fails although its PG has not cancelled it.</summary>
+    FailedWriteKept,
+
     /// <summary>A replica whose device came back empty takes part as if it had lost nothing.</summary>
     EmptiedDeviceVotes,
 

@@ -38,6 +38,10 @@ internal enum DataOp : byte
     /// <summary>The whole blocks of the range inherit no longer. A clone's discard begins with it.</summary>
     Mask = 10,
 
+    /// <summary>Finishes a sequence without a change, so that no copy of its request is applied afterwards. Only in a
+    /// cluster whose blocks have sums: older versions know neither the request nor its entry.</summary>
+    Cancel = 11,
+
     /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.
     /// Only for an OSD that has announced <see cref="HelloFeatures.ObjectLists"/>.</summary>
     ListObjects = 16,

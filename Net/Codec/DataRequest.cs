@@ -75,7 +75,7 @@ internal ref struct DataRequest
 
     /// <summary>True if the operation is logged under a sequence.</summary>
     public readonly bool IsMutation => Op is DataOp.Write or DataOp.Discard or DataOp.WriteZeroes
-        or DataOp.CompareAndWrite or DataOp.Mask;
+        or DataOp.CompareAndWrite or DataOp.Mask or DataOp.Cancel;
 
     /// <summary>True if the operation logs nothing.</summary>
     public readonly bool IsRead => Op is DataOp.Read or DataOp.BlockMap or DataOp.ListObjects;
@@ -188,6 +188,7 @@ internal ref struct DataRequest
         return Op switch
         {
             DataOp.OpenSession or DataOp.CloseSession => (OffsetBytes | LengthBytes) == 0 && OwnerGeneration != 0,
+            DataOp.Cancel => (OffsetBytes | LengthBytes) == 0 && !Object.IsMask,
             DataOp.Read or DataOp.Write => LengthBytes != 0 && Blocks <= DataLimits.MaxBlocks,
             DataOp.CompareAndWrite => Blocks == 1 && Sequence != ulong.MaxValue,
             DataOp.Fill => (OffsetBytes | LengthBytes) % Units.BlockBytes == 0

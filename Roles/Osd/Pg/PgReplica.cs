@@ -112,8 +112,9 @@ internal sealed partial class PgReplica : IStateMachine
         {
             return !Splits.IsSound(in op) ? Errno.Invalid : _shard.Format.TryKeepDepths() ? Errno.None : Errno.Again;
         }
-        // The feature of sums also keeps out the versions that would misplace the objects of a band.
-        if ((op.CarriesSums || op.Image >= Band.FirstId) && Group is not null && !_shard.Format.TryKeepSums())
+        // The feature of sums also keeps out the versions that know neither bands nor a Cancel.
+        if ((op.CarriesSums || op.Image >= Band.FirstId || op.Kind == PgOpKind.Cancel) && Group is not null
+            && !_shard.Format.TryKeepSums())
         {
             return Errno.Again;
         }

@@ -77,7 +77,7 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
     {
         if (request.Op == DataOp.OpenSession) { return link.SendsStamps || KnowsOwner(in request); }
         if (request.Op == DataOp.Fill && Sabotage.Is(SabotageKind.FillStamped)) { header.Stamp = request.Stamp; }
-        if (!request.IsMutation) { return true; }
+        if (!request.IsMutation || request.Op == DataOp.Cancel) { return true; }
         if (shard.Gates.Holds(pg, request.Image)) { return false; }
         if (request.Stamp != 0 && request.Stamp > LastLogged(request.Image) && !TryBelieve(in request, ref header))
         {
@@ -112,7 +112,10 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
     /// <summary>Leader: sets the stamp of an entry, right before it is proposed.</summary>
     public void Choose(ref PgOpHeader header)
     {
-        if (header.Kind is PgOpKind.Rewrite or PgOpKind.PurgeImage or PgOpKind.CloseSession) { return; }
+        if (header.Kind is PgOpKind.Rewrite or PgOpKind.PurgeImage or PgOpKind.CloseSession or PgOpKind.Cancel)
+        {
+            return;
+        }
         if (Sabotage.Is(SabotageKind.StampChosenOnArrival) && header.Sequence != 0) { return; }
         header.Stamp = StampFor(in header);
     }

@@ -64,6 +64,10 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         {
             refusal = DataStatus.OutOfRange;
         }
+        if (request.Op == DataOp.Cancel && !_shard.Sums.AreWanted) // an older replica could not read the entry
+        {
+            refusal = request.Epoch > _shard.Map.Epoch ? DataStatus.Again : DataStatus.NotSupported;
+        }
         if (refusal != DataStatus.Ok)
         {
             _pg.Answer(link, request.Tag, refusal, header.ImageId);
@@ -181,6 +185,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         {
             DataOp.OpenSession => PgOpKind.OpenSession,
             DataOp.CloseSession => PgOpKind.CloseSession,
+            DataOp.Cancel => PgOpKind.Cancel,
             DataOp.Write or DataOp.CompareAndWrite or DataOp.Fill or DataOp.Mask => PgOpKind.Write,
             _ => (request.OffsetBytes | request.LengthBytes) % Units.BlockBytes == 0 ? PgOpKind.Discard
                 : PgOpKind.WriteZeroes,
@@ -460,7 +465,8 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
 
     /// <summary>True if a split has come first. The operation may have read holes, and its entry changes no data.
     /// </summary>
-    private bool IsGivenAway(WriteOp op) => op.Header.Blocks == 0 ? _pg.Splits.HasGiven(op.Header.ImageId)
+    private bool IsGivenAway(WriteOp op) => op.Header is { Blocks: 0, Kind: not PgOpKind.Cancel }
+        ? _pg.Splits.HasGiven(op.Header.ImageId)
         : _pg.Splits.HasGiven(op.Header.ObjectId) && !Sabotage.Is(SabotageKind.WriteBehindSplit);
 
     private void Finish(WriteOp op, DataStatus status, in ServerTimes times = default)

@@ -36,8 +36,8 @@ internal static class UncommittedReads
     private static bool Changes(in PgOpHeader op, ReadOp read) => op.Kind switch
     {
         PgOpKind.Split => true,
-        // Neither changes a block. PgStamps decides whether a snapshot may be served.
-        PgOpKind.ScrubMark or PgOpKind.Stamp => false,
+        // None of these changes a block. PgStamps decides whether a snapshot may be served.
+        PgOpKind.ScrubMark or PgOpKind.Stamp or PgOpKind.Cancel => false,
         _ when op.ImageId != read.Target.Image => false,
         PgOpKind.Write or PgOpKind.Discard or PgOpKind.WriteZeroes or PgOpKind.Rewrite
             when read.Op != DataOp.ListObjects => op.ObjectId == read.Target.ToMask() || (op.ObjectId == read.Target

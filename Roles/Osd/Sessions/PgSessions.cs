@@ -93,7 +93,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
     /// leader looked at its size.</summary>
     private SessionVerdict JudgeRange(in PgOpHeader op)
     {
-        if (op.ObjectId.IsMask) { return SessionVerdict.Fresh; }
+        if (op.ObjectId.IsMask || op.Kind == PgOpKind.Cancel) { return SessionVerdict.Fresh; }
         ulong endBlock = ((ulong)op.ObjectIndex * (ulong)blocksPerObject) + (ulong)(op.FirstBlock + op.Blocks);
         ulong end = Find(op.ImageId)!.EndFor(op.ImageBytes, op.SizeGeneration);
         if (endBlock <= (end + Units.BlockBytes - 1) / Units.BlockBytes || Sabotage.Is(SabotageKind.CutsForgotten))
@@ -204,7 +204,7 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
         return true;
     }
 
-    /// <summary>Applies a write, a discard or a Fill that its session allows.</summary>
+    /// <summary>Applies a write, a discard, a Fill or a Cancel that its session allows.</summary>
     private SessionVerdict ApplyChange(in PgOpHeader op)
     {
         ImageSession session = FindOrAdd(op.ImageId);

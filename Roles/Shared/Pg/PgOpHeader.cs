@@ -124,6 +124,7 @@ internal struct PgOpHeader
         }
         if (header.Kind == PgOpKind.Split) { return ForkRecord.IsDepth(header.SplitDepth) && header.Blocks == 0; }
         if (header.Kind == PgOpKind.Stamp) { return header.Stamp != 0 && header.Blocks == 0; }
+        if (header.Kind == PgOpKind.Cancel) { return header.Blocks == 0; }
         if (header.Kind == PgOpKind.CutImage && header.Blocks == 0)
         {
             return header.ImageBytes > 0 && header.PayloadBlocks == 0;

@@ -29,6 +29,9 @@ internal enum PgOpKind : byte
     /// <summary>Raises the stamp of an image, so that no later entry changes the snapshots up to it.</summary>
     Stamp = 8,
 
+    /// <summary>Finishes a sequence of a session, and changes no data.</summary>
+    Cancel = 9,
+
     /// <summary>Changes nothing. Marks the index at which a scrub compares the replicas;
     /// its fields name the objects.</summary>
     ScrubMark = 16,

@@ -190,6 +190,9 @@ internal sealed class OneClient
         Sequence = sequence,
     });
 
+    public void Cancel(OsdShard shard, ulong sequence, ulong tag) =>
+        Send(shard, new DataRequest { Tag = tag, Op = DataOp.Cancel, Sequence = sequence });
+
     public void MapBlock(OsdShard shard, ulong tag) =>
         Send(shard, new DataRequest { Tag = tag, Op = DataOp.BlockMap, LengthBytes = Units.BlockBytes });
 

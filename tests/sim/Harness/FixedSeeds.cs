@@ -140,7 +140,9 @@ internal static class FixedSeeds
         // two backfills carry one disk's lost history to the last sound replica;
         // a leader has lost both tables of an object, and one follower needs a backfill
         ["rottensnapshots"] = [701401, 703602],
-        ["writers"] = [701322], // a leader misses the map with a snapshot, and then the monitor stops
+        // a leader misses the map with a snapshot, and then the monitor stops;
+        // one core's writes fail while a comparison of another waits for room
+        ["writers"] = [701322, 707022],
         ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
         // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim;

@@ -1,6 +1,6 @@
 using Fastblock.Native.Base;
-using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Xunit;
 using Xunit.Sdk;
@@ -58,25 +58,16 @@ public sealed class FailedWriteTests
     }
 
     [Fact]
-    public void Two_cores_give_up_the_numbers_of_waiting_writes_before_their_next_retry()
+    public void A_comparison_goes_on_waiting_for_room_when_a_later_write_fails()
     {
-        const int Waiting = 40;
-        ClientBench bench = ClientBench.Opened(options: new() { WaitsWhenFull = () => true, IsShared = true });
-        ImageClient core = new(bench.Links, bench.Links.Options, new Prng(3));
-        ReactorTask<ImageOpenResult> join = core.JoinAsync(bench.Client.Share(), Units.NanosPerSecond);
-        while (!join.IsCompleted) { bench.Step(); }
-        Assert.True(join.TakeResult().IsOk);
-        long parked = bench.Clock.NowNanos;
-        int writes = 0;
-        bench.Cluster.Script = (_, op, _) =>
-            op != DataOp.Write ? null : writes++ == Waiting ? DataStatus.Io : DataStatus.NoSpace;
-        for (int i = 0; i < Waiting; i++)
-        {
-            _ = bench.Start(ImageOp.Write, i * 4096, 512, new byte[512], i % 2 == 0 ? core : null);
-            while (writes <= i) { bench.Step(); }
-        }
-        Assert.Equal(Errno.Io, bench.Write(Waiting * 4096, new byte[512]));
-        Assert.Equal(Errno.None, bench.Run(ImageOp.Discard, 0, 4096).Status);
-        Assert.InRange(bench.Clock.NowNanos - parked, 0, bench.Links.Options.FullRetryNanos - 1);
+        ClientBench bench = ClientBench.Opened(new FakeCluster { Features = HelloFeatures.CompareAndWrite },
+            new ImageClientOptions { WaitsWhenFull = () => true });
+        int refusals = 3;
+        bench.Cluster.Script = (_, op, _) => op == DataOp.Write ? DataStatus.Io
+            : op == DataOp.CompareAndWrite && refusals-- > 0 ? DataStatus.NoSpace : null;
+        ImageIo comparison = bench.Start(ImageOp.CompareAndWrite, 0, 512, new byte[1024]);
+        Assert.Equal(Errno.Io, bench.Write(4096, new byte[512]));
+        bench.Finish(comparison);
+        Assert.Equal(Errno.None, comparison.Status);
     }
 }

@@ -29,11 +29,12 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     private readonly byte[] _replyBody = new byte[4096];
     private readonly uint[] _crcs = new uint[DataLimits.MaxBlocks];
 
-    public FakeCluster(long imageBytes = 8 << 20)
+    public FakeCluster(long imageBytes = 8 << 20, ClusterFlag flags = ClusterFlag.None)
     {
         Epoch at = new(10);
         Guid[] devices = [new(1, 0, 0, new byte[8]), new(2, 0, 0, new byte[8]), new(3, 0, 0, new byte[8])];
-        Put(MapKeys.Cluster, new ClusterInfo { Uuid = new Guid(9, 0, 0, new byte[8]), Shards = 1 }.ToBytes(), at);
+        ClusterInfo cluster = new() { Uuid = new Guid(9, 0, 0, new byte[8]), Shards = 1, Flags = (ulong)flags };
+        Put(MapKeys.Cluster, cluster.ToBytes(), at);
         PoolInfo pool = new()
         {
             Id = new PoolId(1),
@@ -384,6 +385,7 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
             reply.Map = Inherited;
             if (request.Op == DataOp.BlockMap) { return DataStatus.Ok; }
         }
+        if (request.Op == DataOp.Cancel) { return DataStatus.Ok; }
         if (request.Op == DataOp.BlockMap)
         {
             reply.Map = MakeMap(at, request.Blocks); // an image may be larger than the memory: nothing is stored there

@@ -1,3 +1,4 @@
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 
@@ -61,6 +62,12 @@ internal sealed class ObjectOp(int slot)
 
     /// <summary>True if a parked request waits for room, not for a Fill.</summary>
     public bool WaitsForRoom { get; set; }
+
+    /// <summary>True if an attempt was given up without a final answer, and so may still be applied.</summary>
+    public bool HasOpenAttempt { get; set; }
+
+    /// <summary>The error that the request ends with once its PG has cancelled it; None = it has not failed.</summary>
+    public Errno Failure { get; set; }
 
     public ObjectOp? Previous { get; set; }
     public ObjectOp? Next { get; set; }

@@ -24,6 +24,7 @@ internal sealed partial class PgRequests
             op.Sequence = Window.TryTake(op.Sequences, KnownSplits);
             if (op.Sequence == 0) { return Errno.Again; } // another core took the last number, or knows of a split
         }
+        if (op.Failure != Errno.None) { return SendCancel(op, link, now); }
         if (op.Bounce is null && (op.WantsBounce || (_image.Cipher is not null && op.HasData)) && !op.IsZeroFill)
         {
             TryBounce(op);
@@ -69,6 +70,31 @@ internal sealed partial class PgRequests
         {
             request.Stamp = Math.Max(_image.Info.Snapshots.Stamp, _image.Info.Snapshots.Hold);
         }
+        return Transmit(op, link, in request, parts, now);
+    }
+
+    private Errno SendCancel(ObjectOp op, OsdLink link, long now)
+    {
+        op.Attempt = unchecked((byte)(op.Attempt + 1));
+        DataRequest request = new()
+        {
+            Tag = op.Tag,
+            Op = DataOp.Cancel,
+            Flags = RouteFlags(link, now),
+            Pg = Id,
+            Epoch = _router.Map.Epoch,
+            Image = _image.Id,
+            ObjectIndex = op.ObjectIndex,
+            OwnerGeneration = _image.Generation,
+            Sequence = op.Sequence,
+            LowestUnfinished = Window.LowestUnfinished,
+        };
+        return Transmit(op, link, in request, parts: 0, now);
+    }
+
+    /// <param name="parts">Number of parts of the payload in the scratch list.</param>
+    private Errno Transmit(ObjectOp op, OsdLink link, in DataRequest request, int parts, long now)
+    {
         int bodyBytes = request.Write(_router.Scratch.Body);
         Errno status = link.TrySend(_router.Scratch.Body.AsSpan(0, bodyBytes), _router.Scratch.Parts.AsSpan(0, parts));
         if (status != Errno.None) { return status; }
@@ -215,6 +241,16 @@ internal sealed partial class PgRequests
             case var _ when op.IsSignOfLife:
                 Finish(op, Errno.None); // any OSD passes it on, whatever it answers
                 break;
+            // A Cancel that meets a pending copy of its change gets the answer of that copy.
+            case DataStatus.Ok or DataStatus.Differs or DataStatus.NotSupported or DataStatus.Invalid
+                when op.Failure != Errno.None:
+                OnAnswered(op);
+                Finish(op, op.Failure, isCancelled: reply.Status is DataStatus.Ok or DataStatus.Differs);
+                break;
+            case DataStatus.NoSpace or DataStatus.Inherited or DataStatus.Io or DataStatus.OutOfRange
+                when op.Failure != Errno.None:
+                if (isNewest) { OnNotNow(op, in reply); }
+                break;
             case DataStatus.Ok:
                 if (_avoided is not null && isNewest && op.Link == _link) { OnDetourAnswered(in reply); }
                 if (_isLeaderUnknown && isNewest) { NoteLeader(in reply, DataReplyFlags.Forwarded); }
@@ -270,16 +306,16 @@ internal sealed partial class PgRequests
                 if (isNewest) { Park(op, forRoom: reply.Status == DataStatus.NoSpace); }
                 break;
             case DataStatus.NoSpace:
-                Finish(op, Errno.NoSpace);
+                Fail(op, Errno.NoSpace);
                 break;
             case DataStatus.OutOfRange or DataStatus.Invalid:
-                Finish(op, Errno.Invalid);
+                Fail(op, Errno.Invalid);
                 break;
             case DataStatus.NotSupported:
-                Finish(op, Errno.NotSupported);
+                Fail(op, Errno.NotSupported);
                 break;
             case DataStatus.Io:
-                Finish(op, Errno.Io);
+                Fail(op, Errno.Io);
                 break;
             default:
                 if (isNewest) { OnNotNow(op, in reply); }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -299,7 +300,7 @@ internal sealed partial class PgRequests : TimerEntry
         RepeatOverdue(nowNanos);
         LogLongWait(nowNanos);
         FailIfLockedOut();
-        while (_queue.First is { Io.Source.IsLost: true } lost) { Finish(lost, Errno.Io); }
+        while (_queue.First is { Io.Source.IsLost: true, Failure: Errno.None } lost) { Fail(lost, Errno.Io); }
         Pump();
     }
 
@@ -341,7 +342,7 @@ internal sealed partial class PgRequests : TimerEntry
 
     private void Resume(ObjectOp op, Errno status)
     {
-        if (status != Errno.None) { Finish(op, status); }
+        if (status != Errno.None) { Fail(op, status); }
         else if (op.Sequence != 0) { Requeue(op); }
         else
         {
@@ -365,7 +366,7 @@ internal sealed partial class PgRequests : TimerEntry
         _router.Listener.OnParked(op);
         if (forRoom && !Window.HasRoomFor(2) && FindParkedLowest() is { Op: DataOp.CompareAndWrite } comparison)
         {
-            Finish(comparison, Errno.NoSpace);
+            Fail(comparison, Errno.NoSpace);
         }
     }
 
@@ -376,7 +377,7 @@ internal sealed partial class PgRequests : TimerEntry
         {
             _parked.Remove(op);
             _parked.AddLast(op);
-            if (op.Io!.Listener.IsAbandoned(op.Io) || op.Io.Listener.IsUrgent(op.Io)) { Finish(op, Errno.Canceled); }
+            if (op.Io!.Listener.IsAbandoned(op.Io) || op.Io.Listener.IsUrgent(op.Io)) { Fail(op, Errno.Canceled); }
             else if (op.WaitsForRoom) { Resume(op, Errno.None); }
         }
     }
@@ -502,6 +503,7 @@ internal sealed partial class PgRequests : TimerEntry
     {
         if (op.Link == _near && op.Link != _link) { _nearPausedUntilNanos = _router.Reactor.NowNanos + NearPauseNanos; }
         Unlink(op);
+        op.HasOpenAttempt |= op.State == ObjectOpState.Sent;
         op.State = ObjectOpState.Queued;
         op.Flags |= DataFlags.Resent;
         op.Link = null;
@@ -509,11 +511,30 @@ internal sealed partial class PgRequests : TimerEntry
         _image.Stats.Resent++;
     }
 
-    private void Finish(ObjectOp op, Errno status)
+    /// <summary>Ends a request with an error. An earlier attempt of a change may still be on its way, so its PG must
+    /// cancel it first. The caller pumps.</summary>
+    private void Fail(ObjectOp op, Errno status)
+    {
+        if (!op.NeedsSequence || !op.HasOpenAttempt
+            || _router.Map.Cluster?.Has(ClusterFlag.Sums) is not true || Sabotage.Is(SabotageKind.FailedWriteKept))
+        {
+            Finish(op, status);
+            return;
+        }
+        Reached.Mark("client: failed write cancelled");
+        Unlink(op);
+        op.Bounce?.Release();
+        (op.State, op.Link, op.Bounce, op.Failure) = (ObjectOpState.Queued, null, null, status);
+        op.Generation = unchecked(op.Generation + 1); // replies to the change no longer count
+        if (op.Sequence != 0) { _queue.AddFirst(op); } else { _queue.AddLast(op); }
+    }
+
+    private void Finish(ObjectOp op, Errno status, bool isCancelled = false)
     {
         Unlink(op);
-        EndSequence(op, hasFailed: status is not (Errno.None or Errno.Differs)
-            && !Sabotage.Is(SabotageKind.FailedWriteOvertaken));
+        // New writes would wait for the parked ones, and so for room that a discard among them may make.
+        EndSequence(op, hasFailed: status is not (Errno.None or Errno.Differs) && !isCancelled
+            && _router.Options.WaitsWhenFull?.Invoke() is not true && !Sabotage.Is(SabotageKind.FailedWriteOvertaken));
         _router.Listener.OnFinished(op, status);
     }
 
@@ -541,9 +562,9 @@ internal sealed partial class PgRequests : TimerEntry
             long retry = _waitsForLink ? _link!.ConnectDeadlineNanos : _pausedUntilNanos;
             if (!_waitsForTurn) { due = Math.Min(due, Math.Max(retry, _pausedUntilNanos)); }
         }
-        else if (IsOpen && _router.IsShared && (_queue.First is not null || (_parked.Count > 0 && Window.IsShut)))
+        else if (IsOpen && _router.IsShared && _queue.First is not null)
         {
-            // no event tells when another client has made room, or waits for the number of a parked request
+            // no event tells when another client has made room
             due = Math.Min(due, _router.Reactor.NowNanos + _router.Options.BackOffMinNanos);
         }
         if (due != long.MaxValue && (!IsArmed || DueNanos > due)) { _router.Reactor.Arm(this, due); }

@@ -41,6 +41,7 @@ internal sealed class RequestTable
         op.Bounce?.Release();
         op.Bounce = null;
         op.WantsBounce = false;
+        (op.HasOpenAttempt, op.Failure) = (false, Errno.None);
         op.State = ObjectOpState.Free;
         op.Generation = unchecked(op.Generation + 1);
         op.Attempt = 0;

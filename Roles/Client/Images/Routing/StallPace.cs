@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Client.Images.Routing;
 
@@ -19,7 +20,8 @@ internal sealed class StallPace(ObjectOp refused, long sinceNanos, ImageClientOp
     /// <summary>Returns the pause after a request: half the time of the stall so far, within limits.</summary>
     public long PauseAfter(ObjectOp op, long nowNanos)
     {
-        long most = Math.Max(options.BackOffMaxNanos, op.HasData ? op.DataBytes * NanosPerByte : 0);
+        int bytes = op.HasData && op.Failure == Errno.None ? op.DataBytes : 0;
+        long most = Math.Max(options.BackOffMaxNanos, bytes * NanosPerByte);
         return Math.Min(Math.Max((nowNanos - sinceNanos) / 2, options.BackOffMinNanos), most);
     }
 
