@@ -152,8 +152,9 @@ internal static class FixedSeeds
         ["shards"] = [128], // the first OSD with other shards comes after one was lost
         // a fence ends two fills that one write waits for; a new leader's map asks for the cut of a purged image
         ["splits"] = [3291, 702645],
-        // new peers get the grants of a slow, small OSD; the splitter starts an emptied OSD early
-        ["hardsplits"] = [779, 700025],
+        // new peers get the grants of a slow, small OSD; the splitter starts an emptied OSD early;
+        // the OSD with the newest data is replaced during a PG's first backfill to it
+        ["hardsplits"] = [779, 700025, 708102],
         ["bands"] = [2591, 2913], // a replica misses a split, and the other two are destroyed during its backfill
     };
 

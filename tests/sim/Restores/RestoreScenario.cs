@@ -3,6 +3,7 @@ using System.Linq;
 using System.Numerics;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Raft;
 using Fastblock.Raft.Host.Wire;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Restores;
@@ -175,7 +176,9 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         _story = $"all but {left.Host.Name}, which was replaced";
         Copy(others);
         Work();
-        HashSet<PgId> held = [.. RestoreOperator.ReplicasOf(left).Select(pg => pg.Id)];
+        // A newcomer learns the members at the end of its first backfill. Until then no PG can continue from it.
+        HashSet<PgId> held = [.. RestoreOperator.ReplicasOf(left)
+            .Where(pg => pg.Group!.Members != RaftMembers.Unknown).Select(pg => pg.Id)];
         Crash([left]);
         RestoreOperator admin = new(this);
         admin.PutOut(left);
