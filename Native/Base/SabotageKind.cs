@@ -984,4 +984,7 @@ internal enum SabotageKind
 
     /// <summary>A starting replica's wait for its voters runs out before the OSD can be reached.</summary>
     PatienceFromStart,
+
+    /// <summary>A new NBD connection writes although an older one has unread writes of a dead client.</summary>
+    UnreadWritesPassed,
 }

@@ -12,7 +12,7 @@ internal interface IByteStream
     int QueuedBytes { get; }
 
     /// <summary>True if the client has ended its side or is gone. Needed while the stream is paused: OnInputEnded and
-    /// OnClosed come only after the unread bytes.</summary>
+    /// OnClosed come only after the unread bytes. From any thread.</summary>
     bool IsPeerGone { get; }
 
     /// <summary>Same as <see cref="IsPeerGone"/>, but also true if unread bytes hide

@@ -40,8 +40,7 @@ internal sealed partial class NbdConnection
         ulong offset = BinaryPrimitives.ReadUInt64BigEndian(header[16..]);
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[24..]);
         bool isWrite = type is NbdWire.CMD_WRITE or NbdWire.CMD_TRIM or NbdWire.CMD_WRITE_ZEROES;
-        if ((isWrite || type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS) && _line is not null
-            && _orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), _server.Reactor.NowNanos, isWrite))
+        if ((isWrite || type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS) && MustWait(offset, length, isWrite))
         {
             _waitsForOrphans = true;
             Block();
@@ -82,6 +81,15 @@ internal sealed partial class NbdConnection
         if (isWrite) { _line?.OnBegun(request); }
         Begin(request, length);
         return _phase != NbdPhase.Ending;
+    }
+
+    /// <summary>True if a command must wait for writes that the client of another connection may have left.</summary>
+    private bool MustWait(ulong offset, uint length, bool isWrite)
+    {
+        if (_line is null) { return false; }
+        long now = _server.Reactor.NowNanos;
+        return (isWrite && !(_predecessors ??= _orphans!.Before(_line)).AreCleared(now))
+            || _orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), now, isWrite);
     }
 
     private void Begin(NbdRequest request, uint length)

@@ -45,6 +45,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private bool _waitsForOrphans;
     private NbdLine? _line;     // state of this connection for the other cores
     private NbdOrphans? _orphans;
+    private NbdPredecessors? _predecessors; // null until the first change
     private IExportFinder? _finder; // null if the server has one export, and after the client has left its export
     private bool _waitsForFinder;
     private int _requestsInFlight;
@@ -152,6 +153,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         ResumeReads();
         if (IsHeldUpByOthers) { GoInOrder(); }
         if (_isBlocked && !_waitsForOrphans && _phase == NbdPhase.Command && CanTakeCommand) { Unblock(); }
+        _line?.SetStalled(_isBlocked && _stream.QueuedBytes > 0 ? _thereNanos : 0);
     }
 
     /// <summary>Called when the handshake or the farewell took too long, or a buffer may be free.</summary>

@@ -15,7 +15,17 @@ internal sealed class NbdLine(IByteStream stream)
     private long _oldestNanos; // 0 = none is in flight
     private ulong _places;     // set once the client has gone
     private long _holdsReadsUntil;
+    private long _answers;
+    private long _stalledNanos; // 0 = the connection does not wait for its client to take answers
     private bool _isGone;
+
+    public IByteStream Stream => stream;
+
+    /// <summary>Any thread: true if no more commands are taken from the client.</summary>
+    public bool IsGone => Volatile.Read(ref _isGone);
+
+    /// <summary>Any thread: the number of requests that have ended.</summary>
+    public long Answers => Volatile.Read(ref _answers);
 
     /// <summary>Returns the places of a range: a bit for each place, by its number modulo 64. The range
     /// has not been checked yet.</summary>
@@ -43,6 +53,22 @@ internal sealed class NbdLine(IByteStream stream)
     /// <summary>Any thread: true if reads must wait for the orphans of this connection, as writes do.</summary>
     public bool HoldsReads(long nowNanos) => nowNanos < Volatile.Read(ref _holdsReadsUntil);
 
+    /// <summary>Own core: tells since when commands have stayed unread beside answers that the client does not take;
+    /// 0 = they have not.</summary>
+    public void SetStalled(long sinceNanos)
+    {
+        if (sinceNanos != _stalledNanos) { Volatile.Write(ref _stalledNanos, sinceNanos); }
+    }
+
+    /// <summary>Any thread: true if no write is in flight, and the client has taken no answers for a long pause. The
+    /// connection then checks that its client is there before it takes another command.</summary>
+    public bool IsStalledByClient(long nowNanos)
+    {
+        long since = Volatile.Read(ref _stalledNanos);
+        return since != 0 && nowNanos - since > NbdLimits.LongPauseNanos + NbdLimits.LookNanos
+            && Volatile.Read(ref _oldestNanos) == 0;
+    }
+
     /// <summary>Own core: called when a write, trim or write of zeros starts.</summary>
     public void OnBegun(NbdRequest request)
     {
@@ -53,6 +79,7 @@ internal sealed class NbdLine(IByteStream stream)
     /// <summary>Own core: called when a request of any kind has ended.</summary>
     public void OnEnded(NbdRequest request)
     {
+        Volatile.Write(ref _answers, _answers + 1);
         if (request.Place.List is null) { return; }
         _writes.Remove(request.Place);
         Volatile.Write(ref _oldestNanos, _writes.First?.Value.ArrivedNanos ?? 0);

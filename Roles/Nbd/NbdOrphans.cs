@@ -21,6 +21,13 @@ internal sealed class NbdOrphans
         lock (this) { Volatile.Write(ref _lines, Array.FindAll(_lines, other => other != line)); }
     }
 
+    /// <summary>Returns the connections that are older than <paramref name="own"/>.</summary>
+    public NbdPredecessors Before(NbdLine own)
+    {
+        NbdLine[] lines = Volatile.Read(ref _lines);
+        return new NbdPredecessors(lines.AsSpan(0, Array.IndexOf(lines, own)));
+    }
+
     /// <summary>True if the client of another connection than <paramref name="own"/> has gone, and left a write behind
     /// that may overlap this one.</summary>
     /// <param name="places">Places of the new command, from <see cref="NbdLine.PlacesOf"/>.</param>

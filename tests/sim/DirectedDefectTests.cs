@@ -31,6 +31,7 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.DifferenceForgotten), "the late copy has written")]
     [InlineData(nameof(SabotageKind.DamagedReadTorn), "a part of the write")]
     [InlineData(nameof(SabotageKind.UnreadableEntryKept), "the entries are not given up")]
+    [InlineData(nameof(SabotageKind.UnreadWritesPassed), "the discard has passed")]
     public void A_single_test_notices(string kind, string complaint)
     {
         SabotageKind defect = Enum.Parse<SabotageKind>(kind);
@@ -82,6 +83,9 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
                 break;
             case SabotageKind.UnreadableEntryKept:
                 new UnreadableEntryTests().A_new_entry_that_no_follower_has_is_dropped();
+                break;
+            case SabotageKind.UnreadWritesPassed:
+                new SuccessorTests().A_discard_waits_for_the_unread_writes_of_a_dead_client(isEndHidden: true);
                 break;
             default: throw new ArgumentOutOfRangeException(nameof(defect));
         }

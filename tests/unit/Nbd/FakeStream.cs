@@ -29,7 +29,10 @@ internal sealed class FakeStream(IByteStreamHandler handler) : IByteStream
     public bool IsIdle { get; set; }
 
     public bool IsPeerGone { get; set; }
-    public bool MayBeGone => IsPeerGone;
+    public bool MayBeGone => IsPeerGone || HasEndlessInput || _staged < _end;
+
+    /// <summary>The kernel has unread bytes whenever it is asked.</summary>
+    public bool HasEndlessInput { get; set; }
 
     /// <summary>Largest number of bytes delivered at once; 1 = byte by byte.</summary>
     public int Grain { get; set; } = 32768;

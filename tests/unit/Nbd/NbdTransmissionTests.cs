@@ -405,6 +405,7 @@ public sealed class NbdTransmissionTests
         Assert.Equal(1, second.Image.Submitted); // reads do no harm
         first.Image.IsStuck = false;
         first.Image.Kick();
+        if (old.IsPeerGone) { old.HangUp(); } // the answer causes a reset
         first.Pump(20);
         second.Pump(4000); // after a long pause it first looks whether its client is there
         Assert.Equal(2, second.Image.Submitted);
