@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
+using Fastblock.Net.Transport.Tcp;
 
 namespace Fastblock.Net.Streams;
 
@@ -18,6 +19,9 @@ internal interface IByteStream
     /// <summary>Same as <see cref="IsPeerGone"/>, but also true if unread bytes hide
     /// the answer. From any thread.</summary>
     bool MayBeGone { get; }
+
+    /// <inheritdoc cref="TcpStream.Progress"/>
+    TcpProgress? Progress { get; }
 
     /// <summary>Directs the next unconsumed bytes to <paramref name="buffer"/>; OnFilled follows. Call it only from
     /// within OnReceived or OnFilled. The stream keeps its own reference meanwhile.</summary>

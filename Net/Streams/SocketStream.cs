@@ -18,6 +18,7 @@ internal sealed class SocketStream(IByteStreamHandler handler) : IByteStream, IS
 
     public bool IsPeerGone => _stream.IsPeerGone;
     public bool MayBeGone => _stream.MayBeGone;
+    public TcpProgress? Progress => _stream.Progress;
 
     /// <summary>Connects this object to the socket. Must be the first call.</summary>
     public void Attach(TcpStream stream) => _stream = stream;

@@ -2,6 +2,7 @@ using System;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport.Tcp;
 using Fastblock.Net.Transport.Tls;
 
 namespace Fastblock.Net.Streams;
@@ -52,6 +53,8 @@ internal sealed unsafe partial class TlsByteStream : IByteStream, IByteStreamHan
     public bool IsPeerGone => _socket.IsPeerGone;
 
     public bool MayBeGone => _socket.MayBeGone;
+
+    public TcpProgress? Progress => _socket.Progress;
 
     /// <summary>True if <see cref="Detach"/> may be called.</summary>
     public bool CanDetach => _phase == Phase.Open && _gatheredBytes + _outBytes == 0

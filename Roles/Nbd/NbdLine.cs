@@ -15,7 +15,6 @@ internal sealed class NbdLine(IByteStream stream)
     private long _oldestNanos; // 0 = none is in flight
     private ulong _places;     // set once the client has gone
     private long _holdsReadsUntil;
-    private long _answers;
     private long _stalledNanos; // 0 = the connection does not wait for its client to take answers
     private bool _isGone;
 
@@ -24,8 +23,8 @@ internal sealed class NbdLine(IByteStream stream)
     /// <summary>Any thread: true if no more commands are taken from the client.</summary>
     public bool IsGone => Volatile.Read(ref _isGone);
 
-    /// <summary>Any thread: the number of requests that have ended.</summary>
-    public long Answers => Volatile.Read(ref _answers);
+    /// <summary>Any thread: true if a write, trim or write of zeros is in flight.</summary>
+    public bool HasWrites => Volatile.Read(ref _oldestNanos) != 0;
 
     /// <summary>Returns the places of a range: a bit for each place, by its number modulo 64. The range
     /// has not been checked yet.</summary>
@@ -65,8 +64,7 @@ internal sealed class NbdLine(IByteStream stream)
     public bool IsStalledByClient(long nowNanos)
     {
         long since = Volatile.Read(ref _stalledNanos);
-        return since != 0 && nowNanos - since > NbdLimits.LongPauseNanos + NbdLimits.LookNanos
-            && Volatile.Read(ref _oldestNanos) == 0;
+        return since != 0 && nowNanos - since > NbdLimits.LongPauseNanos + NbdLimits.LookNanos && !HasWrites;
     }
 
     /// <summary>Own core: called when a write, trim or write of zeros starts.</summary>
@@ -79,7 +77,6 @@ internal sealed class NbdLine(IByteStream stream)
     /// <summary>Own core: called when a request of any kind has ended.</summary>
     public void OnEnded(NbdRequest request)
     {
-        Volatile.Write(ref _answers, _answers + 1);
         if (request.Place.List is null) { return; }
         _writes.Remove(request.Place);
         Volatile.Write(ref _oldestNanos, _writes.First?.Value.ArrivedNanos ?? 0);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Net.Transport.Tcp;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -9,36 +10,35 @@ namespace Fastblock.Roles.Nbd;
 /// to its end, or have shown that its client is there.</summary>
 internal sealed class NbdPredecessors
 {
-    private readonly List<Doubt> _doubts = [];
+    private readonly List<(NbdLine Line, long SentBytes)> _doubts = [];
 
     public NbdPredecessors(ReadOnlySpan<NbdLine> lines)
     {
         if (Sabotage.Is(SabotageKind.UnreadWritesPassed)) { return; }
-        foreach (NbdLine line in lines) { _doubts.Add(new Doubt(line)); }
+        foreach (NbdLine line in lines) { _doubts.Add((line, line.Stream.Progress?.SentBytes ?? 0)); }
     }
+
+    /// <summary>True if one was still in doubt at the last check.</summary>
+    public bool AreLeft => _doubts.Count > 0;
 
     /// <summary>True if none is in doubt any more. Writes that they have begun are left to
     /// <see cref="NbdOrphans.AreThere"/>.</summary>
     public bool AreCleared(long nowNanos)
     {
-        if (_doubts.Count > 0) { Clear(nowNanos); }
-        return _doubts.Count == 0;
-    }
-
-    private void Clear(long nowNanos) => _doubts.RemoveAll(doubt => doubt.IsCleared(nowNanos));
-
-    private sealed class Doubt(NbdLine line)
-    {
-        private readonly long _answers = line.Answers;
-        private long _resetDueNanos; // 0 = no answer has been sent since the doubt began
-
-        public bool IsCleared(long nowNanos)
+        // One in doubt is enough to wait, so the kernel is not asked about the others.
+        while (AreLeft && IsCleared(_doubts[^1].Line, _doubts[^1].SentBytes, nowNanos))
         {
-            if (line.IsGone || !line.Stream.MayBeGone || line.IsStalledByClient(nowNanos)) { return true; }
-
-            // Unread bytes may hide the end. But a closed socket resets the connection when it gets an answer.
-            if (_resetDueNanos == 0 && line.Answers != _answers) { _resetDueNanos = nowNanos + NbdLimits.LookNanos; }
-            return _resetDueNanos != 0 && nowNanos >= _resetDueNanos && !line.Stream.IsPeerGone;
+            _doubts.RemoveAt(_doubts.Count - 1);
         }
+        return !AreLeft;
     }
+
+    private static bool IsCleared(NbdLine line, long sentBytes, long nowNanos) =>
+        line.IsGone || line.IsStalledByClient(nowNanos) || (!MayHideEnd(line, sentBytes) && !line.Stream.IsPeerGone);
+
+    /// <summary>Over TCP, the end comes behind all that the client had sent. But a closed socket acknowledges no new
+    /// answer: it resets the connection.</summary>
+    private static bool MayHideEnd(NbdLine line, long sentBytes) =>
+        line.Stream.Progress is TcpProgress now && now.AcknowledgedBytes <= sentBytes
+        && (now.HasUnread || (line.HasWrites && now.SilentNanos < NbdLimits.SilenceNanos));
 }

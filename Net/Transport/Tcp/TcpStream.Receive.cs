@@ -36,7 +36,10 @@ internal sealed unsafe partial class TcpStream
 
     /// <summary>True if the peer is gone, or may be: the end can be hidden behind unread bytes for which there is no
     /// room. Any thread may ask.</summary>
-    public bool MayBeGone => Asks(Libc.POLLRDHUP | Libc.POLLIN);
+    public bool MayBeGone => Asks(Libc.POLLRDHUP | (IsPaused ? Libc.POLLIN : 0));
+
+    /// <summary>Null for unix sockets and ended connections. Any thread may ask.</summary>
+    public TcpProgress? Progress => IsOpen ? TcpProgress.Of(_fd) : null;
 
     private bool IsWide => _pool == _streams.WideStaging;
 

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Streams;
 using Fastblock.Net.Transport;
+using Fastblock.Net.Transport.Tcp;
 
 namespace Fastblock.Tests.Unit.Nbd;
 
@@ -29,10 +30,10 @@ internal sealed class FakeStream(IByteStreamHandler handler) : IByteStream
     public bool IsIdle { get; set; }
 
     public bool IsPeerGone { get; set; }
-    public bool MayBeGone => IsPeerGone || HasEndlessInput || _staged < _end;
+    public bool MayBeGone => IsPeerGone || (_isPaused && Progress is { HasUnread: true });
 
-    /// <summary>The kernel has unread bytes whenever it is asked.</summary>
-    public bool HasEndlessInput { get; set; }
+    /// <summary>Null = a unix socket.</summary>
+    public TcpProgress? Progress { get; set; }
 
     /// <summary>Largest number of bytes delivered at once; 1 = byte by byte.</summary>
     public int Grain { get; set; } = 32768;

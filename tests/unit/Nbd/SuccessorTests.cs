@@ -1,5 +1,6 @@
 using System;
 using System.Linq;
+using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nbd;
 using Xunit;
 
@@ -9,7 +10,8 @@ namespace Fastblock.Tests.Unit.Nbd;
 /// is alive delays those changes only briefly. Each of the two is served by its own core.</summary>
 public sealed class SuccessorTests
 {
-    private const int Writes = NbdLimits.MaxRequests + 200; // more than the stream stages
+    private const int Writes = NbdLimits.MaxRequests + 10;
+    private static readonly TcpProgress Backlog = new(HasUnread: true, SilentNanos: 0, 1000, AcknowledgedBytes: 900);
 
     private readonly NbdBench _first, _second;
     private readonly FakeStream _old, _next;
@@ -27,7 +29,7 @@ public sealed class SuccessorTests
     public void A_discard_waits_for_the_unread_writes_of_a_dead_client(bool isEndHidden)
     {
         Congest(_first, _old);
-        _old.IsPeerGone = !isEndHidden;
+        (_old.IsPeerGone, _old.Progress) = (!isEndHidden, isEndHidden ? Backlog : null);
         _old.EndInput();
         _next.Type([.. NbdBench.Command(NbdWire.CMD_READ, 1, 0, 512), .. Discard]);
         Pass(NbdLimits.LookNanos * 3);
@@ -42,34 +44,69 @@ public sealed class SuccessorTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_answer_without_a_reset_shows_that_a_busy_client_is_there(bool isReset)
+    public void Only_the_acknowledgement_of_a_new_answer_shows_that_a_busy_client_is_there(bool isClosed)
     {
-        _old.HasEndlessInput = true;
+        _old.Progress = Backlog;
         _next.Type(Discard);
+        _second.Pump();
+        _old.Progress = Backlog with { SentBytes = 1016, AcknowledgedBytes = 1000 };
         Pass(NbdLimits.LookNanos * 3);
-        _old.Type(Write(1));
-        _first.Pump();
-        Pass(NbdLimits.LookNanos / 2);
         Assert.Equal(0, _second.Image.Submitted);
-        _old.IsPeerGone = isReset;
-        Pass(NbdLimits.LookNanos);
-        Assert.Equal(isReset ? 0 : 1, _second.Image.Submitted);
-        if (isReset) { _old.HangUp(); }
-        _first.Pump();
+        (_old.IsPeerGone, _old.Progress) = (isClosed, Backlog with { SentBytes = 1016, AcknowledgedBytes = 1016 });
+        Pass(NbdLimits.OrphanNanos);
+        Assert.Equal(isClosed ? 0 : 1, _second.Image.Submitted);
+        if (isClosed) { _old.HangUp(); }
         _next.Type(Discard);
         Pass(NbdLimits.OrphanNanos);
         Assert.Equal(2, _second.Image.Submitted);
     }
 
-    [Fact]
-    public void A_client_whose_commands_are_all_read_delays_nobody()
+    [Theory]
+    [InlineData(true, NbdLimits.SilenceNanos - 1, 0)]
+    [InlineData(true, NbdLimits.SilenceNanos, 1)]
+    [InlineData(false, 0, 1)]
+    public void Without_unread_bytes_only_a_writer_that_still_sends_is_in_doubt(bool writes, long silence, int begun)
     {
-        _first.Image.IsStuck = true;
+        _first.Image.IsStuck = writes;
+        _old.Progress = Backlog with { HasUnread = false, SilentNanos = silence };
         _old.Type(Write(1));
         _first.Pump();
         _next.Type(Discard);
         _second.Pump(2);
-        Assert.Equal((1, 1), (_first.Image.Pending, _second.Image.Submitted));
+        Assert.Equal(begun, _second.Image.Submitted);
+    }
+
+    [Fact]
+    public void A_client_that_says_goodbye_while_it_waits_loses_no_write()
+    {
+        _old.Progress = Backlog;
+        _next.Type([.. Write(1), .. NbdBench.Command(NbdWire.CMD_DISC, 2, 0, 0)]);
+        _next.EndInput();
+        _next.IsPeerGone = true;
+        Pass(NbdLimits.LookNanos);
+        _old.Progress = Backlog with { AcknowledgedBytes = 1001 };
+        Pass(NbdLimits.OrphanNanos);
+        Assert.Equal(NbdError.None, new NbdReplies().Parse(_next.Sent).Errors[1]);
+    }
+
+    /// <summary>Shows a known limit.</summary>
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void A_live_client_that_is_congested_holds_up_others(bool isTcp, int early)
+    {
+        Congest(_first, _old);
+        _old.Progress = isTcp ? Backlog : null;
+        _next.Type(Discard);
+        Pass(NbdLimits.LongPauseNanos);
+        _old.Progress = Backlog;
+        _next.Type(Discard);
+        Pass(NbdLimits.LookNanos);
+        Assert.Equal(early, _second.Image.Submitted);
+        _old.Progress = null;
+        Release(_first);
+        Pass(NbdLimits.LookNanos * 2);
+        Assert.Equal(2, _second.Image.Submitted);
     }
 
     [Fact]
@@ -96,11 +133,14 @@ public sealed class SuccessorTests
     [Fact]
     public void Connections_that_begin_together_do_not_wait_for_each_other()
     {
-        _old.HasEndlessInput = _next.HasEndlessInput = true;
+        _old.Progress = _next.Progress = Backlog;
         _next.Type(Discard);
         _second.Pump();
         _old.Type(Write(1));
-        Pass(NbdLimits.LookNanos * 2);
+        Pass(NbdLimits.OrphanNanos);
+        Assert.Equal((1, 0), (_first.Image.Submitted, _second.Image.Submitted));
+        _old.Progress = Backlog with { AcknowledgedBytes = 1001 };
+        Pass(NbdLimits.OrphanNanos);
         Assert.Equal((1, 1), (_first.Image.Submitted, _second.Image.Submitted));
     }
 

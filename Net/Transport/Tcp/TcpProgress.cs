@@ -1,0 +1,36 @@
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+
+namespace Fastblock.Net.Transport.Tcp;
+
+/// <summary>The kernel's view of the traffic of a TCP connection.</summary>
+/// <param name="HasUnread">True if received bytes wait in the kernel.</param>
+/// <param name="SilentNanos">Time since bytes last arrived.</param>
+/// <param name="SentBytes">At least all bytes that the kernel has taken for sending.</param>
+/// <param name="AcknowledgedBytes">Those of them that the peer's host has acknowledged.</param>
+internal readonly record struct TcpProgress(bool HasUnread, long SilentNanos, long SentBytes, long AcknowledgedBytes)
+{
+    private const nuint SIOCOUTQ = 0x5411, SIOCINQ = 0x541B;
+
+    // struct tcp_info, up to tcpi_bytes_acked
+    private const int InfoBytes = 128, LastDataReceivedAt = 52, BytesAcknowledgedAt = 120;
+
+    /// <summary>Asks the kernel. Returns null for a unix socket.</summary>
+    public static unsafe TcpProgress? Of(int socket)
+    {
+        int unacknowledged = 0, unread = 0;
+        long* info = stackalloc long[InfoBytes / sizeof(long)];
+        uint bytes = InfoBytes;
+
+        // In this order, an acknowledgement in between makes the sum too large, not too small.
+        if (Libc.ioctl(socket, SIOCOUTQ, &unacknowledged) != 0 || Libc.ioctl(socket, SIOCINQ, &unread) != 0
+            || Libc.getsockopt(socket, Libc.IPPROTO_TCP, Libc.TCP_INFO, info, ref bytes) != 0 || bytes < InfoBytes)
+        {
+            return null;
+        }
+        long acknowledged = info[BytesAcknowledgedAt / sizeof(long)];
+        long silentMillis = ((uint*)info)[LastDataReceivedAt / sizeof(uint)];
+        return new TcpProgress(unread > 0, silentMillis * Units.NanosPerMilli, acknowledged + unacknowledged,
+            acknowledged);
+    }
+}

@@ -1,0 +1,45 @@
+using System;
+using System.Net;
+using System.Net.Sockets;
+using System.Threading;
+using Fastblock.Native.Base;
+using Fastblock.Net.Transport.Tcp;
+using Xunit;
+
+namespace Fastblock.Tests.Integration;
+
+/// <summary>Goal: the kernel's counts tell a live peer from a closed one whose end is behind unread bytes.</summary>
+public sealed class TcpProgressTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_closed_peer_acknowledges_no_new_bytes(bool isClosed)
+    {
+        using Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        using Socket client = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        listener.Listen();
+        client.Connect(listener.LocalEndPoint!);
+        using Socket server = listener.Accept();
+        TcpProgress Now() => TcpProgress.Of((int)server.Handle)!.Value;
+        Assert.False(Now().HasUnread);
+        client.Blocking = false;
+        while (client.Send(new byte[65536], SocketFlags.None, out SocketError _) > 0) { }
+        if (isClosed) { client.Close(); }
+        Until(() => Now() is { HasUnread: true, SilentNanos: >= 20 * Units.NanosPerMilli });
+        long sent = Now().SentBytes;
+        _ = server.Send(new byte[16]);
+        Until(() => server.Poll(0, SelectMode.SelectError) || Now().AcknowledgedBytes > sent);
+        Assert.Equal(isClosed ? sent : sent + 16, Now().AcknowledgedBytes);
+    }
+
+    [Fact]
+    public void A_unix_socket_has_none()
+    {
+        using Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        Assert.Null(TcpProgress.Of((int)socket.Handle));
+    }
+
+    private static void Until(Func<bool> holds) => Assert.True(SpinWait.SpinUntil(holds, TimeSpan.FromMinutes(1)));
+}
