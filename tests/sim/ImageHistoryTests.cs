@@ -86,8 +86,8 @@ public sealed class ImageHistoryTests
         return true;
     }
 
-    private static bool End(Prng prng, ImageHistory shared, ImageHistory.Operation ended, Span<SectorHistory> own,
-        int step)
+    private static bool End(Prng prng, ImageHistory shared, ImageHistory.Operation ended,
+        ReadOnlySpan<SectorHistory> own, int step)
     {
         bool isUnknown = prng.Below(6) == 0, isPossible = true;
         byte[] data = new byte[own.Length * Units.SectorBytes];

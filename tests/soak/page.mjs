@@ -4,7 +4,7 @@
 //
 //   tests/soak/page.mjs [--shots DIR] [--modules DIR]
 //
-// Needs Node.js 20, npm and chromium. Installs playwright-core and axe-core into --modules (default: a temporary
+// Needs Node.js 26, npm and chromium. Installs playwright-core and axe-core into --modules (default: a temporary
 // folder). Screenshots at 400 and 1,400 pixels go to --shots: look at them. Takes about three minutes.
 
 import assert from "node:assert/strict";

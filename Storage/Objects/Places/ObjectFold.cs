@@ -267,8 +267,9 @@ internal sealed unsafe class ObjectFold : IDisposable
     /// </summary>
     private void HandOver(Span<HistoryRow> rows, uint kind)
     {
-        foreach (ref HistoryRow row in rows)
+        for (int at = 0; at < rows.Length; at++)
         {
+            ref HistoryRow row = ref rows[at];
             if (row.Page != kind) { continue; }
             row = row with { Page = PageOf(row.Block), Crc = Crcs[row.Block] };
             if (!row.HasPage) { row = row.AsDamaged(); }

@@ -100,7 +100,7 @@ public sealed class LocalHostTests : IDisposable
     {
         using MachineId first = new(_root);
         Task<MachineId> waiting = Task.Run(() => MachineId.Await(_root));
-        Assert.NotSame(waiting, await Task.WhenAny(waiting, Task.Delay(200)));
+        _ = await Assert.ThrowsAsync<TimeoutException>(() => waiting.WaitAsync(TimeSpan.FromMilliseconds(200)));
         first.Dispose();
         using MachineId second = await waiting.WaitAsync(TimeSpan.FromMinutes(2));
         Assert.Equal(first.Text, second.Text);
