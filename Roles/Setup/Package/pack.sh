@@ -78,9 +78,10 @@ copy "$top/docs" share/doc/fastblock/docs
 put "$top/README.md" share/doc/fastblock/README.md
 put "$top/fastblock.toml" share/doc/fastblock/fastblock.toml
 put "$top/LICENSE" share/doc/fastblock/LICENSE
+put "$notices" share/fastblock/dotnet-notices.txt
 put "$kestrel" share/fastblock/aspnetcore-notices.txt
 # Slim images keep only the file of this name.
-cat "$here/copyright" "$licence" "$notices" > "$root/usr/share/doc/fastblock/copyright"
+cat "$here/copyright" "$licence" > "$root/usr/share/doc/fastblock/copyright"
 "$writer" manual "$root/usr/share/man" > /dev/null
 gzip -9nr "$root/usr/share/man"
 mkdir -p "$root/etc/fastblock" "$root/var/lib/fastblock"

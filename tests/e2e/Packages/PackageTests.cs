@@ -65,8 +65,10 @@ public sealed class PackageTests
         Assert.NotEmpty(File.ReadAllText($"{tree}/usr/share/perl5/PVE/Storage/Custom/FastblockPlugin.pm"));
         Assert.Contains("\nactivate-noawait pve-api-updates\n", Shell.Run("dpkg-deb", "--info",
             PackageFiles.PathOf(PackageFiles.DebName), "triggers").Ok().Output, StringComparison.Ordinal);
-        Assert.Matches("(?s)Tomlyn.*== The .NET runtime ==.*Permission is hereby granted.*License notice for",
+        Assert.Matches("(?s)dotnet-notices.txt.*Tomlyn.*== The .NET runtime ==.*Permission is hereby granted",
             File.ReadAllText($"{tree}/usr/share/doc/fastblock/copyright"));
+        Assert.Contains("License notice for", File.ReadAllText($"{tree}/usr/share/fastblock/dotnet-notices.txt"),
+            StringComparison.Ordinal);
         Assert.Contains("/usr/share/man/man5/fastblock.toml.5.gz", files);
         Assert.Contains("/usr/share/man/man1/fastblock-image-create.1.gz", files);
         string scripts = Shell.Run("rpm", [.. query, "--scripts"]).Ok().Output;
