@@ -4,9 +4,9 @@
 # Exit code 77: this copy of the sources lacks that history. --check only finds that out.
 set -u -o pipefail
 case ${1:-0.1.0} in
-    0.1.0) commit=782b7e7 ;;
-    0.2.0) commit=e14fa4e ;;
-    0.3.0) commit=9205621f ;;
+    0.1.0) commit=782b7e7 runtime='' ;;
+    0.2.0) commit=e14fa4e runtime=10.0.16 ;;
+    0.3.0) commit=9205621f runtime=10.0.16 ;;
     *) echo "released.sh: there is no release $1" >&2; exit 2 ;;
 esac
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fastblock-guest
@@ -27,6 +27,16 @@ if [ ! -e "$cache/fastblock-$commit" ]; then
     work=$(mktemp -d) || exit 1
     trap 'rm -rf "$work"' EXIT
     git -C "$top" archive $commit | tar -x -C "$work" || exit 1
+    # A release keeps its own .NET. Each SDK would choose another patch of it, which not every feed has.
+    [ -z "$runtime" ] || cat > "$work/Directory.Build.targets" <<END
+<Project>
+  <ItemGroup>
+    <KnownILCompilerPack Update="Microsoft.DotNet.ILCompiler" ILCompilerPackVersion="$runtime" />
+    <KnownRuntimePack Update="Microsoft.NETCore.App" LatestRuntimeFrameworkVersion="$runtime" />
+    <KnownFrameworkReference Update="@(KnownFrameworkReference)" LatestRuntimeFrameworkVersion="$runtime" />
+  </ItemGroup>
+</Project>
+END
     export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 # both only slow the compiler down
     # No server of the build may outlive it: it would keep the lock.
     dotnet publish "$work/fastblock.csproj" -c Release -o "$work/out" --nologo -v quiet --disable-build-servers \
