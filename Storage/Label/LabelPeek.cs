@@ -1,5 +1,4 @@
 using System;
-using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Storage.Device;
@@ -30,7 +29,7 @@ internal static class LabelPeek
         for (int copy = 0; copy < LabelFormat.Copies; copy++)
         {
             long offset = LabelFormat.CopyOffset(copy, bytes);
-            choice.Add(Read(file, block, offset), block, offset);
+            choice.Add(Read(fd, block, offset), block, offset);
         }
         result = choice.Result();
         return Errno.None;
@@ -48,10 +47,10 @@ internal static class LabelPeek
         using SafeFileHandle file = new(fd, ownsHandle: true);
         using AlignedMemory memory = new(2 * OtherUse.HeadBytes);
         Span<byte> head = memory.Span(0, OtherUse.HeadBytes), tail = memory.Span(head.Length, head.Length);
-        if (Libc.fstat(fd, out FileStatus status) != 0 || Read(file, head, 0) is not Errno.None) { return null; }
+        if (Libc.fstat(fd, out FileStatus status) != 0 || Read(fd, head, 0) is not Errno.None) { return null; }
         long bytes = UringFile.SizeOf(fd, status.IsBlockDevice), from = OtherUse.TailOffset(bytes);
         if (from >= ownBytes) { return OtherUse.Find(head, [], bytes); }
-        bool hasTail = from >= head.Length && ReadSome(file, tail, from) == bytes - from;
+        bool hasTail = from >= head.Length && ReadSome(fd, tail, from) == bytes - from;
         return OtherUse.Find(head, hasTail ? tail[..(int)(bytes - from)] : [], bytes);
     }
 
@@ -73,19 +72,17 @@ internal static class LabelPeek
         return fd < 0 && Libc.LastErrno is Errno.Invalid ? Libc.open(path, Flags, 0) : fd;
     }
 
-    private static Errno Read(SafeFileHandle file, Span<byte> block, long offset) =>
-        ReadSome(file, block, offset) == block.Length ? Errno.None : Errno.Io;
+    private static Errno Read(int fd, Span<byte> block, long offset) =>
+        ReadSome(fd, block, offset) == block.Length ? Errno.None : Errno.Io;
 
-    /// <returns>The bytes that were read; 0 after an error.</returns>
-    private static int ReadSome(SafeFileHandle file, Span<byte> block, long offset)
+    /// <summary>Does not use RandomAccess, which ignores the offset if a file was opened with O_NONBLOCK.</summary>
+    /// <returns>The bytes that were read; -1 after an error.</returns>
+    private static unsafe long ReadSome(int fd, Span<byte> block, long offset)
     {
-        try
+        fixed (byte* start = block)
         {
-            return RandomAccess.Read(file, block, offset);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            return 0;
+            IoVector vector = new() { Base = start, Length = (nuint)block.Length };
+            return Libc.preadv(fd, &vector, 1, offset);
         }
     }
 }
