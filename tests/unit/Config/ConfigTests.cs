@@ -78,6 +78,8 @@ public sealed class ConfigTests
     [InlineData("[cluster]\nmons = [\"a:1\" \"b:1\"]", "line 2, column 15: ',' or ']' in a list was expected")]
     [InlineData("[osd]\nspin_us = 1\nspin_us = 2", "line 3, column 1: 'spin_us' was defined already in line 2")]
     [InlineData("[osd]\ncore_mask = 0xffffffffffffffff", "the number does not fit into a 64-bit integer")]
+    [InlineData("[osd]\ncore_mask = 0o1000000000000000000000", "the number does not fit into a 64-bit integer")]
+    [InlineData("[osd]\ncore_mask = 9223372036854775808", "the number does not fit into a 64-bit integer")]
     [InlineData("[nvmf]\nlisten = \"10.0.0.1:4420, 10.0.0.1:8009\"",
         "nvmf.listen: must be a list: [\"10.0.0.1:4420\", \"10.0.0.1:8009\"]")]
     [InlineData("[log]\nlevel = \"info.\"", "must be one of \"debug\", \"info\", \"warn\", \"error\", not \"info.\"")]

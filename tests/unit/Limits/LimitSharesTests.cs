@@ -46,7 +46,7 @@ public sealed class LimitSharesTests
             _ = LimitShares.Grant(ThrottleTests.Of((LimitKind.Iops, 1000)), writer, all);
             Assert.InRange(all.Sum(one => one?.Share ?? 0), 0, 1.001);
         }
-        Assert.Equal(ofFirst, all[0]!.Share, 3);
+        Assert.Equal(ofFirst, all[0]!.Share, tolerance: 1e-6);
     }
 
     private static int[] Percents(params IoLoad?[] loads) => Array.ConvertAll(

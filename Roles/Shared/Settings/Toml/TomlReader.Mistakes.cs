@@ -63,7 +63,11 @@ internal sealed partial class TomlReader
         }
         if (first is null) { return null; }
         int at = Math.Min(first.Span.Offset, _text.Length);
-        if (first.Message.Contains("Unable to parse integer", StringComparison.Ordinal)) { return Fail(at, TooLarge); }
+        if (first.Message.Contains("Unable to parse integer", StringComparison.Ordinal)
+            || first.Message.Contains("greater than the maximum 64-bit", StringComparison.Ordinal))
+        {
+            return Fail(at, TooLarge);
+        }
         if (TryNoValue(BeginOfValue(document, at), at) is { } noValue) { return noValue; }
         foreach ((string part, string told) in Words)
         {

@@ -12,7 +12,7 @@ internal sealed partial class TomlReader
         return value switch
         {
             StringValueSyntax text => new TomlScalar(TomlKind.Text, TextOf(text), line, column),
-            IntegerValueSyntax integer => new TomlScalar(IntegerOf(integer), line, column),
+            IntegerValueSyntax integer => new TomlScalar(integer.Value, line, column),
             FloatValueSyntax number => new TomlScalar(number.Value, line, column),
             BooleanValueSyntax flag => new TomlScalar(flag.Value, line, column),
             DateTimeValueSyntax time => new TomlScalar(KindOf(time), TextOf(time), line, column),
@@ -83,13 +83,6 @@ internal sealed partial class TomlReader
     /// <summary>True if TOML 1.0 has this escape. Only white space may stand before a line end.</summary>
     private static bool IsEscape(ReadOnlySpan<char> behind) =>
         behind[0] is not ('e' or 'x') && (behind[0] is not (' ' or '\t') || behind.TrimStart(" \t")[0] is '\r' or '\n');
-
-    /// <summary>Refuses integers that need the 64th bit: Tomlyn makes them negative.</summary>
-    private long IntegerOf(IntegerValueSyntax integer)
-    {
-        bool isTooLarge = integer.Value < 0 && integer.Token!.Text![0] != '-';
-        return isTooLarge ? throw Fail(integer.Span.Offset, TooLarge) : integer.Value;
-    }
 
     private static TomlKind KindOf(DateTimeValueSyntax time) => time.Kind switch
     {
