@@ -88,7 +88,7 @@ internal sealed partial class NbdConnection
     {
         if (_line is null) { return false; }
         long now = _server.Reactor.NowNanos;
-        return (isWrite && !(_predecessors ??= _orphans!.Before(_line)).AreCleared(now))
+        return (isWrite && !(_predecessors ??= _orphans!.Before(_line, now)).AreCleared(now))
             || _orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), now, isWrite);
     }
 

@@ -176,7 +176,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 }
                 _stream.Abort();
                 break;
-            case NbdPhase.Command when _waitsForOrphans && _predecessors is not { AreLeft: true } && _stream.IsPeerGone:
+            case NbdPhase.Command when _waitsForOrphans && _predecessors?.IsShortWait(nowNanos) != true
+                && _stream.IsPeerGone:
                 _stream.Abort(); // by now this client has given up, too, and has sent everything again
                 break;
             default:

@@ -22,10 +22,10 @@ internal sealed class NbdOrphans
     }
 
     /// <summary>Returns the connections that are older than <paramref name="own"/>.</summary>
-    public NbdPredecessors Before(NbdLine own)
+    public NbdPredecessors Before(NbdLine own, long nowNanos)
     {
         NbdLine[] lines = Volatile.Read(ref _lines);
-        return new NbdPredecessors(lines.AsSpan(0, Array.IndexOf(lines, own)));
+        return new NbdPredecessors(lines.AsSpan(0, Array.IndexOf(lines, own)), nowNanos);
     }
 
     /// <summary>True if the client of another connection than <paramref name="own"/> has gone, and left a write behind

@@ -11,15 +11,20 @@ namespace Fastblock.Roles.Nbd;
 internal sealed class NbdPredecessors
 {
     private readonly List<(NbdLine Line, long SentBytes)> _doubts = [];
+    private readonly long _sinceNanos;
 
-    public NbdPredecessors(ReadOnlySpan<NbdLine> lines)
+    public NbdPredecessors(ReadOnlySpan<NbdLine> lines, long nowNanos)
     {
+        _sinceNanos = nowNanos;
         if (Sabotage.Is(SabotageKind.UnreadWritesPassed)) { return; }
         foreach (NbdLine line in lines) { _doubts.Add((line, line.Stream.Progress?.SentBytes ?? 0)); }
     }
 
-    /// <summary>True if one was still in doubt at the last check.</summary>
-    public bool AreLeft => _doubts.Count > 0;
+    private bool AreLeft => _doubts.Count > 0;
+
+    /// <summary>True during a wait that is too short for a client's time-out. A client that closes its side meanwhile
+    /// may still want its commands done.</summary>
+    public bool IsShortWait(long nowNanos) => AreLeft && nowNanos - _sinceNanos < NbdLimits.LongPauseNanos;
 
     /// <summary>True if none is in doubt any more. Writes that they have begun are left to
     /// <see cref="NbdOrphans.AreThere"/>.</summary>

@@ -267,7 +267,7 @@ internal sealed unsafe class ObjectFold : IDisposable
     /// </summary>
     private void HandOver(Span<HistoryRow> rows, uint kind)
     {
-        for (int at = 0; at < rows.Length; at++)
+        for (int at = 0; at < rows.Length; at++) // CA1517 overlooks writes through "foreach (ref ...)"
         {
             ref HistoryRow row = ref rows[at];
             if (row.Page != kind) { continue; }

@@ -89,6 +89,32 @@ public sealed class SuccessorTests
         Assert.Equal(NbdError.None, new NbdReplies().Parse(_next.Sent).Errors[1]);
     }
 
+    [Fact]
+    public void A_client_that_gives_up_a_long_wait_writes_nothing()
+    {
+        _old.Progress = Backlog;
+        _next.Type(Write(1));
+        Pass(NbdLimits.LongPauseNanos + (3 * NbdLimits.LookNanos));
+        (_next.IsPeerGone, _old.Progress) = (true, null);
+        Pass(NbdLimits.LookNanos * 2);
+        Assert.Equal((true, 0), (_next.IsClosed, _second.Image.Submitted));
+    }
+
+    /// <summary>Shows a known limit: no answer reveals that the waiting client has died.</summary>
+    [Fact]
+    public void The_writes_of_a_waiting_client_whose_end_is_hidden_are_done_however_late()
+    {
+        _old.Progress = _next.Progress = Backlog;
+        _next.Type(Write(1));
+        Pass(NbdLimits.LongPauseNanos * 2);
+        _old.Type(Write(1));
+        Pass(NbdLimits.OrphanNanos);
+        Assert.Equal((1, 0), (_first.Image.Submitted, _second.Image.Submitted));
+        _old.Progress = null;
+        Pass(NbdLimits.LookNanos * 2);
+        Assert.Equal(1, _second.Image.Submitted);
+    }
+
     /// <summary>Shows a known limit.</summary>
     [Theory]
     [InlineData(true, 0)]
