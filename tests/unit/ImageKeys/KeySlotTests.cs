@@ -102,7 +102,7 @@ public sealed class KeySlotTests : IDisposable
     [Theory]
     [InlineData("cat >/dev/null; echo null", "no data key")]
     [InlineData("test $1 = wrap && cat", "exit code 1")]
-    [InlineData("tr A-Y B-Z", "another key")]
+    [InlineData("test $1 = wrap && cat || sed -e 's/^A/B/' -e t -e 's/^./A/'", "another key")]
     public void A_program_that_does_not_give_the_key_back_gets_no_slot(string script, string why) =>
         Assert.Contains(why, WhyNoSlot(Script(script)), StringComparison.Ordinal);
 
