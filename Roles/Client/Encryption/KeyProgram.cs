@@ -34,7 +34,7 @@ internal static class KeyProgram
         (string? answer, string wrong) = Run(program, "unwrap", image, wrapped);
         if (answer is null) { return (null, wrong); }
         Span<byte> key = stackalloc byte[DataKey.SizeBytes + 3];
-        bool isKey = Convert.TryFromBase64String(answer, key, out int bytes) && DataKey.IsUsable(key[..bytes]);
+        bool isKey = Base64Text.TryDecode(answer, key, out int bytes) && DataKey.IsUsable(key[..bytes]);
         (DataKey? Key, string WhyNot) result = isKey ? (new DataKey(key[..bytes]), "")
             : (null, "it printed no data key"); // and the text may be a secret
         key.Clear();

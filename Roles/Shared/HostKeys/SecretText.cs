@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Globalization;
+using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Shared.HostKeys;
 
@@ -28,7 +29,7 @@ internal static class SecretText
             return $"it does not look like {prefix}:01:...:";
         }
         byte[] bytes = new byte[MaxChars];
-        if (!Convert.TryFromBase64String(parts[2], bytes, out int length)
+        if (!Base64Text.TryDecode(parts[2], bytes, out int length)
             || length - SumBytes is not (32 or 48 or 64))
         {
             return "it is cut short, or has a wrong character";

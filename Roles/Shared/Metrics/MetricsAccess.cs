@@ -62,7 +62,7 @@ internal sealed class MetricsAccess
         if (words[0].Equals("Bearer", StringComparison.OrdinalIgnoreCase)) { return IsToken(words[1]); }
         if (!words[0].Equals("Basic", StringComparison.OrdinalIgnoreCase)) { return false; }
         byte[] decoded = new byte[words[1].Length];
-        if (!Convert.TryFromBase64String(words[1], decoded, out int bytes)) { return false; }
+        if (!Base64Text.TryDecode(words[1], decoded, out int bytes)) { return false; }
         string pair = Encoding.UTF8.GetString(decoded, 0, bytes);
         return IsToken(pair[(pair.IndexOf(':', StringComparison.Ordinal) + 1)..]);
     }

@@ -206,7 +206,7 @@ internal static class KeyText
     {
         string whole = digits.Replace('-', '+').Replace('_', '/').PadRight((digits.Length + 3) / 4 * 4, '=');
         byte[] bytes = new byte[whole.Length / 4 * 3];
-        return Convert.TryFromBase64String(whole, bytes, out int length) ? bytes[..length] : [];
+        return Base64Text.TryDecode(whole, bytes, out int length) ? bytes[..length] : [];
     }
 
     private static bool TryHex(string text, out PublicKey key)
