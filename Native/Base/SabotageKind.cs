@@ -985,6 +985,9 @@ internal enum SabotageKind
     /// <summary>A starting replica's wait for its voters runs out before the OSD can be reached.</summary>
     PatienceFromStart,
 
-    /// <summary>A new NBD connection writes although an older one has unread writes of a dead client.</summary>
+    /// <summary>The unread write of a dead NBD client is done although its successor has used those blocks.</summary>
     UnreadWritesPassed,
+
+    /// <summary>An NBD command starts although a dead client's write to its blocks is in flight.</summary>
+    DeadWritesPassed,
 }

@@ -16,10 +16,6 @@ internal interface IByteStream
     /// OnClosed come only after the unread bytes. From any thread.</summary>
     bool IsPeerGone { get; }
 
-    /// <summary>Same as <see cref="IsPeerGone"/>, but also true if unread bytes hide
-    /// the answer. From any thread.</summary>
-    bool MayBeGone { get; }
-
     /// <inheritdoc cref="TcpStream.Progress"/>
     TcpProgress? Progress { get; }
 

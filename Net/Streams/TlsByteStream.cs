@@ -52,8 +52,6 @@ internal sealed unsafe partial class TlsByteStream : IByteStream, IByteStreamHan
 
     public bool IsPeerGone => _socket.IsPeerGone;
 
-    public bool MayBeGone => _socket.MayBeGone;
-
     public TcpProgress? Progress => _socket.Progress;
 
     /// <summary>True if <see cref="Detach"/> may be called.</summary>

@@ -1,3 +1,4 @@
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.FrontEnd;
 
@@ -7,6 +8,7 @@ namespace Fastblock.Roles.Nbd;
 internal interface INbdServer
 {
     Reactor Reactor { get; }
+    Log Log { get; }
 
     /// <summary>Null if each client chooses its export.</summary>
     NbdExport? Export { get; }
@@ -23,8 +25,8 @@ internal interface INbdServer
     /// <summary>Rule for clients of other machines; null = they are served, or <see cref="Tls"/> decides.</summary>
     NbdStrangers? Strangers { get; }
 
-    /// <summary>Writes of closed connections; null if one core serves all connections.</summary>
-    NbdOrphans? Orphans { get; }
+    /// <summary>Order of the commands on all cores; null if each export has its own.</summary>
+    NbdOrder? Order { get; }
 
     /// <summary>Zeros for holes, in answers that cannot express holes.</summary>
     PooledBuffer Zeros { get; }

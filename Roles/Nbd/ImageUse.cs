@@ -29,7 +29,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     public ServedImage Image => image;
     public NbdPeer Peer => peer;
     public int Connections { get; set; }
-    public NbdOrphans Orphans { get; } = new();
+    public NbdOrder Order { get; } = new();
     public string Name => name;
     public long SizeBytes => image.Reader.SizeBytes;
     public bool IsReadOnly => context.IsReadOnly || image.Snapshot != 0;

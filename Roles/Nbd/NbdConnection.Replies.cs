@@ -13,6 +13,7 @@ internal sealed partial class NbdConnection
     private readonly byte[] _head = new byte[64];
     private byte[] _extents = new byte[256];
     private PayloadPart[] _parts = new PayloadPart[8];
+    private int _probedBytes; // bytes of the next answer that have been sent ahead
 
     void IImageIoListener.OnCompleted(ImageIo io)
     {
@@ -60,15 +61,15 @@ internal sealed partial class NbdConnection
         }
         else if (request.Type is not (NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS))
         {
-            SendSimple(request.Cookie, NbdError.None, 0);
+            if (_probedBytes > 0) { SendEnd(request); } else { SendSimple(request.Cookie, NbdError.None, 0); }
         }
         else if ((request.IsPiecewise && !request.IsHeadSent) || request.LengthBytes == 0)
         {
-            SendReadEnd(request);
+            SendEnd(request);
         }
         if (request.Error == NbdError.None) { CountLatency(request); }
         GiveBudget(request.BudgetBytes);
-        _line?.OnEnded(request);
+        if (request.Number != 0) { _line!.OnEnded(request.Number); }
         _isAnsweringInOrder &= !request.IsInOrder;
         request.Clear();
         _requestsInFlight--;
@@ -88,7 +89,7 @@ internal sealed partial class NbdConnection
 
     private void SendError(NbdRequest request)
     {
-        bool needsChunk = request.Type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS;
+        bool needsChunk = request.Type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS || _probedBytes > 0;
         if (!needsChunk || !_handshake.IsStructured)
         {
             SendSimple(request.Cookie, request.Error, 0);
@@ -101,7 +102,7 @@ internal sealed partial class NbdConnection
         Send(20 + 6, 0);
     }
 
-    private void SendReadEnd(NbdRequest request)
+    private void SendEnd(NbdRequest request)
     {
         if (!_handshake.IsStructured)
         {
@@ -228,9 +229,33 @@ internal sealed partial class NbdConnection
         Send(16, parts);
     }
 
+    /// <summary>Sends a byte of the next answer ahead, for the client's host to acknowledge. NBD has no ping, but every
+    /// answer begins with the same magic number. If the client knows structured replies, that answer is one.</summary>
+    private void Probe()
+    {
+        bool isAnswerDue = _requestsInFlight > 0;
+        if (_isAnsweringInOrder || _phase == NbdPhase.Ending || !(isAnswerDue || _turn == NbdTurn.WaitForClient))
+        {
+            return;
+        }
+        _line!.Presence.OnProbeSent();
+        if (_stream.QueuedBytes > 0) { return; } // these bytes serve as well
+        if (_probedBytes < sizeof(uint))
+        {
+            BinaryPrimitives.WriteUInt32BigEndian(_head,
+                _handshake.IsStructured ? NbdWire.StructuredReplyMagic : NbdWire.SimpleReplyMagic);
+            _stream.Send(_head.AsSpan(_probedBytes++, 1), default);
+        }
+        else if (!isAnswerDue)
+        {
+            _stream.Abort(); // nothing could end the wait
+        }
+    }
+
     private void Send(int headBytes, int parts)
     {
-        if (!_isStreamClosed) { _stream.Send(_head.AsSpan(0, headBytes), _parts.AsSpan(0, parts)); }
+        if (!_isStreamClosed) { _stream.Send(_head.AsSpan(_probedBytes..headBytes), _parts.AsSpan(0, parts)); }
+        _probedBytes = 0;
         Array.Clear(_parts, 0, parts); // no reference outlives the call
     }
 }

@@ -20,6 +20,9 @@ internal sealed partial class NbdConnection
     private long _dataLeft;           // bytes of the command still to come, this piece included
     private long _budgetForPiece;
     private int _piecesInFlight;      // of writes; each holds a buffer
+    private NbdTurn _turn;            // of the next command
+    private long _waitingSinceNanos;  // start of its wait; 0 = it does not wait
+    private bool _isWaitLogged;
 
     private bool TryCommand(ReadOnlySpan<byte> header, ref int consumed)
     {
@@ -39,16 +42,27 @@ internal sealed partial class NbdConnection
         ulong cookie = BinaryPrimitives.ReadUInt64BigEndian(header[8..]);
         ulong offset = BinaryPrimitives.ReadUInt64BigEndian(header[16..]);
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[24..]);
-        bool isWrite = type is NbdWire.CMD_WRITE or NbdWire.CMD_TRIM or NbdWire.CMD_WRITE_ZEROES;
-        if ((isWrite || type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS) && MustWait(offset, length, isWrite))
-        {
-            _waitsForOrphans = true;
-            Block();
-            // another core completes those writes, and does not wake this one
-            _server.Reactor.Arm(this, _server.Reactor.NowNanos + NbdLimits.OrphanNanos);
-            return false;
-        }
         uint error = Check(type, flags, offset, length);
+        bool isWrite = type is NbdWire.CMD_WRITE or NbdWire.CMD_TRIM or NbdWire.CMD_WRITE_ZEROES;
+        long number = 0;
+        bool isTooLarge = type == NbdWire.CMD_WRITE && length > NbdLimits.MaxRequestBytes;
+        if (_line is not null && error == NbdError.None && length > 0 && !isTooLarge
+            && (isWrite || type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS))
+        {
+            NbdRange range = new((long)offset, (long)offset + length);
+            _turn = _line.Admit(range, isWrite, EndsWithGoodbye(header), _server.Reactor.NowNanos, out number);
+            if (_turn is NbdTurn.WaitForWrite or NbdTurn.WaitForClient)
+            {
+                WaitForTurn(range);
+                return false;
+            }
+            if (_turn == NbdTurn.Refuse) { error = NbdError.ESHUTDOWN; }
+        }
+        else
+        {
+            _line?.Withdraw(); // a command that waited, after the image has shrunk
+        }
+        (_turn, _waitingSinceNanos) = (NbdTurn.Start, 0);
         long budget = type == NbdWire.CMD_READ && error == NbdError.None ? ReadBudget(flags, length) : 0;
         bool isInOrder = _mayGoInOrder && budget > 0;
         if (isInOrder) { budget = 0; }
@@ -61,7 +75,7 @@ internal sealed partial class NbdConnection
             Drain();
             return false;
         }
-        if (type == NbdWire.CMD_WRITE && length > NbdLimits.MaxRequestBytes)
+        if (isTooLarge)
         {
             // Too much data to receive only to discard it. The protocol allows a hard disconnect here.
             Abort();
@@ -78,18 +92,32 @@ internal sealed partial class NbdConnection
         request.IsInOrder = _isAnsweringInOrder = isInOrder;
         _mayGoInOrder = false;
         request.Error = error;
-        if (isWrite) { _line?.OnBegun(request); }
+        request.Number = number;
         Begin(request, length);
         return _phase != NbdPhase.Ending;
     }
 
-    /// <summary>True if a command must wait for writes that the client of another connection may have left.</summary>
-    private bool MustWait(ulong offset, uint length, bool isWrite)
+    private static bool EndsWithGoodbye(ReadOnlySpan<byte> input)
     {
-        if (_line is null) { return false; }
+        ReadOnlySpan<byte> last = input[^NbdWire.RequestBytes..];
+        return BinaryPrimitives.ReadUInt32BigEndian(last) == NbdWire.RequestMagic
+            && BinaryPrimitives.ReadUInt16BigEndian(last[6..]) == NbdWire.CMD_DISC;
+    }
+
+    /// <summary>Leaves the next command unread for a moment. Nothing wakes this core when its turn comes.</summary>
+    private void WaitForTurn(NbdRange range)
+    {
         long now = _server.Reactor.NowNanos;
-        return (isWrite && !(_predecessors ??= _orphans!.Before(_line, now)).AreCleared(now))
-            || _orphans!.AreThere(_line, NbdLine.PlacesOf(offset, length), now, isWrite);
+        if (_waitingSinceNanos == 0) { (_waitingSinceNanos, _isWaitLogged) = (now, false); }
+        if (_turn == NbdTurn.WaitForWrite && !_isWaitLogged && now - _waitingSinceNanos > NbdLimits.LongPauseNanos)
+        {
+            _isWaitLogged = true;
+            _server.Log.Warn($"a command for {_export.Name} at byte {range.StartBytes} waits for a write of another "
+                + "connection, whose client may be dead");
+        }
+        _waitsForTurn = true;
+        Block();
+        _server.Reactor.Arm(this, now + NbdLimits.TurnNanos);
     }
 
     private void Begin(NbdRequest request, uint length)

@@ -42,10 +42,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private bool _hasLostImage;
     private long _graceEnds; // time at which the I/O that a goodbye has left becomes urgent; 0 = none
     private bool _isUrgent;
-    private bool _waitsForOrphans;
-    private NbdLine? _line;     // state of this connection for the other cores
-    private NbdOrphans? _orphans;
-    private NbdPredecessors? _predecessors; // null until the first change
+    private bool _waitsForTurn; // true until the timer lets the next command ask again
+    private NbdLine? _line;
     private IExportFinder? _finder; // null if the server has one export, and after the client has left its export
     private bool _waitsForFinder;
     private int _requestsInFlight;
@@ -86,7 +84,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             _server.Stats.TlsRefusals++;
             strangers.OnRefused(_server.Reactor, peer);
         }
-        Join(_server.Orphans);
+        _line = _server.Order?.Join(stream);
         _server.Stats.Connections++;
         _handshake.Greet();
         SendHandshake();
@@ -119,7 +117,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private void BeginEnding()
     {
         _line?.OnGone();
-        _waitsForOrphans = false; // no more commands are taken, and the timer gets another purpose
+        _waitsForTurn = false; // no more commands are taken, and the timer gets another purpose
         _phase = NbdPhase.Ending;
         if (!_isClosing) { _server.Reactor.Disarm(this); } // a timer armed for a buffer would cut the farewell short
         DropPartialWrite();
@@ -152,8 +150,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         if (_isStreamClosed) { return; }
         ResumeReads();
         if (IsHeldUpByOthers) { GoInOrder(); }
-        if (_isBlocked && !_waitsForOrphans && _phase == NbdPhase.Command && CanTakeCommand) { Unblock(); }
-        _line?.SetStalled(_isBlocked && _stream.QueuedBytes > 0 ? _thereNanos : 0);
+        if (_isBlocked && !_waitsForTurn && _phase == NbdPhase.Command && CanTakeCommand) { Unblock(); }
+        if (_line is { Presence.WantsProbe: true }) { Probe(); }
     }
 
     /// <summary>Called when the handshake or the farewell took too long, or a buffer may be free.</summary>
@@ -176,12 +174,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 }
                 _stream.Abort();
                 break;
-            case NbdPhase.Command when _waitsForOrphans && _predecessors?.IsShortWait(nowNanos) != true
-                && _stream.IsPeerGone:
-                _stream.Abort(); // by now this client has given up, too, and has sent everything again
-                break;
             default:
-                _waitsForOrphans = false;
+                _waitsForTurn = false;
                 Unblock();
                 break;
         }
@@ -248,7 +242,6 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         {
             bool isShared = _export.Image.Info is { Writers.Most: > 1 };
             _graceEnds = _server.Reactor.NowNanos + (isShared ? 0 : NbdLimits.FarewellNanos);
-            _line?.HoldReadsUntil(_graceEnds + NbdLimits.FarewellNanos);
         }
         if (_hasHungUp) { _export.Image.Withdraw(); }
     }
@@ -280,15 +273,18 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private void Block()
     {
         _isBlocked = true;
+        if (!_waitsForTurn) { _line?.Withdraw(); }
+        _line?.Presence.OnPaused();
         if (_thereNanos == 0) { _thereNanos = _server.Reactor.NowNanos; }
         _stream.Pause();
     }
 
     private void Unblock()
     {
-        if (!_isBlocked || _isWaitingForBudget || _waitsForOrphans || _isStreamClosed) { return; }
+        if (!_isBlocked || _isWaitingForBudget || _waitsForTurn || _isStreamClosed) { return; }
         if (_phase != NbdPhase.Ending && !IsClientThere()) { return; }
         _isBlocked = false;
+        _line?.OnResumed();
         _stream.Resume();
     }
 
@@ -379,7 +375,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 return false;
             case HandshakeStep.Transmission:
                 _export = _handshake.Export!;
-                Join(_export.Orphans);
+                _line ??= _export.Order?.Join(_stream);
                 _server.Reactor.Disarm(this);
                 _phase = NbdPhase.Command;
                 return true;
@@ -390,13 +386,6 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 Abort();
                 return false;
         }
-    }
-
-    private void Join(NbdOrphans? orphans)
-    {
-        if (orphans is null) { return; }
-        _orphans = orphans;
-        orphans.Add(_line = new NbdLine(_stream));
     }
 
     /// <summary>Pauses the handshake until the cluster has answered. The finder has a time limit of its own.</summary>
@@ -459,7 +448,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             return;
         }
         _hasEnded = true;
-        if (_line is not null) { _orphans!.Remove(_line); }
+        _line?.Leave();
         _server.Reactor.Disarm(this);
         GiveGranted();
         GiveBudget(_unsentBytes);

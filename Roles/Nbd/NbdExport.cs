@@ -18,8 +18,8 @@ internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyB
     /// <summary>Null = the export offers none.</summary>
     public DirtyBitmap? Bitmap { get; } = bitmap;
 
-    /// <summary>Writes of closed connections to this export; null = the server keeps them.</summary>
-    public NbdOrphans? Orphans { get; init; }
+    /// <summary>Order of the commands to this export; null = the server keeps it.</summary>
+    public NbdOrder? Order { get; init; }
 
     /// <summary>False if a client must not spread its commands over several connections.</summary>
     public bool AllowsSeveral { get; init; } = true;

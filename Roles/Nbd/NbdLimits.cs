@@ -96,8 +96,17 @@ internal static class NbdLimits
     /// longer.</summary>
     public const long LongPauseNanos = 5 * Units.NanosPerSecond;
 
-    /// <summary>Interval at which a connection checks whether the writes of closed connections have ended.</summary>
-    public const long OrphanNanos = 5 * Units.NanosPerMilli;
+    /// <summary>Interval at which a command that waits asks for its turn again.</summary>
+    public const long TurnNanos = 5 * Units.NanosPerMilli;
+
+    /// <summary>Maximum time for which a write that has not started holds up commands of other connections.</summary>
+    public const long HoldNanos = Units.NanosPerSecond;
+
+    /// <summary>Number of an export's last commands whose ranges are kept, once it has had two connections.</summary>
+    public const int RecentCommands = 8192;
+
+    /// <summary>Number of an export's commands after which a writing connection checks its client again.</summary>
+    public const int UncheckedCommands = 128;
 
     /// <summary>Maximum time for an answer to reach a client's host, and for the reset to come back if the client
     /// has closed the connection.</summary>

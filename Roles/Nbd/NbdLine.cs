@@ -1,110 +1,114 @@
-using System.Collections.Generic;
-using System.Threading;
-using Fastblock.Net.Streams;
+using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Nbd;
 
-/// <summary>State of a connection for other cores: the presence of its client, the start of its oldest write in flight,
-/// and the places of its writes.</summary>
-internal sealed class NbdLine(IByteStream stream)
+/// <summary>A connection's part in the order of its export. It keeps the writes of a dead client from following the
+/// commands of its successor. Two commands of different connections that overlap may run in any order only if the
+/// writer's client was still there after the other command had arrived. Otherwise:
+/// <list type="number">
+/// <item>A write that arrived first ends before the other command starts.</item>
+/// <item>A write that arrived second is refused.</item>
+/// </list>
+/// A command waits only for lower numbers or for its own client, so waits form no cycle. Call the methods on the
+/// connection's core.</summary>
+internal sealed class NbdLine(NbdOrder order, long id, NbdPresence presence)
 {
-    /// <summary>Size of a place as a power of two: 64 KiB. Two writes without a common place do not overlap.</summary>
-    private const int PieceShift = 16;
+    private long _waiting; // number of the command that has got no turn yet; 0 = none
+    private bool _isWrite; // of that command
+    private long _enteredNanos;
+    private long _checkedNanos;
+    private bool _hasBegun;
 
-    private readonly LinkedList<NbdRequest> _writes = new(); // in flight, in order of arrival
-    private long _oldestNanos; // 0 = none is in flight
-    private ulong _places;     // set once the client has gone
-    private long _holdsReadsUntil;
-    private long _stalledNanos; // 0 = the connection does not wait for its client to take answers
-    private bool _isGone;
+    public long Id => id;
+    public NbdPresence Presence => presence;
 
-    public IByteStream Stream => stream;
+    /// <summary>The writes in flight, and one that waits, tagged with their numbers. The order's lock guards
+    /// them.</summary>
+    public NbdRanges Writes { get; } = new(NbdLimits.MaxRequests);
+    public int WriteCount { get; set; }
 
-    /// <summary>Any thread: true if no more commands are taken from the client.</summary>
-    public bool IsGone => Volatile.Read(ref _isGone);
-
-    /// <summary>Any thread: true if a write, trim or write of zeros is in flight.</summary>
-    public bool HasWrites => Volatile.Read(ref _oldestNanos) != 0;
-
-    /// <summary>Returns the places of a range: a bit for each place, by its number modulo 64. The range
-    /// has not been checked yet.</summary>
-    public static ulong PlacesOf(ulong offsetBytes, uint lengthBytes)
+    /// <summary>Decides about the next command. After a verdict to wait, call it again for the same command, or call
+    /// <see cref="Withdraw"/>.</summary>
+    /// <param name="saysGoodbye">True if NBD_CMD_DISC follows in the bytes that were read.</param>
+    /// <param name="started">Number of a write that may start, for <see cref="OnEnded"/>; otherwise 0.</param>
+    public NbdTurn Admit(NbdRange range, bool isWrite, bool saysGoodbye, long nowNanos, out long started)
     {
-        ulong first = offsetBytes >> PieceShift, last = unchecked(offsetBytes + lengthBytes) >> PieceShift;
-        if (unchecked(last - first) >= 63) { return ulong.MaxValue; } // also for a range beyond the last address
-        ulong places = 0;
-        for (ulong piece = first; piece <= last; piece++) { places |= 1UL << (int)(piece % 64); }
-        return places;
+        started = 0;
+        if (_waiting == 0 && !isWrite && order.Lines.Length == 1) { return NbdTurn.Start; }
+        if (!_hasBegun) { DoubtOthers(); }
+
+        // A write that waits holds up later commands, or they could starve it. But it lets them pass now and then.
+        if (_isWrite && nowNanos - _enteredNanos > NbdLimits.HoldNanos) { Withdraw(); }
+        if (_waiting == 0)
+        {
+            (_waiting, _isWrite, _enteredNanos) = (order.Enter(this, range, isWrite), isWrite, nowNanos);
+        }
+        if (IsBehindWrite(range)) { return NbdTurn.WaitForWrite; }
+        NbdTurn turn = isWrite ? CheckClient(range, saysGoodbye, nowNanos) : NbdTurn.Start;
+        if (turn == NbdTurn.Refuse) { Withdraw(); }
+        if (turn == NbdTurn.Start) { (started, _waiting) = (isWrite ? _waiting : 0, 0); }
+        return turn;
     }
 
-    /// <summary>Own core: called when the client has closed the connection, or no more
-    /// commands are taken from it.</summary>
+    /// <summary>Forgets the command that waits, if there is one.</summary>
+    public void Withdraw()
+    {
+        if (_waiting != 0 && _isWrite) { order.EndWrite(this, _waiting); }
+        _waiting = 0;
+    }
+
+    /// <summary>Called when a write that was admitted has ended.</summary>
+    public void OnEnded(long number) => order.EndWrite(this, number);
+
+    /// <summary>Called when the connection reads on after a pause.</summary>
+    public void OnResumed() => presence.OnResumed(wasCongested: _waiting == 0);
+
+    /// <summary>Called when no more commands are taken from the client.</summary>
     public void OnGone()
     {
-        FindPlaces();
-        Volatile.Write(ref _isGone, true);
+        presence.OnGone();
+        Withdraw();
     }
 
-    /// <summary>Own core: called when the client has left writes behind that may still be done until that
-    /// time.</summary>
-    public void HoldReadsUntil(long nanos) => Volatile.Write(ref _holdsReadsUntil, nanos);
+    /// <summary>Called when the connection has ended, and none of its writes is in flight.</summary>
+    public void Leave() => order.Leave(this);
 
-    /// <summary>Any thread: true if reads must wait for the orphans of this connection, as writes do.</summary>
-    public bool HoldsReads(long nowNanos) => nowNanos < Volatile.Read(ref _holdsReadsUntil);
-
-    /// <summary>Own core: tells since when commands have stayed unread beside answers that the client does not take;
-    /// 0 = they have not.</summary>
-    public void SetStalled(long sinceNanos)
+    /// <summary>A client that begins is the most likely successor, so the others are checked more strictly.</summary>
+    private void DoubtOthers()
     {
-        if (sinceNanos != _stalledNanos) { Volatile.Write(ref _stalledNanos, sinceNanos); }
-    }
-
-    /// <summary>Any thread: true if no write is in flight, and the client has taken no answers for a long pause. The
-    /// connection then checks that its client is there before it takes another command.</summary>
-    public bool IsStalledByClient(long nowNanos)
-    {
-        long since = Volatile.Read(ref _stalledNanos);
-        return since != 0 && nowNanos - since > NbdLimits.LongPauseNanos + NbdLimits.LookNanos && !HasWrites;
-    }
-
-    /// <summary>Own core: called when a write, trim or write of zeros starts.</summary>
-    public void OnBegun(NbdRequest request)
-    {
-        _writes.AddLast(request.Place);
-        if (_writes.Count == 1) { Volatile.Write(ref _oldestNanos, request.ArrivedNanos); }
-    }
-
-    /// <summary>Own core: called when a request of any kind has ended.</summary>
-    public void OnEnded(NbdRequest request)
-    {
-        if (request.Place.List is null) { return; }
-        _writes.Remove(request.Place);
-        Volatile.Write(ref _oldestNanos, _writes.First?.Value.ArrivedNanos ?? 0);
-        if (_isGone) { FindPlaces(); }
-    }
-
-    /// <summary>Any thread: true if the client may have gone and left a write behind that touches one of these places.
-    /// A paused connection does not notice the end of its client. So its state is checked once a write has taken long.
-    /// The places of its writes are not known then.</summary>
-    public bool IsOrphan(ulong places, long nowNanos)
-    {
-        long oldest = Volatile.Read(ref _oldestNanos);
-        if (oldest == 0) { return false; }
-        if (!Volatile.Read(ref _isGone) && nowNanos - oldest > NbdLimits.LongPauseNanos && stream.MayBeGone)
+        _hasBegun = true;
+        foreach (NbdLine line in order.Lines)
         {
-            return true;
+            if (line != this) { line.Presence.Doubt(order.Next); }
         }
-        // the client may have gone in between
-        return Volatile.Read(ref _isGone) && (Volatile.Read(ref _places) & places) != 0;
     }
 
-    private void FindPlaces()
+    private bool IsBehindWrite(NbdRange range)
     {
-        ulong places = 0;
-        foreach (NbdRequest request in _writes)
+        while (!Sabotage.Is(SabotageKind.DeadWritesPassed)
+            && order.FindEarlierWriter(this, range, _waiting) is NbdLine writer)
         {
-            places |= PlacesOf(unchecked((ulong)request.OffsetBytes), (uint)request.LengthBytes);
+            if (!writer.Presence.IsSeenAfter(_waiting, order.Next)) { return true; }
         }
-        Volatile.Write(ref _places, places);
+        return false;
+    }
+
+    private NbdTurn CheckClient(NbdRange range, bool saysGoodbye, long nowNanos)
+    {
+        if (_waiting - presence.Seen > NbdLimits.UncheckedCommands && nowNanos != _checkedNanos)
+        {
+            _checkedNanos = nowNanos;
+            presence.Check(order.Next); // keeps the search short
+        }
+        bool? isUsed = order.IsUsedByOthers(this, range, _waiting);
+        if (isUsed == false || presence.IsSeenAfter(_waiting, order.Next)
+            || Sabotage.Is(SabotageKind.UnreadWritesPassed))
+        {
+            return NbdTurn.Start;
+        }
+        if (!presence.HasLeft) { return NbdTurn.WaitForClient; }
+
+        // The protocol wants the commands before a goodbye done. If they were read at once, they are not out of date.
+        return presence.IsLate || (isUsed == true && !saysGoodbye) ? NbdTurn.Refuse : NbdTurn.Start;
     }
 }

@@ -1,12 +1,8 @@
-using System.Collections.Generic;
-
 namespace Fastblock.Roles.Nbd;
 
 /// <summary>One command in flight; pooled by its connection.</summary>
 internal sealed class NbdRequest
 {
-    public NbdRequest() => Place = new LinkedListNode<NbdRequest>(this);
-
     public ulong Cookie { get; set; }
     public ushort Type { get; set; }
     public ushort Flags { get; set; }
@@ -41,8 +37,8 @@ internal sealed class NbdRequest
     /// <summary>Bytes taken from the server's budget and not used for a read yet.</summary>
     public long BudgetBytes { get; set; }
 
-    /// <summary>Node in the list of its connection's writes in flight.</summary>
-    public LinkedListNode<NbdRequest> Place { get; }
+    /// <summary>Number of a write in the order of its export; 0 = it has none.</summary>
+    public long Number { get; set; }
 
     public void Clear()
     {

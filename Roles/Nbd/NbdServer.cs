@@ -17,7 +17,6 @@ namespace Fastblock.Roles.Nbd;
 /// is fenced. Clients that connect meanwhile wait.</summary>
 internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, IDisposable
 {
-    private readonly Log _log;
     private readonly TcpStreams _streams;
     private readonly List<TcpListener> _listeners = [];
     private readonly List<NbdConnection> _connections = [];
@@ -33,7 +32,7 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     public NbdServer(Reactor reactor, Log log)
     {
         Reactor = reactor;
-        _log = log;
+        Log = log;
         Budget = new ByteBudget(FrontEndBuffers.BudgetBytes / 4, Share.GuaranteedBytes);
         // Bounded by the budget and the connection's own limits; a limit here could cut an answer in two.
         _streams = new TcpStreams(reactor, new TcpStreamOptions
@@ -48,13 +47,14 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     }
 
     public Reactor Reactor { get; }
+    public Log Log { get; }
     public NbdExport? Export { get; private set; }
     public ByteBudget Budget { get; }
     public NbdShare Share { get; } = NbdShare.Of(FrontEndBuffers.BudgetBytes);
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
     public int Connections => _connections.Count;
-    public NbdOrphans? Orphans { get; init; }
+    public NbdOrder? Order { get; init; }
     public NbdTls? Tls { get; init; }
     public NbdStrangers? Strangers { get; init; }
 
@@ -158,7 +158,7 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
         if (isFull && !_isStopping && !_hasRefused)
         {
             _hasRefused = true;
-            _log.Warn($"a client was refused: there are {NbdLimits.MaxConnections} connections, which is the most");
+            Log.Warn($"a client was refused: there are {NbdLimits.MaxConnections} connections, which is the most");
         }
         if (!_isStopping && !isFull && _isOpen)
         {

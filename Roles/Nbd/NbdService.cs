@@ -55,7 +55,7 @@ internal sealed class NbdService : IImageFaultListener
         using ClientCores cores = new(_session, _options);
         NbdServer server = new(reactor, log)
         {
-            Orphans = new NbdOrphans(),
+            Order = new NbdOrder(),
             Tls = _tls,
             Strangers = strangers,
         };

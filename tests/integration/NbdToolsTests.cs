@@ -40,7 +40,7 @@ public sealed class NbdToolsTests : IDisposable
         _source = source!;
         Reactor reactor = new(0, BootClock.Instance, new Prng(1), _source, _buffers);
         _image = new MemoryImage(reactor, ImageBytes);
-        NbdServer server = new(reactor, Log.Silent(BootClock.Instance));
+        NbdServer server = new(reactor, Log.Silent(BootClock.Instance)) { Order = new NbdOrder() };
         _socket = _directory.File("nbd.sock");
         Assert.Equal(Errno.None, server.Listen(StreamAddress.OfUnix(_socket), out _));
         Assert.Equal(Errno.None,

@@ -31,7 +31,8 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.DifferenceForgotten), "the late copy has written")]
     [InlineData(nameof(SabotageKind.DamagedReadTorn), "a part of the write")]
     [InlineData(nameof(SabotageKind.UnreadableEntryKept), "the entries are not given up")]
-    [InlineData(nameof(SabotageKind.UnreadWritesPassed), "the discard has passed")]
+    [InlineData(nameof(SabotageKind.UnreadWritesPassed), "the dead client has changed")]
+    [InlineData(nameof(SabotageKind.DeadWritesPassed), "the dead client has changed")]
     public void A_single_test_notices(string kind, string complaint)
     {
         SabotageKind defect = Enum.Parse<SabotageKind>(kind);
@@ -84,8 +85,8 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
             case SabotageKind.UnreadableEntryKept:
                 new UnreadableEntryTests().A_new_entry_that_no_follower_has_is_dropped();
                 break;
-            case SabotageKind.UnreadWritesPassed:
-                new SuccessorTests().A_discard_waits_for_the_unread_writes_of_a_dead_client(isEndHidden: true);
+            case SabotageKind.UnreadWritesPassed or SabotageKind.DeadWritesPassed:
+                new TakeoverTests().No_block_that_a_successor_has_used_is_changed_by_a_dead_client(isTcp: true);
                 break;
             default: throw new ArgumentOutOfRangeException(nameof(defect));
         }

@@ -32,22 +32,19 @@ internal sealed unsafe partial class TcpStream
 
     /// <summary>True if the peer has ended its side, or the connection is broken. Asks the kernel, because a paused
     /// stream is notified of neither.</summary>
-    public bool IsPeerGone => Asks(Libc.POLLRDHUP);
-
-    /// <summary>True if the peer is gone, or may be: the end can be hidden behind unread bytes for which there is no
-    /// room. Any thread may ask.</summary>
-    public bool MayBeGone => Asks(Libc.POLLRDHUP | (IsPaused ? Libc.POLLIN : 0));
+    public bool IsPeerGone
+    {
+        get
+        {
+            PollRequest request = new() { Fd = _fd, Events = Libc.POLLRDHUP }; // poll reports errors unasked
+            return !IsOpen || Libc.poll(&request, 1, 0) > 0;
+        }
+    }
 
     /// <summary>Null for unix sockets and ended connections. Any thread may ask.</summary>
     public TcpProgress? Progress => IsOpen ? TcpProgress.Of(_fd) : null;
 
     private bool IsWide => _pool == _streams.WideStaging;
-
-    private bool Asks(long events)
-    {
-        PollRequest request = new() { Fd = _fd, Events = (short)events }; // poll reports errors unasked
-        return !IsOpen || Libc.poll(&request, 1, 0) > 0;
-    }
 
     /// <summary>Directs the next unconsumed bytes to <paramref name="buffer"/>; OnFilled follows. Must be called from
     /// within OnReceived or OnFilled. The stream keeps its own reference meanwhile.</summary>

@@ -43,7 +43,8 @@ internal sealed class AllBench : INbdServer
     public NbdStats Stats { get; } = new();
     public NbdTls? Tls => null;
     public NbdStrangers? Strangers => null;
-    public NbdOrphans? Orphans => null;
+    public NbdOrder? Order => null;
+    public Log Log => Log.Silent(_client.Clock);
     public PooledBuffer Zeros { get; }
 
     public void OnConnectionEnded(NbdConnection connection) => _open.RemoveAll(one => one.Connection == connection);

@@ -30,7 +30,6 @@ internal sealed class FakeStream(IByteStreamHandler handler) : IByteStream
     public bool IsIdle { get; set; }
 
     public bool IsPeerGone { get; set; }
-    public bool MayBeGone => IsPeerGone || (_isPaused && Progress is { HasUnread: true });
 
     /// <summary>Null = a unix socket.</summary>
     public TcpProgress? Progress { get; set; }
@@ -43,6 +42,9 @@ internal sealed class FakeStream(IByteStreamHandler handler) : IByteStream
 
     /// <summary>What the server has sent so far.</summary>
     public List<byte> Sent => _sent;
+
+    /// <summary>Typed bytes that have not left the "kernel".</summary>
+    public int UnreadBytes => _end - _staged;
 
     private int StagedCount => _staged - _start;
 

@@ -14,7 +14,7 @@ namespace Fastblock.Tests.Unit.Nbd;
 
 /// <summary>A server with connections over <see cref="FakeStream"/>, and the client's
 /// side of the protocol by hand.</summary>
-internal sealed class NbdBench : INbdServer
+internal sealed class NbdBench : INbdServer, ILogOutput
 {
     public const int ImageBytes = 40 << 20;
     private readonly List<(NbdConnection Connection, FakeStream Stream)> _all = [];
@@ -23,6 +23,7 @@ internal sealed class NbdBench : INbdServer
     {
         Reactor = new Reactor(0, Clock, new Prng(1), new NullEventSource(),
             TestBuffers.NewPool([(4096, 600), (65536, 1800), (512 * 1024, 80)], poison: true));
+        Log = new Log("nbd", Clock, this);
         Image = new MemoryImage(Reactor, ImageBytes, readOnly);
         Export = new NbdExport("vol/demo", Image, readOnly, bitmap);
         Share = NbdShare.Of(budgetBytes);
@@ -33,13 +34,15 @@ internal sealed class NbdBench : INbdServer
 
     public ManualClock Clock { get; } = new();
     public Reactor Reactor { get; }
+    public Log Log { get; }
+    public List<string> Lines { get; } = [];
     public MemoryImage Image { get; }
     public NbdExport Export { get; init; }
     public ByteBudget Budget { get; }
     public NbdShare Share { get; }
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
-    public NbdOrphans? Orphans { get; init; }
+    public NbdOrder? Order { get; init; }
     public NbdTls? Tls { get; init; }
     public NbdStrangers? Strangers { get; init; }
 
@@ -48,6 +51,8 @@ internal sealed class NbdBench : INbdServer
     public int Ended { get; private set; }
 
     public void OnConnectionEnded(NbdConnection connection) => Ended++;
+
+    void ILogOutput.Write(string line) => Lines.Add(line);
 
     public FakeStream Connect()
     {

@@ -383,8 +383,8 @@ public sealed class NbdTransmissionTests
     [InlineData("it is closed, and nobody reads from it")]
     public void Writes_that_a_lost_connection_has_under_way_end_before_others_begin(string how)
     {
-        NbdOrphans orphans = new();
-        NbdBench first = new() { Orphans = orphans }, second = new() { Orphans = orphans };
+        NbdOrder order = new();
+        NbdBench first = new() { Order = order }, second = new() { Order = order };
         FakeStream old = first.Ready(), other = second.Ready();
         first.Image.IsStuck = true;
         old.Type([.. NbdBench.Command(NbdWire.CMD_WRITE, 1, 0, 4096), .. new byte[4096]]);
@@ -399,10 +399,10 @@ public sealed class NbdTransmissionTests
             second.Pump(1);
         }
         first.Pump(20);
-        other.Type(NbdBench.Command(NbdWire.CMD_READ, 2, 0, 4096));
+        other.Type(NbdBench.Command(NbdWire.CMD_READ, 2, 4096, 4096));
         other.Type([.. NbdBench.Command(NbdWire.CMD_WRITE, 1, 0, 4096), .. new byte[4096]]);
         second.Pump(200);
-        Assert.Equal(1, second.Image.Submitted); // reads do no harm
+        Assert.Equal(1, second.Image.Submitted); // only the read of other blocks
         first.Image.IsStuck = false;
         first.Image.Kick();
         if (old.IsPeerGone) { old.HangUp(); } // the answer causes a reset
@@ -421,7 +421,7 @@ public sealed class NbdTransmissionTests
     [InlineData(1UL << 63, uint.MaxValue)]
     public void A_range_beyond_the_last_address_is_refused_on_several_cores_too(ulong offset, uint length)
     {
-        NbdBench bench = new() { Orphans = new NbdOrphans() };
+        NbdBench bench = new() { Order = new NbdOrder() };
         FakeStream stream = bench.Ready();
         foreach (ushort type in (ushort[])[NbdWire.CMD_TRIM, NbdWire.CMD_WRITE_ZEROES])
         {

@@ -1,220 +1,282 @@
 using System;
 using System.Linq;
-using Fastblock.Net.Transport.Tcp;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Nbd;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Nbd;
 
-/// <summary>Goal: writes that a dead client has left unread never follow the changes of the next client. A client that
-/// is alive delays those changes only briefly. Each of the two is served by its own core.</summary>
+/// <summary>Goal: writes of a dead client never follow the commands of the next client. A client that is alive delays
+/// only commands for the blocks that it writes. Each of the two is served by its own core.</summary>
 public sealed class SuccessorTests
 {
-    private const int Writes = NbdLimits.MaxRequests + 10;
-    private static readonly TcpProgress Backlog = new(HasUnread: true, SilentNanos: 0, 1000, AcknowledgedBytes: 900);
+    /// <summary>The old client writes each sector once, from the first. Those from this one on stay unread.</summary>
+    private const int Unread = NbdLimits.MaxRequests, Writes = Unread + 200, Elsewhere = 10_000;
+    private const long Moment = 10 * NbdLimits.TurnNanos;
 
     private readonly NbdBench _first, _second;
-    private readonly FakeStream _old, _next;
+    private FakeStream _old;
+    private readonly FakeStream _next;
+    private FakeTcp? _tcp;
 
     public SuccessorTests()
     {
-        NbdOrphans orphans = new();
-        (_first, _second) = (new NbdBench { Orphans = orphans }, new NbdBench { Orphans = orphans });
+        NbdOrder order = new();
+        (_first, _second) = (new NbdBench { Order = order }, new NbdBench { Order = order });
         (_old, _next) = (_first.Ready(), _second.Ready());
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_discard_waits_for_the_unread_writes_of_a_dead_client(bool isEndHidden)
+    [InlineData(false, NbdWire.CMD_TRIM)]
+    [InlineData(false, NbdWire.CMD_READ)]
+    [InlineData(true, NbdWire.CMD_WRITE_ZEROES)]
+    [InlineData(true, NbdWire.CMD_BLOCK_STATUS)]
+    public void A_command_waits_only_for_a_dead_client_s_write_to_its_own_blocks(bool isTcp, ushort type)
     {
-        Congest(_first, _old);
-        (_old.IsPeerGone, _old.Progress) = (!isEndHidden, isEndHidden ? Backlog : null);
-        _old.EndInput();
-        _next.Type([.. NbdBench.Command(NbdWire.CMD_READ, 1, 0, 512), .. Discard]);
-        Pass(NbdLimits.LookNanos * 3);
-        Assert.True(_second.Image.Submitted == 1, "the discard has passed unread writes");
-        Release(_first);
-        Pass(NbdLimits.OrphanNanos);
-        Assert.Equal((Writes, 2), (_first.Image.Submitted, _second.Image.Submitted));
+        Congest(isTcp);
+        Die();
+        _next.Type([.. Command(type, Elsewhere), .. Command(type, Unread - 1)]);
+        Pass(NbdLimits.LookNanos);
+        Assert.Equal(1, _second.Image.Submitted);
+        Release();
+        Assert.Equal(2, _second.Image.Submitted);
         _first.AssertAtRest();
         _second.AssertAtRest();
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Only_the_acknowledgement_of_a_new_answer_shows_that_a_busy_client_is_there(bool isClosed)
+    [InlineData(NbdWire.CMD_TRIM)]
+    [InlineData(NbdWire.CMD_READ)]
+    public void An_unread_write_is_refused_if_a_client_that_was_busy_before_has_used_its_blocks(ushort type)
     {
-        _old.Progress = Backlog;
-        _next.Type(Discard);
-        _second.Pump();
-        _old.Progress = Backlog with { SentBytes = 1016, AcknowledgedBytes = 1000 };
-        Pass(NbdLimits.LookNanos * 3);
-        Assert.Equal(0, _second.Image.Submitted);
-        (_old.IsPeerGone, _old.Progress) = (isClosed, Backlog with { SentBytes = 1016, AcknowledgedBytes = 1016 });
-        Pass(NbdLimits.OrphanNanos);
-        Assert.Equal(isClosed ? 0 : 1, _second.Image.Submitted);
-        if (isClosed) { _old.HangUp(); }
-        _next.Type(Discard);
-        Pass(NbdLimits.OrphanNanos);
+        _next.Type(Command(type, Elsewhere));
+        Pass(Moment);
+        Congest(isTcp: false);
+        Die();
+        _next.Type(Command(type, Unread + 1));
+        Pass(Moment);
         Assert.Equal(2, _second.Image.Submitted);
+        _next.HangUp(); // its commands still count
+        Release();
+        Assert.Equal([Unread + 1UL], Refused);
+        Assert.Equal(Writes - 1, _first.Image.Submitted);
     }
 
     [Theory]
-    [InlineData(true, NbdLimits.SilenceNanos - 1, 0)]
-    [InlineData(true, NbdLimits.SilenceNanos, 1)]
-    [InlineData(false, 0, 1)]
-    public void Without_unread_bytes_only_a_writer_that_still_sends_is_in_doubt(bool writes, long silence, int begun)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_live_client_that_is_congested_holds_up_nobody_and_loses_no_write(bool isTcp)
     {
-        _first.Image.IsStuck = writes;
-        _old.Progress = Backlog with { HasUnread = false, SilentNanos = silence };
-        _old.Type(Write(1));
-        _first.Pump();
-        _next.Type(Discard);
-        _second.Pump(2);
-        Assert.Equal(begun, _second.Image.Submitted);
+        Congest(isTcp);
+        Pass(NbdLimits.LongPauseNanos);
+        _next.Type([.. Discard(Elsewhere), .. Discard(0), .. Discard(Unread)]);
+        Pass(NbdLimits.LookNanos + Moment);
+        Assert.Equal(3, _second.Image.Submitted);
+        Release();
+        Pass(NbdLimits.LookNanos);
+        Assert.Equal((Writes, 0), (_first.Image.Submitted, Refused.Length));
+    }
+
+    /// <summary>Shows a known limit: the magic number has only four bytes to send ahead.</summary>
+    [Fact]
+    public void The_fifth_command_for_the_stuck_blocks_of_a_congested_TCP_client_waits_and_is_logged()
+    {
+        Congest(isTcp: true);
+        _next.Type([.. Enumerable.Range(0, 6).SelectMany(Discard)]);
+        Pass(NbdLimits.LongPauseNanos * 3);
+        Assert.Equal((4, 4), (_second.Image.Submitted, _old.Sent.Count));
+        Assert.Contains("vol/demo at byte 2048 waits", Assert.Single(_second.Lines), StringComparison.Ordinal);
+        Release();
+        Pass(NbdLimits.LookNanos * 2);
+        Assert.Equal((6, 0), (_second.Image.Submitted, Refused.Length));
+    }
+
+    [Theory]
+    [InlineData(true, Errno.None)]
+    [InlineData(true, Errno.NoSpace)]
+    [InlineData(false, Errno.None)]
+    [InlineData(false, Errno.NoSpace)]
+    internal void The_answer_whose_first_byte_was_a_probe_is_whole(bool structured, Errno status)
+    {
+        _old = _first.Ready(structured);
+        BeginOverSlowLink();
+        _old.Type(Write(0));
+        _first.Image.Failure = status;
+        Pass(Moment);
+        Assert.Equal(NbdError.Of(status), new NbdReplies().Parse(_old.Sent).Errors[0]);
+        Assert.Equal(structured ? 0x66 : 0x67, _old.Sent[0]); // without a probe, both would get a simple reply
     }
 
     [Fact]
-    public void A_client_that_says_goodbye_while_it_waits_loses_no_write()
+    public void A_write_that_comes_over_a_slow_link_after_a_new_client_s_is_dropped_if_its_host_resets()
     {
-        _old.Progress = Backlog;
-        _next.Type([.. Write(1), .. NbdBench.Command(NbdWire.CMD_DISC, 2, 0, 0)]);
-        _next.EndInput();
-        _next.IsPeerGone = true;
-        Pass(NbdLimits.LookNanos);
-        _old.Progress = Backlog with { AcknowledgedBytes = 1001 };
-        Pass(NbdLimits.OrphanNanos);
-        Assert.Equal(NbdError.None, new NbdReplies().Parse(_next.Sent).Errors[1]);
+        BeginOverSlowLink();
+        (_tcp!.IsDead, _tcp.HasBacklog) = (true, true);
+        _old.Type(Write(0));
+        Pass(Moment);
+        Assert.Equal((true, 0), (_old.IsClosed, _first.Image.Submitted));
+        _first.AssertAtRest();
+    }
+
+    [Fact]
+    public void An_empty_socket_after_a_long_silence_does_not_show_that_a_congested_client_is_there()
+    {
+        Congest(isTcp: true, writes: Unread + 1);
+        (_tcp!.SilentNanos, _tcp.HasBacklog, _tcp.IsMute) = (NbdLimits.LongPauseNanos, true, true);
+        _next.Type(Discard(Unread));
+        Pass(Moment);
+        Release();
+        Assert.Equal(Unread, _first.Image.Submitted);
+    }
+
+    [Fact]
+    public void A_write_that_waits_for_a_mute_client_lets_others_pass()
+    {
+        BeginOverSlowLink();
+        _tcp!.IsMute = true;
+        _old.Type(Write(0));
+        Pass(Moment);
+        _next.Type(Discard(0));
+        Pass(NbdLimits.HoldNanos / 2);
+        Assert.Equal(1, _second.Image.Submitted);
+        Pass(NbdLimits.HoldNanos / 2);
+        Assert.Equal((0, 2), (_first.Image.Submitted, _second.Image.Submitted));
+        _tcp.IsMute = false;
+        Pass(Moment);
+        Assert.Equal(1, _first.Image.Submitted);
+    }
+
+    [Fact]
+    public void A_write_that_no_acknowledgement_reaches_in_time_ends_its_connection()
+    {
+        BeginOverSlowLink(roundTripNanos: 2 * NbdLimits.HoldNanos);
+        _old.Type([.. Enumerable.Range(0, Writes).SelectMany(Write)]);
+        for (int i = 0; i < 30 && !_old.IsClosed; i++)
+        {
+            _next.Type(Discard(0));
+            Pass(NbdLimits.HoldNanos / 2);
+        }
+        Assert.Equal((true, 0), (_old.IsClosed, _first.Image.Submitted));
+    }
+
+    [Theory]
+    [InlineData(1, true, 0)]
+    [InlineData(1, false, 1)]
+    [InlineData(NbdLimits.RecentCommands + 1, true, 0)]
+    public void A_write_before_a_goodbye_is_done_if_it_is_read_at_once(int reads, bool saysGoodbye, int refused)
+    {
+        Read(reads, sector: 0);
+        _old.Type([.. Write(0), .. saysGoodbye ? NbdBench.Command(NbdWire.CMD_DISC, 1, 0, 0) : []]);
+        Die();
+        Pass(Moment);
+        Assert.Equal((1 - refused, refused), (_first.Image.Submitted, Refused.Length));
+    }
+
+    [Fact]
+    public void A_core_that_stood_still_refuses_a_write_before_a_goodbye_after_a_new_client_s()
+    {
+        _old.Type([.. Write(0), .. NbdBench.Command(NbdWire.CMD_DISC, 1, 0, 0)]);
+        Die();
+        Read(1, sector: 0);
+        Pass(Moment);
+        Assert.Equal([0UL], Refused);
+    }
+
+    [Fact]
+    public void All_unread_writes_of_a_dead_client_are_refused_once_later_commands_are_forgotten()
+    {
+        Congest(isTcp: false);
+        Die();
+        Read(NbdLimits.RecentCommands + 1, Elsewhere);
+        Release();
+        Assert.Equal(Writes - Unread, Refused.Length);
     }
 
     [Fact]
     public void A_client_that_gives_up_a_long_wait_writes_nothing()
     {
-        _old.Progress = Backlog;
-        _next.Type(Write(1));
-        Pass(NbdLimits.LongPauseNanos + (3 * NbdLimits.LookNanos));
-        (_next.IsPeerGone, _old.Progress) = (true, null);
-        Pass(NbdLimits.LookNanos * 2);
+        Congest(isTcp: false);
+        Die();
+        _next.Type(Write(0));
+        Pass(Moment);
+        _next.IsPeerGone = true;
+        Pass(NbdLimits.LongPauseNanos + (2 * NbdLimits.LookNanos));
+        Release();
         Assert.Equal((true, 0), (_next.IsClosed, _second.Image.Submitted));
+        _second.AssertAtRest();
     }
 
-    /// <summary>Shows a known limit: no answer reveals that the waiting client has died.</summary>
+    /// <summary>Shows a known limit. Behind a proxy, the client seems to be there in the same way.</summary>
     [Fact]
-    public void The_writes_of_a_waiting_client_whose_end_is_hidden_are_done_however_late()
+    public void A_write_that_the_network_has_delayed_lands_after_that_of_a_connected_client()
     {
-        _old.Progress = _next.Progress = Backlog;
-        _next.Type(Write(1));
-        Pass(NbdLimits.LongPauseNanos * 2);
-        _old.Type(Write(1));
-        Pass(NbdLimits.OrphanNanos);
-        Assert.Equal((1, 0), (_first.Image.Submitted, _second.Image.Submitted));
-        _old.Progress = null;
-        Pass(NbdLimits.LookNanos * 2);
-        Assert.Equal(1, _second.Image.Submitted);
+        Read(1, Elsewhere);
+        _tcp = new FakeTcp(_old) { IsDead = true, HasBacklog = true };
+        _next.Type(Write(0));
+        Pass(Moment);
+        _old.Type(Write(0));
+        Pass(Moment);
+        Assert.Equal((1, 2), (_first.Image.Submitted, _second.Image.Submitted));
     }
 
-    /// <summary>Shows a known limit.</summary>
-    [Theory]
-    [InlineData(true, 0)]
-    [InlineData(false, 1)]
-    public void A_live_client_that_is_congested_holds_up_others(bool isTcp, int early)
-    {
-        Congest(_first, _old);
-        _old.Progress = isTcp ? Backlog : null;
-        _next.Type(Discard);
-        Pass(NbdLimits.LongPauseNanos);
-        _old.Progress = Backlog;
-        _next.Type(Discard);
-        Pass(NbdLimits.LookNanos);
-        Assert.Equal(early, _second.Image.Submitted);
-        _old.Progress = null;
-        Release(_first);
-        Pass(NbdLimits.LookNanos * 2);
-        Assert.Equal(2, _second.Image.Submitted);
-    }
+    private ulong[] Refused =>
+        [.. new NbdReplies().Parse(_old.Sent).Errors.Where(one => one.Value != 0).Select(one => one.Key)];
 
-    [Fact]
-    public void A_client_that_takes_no_answers_is_passed_and_its_unread_writes_are_dropped()
-    {
-        _old.IsStuck = true;
-        _first.Image.Mapped.AsSpan().Fill(true);
-        _old.Type([.. Enumerable.Repeat(NbdBench.Command(NbdWire.CMD_READ, 1, 0, 1 << 20), 40).SelectMany(c => c)]);
-        _old.Type(Write(2));
-        _old.IsPeerGone = true;
-        _first.Pump();
-        int reads = _first.Image.Submitted;
-        _next.Type(Discard);
-        Pass(NbdLimits.LongPauseNanos / 2);
-        Assert.Equal(0, _second.Image.Submitted);
-        Pass(NbdLimits.LongPauseNanos);
-        Assert.Equal(1, _second.Image.Submitted);
-        _old.IsStuck = false;
-        Pass(NbdLimits.LookNanos * 2);
-        Assert.Equal((true, reads), (_old.IsClosed, _first.Image.Submitted));
-        _first.AssertAtRest();
-    }
+    private static byte[] Command(ushort type, int sector) =>
+        NbdBench.Command(type, (ulong)sector, (ulong)sector * 512, 512);
 
-    [Fact]
-    public void Connections_that_begin_together_do_not_wait_for_each_other()
+    private static byte[] Discard(int sector) => Command(NbdWire.CMD_TRIM, sector);
+
+    private static byte[] Write(int sector) => [.. Command(NbdWire.CMD_WRITE, sector), .. new byte[512]];
+
+    /// <summary>Lets the next client read, while the old one's core stands still.</summary>
+    private void Read(int times, int sector)
     {
-        _old.Progress = _next.Progress = Backlog;
-        _next.Type(Discard);
+        _next.Type([.. Enumerable.Repeat(sector, times).SelectMany(one => Command(NbdWire.CMD_READ, one))]);
         _second.Pump();
-        _old.Type(Write(1));
-        Pass(NbdLimits.OrphanNanos);
-        Assert.Equal((1, 0), (_first.Image.Submitted, _second.Image.Submitted));
-        _old.Progress = Backlog with { AcknowledgedBytes = 1001 };
-        Pass(NbdLimits.OrphanNanos);
-        Assert.Equal((1, 1), (_first.Image.Submitted, _second.Image.Submitted));
+        Assert.Equal(times, _second.Image.Submitted);
     }
 
-    /// <summary>Shows a known limit.</summary>
-    [Fact]
-    public void A_client_that_has_written_before_waits_only_after_a_long_pause()
+    /// <summary>The next client begins with sector 0, while bytes of the old one have arrived a moment ago.</summary>
+    private void BeginOverSlowLink(long roundTripNanos = 0)
     {
-        _next.Type(Discard);
-        _second.Pump();
-        Congest(_first, _old);
-        _old.IsPeerGone = true;
-        _next.Type(Discard);
-        Pass(NbdLimits.LongPauseNanos + NbdLimits.LookNanos);
-        Assert.Equal(2, _second.Image.Submitted);
-        _next.Type(Discard);
-        Pass(NbdLimits.LookNanos);
-        Assert.Equal(2, _second.Image.Submitted);
+        _tcp = new FakeTcp(_old, roundTripNanos);
+        _next.Type(Discard(0));
+        Pass(Moment);
     }
 
-    private static byte[] Discard => NbdBench.Command(NbdWire.CMD_TRIM, 2, 0, 4096);
-
-    private static byte[] Write(int cookie) =>
-        [.. NbdBench.Command(NbdWire.CMD_WRITE, (ulong)cookie, 0, 512), .. new byte[512]];
-
-    private static void Congest(NbdBench bench, FakeStream stream)
+    private void Congest(bool isTcp, int writes = Writes)
     {
-        bench.Image.IsStuck = true;
-        stream.Type([.. Enumerable.Range(0, Writes).SelectMany(Write)]);
-        bench.Pump();
-        Assert.Equal(NbdLimits.MaxRequests, bench.Image.Pending);
+        _tcp = isTcp ? new FakeTcp(_old) : null;
+        _first.Image.IsStuck = true;
+        _old.Type([.. Enumerable.Range(0, writes).SelectMany(Write)]);
+        Pass(Moment);
+        Assert.Equal(NbdLimits.MaxRequests, _first.Image.Pending);
     }
 
-    private static void Release(NbdBench bench)
+    private void Die()
     {
-        bench.Image.IsStuck = false;
-        bench.Image.Kick();
-        bench.Pump();
+        if (_tcp is null) { _old.IsPeerGone = true; } else { _tcp.IsDead = true; }
+        _old.EndInput();
+    }
+
+    private void Release()
+    {
+        _first.Image.IsStuck = false;
+        _first.Image.Kick();
+        Pass(Moment);
     }
 
     /// <summary>Runs both cores for at least so long, with equal clocks.</summary>
     private void Pass(long nanos)
     {
         long now = long.Max(_first.Clock.NowNanos, _second.Clock.NowNanos);
-        for (long end = now + nanos + (2 * NbdLimits.OrphanNanos); now <= end; now += NbdLimits.OrphanNanos)
+        for (long end = now + nanos; now <= end; now += Units.NanosPerMilli)
         {
             _first.Clock.NowNanos = _second.Clock.NowNanos = now;
-            _first.Pump(2);
-            _second.Pump(2);
+            _tcp?.Pump(now);
+            _first.Pump(1);
+            _second.Pump(1);
         }
     }
 }

@@ -48,7 +48,7 @@ public sealed class WaitingWriteTests
     [Fact]
     public void The_next_client_reads_its_place_only_after_it()
     {
-        NbdBench bench = new() { Orphans = new NbdOrphans() };
+        NbdBench bench = new() { Order = new NbdOrder() };
         FakeStream leaving = bench.Ready(), next = bench.Ready();
         bench.Image.IsStuck = true;
         leaving.Type([.. Write(1), .. Goodbye]);
