@@ -33,7 +33,7 @@ internal sealed class ExportFinder(ExportContext context, ImageTable images, Nbd
             NbdExport export = new(subject, use, use.IsReadOnly)
             {
                 Id = (use.Image.Id, use.Image.Snapshot),
-                Order = use.Order,
+                Order = use.Image.Order,
                 AllowsSeveral = peer.IsOneTool || use.IsReadOnly,
             };
             if (question.Chosen is { } bitmap && question.ChosenFor?.Id == export.Id)

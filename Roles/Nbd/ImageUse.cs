@@ -29,7 +29,6 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     public ServedImage Image => image;
     public NbdPeer Peer => peer;
     public int Connections { get; set; }
-    public NbdOrder Order { get; } = new();
     public string Name => name;
     public long SizeBytes => image.Reader.SizeBytes;
     public bool IsReadOnly => context.IsReadOnly || image.Snapshot != 0;

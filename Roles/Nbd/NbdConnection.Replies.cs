@@ -233,23 +233,14 @@ internal sealed partial class NbdConnection
     /// answer begins with the same magic number. If the client knows structured replies, that answer is one.</summary>
     private void Probe()
     {
-        bool isAnswerDue = _requestsInFlight > 0;
-        if (_isAnsweringInOrder || _phase == NbdPhase.Ending || !(isAnswerDue || _turn == NbdTurn.WaitForClient))
-        {
-            return;
-        }
+        // A write that waits for its own client needs at most two bytes. Without an answer to come, none are spent.
+        bool isAnswerDue = _requestsInFlight > 0 || _turn == NbdTurn.WaitForClient;
+        if (!isAnswerDue || _isAnsweringInOrder || _phase == NbdPhase.Ending) { return; }
         _line!.Presence.OnProbeSent();
-        if (_stream.QueuedBytes > 0) { return; } // these bytes serve as well
-        if (_probedBytes < sizeof(uint))
-        {
-            BinaryPrimitives.WriteUInt32BigEndian(_head,
-                _handshake.IsStructured ? NbdWire.StructuredReplyMagic : NbdWire.SimpleReplyMagic);
-            _stream.Send(_head.AsSpan(_probedBytes++, 1), default);
-        }
-        else if (!isAnswerDue)
-        {
-            _stream.Abort(); // nothing could end the wait
-        }
+        if (_stream.QueuedBytes > 0 || _probedBytes == sizeof(uint)) { return; }
+        BinaryPrimitives.WriteUInt32BigEndian(_head,
+            _handshake.IsStructured ? NbdWire.StructuredReplyMagic : NbdWire.SimpleReplyMagic);
+        _stream.Send(_head.AsSpan(_probedBytes++, 1), default);
     }
 
     private void Send(int headBytes, int parts)

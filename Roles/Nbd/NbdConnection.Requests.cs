@@ -22,7 +22,7 @@ internal sealed partial class NbdConnection
     private int _piecesInFlight;      // of writes; each holds a buffer
     private NbdTurn _turn;            // of the next command
     private long _waitingSinceNanos;  // start of its wait; 0 = it does not wait
-    private bool _isWaitLogged;
+    private bool _isWaitLogged, _isRefusalLogged;
 
     private bool TryCommand(ReadOnlySpan<byte> header, ref int consumed)
     {
@@ -50,13 +50,13 @@ internal sealed partial class NbdConnection
             && (isWrite || type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS))
         {
             NbdRange range = new((long)offset, (long)offset + length);
-            _turn = _line.Admit(range, isWrite, EndsWithGoodbye(header), _server.Reactor.NowNanos, out number);
+            _turn = _line.Admit(range, isWrite, EndsWithGoodbye(header), out number);
             if (_turn is NbdTurn.WaitForWrite or NbdTurn.WaitForClient)
             {
                 WaitForTurn(range);
                 return false;
             }
-            if (_turn == NbdTurn.Refuse) { error = NbdError.ESHUTDOWN; }
+            if (_turn == NbdTurn.Refuse) { error = RefuseLateWrite(); }
         }
         else
         {
@@ -109,15 +109,27 @@ internal sealed partial class NbdConnection
     {
         long now = _server.Reactor.NowNanos;
         if (_waitingSinceNanos == 0) { (_waitingSinceNanos, _isWaitLogged) = (now, false); }
-        if (_turn == NbdTurn.WaitForWrite && !_isWaitLogged && now - _waitingSinceNanos > NbdLimits.LongPauseNanos)
+        long waited = now - _waitingSinceNanos;
+        if (!_isWaitLogged && waited > NbdLimits.LongPauseNanos)
         {
             _isWaitLogged = true;
-            _server.Log.Warn($"a command for {_export.Name} at byte {range.StartBytes} waits for a write of another "
-                + "connection, whose client may be dead");
+            _server.Log.Warn($"a command for {_export.Name} at byte {range.StartBytes} waits for blocks that "
+                + "another connection uses");
         }
         _waitsForTurn = true;
         Block();
-        _server.Reactor.Arm(this, now + NbdLimits.TurnNanos);
+        _server.Reactor.Arm(this, now + long.Clamp(waited / 2, NbdLimits.FirstTurnNanos, NbdLimits.TurnNanos));
+    }
+
+    private uint RefuseLateWrite()
+    {
+        if (!_isRefusalLogged)
+        {
+            _server.Log.Warn($"writes to {_export.Name} are refused: their client has left, and they could overwrite "
+                + "the data of another");
+        }
+        _isRefusalLogged = true;
+        return NbdError.ESHUTDOWN;
     }
 
     private void Begin(NbdRequest request, uint length)

@@ -84,7 +84,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             _server.Stats.TlsRefusals++;
             strangers.OnRefused(_server.Reactor, peer);
         }
-        _line = _server.Order?.Join(stream);
+        _line = _server.Order?.Join(stream, _server.Reactor);
         _server.Stats.Connections++;
         _handshake.Greet();
         SendHandshake();
@@ -152,6 +152,11 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         if (IsHeldUpByOthers) { GoInOrder(); }
         if (_isBlocked && !_waitsForTurn && _phase == NbdPhase.Command && CanTakeCommand) { Unblock(); }
         if (_line is { Presence.WantsProbe: true }) { Probe(); }
+        if (_line is { Presence.IsUnreachable: true } && _phase != NbdPhase.Ending)
+        {
+            _server.Log.Warn($"the connection from {_peer} to {_export.Name} was closed: its host does not answer");
+            DropClient();
+        }
     }
 
     /// <summary>Called when the handshake or the farewell took too long, or a buffer may be free.</summary>
@@ -173,6 +178,10 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                     break;
                 }
                 _stream.Abort();
+                break;
+            case NbdPhase.Command when _waitsForTurn && nowNanos - _waitingSinceNanos > NbdLimits.LongPauseNanos
+                && _stream.IsPeerGone:
+                DropClient(); // it has given up, and may have sent everything again to another server
                 break;
             default:
                 _waitsForTurn = false;
@@ -259,6 +268,11 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private void Abort()
     {
         _server.Stats.ProtocolErrors++;
+        DropClient();
+    }
+
+    private void DropClient()
+    {
         (_phase, _hasHungUp) = (NbdPhase.Ending, true);
         _stream.Abort();
     }
@@ -305,8 +319,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         _lookNanos = 0;
         _thereNanos = now;
         if (!_stream.IsPeerGone) { return true; }
-        (_phase, _hasHungUp) = (NbdPhase.Ending, true);
-        _stream.Abort();
+        DropClient();
         return false;
     }
 
@@ -375,7 +388,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 return false;
             case HandshakeStep.Transmission:
                 _export = _handshake.Export!;
-                _line ??= _export.Order?.Join(_stream);
+                _line ??= _export.Order?.Join(_stream, _server.Reactor);
                 _server.Reactor.Disarm(this);
                 _phase = NbdPhase.Command;
                 return true;

@@ -96,11 +96,8 @@ internal static class NbdLimits
     /// longer.</summary>
     public const long LongPauseNanos = 5 * Units.NanosPerSecond;
 
-    /// <summary>Interval at which a command that waits asks for its turn again.</summary>
-    public const long TurnNanos = 5 * Units.NanosPerMilli;
-
-    /// <summary>Maximum time for which a write that has not started holds up commands of other connections.</summary>
-    public const long HoldNanos = Units.NanosPerSecond;
+    /// <summary>Shortest and longest pause before a command that waits asks for its turn again.</summary>
+    public const long FirstTurnNanos = 100 * Units.NanosPerMicro, TurnNanos = 5 * Units.NanosPerMilli;
 
     /// <summary>Number of an export's last commands whose ranges are kept, once it has had two connections.</summary>
     public const int RecentCommands = 8192;

@@ -9,14 +9,13 @@ namespace Fastblock.Roles.Nbd;
 /// <item>A write that arrived first ends before the other command starts.</item>
 /// <item>A write that arrived second is refused.</item>
 /// </list>
-/// A command waits only for lower numbers or for its own client, so waits form no cycle. Call the methods on the
-/// connection's core.</summary>
+/// A write that waits counts as in flight, or later commands could starve it. A command waits only for lower numbers or
+/// for its own client, so waits form no cycle. Call the methods on the connection's core.</summary>
 internal sealed class NbdLine(NbdOrder order, long id, NbdPresence presence)
 {
     private long _waiting; // number of the command that has got no turn yet; 0 = none
     private bool _isWrite; // of that command
-    private long _enteredNanos;
-    private long _checkedNanos;
+    private long _checked; // number of the last write that checked the client
     private bool _hasBegun;
 
     public long Id => id;
@@ -31,20 +30,14 @@ internal sealed class NbdLine(NbdOrder order, long id, NbdPresence presence)
     /// <see cref="Withdraw"/>.</summary>
     /// <param name="saysGoodbye">True if NBD_CMD_DISC follows in the bytes that were read.</param>
     /// <param name="started">Number of a write that may start, for <see cref="OnEnded"/>; otherwise 0.</param>
-    public NbdTurn Admit(NbdRange range, bool isWrite, bool saysGoodbye, long nowNanos, out long started)
+    public NbdTurn Admit(NbdRange range, bool isWrite, bool saysGoodbye, out long started)
     {
         started = 0;
         if (_waiting == 0 && !isWrite && order.Lines.Length == 1) { return NbdTurn.Start; }
         if (!_hasBegun) { DoubtOthers(); }
-
-        // A write that waits holds up later commands, or they could starve it. But it lets them pass now and then.
-        if (_isWrite && nowNanos - _enteredNanos > NbdLimits.HoldNanos) { Withdraw(); }
-        if (_waiting == 0)
-        {
-            (_waiting, _isWrite, _enteredNanos) = (order.Enter(this, range, isWrite), isWrite, nowNanos);
-        }
+        if (_waiting == 0) { (_waiting, _isWrite) = (order.Enter(this, range, isWrite), isWrite); }
         if (IsBehindWrite(range)) { return NbdTurn.WaitForWrite; }
-        NbdTurn turn = isWrite ? CheckClient(range, saysGoodbye, nowNanos) : NbdTurn.Start;
+        NbdTurn turn = isWrite ? CheckClient(range, saysGoodbye) : NbdTurn.Start;
         if (turn == NbdTurn.Refuse) { Withdraw(); }
         if (turn == NbdTurn.Start) { (started, _waiting) = (isWrite ? _waiting : 0, 0); }
         return turn;
@@ -93,22 +86,23 @@ internal sealed class NbdLine(NbdOrder order, long id, NbdPresence presence)
         return false;
     }
 
-    private NbdTurn CheckClient(NbdRange range, bool saysGoodbye, long nowNanos)
+    private NbdTurn CheckClient(NbdRange range, bool saysGoodbye)
     {
-        if (_waiting - presence.Seen > NbdLimits.UncheckedCommands && nowNanos != _checkedNanos)
+        if (_waiting - long.Max(presence.Seen, _checked) > NbdLimits.UncheckedCommands)
         {
-            _checkedNanos = nowNanos;
+            _checked = _waiting;
             presence.Check(order.Next); // keeps the search short
         }
-        bool? isUsed = order.IsUsedByOthers(this, range, _waiting);
-        if (isUsed == false || presence.IsSeenAfter(_waiting, order.Next)
-            || Sabotage.Is(SabotageKind.UnreadWritesPassed))
+
+        // The client may turn out to have been there after the other command, although not after this one.
+        if (!order.MayBeUsedByOthers(this, range, _waiting) || presence.IsSeenAfter(_waiting, order.Next)
+            || !order.MayBeUsedByOthers(this, range, _waiting) || Sabotage.Is(SabotageKind.UnreadWritesPassed))
         {
             return NbdTurn.Start;
         }
         if (!presence.HasLeft) { return NbdTurn.WaitForClient; }
 
         // The protocol wants the commands before a goodbye done. If they were read at once, they are not out of date.
-        return presence.IsLate || (isUsed == true && !saysGoodbye) ? NbdTurn.Refuse : NbdTurn.Start;
+        return saysGoodbye && !presence.IsLate ? NbdTurn.Start : NbdTurn.Refuse;
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Threading;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Streams;
 
 namespace Fastblock.Roles.Nbd;
@@ -20,12 +21,12 @@ internal sealed class NbdOrder
 
     public ReadOnlySpan<NbdLine> Lines => Volatile.Read(ref _lines);
 
-    public NbdLine Join(IByteStream stream)
+    public NbdLine Join(IByteStream stream, Reactor reactor)
     {
         lock (_lock)
         {
             if (_lines.Length > 0) { _recent ??= new NbdRanges(NbdLimits.RecentCommands); }
-            NbdLine line = new(this, ++_lastId, new NbdPresence(stream, _next));
+            NbdLine line = new(this, ++_lastId, new NbdPresence(stream, reactor, _next));
             Volatile.Write(ref _lines, [.. _lines, line]);
             return line;
         }
@@ -78,17 +79,16 @@ internal sealed class NbdOrder
         }
     }
 
-    /// <summary>Tells whether another connection has used the range between the last time that the own client was seen
-    /// and the command of this number. Returns null if none has among the recent commands, but older ones are
-    /// forgotten.</summary>
-    public bool? IsUsedByOthers(NbdLine own, NbdRange range, long number)
+    /// <summary>True if another connection has used the range between the last time that the own client was seen and
+    /// the command of this number, or if some of those commands are forgotten.</summary>
+    public bool MayBeUsedByOthers(NbdLine own, NbdRange range, long number)
     {
-        long seen = own.Presence.Seen;
-        if (seen >= number) { return false; }
+        long from = own.Presence.Seen;
+        if (from >= number) { return false; }
         lock (_lock)
         {
-            long oldest = _next - NbdLimits.RecentCommands;
-            for (long from = Math.Max(seen, oldest); from < number;)
+            if (from < _next - NbdLimits.RecentCommands) { return true; }
+            while (from < number)
             {
                 int at = IndexOf(from), end = (int)Math.Min(NbdLimits.RecentCommands, at + number - from);
                 from += end - at;
@@ -97,7 +97,7 @@ internal sealed class NbdOrder
                     if (_recent.Tags[at] != own.Id) { return true; }
                 }
             }
-            return seen < oldest ? null : false;
+            return false;
         }
     }
 

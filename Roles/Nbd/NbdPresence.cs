@@ -1,5 +1,6 @@
 using System;
 using System.Threading;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Streams;
 using Fastblock.Net.Transport.Tcp;
 
@@ -9,14 +10,16 @@ namespace Fastblock.Roles.Nbd;
 /// end comes behind all that the client has sent, so a backlog hides it. Then the proof is that the client's host
 /// acknowledges new bytes, since a closed socket would reset the connection. Moments are numbers of
 /// <see cref="NbdOrder"/>, and <c>next</c> is its next number before the call. Any thread.</summary>
-internal sealed class NbdPresence(IByteStream stream, long seen)
+/// <param name="reactor">Serves the connection, and is woken when that has something to do.</param>
+internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen) : IRunnable
 {
     private readonly Lock _lock = new();
     private long _seen = seen;
     private (long Next, long SentBytes)? _question; // answered when more than these bytes are acknowledged
-    private bool _wasCongested; // since that question
-    private volatile bool _wantsProbe;
+    private bool _isQuestionOld; // true if a backlog may have begun since that question
+    private bool _wantsProbe;
     private volatile bool _hasLeft;
+    private bool _isUnreachable;
     private volatile bool _isLate;
     private bool _isPaused;
     private bool _isBehind; // true if a backlog may still be on its way
@@ -32,9 +35,12 @@ internal sealed class NbdPresence(IByteStream stream, long seen)
     public bool IsLate => _isLate;
 
     /// <summary>True if a command waits for an acknowledgement, and no new bytes have been sent.</summary>
-    public bool WantsProbe => _wantsProbe;
+    public bool WantsProbe => Volatile.Read(ref _wantsProbe);
 
-    public void OnProbeSent() => _wantsProbe = false;
+    /// <summary>True if a command has waited in vain for the client's host. The connection must end.</summary>
+    public bool IsUnreachable => Volatile.Read(ref _isUnreachable);
+
+    public void OnProbeSent() => Volatile.Write(ref _wantsProbe, false);
 
     /// <summary>The client's own commands raise no doubt. A race with a check only loses its result.</summary>
     public void OnOwnCommand(long number)
@@ -52,8 +58,8 @@ internal sealed class NbdPresence(IByteStream stream, long seen)
         lock (_lock)
         {
             _isPaused = false;
-            _wasCongested |= wasCongested;
-            _isBehind = _isBehind || wasCongested || Progress() is { HasUnread: true };
+            if (wasCongested) { _isBehind = _isQuestionOld = true; }
+            else if (!_isBehind) { _isBehind = Progress() is { HasUnread: true }; }
         }
     }
 
@@ -68,7 +74,10 @@ internal sealed class NbdPresence(IByteStream stream, long seen)
         lock (_lock)
         {
             _isLate = true;
-            _isBehind |= Progress() is { HasUnread: true } or { SilentNanos: < NbdLimits.SilenceNanos };
+            if (Progress() is { HasUnread: true } or { SilentNanos: < NbdLimits.SilenceNanos })
+            {
+                _isBehind = _isQuestionOld = true;
+            }
             AskKernel(next);
         }
     }
@@ -98,14 +107,19 @@ internal sealed class NbdPresence(IByteStream stream, long seen)
         {
             _hasLeft = true;
         }
-        else if (progress is TcpProgress now && (_isBehind || now.HasUnread))
+        else if (progress is not TcpProgress now || !(_isBehind || now.HasUnread))
         {
-            _isBehind = true;
-            AwaitAcknowledgement(next, now, isAwaited);
+            OnSeen(next, isBehind: false);
+        }
+        else if (now.IsPeerFull)
+        {
+            OnSeen(next, isBehind: true); // a socket that is closed with unread bytes sends a reset at once
         }
         else
         {
-            OnSeen(next, isBehind: false);
+            _isBehind = true;
+            if (isAwaited && now.IsUnreachable) { Raise(ref _isUnreachable); }
+            AwaitAcknowledgement(next, now, isAwaited);
         }
     }
 
@@ -115,7 +129,7 @@ internal sealed class NbdPresence(IByteStream stream, long seen)
         {
             if (now.AcknowledgedBytes > sentBytes)
             {
-                OnSeen(asked, isBehind: now.HasUnread || _wasCongested);
+                OnSeen(asked, isBehind: now.HasUnread || _isQuestionOld);
                 if (!_isBehind) { return; }
             }
             else if (now.SentBytes > sentBytes)
@@ -124,10 +138,10 @@ internal sealed class NbdPresence(IByteStream stream, long seen)
             }
             else if (isAwaited)
             {
-                _wantsProbe = true;
+                Raise(ref _wantsProbe);
             }
         }
-        (_question, _wasCongested) = ((next, now.SentBytes), false);
+        (_question, _isQuestionOld) = ((next, now.SentBytes), false);
     }
 
     private void OnSeen(long next, bool isBehind)
@@ -136,6 +150,16 @@ internal sealed class NbdPresence(IByteStream stream, long seen)
         (_question, _wantsProbe) = (null, false);
         (_isBehind, _isLate) = (isBehind, isBehind || _isPaused);
     }
+
+    private void Raise(ref bool flag)
+    {
+        if (flag) { return; }
+        Volatile.Write(ref flag, true);
+        reactor.Post(this);
+    }
+
+    /// <summary>The connection reads the flags at the end of the iteration that runs this.</summary>
+    void IRunnable.Run() { }
 
     private TcpProgress? Progress()
     {

@@ -13,6 +13,7 @@ internal sealed class ServedImage(ImageId id, ulong snapshot, ImageClient reader
 
     public ImageId Id => id;
     public ulong Snapshot => snapshot;
+    public NbdOrder Order { get; } = new();
 
     /// <summary>Serves all processes but the writer.</summary>
     public ImageClient Reader => reader;

@@ -16,16 +16,10 @@ public sealed class TcpProgressTests
     [InlineData(false)]
     public void A_closed_peer_acknowledges_no_new_bytes(bool isClosed)
     {
-        using Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        using Socket client = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        listener.Listen();
-        client.Connect(listener.LocalEndPoint!);
-        using Socket server = listener.Accept();
+        using Socket client = NewSocket(), server = Accept(client);
         TcpProgress Now() => TcpProgress.Of((int)server.Handle)!.Value;
         Assert.False(Now().HasUnread);
-        client.Blocking = false;
-        while (client.Send(new byte[65536], SocketFlags.None, out SocketError _) > 0) { }
+        Fill(client);
         if (isClosed) { client.Close(); }
         Until(() => Now() is { HasUnread: true, SilentNanos: >= 20 * Units.NanosPerMilli });
         long sent = Now().SentBytes;
@@ -35,10 +29,40 @@ public sealed class TcpProgressTests
     }
 
     [Fact]
+    public void A_peer_that_reads_nothing_is_full_and_resets_the_connection_when_it_closes()
+    {
+        using Socket client = NewSocket(), server = Accept(client);
+        TcpProgress Now() => TcpProgress.Of((int)server.Handle)!.Value;
+        Assert.False(Now().IsPeerFull);
+        Fill(client);
+        Fill(server);
+        Until(() => Now() is { IsPeerFull: true, IsUnreachable: false });
+        client.Close();
+        Until(() => server.Poll(0, SelectMode.SelectError));
+    }
+
+    [Fact]
     public void A_unix_socket_has_none()
     {
         using Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         Assert.Null(TcpProgress.Of((int)socket.Handle));
+    }
+
+    private static Socket NewSocket() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
+    private static Socket Accept(Socket client)
+    {
+        using Socket listener = NewSocket();
+        listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        listener.Listen();
+        client.Connect(listener.LocalEndPoint!);
+        return listener.Accept();
+    }
+
+    private static void Fill(Socket sender)
+    {
+        sender.Blocking = false;
+        while (sender.Send(new byte[65536], SocketFlags.None, out SocketError _) > 0) { }
     }
 
     private static void Until(Func<bool> holds) => Assert.True(SpinWait.SpinUntil(holds, TimeSpan.FromMinutes(1)));

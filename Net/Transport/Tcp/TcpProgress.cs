@@ -10,10 +10,20 @@ namespace Fastblock.Net.Transport.Tcp;
 /// <param name="AcknowledgedBytes">Those of them that the peer's host has acknowledged.</param>
 internal readonly record struct TcpProgress(bool HasUnread, long SilentNanos, long SentBytes, long AcknowledgedBytes)
 {
+    /// <summary>Timeouts in a row after which a host counts as unreachable. They take at least 6 s.</summary>
+    private const int MaxTimeouts = 5;
+
     private const nuint SIOCOUTQ = 0x5411, SIOCINQ = 0x541B;
 
-    // struct tcp_info, up to tcpi_bytes_acked
-    private const int InfoBytes = 128, LastDataReceivedAt = 52, BytesAcknowledgedAt = 120;
+    // struct tcp_info, up to tcpi_snd_wnd
+    private const int InfoBytes = 232, RetransmitsAt = 2, WindowProbesAt = 3, LastDataReceivedAt = 52,
+        BytesAcknowledgedAt = 120, SendWindowAt = 228;
+
+    /// <summary>True if the peer's host has no room for more bytes, because its program does not read.</summary>
+    public bool IsPeerFull { get; init; }
+
+    /// <summary>True if the peer's host has ignored several attempts to reach it.</summary>
+    public bool IsUnreachable { get; init; }
 
     /// <summary>Asks the kernel. Returns null for a unix socket.</summary>
     public static unsafe TcpProgress? Of(int socket)
@@ -31,6 +41,10 @@ internal readonly record struct TcpProgress(bool HasUnread, long SilentNanos, lo
         long acknowledged = info[BytesAcknowledgedAt / sizeof(long)];
         long silentMillis = ((uint*)info)[LastDataReceivedAt / sizeof(uint)];
         return new TcpProgress(unread > 0, silentMillis * Units.NanosPerMilli, acknowledged + unacknowledged,
-            acknowledged);
+            acknowledged)
+        {
+            IsPeerFull = ((uint*)info)[SendWindowAt / sizeof(uint)] == 0 && ((byte*)info)[WindowProbesAt] == 0,
+            IsUnreachable = byte.Max(((byte*)info)[RetransmitsAt], ((byte*)info)[WindowProbesAt]) >= MaxTimeouts,
+        };
     }
 }

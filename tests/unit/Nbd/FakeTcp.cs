@@ -16,12 +16,18 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
     /// <summary>True if the client's host neither acknowledges nor resets.</summary>
     public bool IsMute { get; set; }
 
+    /// <summary>True if the kernel has given up waiting for that host.</summary>
+    public bool IsUnreachable { get; set; }
+
+    /// <summary>True if the client reads no answers.</summary>
+    public bool IsFull { get; set; }
+
     public long SilentNanos { get; set; }
 
     public void Pump(long nowNanos)
     {
         if (_flying == _acknowledged) { (_flying, _dueNanos) = (stream.Sent.Count, nowNanos + roundTripNanos); }
-        if (_flying > _acknowledged && nowNanos >= _dueNanos && !IsMute)
+        if (_flying > _acknowledged && nowNanos >= _dueNanos && !IsMute && !IsFull)
         {
             if (IsDead)
             {
@@ -31,6 +37,10 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
             else { _acknowledged = _flying; }
         }
         stream.IsPeerGone |= IsDead && stream.UnreadBytes == 0 && !HasBacklog;
-        stream.Progress = new TcpProgress(stream.UnreadBytes > 0, SilentNanos, stream.Sent.Count, _acknowledged);
+        stream.Progress = new TcpProgress(stream.UnreadBytes > 0, SilentNanos, stream.Sent.Count, _acknowledged)
+        {
+            IsPeerFull = IsFull,
+            IsUnreachable = IsUnreachable,
+        };
     }
 }

@@ -51,6 +51,17 @@ public sealed class NbdAllTests
     }
 
     [Fact]
+    public void The_unread_write_of_a_dead_tool_does_not_follow_the_read_of_another()
+    {
+        FakeStream writer = _bench.Open(1), reader = _bench.Open(2);
+        Assert.Equal(None, _bench.Run(writer, CMD_WRITE, fill: 7));
+        writer.IsPeerGone = true;
+        Assert.Equal(None, _bench.Run(reader, CMD_READ));
+        Assert.Equal((ESHUTDOWN, 7), (_bench.Run(writer, CMD_WRITE, fill: 8), Cluster.Data[0]));
+        _bench.Stop();
+    }
+
+    [Fact]
     public void The_next_writer_waits_for_one_that_is_leaving()
     {
         FakeStream writer = _bench.Open(1), next = _bench.Open(2);

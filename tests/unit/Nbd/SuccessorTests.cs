@@ -59,6 +59,7 @@ public sealed class SuccessorTests
         _next.HangUp(); // its commands still count
         Release();
         Assert.Equal([Unread + 1UL], Refused);
+        Assert.Contains("writes to vol/demo are refused", Assert.Single(_first.Lines), StringComparison.Ordinal);
         Assert.Equal(Writes - 1, _first.Image.Submitted);
     }
 
@@ -130,39 +131,73 @@ public sealed class SuccessorTests
     }
 
     [Fact]
-    public void A_write_that_waits_for_a_mute_client_lets_others_pass()
+    public void An_acknowledgement_from_before_a_new_client_began_ends_no_doubt()
     {
         BeginOverSlowLink();
-        _tcp!.IsMute = true;
-        _old.Type(Write(0));
+        _old.Type(Write(Elsewhere));
+        Pass(Moment);
+        (_tcp!.IsDead, _tcp.HasBacklog) = (true, true);
+        _second.Ready().Type(Discard(1));
+        Pass(Moment);
+        _old.Type(Write(1));
+        Pass(Moment);
+        Assert.Equal((true, 1), (_old.IsClosed, _first.Image.Submitted));
+    }
+
+    [Fact]
+    public void A_host_that_vanishes_within_a_write_is_disconnected_when_another_client_needs_the_blocks()
+    {
+        _tcp = new FakeTcp(_old) { IsMute = true };
+        _old.Type(Write(0).AsSpan(..^1));
         Pass(Moment);
         _next.Type(Discard(0));
-        Pass(NbdLimits.HoldNanos / 2);
-        Assert.Equal(1, _second.Image.Submitted);
-        Pass(NbdLimits.HoldNanos / 2);
-        Assert.Equal((0, 2), (_first.Image.Submitted, _second.Image.Submitted));
-        _tcp.IsMute = false;
+        Pass(Moment);
+        Assert.Equal((false, 0), (_old.IsClosed, _second.Image.Submitted));
+        _tcp.IsUnreachable = true;
+        Pass(Moment);
+        Assert.Equal((true, 1), (_old.IsClosed, _second.Image.Submitted));
+        Assert.Contains("its host does not answer", Assert.Single(_first.Lines), StringComparison.Ordinal);
+        _first.AssertAtRest();
+    }
+
+    [Fact]
+    public void A_client_that_reads_no_answers_needs_no_acknowledgement()
+    {
+        BeginOverSlowLink();
+        _tcp!.IsFull = true;
+        _old.Type(Write(0));
         Pass(Moment);
         Assert.Equal(1, _first.Image.Submitted);
     }
 
     [Fact]
-    public void A_write_that_no_acknowledgement_reaches_in_time_ends_its_connection()
+    public void Later_commands_for_its_blocks_do_not_starve_a_write_whose_proof_is_slow()
     {
-        BeginOverSlowLink(roundTripNanos: 2 * NbdLimits.HoldNanos);
+        BeginOverSlowLink(roundTripNanos: Units.NanosPerSecond);
         _old.Type([.. Enumerable.Range(0, Writes).SelectMany(Write)]);
-        for (int i = 0; i < 30 && !_old.IsClosed; i++)
+        for (int i = 0; i < 30; i++)
         {
             _next.Type(Discard(0));
-            Pass(NbdLimits.HoldNanos / 2);
+            Pass(Units.NanosPerSecond / 10);
         }
-        Assert.Equal((true, 0), (_old.IsClosed, _first.Image.Submitted));
+        Assert.Equal(Writes, _first.Image.Submitted);
+    }
+
+    [Fact]
+    public void The_core_that_must_send_a_probe_is_woken()
+    {
+        Congest(isTcp: true);
+        Assert.False(_first.Reactor.RunOnce());
+        _next.Type(Discard(0));
+        _second.Pump();
+        Assert.True(_first.Reactor.RunOnce());
     }
 
     [Theory]
     [InlineData(1, true, 0)]
     [InlineData(1, false, 1)]
     [InlineData(NbdLimits.RecentCommands + 1, true, 0)]
+    [InlineData(NbdLimits.RecentCommands + 1, false, 1)]
     public void A_write_before_a_goodbye_is_done_if_it_is_read_at_once(int reads, bool saysGoodbye, int refused)
     {
         Read(reads, sector: 0);
@@ -198,9 +233,8 @@ public sealed class SuccessorTests
         Congest(isTcp: false);
         Die();
         _next.Type(Write(0));
-        Pass(Moment);
+        Pass(NbdLimits.LongPauseNanos + (3 * NbdLimits.LookNanos));
         _next.IsPeerGone = true;
-        Pass(NbdLimits.LongPauseNanos + (2 * NbdLimits.LookNanos));
         Release();
         Assert.Equal((true, 0), (_next.IsClosed, _second.Image.Submitted));
         _second.AssertAtRest();
