@@ -236,8 +236,7 @@ internal sealed partial class NbdConnection
         // A write that waits for its own client needs at most two bytes. Without an answer to come, none are spent.
         bool isAnswerDue = _requestsInFlight > 0 || _turn == NbdTurn.WaitForClient;
         if (!isAnswerDue || _isAnsweringInOrder || _phase == NbdPhase.Ending) { return; }
-        _line!.Presence.OnProbeSent();
-        if (_stream.QueuedBytes > 0 || _probedBytes == sizeof(uint)) { return; }
+        if (!_line!.Presence.TakeProbeRequest() || _stream.QueuedBytes > 0 || _probedBytes == sizeof(uint)) { return; }
         BinaryPrimitives.WriteUInt32BigEndian(_head,
             _handshake.IsStructured ? NbdWire.StructuredReplyMagic : NbdWire.SimpleReplyMagic);
         _stream.Send(_head.AsSpan(_probedBytes++, 1), default);

@@ -40,7 +40,15 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
     /// <summary>True if a command has waited in vain for the client's host. The connection must end.</summary>
     public bool IsUnreachable => Volatile.Read(ref _isUnreachable);
 
-    public void OnProbeSent() => Volatile.Write(ref _wantsProbe, false);
+    /// <summary>Ends <see cref="WantsProbe"/>. Returns false if bytes have been sent meanwhile.</summary>
+    public bool TakeProbeRequest()
+    {
+        lock (_lock)
+        {
+            Volatile.Write(ref _wantsProbe, false);
+            return Progress()?.SentBytes <= _question?.SentBytes;
+        }
+    }
 
     /// <summary>The client's own commands raise no doubt. A race with a check only loses its result.</summary>
     public void OnOwnCommand(long number)
@@ -58,8 +66,7 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         lock (_lock)
         {
             _isPaused = false;
-            if (wasCongested) { _isBehind = _isQuestionOld = true; }
-            else if (!_isBehind) { _isBehind = Progress() is { HasUnread: true }; }
+            if (wasCongested || Progress() is { HasBacklog: true }) { _isBehind = _isQuestionOld = true; }
         }
     }
 
@@ -74,7 +81,7 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         lock (_lock)
         {
             _isLate = true;
-            if (Progress() is { HasUnread: true } or { SilentNanos: < NbdLimits.SilenceNanos })
+            if (Progress() is { HasBacklog: true } or { SilentNanos: < NbdLimits.SilenceNanos })
             {
                 _isBehind = _isQuestionOld = true;
             }
@@ -107,7 +114,7 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         {
             _hasLeft = true;
         }
-        else if (progress is not TcpProgress now || !(_isBehind || now.HasUnread))
+        else if (progress is not TcpProgress now || !(_isBehind || now.HasBacklog))
         {
             OnSeen(next, isBehind: false);
         }
@@ -129,7 +136,7 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         {
             if (now.AcknowledgedBytes > sentBytes)
             {
-                OnSeen(asked, isBehind: now.HasUnread || _isQuestionOld);
+                OnSeen(asked, isBehind: now.HasBacklog || _isQuestionOld);
                 if (!_isBehind) { return; }
             }
             else if (now.SentBytes > sentBytes)

@@ -18,14 +18,31 @@ public sealed class TcpProgressTests
     {
         using Socket client = NewSocket(), server = Accept(client);
         TcpProgress Now() => TcpProgress.Of((int)server.Handle)!.Value;
-        Assert.False(Now().HasUnread);
+        Assert.False(Now().HasBacklog);
         Fill(client);
         if (isClosed) { client.Close(); }
-        Until(() => Now() is { HasUnread: true, SilentNanos: >= 20 * Units.NanosPerMilli });
+        Until(() => Now() is { HasBacklog: true, SilentNanos: >= 20 * Units.NanosPerMilli });
         long sent = Now().SentBytes;
         _ = server.Send(new byte[16]);
         Until(() => server.Poll(0, SelectMode.SelectError) || Now().AcknowledgedBytes > sent);
         Assert.Equal(isClosed ? sent : sent + 16, Now().AcknowledgedBytes);
+    }
+
+    [Theory]
+    [InlineData(28)]
+    [InlineData(540)]
+    [InlineData(4124)]
+    [InlineData(131_100)]
+    public void Only_a_socket_that_is_nearly_full_has_a_backlog(int commandBytes)
+    {
+        using Socket client = NewSocket(), server = Accept(client);
+        TcpProgress Now() => TcpProgress.Of((int)server.Handle)!.Value;
+        client.NoDelay = true;
+        _ = client.Send(new byte[16384]);
+        Until(() => server.Available == 16384);
+        Assert.False(Now().HasBacklog);
+        Fill(client, commandBytes);
+        Until(() => Now().HasBacklog);
     }
 
     [Fact]
@@ -59,10 +76,10 @@ public sealed class TcpProgressTests
         return listener.Accept();
     }
 
-    private static void Fill(Socket sender)
+    private static void Fill(Socket sender, int bytes = 65536)
     {
         sender.Blocking = false;
-        while (sender.Send(new byte[65536], SocketFlags.None, out SocketError _) > 0) { }
+        while (sender.Send(new byte[bytes], SocketFlags.None, out SocketError _) > 0) { }
     }
 
     private static void Until(Func<bool> holds) => Assert.True(SpinWait.SpinUntil(holds, TimeSpan.FromMinutes(1)));

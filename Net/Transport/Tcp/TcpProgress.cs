@@ -4,16 +4,18 @@ using Fastblock.Native.Linux;
 namespace Fastblock.Net.Transport.Tcp;
 
 /// <summary>The kernel's view of the traffic of a TCP connection.</summary>
-/// <param name="HasUnread">True if received bytes wait in the kernel.</param>
+/// <param name="HasBacklog">True if so many received bytes wait in the kernel that the peer may be unable to send its
+/// rest. Linux closes the window only when over half of the buffer is used.</param>
 /// <param name="SilentNanos">Time since bytes last arrived.</param>
 /// <param name="SentBytes">At least all bytes that the kernel has taken for sending.</param>
 /// <param name="AcknowledgedBytes">Those of them that the peer's host has acknowledged.</param>
-internal readonly record struct TcpProgress(bool HasUnread, long SilentNanos, long SentBytes, long AcknowledgedBytes)
+internal readonly record struct TcpProgress(bool HasBacklog, long SilentNanos, long SentBytes, long AcknowledgedBytes)
 {
     /// <summary>Timeouts in a row after which a host counts as unreachable. They take at least 6 s.</summary>
     private const int MaxTimeouts = 5;
 
-    private const nuint SIOCOUTQ = 0x5411, SIOCINQ = 0x541B;
+    private const nuint SIOCOUTQ = 0x5411;
+    private const int SO_MEMINFO = 55; // begins with the used and the whole size of the receive buffer
 
     // struct tcp_info, up to tcpi_snd_wnd
     private const int InfoBytes = 232, RetransmitsAt = 2, WindowProbesAt = 3, LastDataReceivedAt = 52,
@@ -28,20 +30,22 @@ internal readonly record struct TcpProgress(bool HasUnread, long SilentNanos, lo
     /// <summary>Asks the kernel. Returns null for a unix socket.</summary>
     public static unsafe TcpProgress? Of(int socket)
     {
-        int unacknowledged = 0, unread = 0;
+        int unacknowledged = 0;
+        uint* memory = stackalloc uint[2];
         long* info = stackalloc long[InfoBytes / sizeof(long)];
-        uint bytes = InfoBytes;
+        uint bytes = InfoBytes, memoryBytes = 2 * sizeof(uint);
 
         // In this order, an acknowledgement in between makes the sum too large, not too small.
-        if (Libc.ioctl(socket, SIOCOUTQ, &unacknowledged) != 0 || Libc.ioctl(socket, SIOCINQ, &unread) != 0
-            || Libc.getsockopt(socket, Libc.IPPROTO_TCP, Libc.TCP_INFO, info, ref bytes) != 0 || bytes < InfoBytes)
+        if (Libc.ioctl(socket, SIOCOUTQ, &unacknowledged) != 0
+            || Libc.getsockopt(socket, Libc.IPPROTO_TCP, Libc.TCP_INFO, info, ref bytes) != 0 || bytes < InfoBytes
+            || Libc.getsockopt(socket, Libc.SOL_SOCKET, SO_MEMINFO, memory, ref memoryBytes) != 0)
         {
             return null;
         }
         long acknowledged = info[BytesAcknowledgedAt / sizeof(long)];
         long silentMillis = ((uint*)info)[LastDataReceivedAt / sizeof(uint)];
-        return new TcpProgress(unread > 0, silentMillis * Units.NanosPerMilli, acknowledged + unacknowledged,
-            acknowledged)
+        return new TcpProgress(memory[0] > memory[1] / 5 * 2, silentMillis * Units.NanosPerMilli,
+            acknowledged + unacknowledged, acknowledged)
         {
             IsPeerFull = ((uint*)info)[SendWindowAt / sizeof(uint)] == 0 && ((byte*)info)[WindowProbesAt] == 0,
             IsUnreachable = byte.Max(((byte*)info)[RetransmitsAt], ((byte*)info)[WindowProbesAt]) >= MaxTimeouts,

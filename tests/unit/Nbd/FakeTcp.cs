@@ -11,7 +11,7 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
     public bool IsDead { get; set; }
 
     /// <summary>True if the client's host still has bytes to send, although none are unread.</summary>
-    public bool HasBacklog { get; set; }
+    public bool HasUnsent { get; set; }
 
     /// <summary>True if the client's host neither acknowledges nor resets.</summary>
     public bool IsMute { get; set; }
@@ -36,7 +36,7 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
             }
             else { _acknowledged = _flying; }
         }
-        stream.IsPeerGone |= IsDead && stream.UnreadBytes == 0 && !HasBacklog;
+        stream.IsPeerGone |= IsDead && stream.UnreadBytes == 0 && !HasUnsent;
         stream.Progress = new TcpProgress(stream.UnreadBytes > 0, SilentNanos, stream.Sent.Count, _acknowledged)
         {
             IsPeerFull = IsFull,

@@ -112,7 +112,7 @@ public sealed class SuccessorTests
     public void A_write_that_comes_over_a_slow_link_after_a_new_client_s_is_dropped_if_its_host_resets()
     {
         BeginOverSlowLink();
-        (_tcp!.IsDead, _tcp.HasBacklog) = (true, true);
+        (_tcp!.IsDead, _tcp.HasUnsent) = (true, true);
         _old.Type(Write(0));
         Pass(Moment);
         Assert.Equal((true, 0), (_old.IsClosed, _first.Image.Submitted));
@@ -123,7 +123,7 @@ public sealed class SuccessorTests
     public void An_empty_socket_after_a_long_silence_does_not_show_that_a_congested_client_is_there()
     {
         Congest(isTcp: true, writes: Unread + 1);
-        (_tcp!.SilentNanos, _tcp.HasBacklog, _tcp.IsMute) = (NbdLimits.LongPauseNanos, true, true);
+        (_tcp!.SilentNanos, _tcp.HasUnsent, _tcp.IsMute) = (NbdLimits.LongPauseNanos, true, true);
         _next.Type(Discard(Unread));
         Pass(Moment);
         Release();
@@ -136,7 +136,7 @@ public sealed class SuccessorTests
         BeginOverSlowLink();
         _old.Type(Write(Elsewhere));
         Pass(Moment);
-        (_tcp!.IsDead, _tcp.HasBacklog) = (true, true);
+        (_tcp!.IsDead, _tcp.HasUnsent) = (true, true);
         _second.Ready().Type(Discard(1));
         Pass(Moment);
         _old.Type(Write(1));
@@ -245,7 +245,7 @@ public sealed class SuccessorTests
     public void A_write_that_the_network_has_delayed_lands_after_that_of_a_connected_client()
     {
         Read(1, Elsewhere);
-        _tcp = new FakeTcp(_old) { IsDead = true, HasBacklog = true };
+        _tcp = new FakeTcp(_old) { IsDead = true, HasUnsent = true };
         _next.Type(Write(0));
         Pass(Moment);
         _old.Type(Write(0));
