@@ -288,7 +288,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     {
         _isBlocked = true;
         if (!_waitsForTurn) { _line?.Withdraw(); }
-        _line?.Presence.OnPaused();
+        _line?.Presence.OnPaused(isCongested: !_waitsForTurn);
         if (_thereNanos == 0) { _thereNanos = _server.Reactor.NowNanos; }
         _stream.Pause();
     }
@@ -298,7 +298,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         if (!_isBlocked || _isWaitingForBudget || _waitsForTurn || _isStreamClosed) { return; }
         if (_phase != NbdPhase.Ending && !IsClientThere()) { return; }
         _isBlocked = false;
-        _line?.OnResumed();
+        _line?.Presence.OnResumed();
         _stream.Resume();
     }
 

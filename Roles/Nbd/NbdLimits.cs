@@ -109,9 +109,6 @@ internal static class NbdLimits
     /// has closed the connection.</summary>
     public const long LookNanos = 200 * Units.NanosPerMilli;
 
-    /// <summary>Silence after which no more bytes of a TCP client are taken to be on their way.</summary>
-    public const long SilenceNanos = Units.NanosPerSecond;
-
     /// <summary>Pause before the next attempt to get a buffer from an empty pool.</summary>
     public const long BufferRetryNanos = Units.NanosPerMilli;
 }

@@ -53,9 +53,6 @@ internal sealed class NbdLine(NbdOrder order, long id, NbdPresence presence)
     /// <summary>Called when a write that was admitted has ended.</summary>
     public void OnEnded(long number) => order.EndWrite(this, number);
 
-    /// <summary>Called when the connection reads on after a pause.</summary>
-    public void OnResumed() => presence.OnResumed(wasCongested: _waiting == 0);
-
     /// <summary>Called when no more commands are taken from the client.</summary>
     public void OnGone()
     {

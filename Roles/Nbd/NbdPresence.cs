@@ -21,8 +21,8 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
     private volatile bool _hasLeft;
     private bool _isUnreachable;
     private volatile bool _isLate;
-    private bool _isPaused;
-    private bool _isBehind; // true if a backlog may still be on its way
+    private bool _isPaused, _isCongested;
+    private bool _isBehind; // true if only an acknowledgement shows that a TCP client is there
     private bool _isUnix;
 
     /// <summary>The client was there after all commands with lower numbers had arrived.</summary>
@@ -56,17 +56,18 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         if (Seen == number) { Volatile.Write(ref _seen, number + 1); }
     }
 
-    public void OnPaused()
+    /// <param name="isCongested">False if the pause is only a command's wait for its turn.</param>
+    public void OnPaused(bool isCongested)
     {
-        lock (_lock) { _isPaused = _isLate = true; }
+        lock (_lock) { (_isPaused, _isLate, _isCongested) = (true, true, isCongested); }
     }
 
-    public void OnResumed(bool wasCongested)
+    public void OnResumed()
     {
         lock (_lock)
         {
-            _isPaused = false;
-            if (wasCongested || Progress() is { HasBacklog: true }) { _isBehind = _isQuestionOld = true; }
+            if (_isCongested || Progress() is { HasBacklog: true }) { _isBehind = _isQuestionOld = true; }
+            _isPaused = _isCongested = false;
         }
     }
 
@@ -75,16 +76,12 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         lock (_lock) { _hasLeft = true; }
     }
 
-    /// <summary>Checks the client, and allows for a backlog on a slow link.</summary>
+    /// <summary>Checks the client, and allows for a slow link or a crashed host.</summary>
     public void Doubt(long next)
     {
         lock (_lock)
         {
-            _isLate = true;
-            if (Progress() is { HasBacklog: true } or { SilentNanos: < NbdLimits.SilenceNanos })
-            {
-                _isBehind = _isQuestionOld = true;
-            }
+            _isLate = _isBehind = _isQuestionOld = true;
             AskKernel(next);
         }
     }
@@ -114,7 +111,7 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         {
             _hasLeft = true;
         }
-        else if (progress is not TcpProgress now || !(_isBehind || now.HasBacklog))
+        else if (progress is not TcpProgress now || !(_isBehind || _isCongested || now.HasBacklog))
         {
             OnSeen(next, isBehind: false);
         }

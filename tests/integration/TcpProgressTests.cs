@@ -2,7 +2,6 @@ using System;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading;
-using Fastblock.Native.Base;
 using Fastblock.Net.Transport.Tcp;
 using Xunit;
 
@@ -21,7 +20,7 @@ public sealed class TcpProgressTests
         Assert.False(Now().HasBacklog);
         Fill(client);
         if (isClosed) { client.Close(); }
-        Until(() => Now() is { HasBacklog: true, SilentNanos: >= 20 * Units.NanosPerMilli });
+        Until(() => Now().HasBacklog);
         long sent = Now().SentBytes;
         _ = server.Send(new byte[16]);
         Until(() => server.Poll(0, SelectMode.SelectError) || Now().AcknowledgedBytes > sent);

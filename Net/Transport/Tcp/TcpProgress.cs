@@ -1,4 +1,3 @@
-using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 
 namespace Fastblock.Net.Transport.Tcp;
@@ -6,19 +5,18 @@ namespace Fastblock.Net.Transport.Tcp;
 /// <summary>The kernel's view of the traffic of a TCP connection.</summary>
 /// <param name="HasBacklog">True if so many received bytes wait in the kernel that the peer may be unable to send its
 /// rest. Linux closes the window only when over half of the buffer is used.</param>
-/// <param name="SilentNanos">Time since bytes last arrived.</param>
 /// <param name="SentBytes">At least all bytes that the kernel has taken for sending.</param>
 /// <param name="AcknowledgedBytes">Those of them that the peer's host has acknowledged.</param>
-internal readonly record struct TcpProgress(bool HasBacklog, long SilentNanos, long SentBytes, long AcknowledgedBytes)
+internal readonly record struct TcpProgress(bool HasBacklog, long SentBytes, long AcknowledgedBytes)
 {
-    /// <summary>Timeouts in a row after which a host counts as unreachable. They take at least 6 s.</summary>
-    private const int MaxTimeouts = 5;
+    /// <summary>Timeouts in a row, and silence, after which a host counts as unreachable.</summary>
+    private const int MaxTimeouts = 5, MaxSilentMillis = 5000;
 
     private const nuint SIOCOUTQ = 0x5411;
     private const int SO_MEMINFO = 55; // begins with the used and the whole size of the receive buffer
 
     // struct tcp_info, up to tcpi_snd_wnd
-    private const int InfoBytes = 232, RetransmitsAt = 2, WindowProbesAt = 3, LastDataReceivedAt = 52,
+    private const int InfoBytes = 232, RetransmitsAt = 2, WindowProbesAt = 3, LastAcknowledgementAt = 56,
         BytesAcknowledgedAt = 120, SendWindowAt = 228;
 
     /// <summary>True if the peer's host has no room for more bytes, because its program does not read.</summary>
@@ -43,12 +41,12 @@ internal readonly record struct TcpProgress(bool HasBacklog, long SilentNanos, l
             return null;
         }
         long acknowledged = info[BytesAcknowledgedAt / sizeof(long)];
-        long silentMillis = ((uint*)info)[LastDataReceivedAt / sizeof(uint)];
-        return new TcpProgress(memory[0] > memory[1] / 5 * 2, silentMillis * Units.NanosPerMilli,
-            acknowledged + unacknowledged, acknowledged)
+        long silentMillis = ((uint*)info)[LastAcknowledgementAt / sizeof(uint)];
+        return new TcpProgress(memory[0] > memory[1] / 5 * 2, acknowledged + unacknowledged, acknowledged)
         {
             IsPeerFull = ((uint*)info)[SendWindowAt / sizeof(uint)] == 0 && ((byte*)info)[WindowProbesAt] == 0,
-            IsUnreachable = byte.Max(((byte*)info)[RetransmitsAt], ((byte*)info)[WindowProbesAt]) >= MaxTimeouts,
+            IsUnreachable = byte.Max(((byte*)info)[RetransmitsAt], ((byte*)info)[WindowProbesAt]) >= MaxTimeouts
+                && silentMillis >= MaxSilentMillis,
         };
     }
 }

@@ -3,14 +3,16 @@ using Fastblock.Net.Transport.Tcp;
 namespace Fastblock.Tests.Unit.Nbd;
 
 /// <summary>Gives a <see cref="FakeStream"/> the manners of TCP. The client's host acknowledges bytes after a round
-/// trip, or resets the connection if the client has died. Its end is hidden behind unread bytes.</summary>
+/// trip, or resets the connection if the client has died. Its end is hidden behind a full window.</summary>
 internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
 {
+    private const int WindowBytes = 16384;
+
     private long _acknowledged, _flying, _dueNanos;
 
     public bool IsDead { get; set; }
 
-    /// <summary>True if the client's host still has bytes to send, although none are unread.</summary>
+    /// <summary>True if the client's host still has bytes to send, although the window is open.</summary>
     public bool HasUnsent { get; set; }
 
     /// <summary>True if the client's host neither acknowledges nor resets.</summary>
@@ -21,8 +23,6 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
 
     /// <summary>True if the client reads no answers.</summary>
     public bool IsFull { get; set; }
-
-    public long SilentNanos { get; set; }
 
     public void Pump(long nowNanos)
     {
@@ -36,8 +36,9 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
             }
             else { _acknowledged = _flying; }
         }
-        stream.IsPeerGone |= IsDead && stream.UnreadBytes == 0 && !HasUnsent;
-        stream.Progress = new TcpProgress(stream.UnreadBytes > 0, SilentNanos, stream.Sent.Count, _acknowledged)
+        bool hasBacklog = stream.UnreadBytes > WindowBytes;
+        stream.IsPeerGone |= IsDead && !hasBacklog && !HasUnsent;
+        stream.Progress = new TcpProgress(hasBacklog, stream.Sent.Count, _acknowledged)
         {
             IsPeerFull = IsFull,
             IsUnreachable = IsUnreachable,

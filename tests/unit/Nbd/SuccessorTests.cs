@@ -120,14 +120,39 @@ public sealed class SuccessorTests
     }
 
     [Fact]
-    public void An_empty_socket_after_a_long_silence_does_not_show_that_a_congested_client_is_there()
+    public void An_empty_socket_does_not_show_that_a_congested_client_is_there()
     {
         Congest(isTcp: true, writes: Unread + 1);
-        (_tcp!.SilentNanos, _tcp.HasUnsent, _tcp.IsMute) = (NbdLimits.LongPauseNanos, true, true);
+        (_tcp!.HasUnsent, _tcp.IsMute) = (true, true);
         _next.Type(Discard(Unread));
         Pass(Moment);
         Release();
         Assert.Equal(Unread, _first.Image.Submitted);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(Unread + 1, false)]
+    [InlineData(Unread + 1, true)]
+    public void The_writes_of_a_crashed_host_do_not_follow_those_of_its_successor(int writes, bool wasActive)
+    {
+        _tcp = new FakeTcp(_old);
+        _next.Type(wasActive ? Discard(Elsewhere) : []);
+        Pass(Moment);
+        _old.Type(Write(Elsewhere)); // its proof ends the first doubt
+        Pass(Moment);
+        _first.Image.IsStuck = true;
+        _old.Type([.. Enumerable.Range(0, writes).SelectMany(Write)]);
+        Pass(Moment);
+        (_tcp.IsMute, int before) = (true, _second.Image.Submitted);
+        int submitted = _first.Image.Submitted;
+        _next.Type([.. Discard(Unread), .. Discard(0)]);
+        Pass(Moment);
+        Assert.Equal(before + 1, _second.Image.Submitted);
+        _tcp.IsUnreachable = true;
+        Pass(Moment);
+        Release();
+        Assert.Equal((true, submitted, before + 2), (_old.IsClosed, _first.Image.Submitted, _second.Image.Submitted));
     }
 
     [Fact]
@@ -240,7 +265,8 @@ public sealed class SuccessorTests
         _second.AssertAtRest();
     }
 
-    /// <summary>Shows a known limit. Behind a proxy, the client seems to be there in the same way.</summary>
+    /// <summary>Shows a known limit. Behind a proxy, or after a crash of its host, the client
+    /// seems to be there in the same way.</summary>
     [Fact]
     public void A_write_that_the_network_has_delayed_lands_after_that_of_a_connected_client()
     {
@@ -271,7 +297,7 @@ public sealed class SuccessorTests
         Assert.Equal(times, _second.Image.Submitted);
     }
 
-    /// <summary>The next client begins with sector 0, while bytes of the old one have arrived a moment ago.</summary>
+    /// <summary>The next client begins with sector 0, while the old one is idle on TCP.</summary>
     private void BeginOverSlowLink(long roundTripNanos = 0)
     {
         _tcp = new FakeTcp(_old, roundTripNanos);
