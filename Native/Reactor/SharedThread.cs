@@ -6,13 +6,16 @@ using Fastblock.Native.Base;
 namespace Fastblock.Native.Reactor;
 
 /// <summary>Lets one reactor, the host, run other reactors on its thread. Each guest keeps its own ring, timers and
-/// buffers, so it can end alone, and its disk takes nothing from the others. A host's iteration contains one of each
-/// guest. See docs/design/runtime.md, "Shared processes".</summary>
+/// buffers, so it can end alone, and its disk takes nothing from the others. A host's iteration gives each guest a
+/// turn. See docs/design/runtime.md, "Shared processes".</summary>
 internal sealed class SharedThread : IPoller, IIterationHook
 {
     /// <summary>Limit of the kernel's workers, which all rings of a thread share. The usual one is so low that the
     /// requests of one hung disk would take them all. The queue depths of the devices bound their number.</summary>
     private const uint MaxWorkers = 1 << 16;
+
+    /// <summary>Iterations that a guest may run in a row while it has queued work. Their frames share a send.</summary>
+    private const int MaxIterations = 3;
 
     private const long RetryNanos = Units.NanosPerMilli;
 
@@ -107,6 +110,7 @@ internal sealed class SharedThread : IPoller, IIterationHook
         {
             long before = Source.MovedBytes + reactor.PolledBytes;
             _hasWorked = reactor.Work();
+            for (int i = 1; i < MaxIterations && reactor.HasWork && !reactor.IsStopped; i++) { _ = reactor.Work(); }
             thread._host.PolledBytes += Source.MovedBytes + reactor.PolledBytes - before;
             return _hasWorked;
         }
