@@ -74,6 +74,11 @@ class Cluster:
             shared = re.findall(r"runs in the shared process (\d+)", log.read())
         return int(shared[-1] if shared else self.processes[name].pid)
 
+    def runs_with_mate(self, name: str) -> bool:
+        """True if a server runs, and so does the OSD that shares its process, if it has one."""
+        names = [name, *(mate for mate, osd in self.mates.items() if osd == name)]
+        return all(one in self.processes and self.processes[one].poll() is None for one in names)
+
     def metric(self, name, metric, label=""):
         """The sum over a server's shards, of those rows that have the label."""
         with open(self.path(name + ".log")) as log:

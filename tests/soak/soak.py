@@ -93,6 +93,8 @@ class Samples:
             return
         self.next = now + SAMPLE_SECONDS
         for name in self.cluster.nodes:
+            if not self.cluster.runs_with_mate(name):
+                continue  # half of a shared process would pass for its normal size, or hide a leak
             pid = self.cluster.pid(name)
             try:
                 with open(f"/proc/{pid}/status") as status:
