@@ -110,7 +110,10 @@ internal sealed class SharedThread : IPoller, IIterationHook
         {
             long before = Source.MovedBytes + reactor.PolledBytes;
             _hasWorked = reactor.Work();
-            for (int i = 1; i < MaxIterations && reactor.HasWork && !reactor.IsStopped; i++) { _ = reactor.Work(); }
+            for (int i = 1; i < MaxIterations && reactor.HasWork && !reactor.IsStopped; i++)
+            {
+                _hasWorked |= reactor.Work();
+            }
             thread._host.PolledBytes += Source.MovedBytes + reactor.PolledBytes - before;
             return _hasWorked;
         }
