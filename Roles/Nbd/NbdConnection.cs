@@ -49,7 +49,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private int _requestsInFlight;
     private long _grantedBytes;
     private long _unsentBytes;
-    private long _thereNanos; // last time when no byte was left unread, or the client was seen to be there
+    private long _thereNanos; // since when bytes lie unread, or the client was last seen meanwhile; 0 = none lie
     private long _lookNanos;    // time at which to check whether the client is there; 0 = no need
     private long _farewellEnds; // deadline of the farewell when the server stops
     private int _farewellBytes; // unsent bytes at the last check: the server waits for a client that keeps reading
@@ -206,7 +206,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 _ => false,
             };
         }
-        if (!_isBlocked) { _thereNanos = _server.Reactor.NowNanos; }
+        if (!_isBlocked) { _thereNanos = 0; }
         return _phase == NbdPhase.Ending ? bytes.Length : consumed;
     }
 

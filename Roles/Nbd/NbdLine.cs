@@ -78,7 +78,7 @@ internal sealed class NbdLine(NbdOrder order, long id, NbdPresence presence)
         while (!Sabotage.Is(SabotageKind.DeadWritesPassed)
             && order.FindEarlierWriter(this, range, _waiting) is NbdLine writer)
         {
-            if (!writer.Presence.IsSeenAfter(_waiting, order.Next)) { return true; }
+            if (!writer.Presence.IsSeenAfter(_waiting, order.Next, isForOther: true)) { return true; }
         }
         return false;
     }
@@ -92,7 +92,8 @@ internal sealed class NbdLine(NbdOrder order, long id, NbdPresence presence)
         }
 
         // The client may turn out to have been there after the other command, although not after this one.
-        if (!order.MayBeUsedByOthers(this, range, _waiting) || presence.IsSeenAfter(_waiting, order.Next)
+        if (!order.MayBeUsedByOthers(this, range, _waiting)
+            || presence.IsSeenAfter(_waiting, order.Next, isForOther: false)
             || !order.MayBeUsedByOthers(this, range, _waiting) || Sabotage.Is(SabotageKind.UnreadWritesPassed))
         {
             return NbdTurn.Start;

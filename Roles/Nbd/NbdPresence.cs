@@ -15,15 +15,25 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
 {
     private readonly Lock _lock = new();
     private long _seen = seen;
-    private (long Next, long SentBytes)? _question; // answered when more than these bytes are acknowledged
-    private bool _isQuestionOld; // true if a backlog may have begun since that question
-    private bool _wantsProbe;
+    private Question? _question;
+    private Pause _pause;
+    private volatile Trust _trust;
     private volatile bool _hasLeft;
-    private bool _isUnreachable;
-    private volatile bool _isLate;
-    private bool _isPaused, _isCongested;
-    private bool _isBehind; // true if only an acknowledgement shows that a TCP client is there
-    private bool _isUnix;
+    private bool _wantsProbe, _isUnreachable;
+    private bool _isUnix; // saves the calls that only TCP answers
+
+    private enum Pause : byte { None, ForTurn, Congested }
+
+    private enum Trust : byte
+    {
+        Full,
+
+        /// <summary>Commands may have lain unread since the client was last seen.</summary>
+        Late,
+
+        /// <summary>Late, and only an answer of its host shows that a TCP client is there.</summary>
+        Doubted,
+    }
 
     /// <summary>The client was there after all commands with lower numbers had arrived.</summary>
     public long Seen => Volatile.Read(ref _seen);
@@ -32,12 +42,12 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
     public bool HasLeft => _hasLeft;
 
     /// <summary>True if commands may have lain unread since the client was last seen.</summary>
-    public bool IsLate => _isLate;
+    public bool IsLate => _trust != Trust.Full;
 
     /// <summary>True if a command waits for an acknowledgement, and no new bytes have been sent.</summary>
     public bool WantsProbe => Volatile.Read(ref _wantsProbe);
 
-    /// <summary>True if a command has waited in vain for the client's host. The connection must end.</summary>
+    /// <summary>True if another connection has waited in vain for the client's host. This one must end.</summary>
     public bool IsUnreachable => Volatile.Read(ref _isUnreachable);
 
     /// <summary>Ends <see cref="WantsProbe"/>. Returns false if bytes have been sent meanwhile.</summary>
@@ -46,7 +56,7 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         lock (_lock)
         {
             Volatile.Write(ref _wantsProbe, false);
-            return Progress()?.SentBytes <= _question?.SentBytes;
+            return Progress()?.SentBytes <= _question?.Before.SentBytes;
         }
     }
 
@@ -59,15 +69,19 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
     /// <param name="isCongested">False if the pause is only a command's wait for its turn.</param>
     public void OnPaused(bool isCongested)
     {
-        lock (_lock) { (_isPaused, _isLate, _isCongested) = (true, true, isCongested); }
+        lock (_lock)
+        {
+            _pause = isCongested ? Pause.Congested : Pause.ForTurn;
+            if (_trust == Trust.Full) { _trust = Trust.Late; }
+        }
     }
 
     public void OnResumed()
     {
         lock (_lock)
         {
-            if (_isCongested || Progress() is { HasBacklog: true }) { _isBehind = _isQuestionOld = true; }
-            _isPaused = _isCongested = false;
+            if (_pause == Pause.Congested || Progress() is { HasBacklog: true }) { BeginDoubt(); }
+            _pause = Pause.None;
         }
     }
 
@@ -81,7 +95,7 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
     {
         lock (_lock)
         {
-            _isLate = _isBehind = _isQuestionOld = true;
+            BeginDoubt();
             AskKernel(next);
         }
     }
@@ -94,65 +108,70 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
 
     /// <summary>True if the client was there after the command of this number had arrived. Ask again while that is
     /// unknown.</summary>
-    public bool IsSeenAfter(long number, long next)
+    /// <param name="isForOther">True if another connection waits. Only that is a reason to give up a silent
+    /// host.</param>
+    public bool IsSeenAfter(long number, long next, bool isForOther)
     {
         lock (_lock)
         {
-            AskKernel(next, isAwaited: true);
+            AskKernel(next, isAwaited: true, isForOther);
             return Seen > number;
         }
     }
 
-    private void AskKernel(long next, bool isAwaited = false)
+    private void BeginDoubt()
+    {
+        _trust = Trust.Doubted;
+        if (_question is Question open) { _question = open with { IsOld = true }; }
+    }
+
+    private void AskKernel(long next, bool isAwaited = false, bool isForOther = false)
     {
         if (_hasLeft) { return; }
-        TcpProgress? progress = _isPaused || _isBehind ? Progress() : null;
+        bool needsProof = _trust == Trust.Doubted || _pause == Pause.Congested;
+        TcpProgress? progress = needsProof || _pause == Pause.ForTurn ? Progress() : null;
         if (stream.IsPeerGone)
         {
             _hasLeft = true;
         }
-        else if (progress is not TcpProgress now || !(_isBehind || _isCongested || now.HasBacklog))
+        else if (progress is TcpProgress now && (needsProof || now.HasBacklog))
         {
-            OnSeen(next, isBehind: false);
-        }
-        else if (now.IsPeerFull)
-        {
-            OnSeen(next, isBehind: true); // a socket that is closed with unread bytes sends a reset at once
+            _trust = Trust.Doubted;
+            if (isForOther && now.IsUnreachable) { Raise(ref _isUnreachable); }
+            AwaitAnswer(next, now, isAwaited);
         }
         else
         {
-            _isBehind = true;
-            if (isAwaited && now.IsUnreachable) { Raise(ref _isUnreachable); }
-            AwaitAcknowledgement(next, now, isAwaited);
+            OnSeen(next, isDoubted: false);
         }
     }
 
-    private void AwaitAcknowledgement(long next, TcpProgress now, bool isAwaited)
+    private void AwaitAnswer(long next, TcpProgress now, bool isAwaited)
     {
-        if (_question is (long asked, long sentBytes))
+        if (_question is Question asked)
         {
-            if (now.AcknowledgedBytes > sentBytes)
+            if (now.ShowsPeerSince(asked.Before))
             {
-                OnSeen(asked, isBehind: now.HasBacklog || _isQuestionOld);
-                if (!_isBehind) { return; }
+                OnSeen(asked.Next, isDoubted: now.HasBacklog || now.IsPeerFull || asked.IsOld);
+                if (_trust != Trust.Doubted) { return; }
             }
-            else if (now.SentBytes > sentBytes)
+            else if (now.SentBytes > asked.Before.SentBytes || now.IsPeerFull && now.HasUnacknowledged)
             {
-                return; // the bytes that will answer it are on their way
+                return; // the host is being asked: by new bytes, or by the kernel's probes of its window
             }
             else if (isAwaited)
             {
                 Raise(ref _wantsProbe);
             }
         }
-        (_question, _isQuestionOld) = ((next, now.SentBytes), false);
+        _question = new Question(next, now);
     }
 
-    private void OnSeen(long next, bool isBehind)
+    private void OnSeen(long next, bool isDoubted)
     {
         Volatile.Write(ref _seen, Math.Max(Seen, next));
         (_question, _wantsProbe) = (null, false);
-        (_isBehind, _isLate) = (isBehind, isBehind || _isPaused);
+        _trust = isDoubted ? Trust.Doubted : _pause == Pause.None ? Trust.Full : Trust.Late;
     }
 
     private void Raise(ref bool flag)
@@ -171,4 +190,8 @@ internal sealed class NbdPresence(IByteStream stream, Reactor reactor, long seen
         _isUnix = progress is null;
         return progress;
     }
+
+    /// <summary>An answer to it shows that the client was there at the moment <paramref name="Next"/>.</summary>
+    /// <param name="IsOld">True if a new doubt has come since, which its answer does not end.</param>
+    private readonly record struct Question(long Next, TcpProgress Before, bool IsOld = false);
 }

@@ -45,7 +45,7 @@ public sealed class TcpProgressTests
     }
 
     [Fact]
-    public void A_peer_that_reads_nothing_is_full_and_resets_the_connection_when_it_closes()
+    public void A_peer_that_reads_nothing_answers_probes_and_resets_the_connection_when_it_closes()
     {
         using Socket client = NewSocket(), server = Accept(client);
         TcpProgress Now() => TcpProgress.Of((int)server.Handle)!.Value;
@@ -53,6 +53,12 @@ public sealed class TcpProgressTests
         Fill(client);
         Fill(server);
         Until(() => Now() is { IsPeerFull: true, IsUnreachable: false });
+        for (int probes = 0; probes < 2; probes++)
+        {
+            TcpProgress before = Now();
+            Assert.False(before.ShowsPeerSince(before));
+            Until(() => Now().ShowsPeerSince(before));
+        }
         client.Close();
         Until(() => server.Poll(0, SelectMode.SelectError));
     }

@@ -17,13 +17,24 @@ internal readonly record struct TcpProgress(bool HasBacklog, long SentBytes, lon
 
     // struct tcp_info, up to tcpi_snd_wnd
     private const int InfoBytes = 232, RetransmitsAt = 2, WindowProbesAt = 3, LastAcknowledgementAt = 56,
-        BytesAcknowledgedAt = 120, SendWindowAt = 228;
+        BytesAcknowledgedAt = 120, SegmentsInAt = 140, SendWindowAt = 228;
 
     /// <summary>True if the peer's host has no room for more bytes, because its program does not read.</summary>
     public bool IsPeerFull { get; init; }
 
+    /// <summary>Number of segments from the peer's host, with or without data. It wraps around.</summary>
+    public uint ReceivedSegments { get; init; }
+
+    public bool HasUnacknowledged => SentBytes > AcknowledgedBytes;
+
     /// <summary>True if the peer's host has ignored several attempts to reach it.</summary>
     public bool IsUnreachable { get; init; }
+
+    /// <summary>True if the peer's socket was still open after an earlier look, unless the connection has been reset. A
+    /// closed socket resets it at new bytes, or at once if it has unread ones. So any segment of a full peer will
+    /// do, but not its silence: its host may have crashed.</summary>
+    public bool ShowsPeerSince(TcpProgress before) =>
+        AcknowledgedBytes > before.SentBytes || IsPeerFull && ReceivedSegments != before.ReceivedSegments;
 
     /// <summary>Asks the kernel. Returns null for a unix socket.</summary>
     public static unsafe TcpProgress? Of(int socket)
@@ -44,7 +55,8 @@ internal readonly record struct TcpProgress(bool HasBacklog, long SentBytes, lon
         long silentMillis = ((uint*)info)[LastAcknowledgementAt / sizeof(uint)];
         return new TcpProgress(memory[0] > memory[1] / 5 * 2, acknowledged + unacknowledged, acknowledged)
         {
-            IsPeerFull = ((uint*)info)[SendWindowAt / sizeof(uint)] == 0 && ((byte*)info)[WindowProbesAt] == 0,
+            IsPeerFull = ((uint*)info)[SendWindowAt / sizeof(uint)] == 0,
+            ReceivedSegments = ((uint*)info)[SegmentsInAt / sizeof(uint)],
             IsUnreachable = byte.Max(((byte*)info)[RetransmitsAt], ((byte*)info)[WindowProbesAt]) >= MaxTimeouts
                 && silentMillis >= MaxSilentMillis,
         };

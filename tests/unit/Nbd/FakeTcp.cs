@@ -9,6 +9,7 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
     private const int WindowBytes = 16384;
 
     private long _acknowledged, _flying, _dueNanos;
+    private uint _segments;
 
     public bool IsDead { get; set; }
 
@@ -23,6 +24,9 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
 
     /// <summary>True if the client reads no answers.</summary>
     public bool IsFull { get; set; }
+
+    /// <summary>The host answers a probe of its closed window.</summary>
+    public void AnswerWindowProbe() => _segments++;
 
     public void Pump(long nowNanos)
     {
@@ -41,6 +45,7 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
         stream.Progress = new TcpProgress(hasBacklog, stream.Sent.Count, _acknowledged)
         {
             IsPeerFull = IsFull,
+            ReceivedSegments = _segments,
             IsUnreachable = IsUnreachable,
         };
     }

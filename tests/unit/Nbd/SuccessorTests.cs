@@ -186,13 +186,54 @@ public sealed class SuccessorTests
     }
 
     [Fact]
-    public void A_client_that_reads_no_answers_needs_no_acknowledgement()
+    public void A_client_that_reads_no_answers_is_there_once_its_host_answers_a_probe_of_its_window()
     {
         BeginOverSlowLink();
         _tcp!.IsFull = true;
         _old.Type(Write(0));
         Pass(Moment);
+        Assert.Equal(0, _first.Image.Submitted);
+        _tcp.AnswerWindowProbe();
+        Pass(Moment);
         Assert.Equal(1, _first.Image.Submitted);
+    }
+
+    [Fact]
+    public void A_host_that_crashes_with_a_closed_window_does_not_pass_as_alive()
+    {
+        Congest(isTcp: true);
+        _tcp!.IsFull = true;
+        _tcp.AnswerWindowProbe();
+        Pass(Moment);
+        _next.Type([.. Discard(Unread), .. Discard(0)]);
+        Pass(Moment);
+        Assert.Equal(1, _second.Image.Submitted);
+        Release();
+        Assert.Equal((Unread, 2), (_first.Image.Submitted, _second.Image.Submitted));
+    }
+
+    [Fact]
+    public void A_write_that_no_other_connection_waits_for_outlasts_an_outage()
+    {
+        BeginOverSlowLink();
+        (_tcp!.IsMute, _tcp.IsUnreachable) = (true, true);
+        _old.Type(Write(0));
+        Pass(Moment);
+        Assert.Equal((false, 0), (_old.IsClosed, _first.Image.Submitted));
+        (_tcp.IsMute, _tcp.IsUnreachable) = (false, false);
+        Pass(Moment);
+        Assert.Equal((false, 1), (_old.IsClosed, _first.Image.Submitted));
+    }
+
+    [Fact]
+    public void A_client_s_idle_time_does_not_count_as_a_pause()
+    {
+        _old.Type(Write(Elsewhere));
+        Pass(NbdLimits.LongPauseNanos + Moment);
+        BeginOverSlowLink();
+        _old.Type(Write(0));
+        Pass(Moment);
+        Assert.Equal(2, _first.Image.Submitted);
     }
 
     [Fact]
