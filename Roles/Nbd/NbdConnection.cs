@@ -49,7 +49,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private int _requestsInFlight;
     private long _grantedBytes;
     private long _unsentBytes;
-    private long _thereNanos; // since when bytes lie unread, or the client was last seen meanwhile; 0 = none lie
+    private long _thereNanos; // start of the pauses, or last sight of the client in them; 0 = all bytes were read
     private long _lookNanos;    // time at which to check whether the client is there; 0 = no need
     private long _farewellEnds; // deadline of the farewell when the server stops
     private int _farewellBytes; // unsent bytes at the last check: the server waits for a client that keeps reading

@@ -1,6 +1,7 @@
 using System;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Threading;
 using Fastblock.Net.Transport.Tcp;
 using Xunit;
@@ -56,11 +57,29 @@ public sealed class TcpProgressTests
         for (int probes = 0; probes < 2; probes++)
         {
             TcpProgress before = Now();
-            Assert.False(before.ShowsPeerSince(before));
             Until(() => Now().ShowsPeerSince(before));
         }
         client.Close();
         Until(() => server.Poll(0, SelectMode.SelectError));
+    }
+
+    [Fact]
+    public unsafe void A_full_peer_that_ignores_the_probes_of_its_window_does_not_show_itself()
+    {
+        const int SO_ATTACH_FILTER = 26, TCP_INFO = 11, WindowProbesAt = 3;
+        using Socket client = NewSocket(), server = Accept(client);
+        TcpProgress Now() => TcpProgress.Of((int)server.Handle)!.Value;
+        byte[] info = new byte[8];
+        int Unanswered() => server.GetRawSocketOption((int)ProtocolType.Tcp, TCP_INFO, info) > 0
+            ? info[WindowProbesAt] : 0;
+        Fill(server);
+        Until(() => Now().IsPeerFull);
+        long dropAll = 6; // one BPF instruction: return 0
+        client.SetRawSocketOption(1, SO_ATTACH_FILTER, MemoryMarshal.AsBytes<long>([1, (long)&dropAll]));
+        Until(() => Unanswered() >= 1);
+        (TcpProgress before, int probes) = (Now(), Unanswered());
+        Until(() => Unanswered() > probes);
+        Assert.False(Now().ShowsPeerSince(before));
     }
 
     [Fact]

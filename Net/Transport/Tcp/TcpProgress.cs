@@ -30,9 +30,9 @@ internal readonly record struct TcpProgress(bool HasBacklog, long SentBytes, lon
     /// <summary>True if the peer's host has ignored several attempts to reach it.</summary>
     public bool IsUnreachable { get; init; }
 
-    /// <summary>True if the peer's socket was still open after an earlier look, unless the connection has been reset. A
-    /// closed socket resets it at new bytes, or at once if it has unread ones. So any segment of a full peer will
-    /// do, but not its silence: its host may have crashed.</summary>
+    /// <summary>True if the peer's host has shown since an earlier look that its socket is open. A closed socket sends
+    /// a reset at new bytes, or at once if it has unread ones. So any segment of a full peer will do, but not its
+    /// silence: its host may have crashed. The caller checks for the reset.</summary>
     public bool ShowsPeerSince(TcpProgress before) =>
         AcknowledgedBytes > before.SentBytes || IsPeerFull && ReceivedSegments != before.ReceivedSegments;
 

@@ -40,6 +40,7 @@ internal sealed class FakeTcp(FakeStream stream, long roundTripNanos = 0)
             }
             else { _acknowledged = _flying; }
         }
+        if (HasUnsent) { _segments++; }
         bool hasBacklog = stream.UnreadBytes > WindowBytes;
         stream.IsPeerGone |= IsDead && !hasBacklog && !HasUnsent;
         stream.Progress = new TcpProgress(hasBacklog, stream.Sent.Count, _acknowledged)
