@@ -93,6 +93,11 @@ internal sealed unsafe class TcpListener : UringOperation
     internal void StartAccept()
     {
         if (_fd < 0) { return; }
+        if (!_acceptor.IsReady)
+        {
+            _streams.Reactor.Arm(_retry, _streams.Reactor.NowNanos + RetryNanos);
+            return;
+        }
         UringSqe* sqe = _streams.Source.Begin(this);
         sqe->Opcode = UringOp.Accept;
         sqe->Fd = _fd;
@@ -124,7 +129,7 @@ internal sealed unsafe class TcpListener : UringOperation
     /// <summary>Closes the socket after the ring is gone.</summary>
     internal void Abandon()
     {
-        if (_fd >= 0) { _ = Libc.close(_fd); }
+        if (_fd >= 0) { _acceptor.CloseSocket(_fd); }
         _fd = -1;
     }
 

@@ -56,6 +56,10 @@ internal sealed class VhostController(string name, string path, VhostVolume volu
 
     public void OnConfigChanged() => _session?.OnConfigChanged();
 
+    bool IStreamListener.IsReady => volume.Closer.IsBelow(DescriptorCloser.ConnectionLimit);
+
+    void IStreamListener.CloseSocket(int fd) => volume.Closer.Close(fd);
+
     void IStreamListener.OnAccepted(int fd)
     {
         if (_session is not null && !_isOneWaiting) { WaitAsync(fd).Start(); } else { Serve(fd); }
@@ -75,7 +79,8 @@ internal sealed class VhostController(string name, string path, VhostVolume volu
     {
         if (_listener is null || _session is not null || !volume.IsOpen)
         {
-            _ = Libc.close(fd);
+            _ = Libc.shutdown(fd, Libc.SHUT_RDWR); // the close may come late
+            volume.Closer.Close(fd);
             if (_session is not null)
             {
                 log.Warn($"disk '{name}': a second front end was refused; the first one is still connected");

@@ -46,6 +46,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     public VolumeSpec Spec { get; set; }
     public VhostCore Core => _cores[_first];
     public BlkDevice Device { get; }
+    public DescriptorCloser Closer { get; } = new();
 
     /// <summary>True if the image can be used.</summary>
     public bool IsOpen => _image is not null;

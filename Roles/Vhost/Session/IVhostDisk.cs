@@ -9,6 +9,9 @@ internal interface IVhostDisk
 {
     BlkDevice Device { get; }
 
+    /// <summary>Shared by all sessions of the disk, so that connecting again evades no limit.</summary>
+    DescriptorCloser Closer { get; }
+
     /// <summary>Returns the port that serves a queue; always the same one.</summary>
     BlkChannel PortOf(int queue);
 

@@ -56,7 +56,10 @@ internal sealed class UserMessage
 
     public void AddDescriptor(int fd) => _descriptors.Add(fd);
 
-    /// <summary>Returns the next descriptor, which then belongs to the caller; -1 = there is none.</summary>
+    /// <summary>Returns a descriptor that stays with the message; -1 = there is none.</summary>
+    public int DescriptorAt(int index) => index < _descriptors.Count ? _descriptors[index] : -1;
+
+    /// <summary>Returns the first descriptor, which then belongs to the caller; -1 = there is none.</summary>
     public int TakeDescriptor()
     {
         if (_descriptors.Count == 0) { return -1; }
@@ -66,9 +69,9 @@ internal sealed class UserMessage
     }
 
     /// <summary>Closes the descriptors that were not taken, and forgets everything.</summary>
-    public void Clear()
+    public void Clear(DescriptorCloser closer)
     {
-        foreach (int fd in _descriptors) { ForeignDescriptor.Close(fd); }
+        foreach (int fd in _descriptors) { closer.Close(fd); }
         _descriptors.Clear();
         Length = 0;
     }

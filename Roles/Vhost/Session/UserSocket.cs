@@ -13,7 +13,10 @@ internal sealed class UserSocket : UringOperation
 {
     /// <summary>struct cmsghdr: length, level, type.</summary>
     private const int ControlHeaderBytes = 16;
-    private const int ControlBytes = ControlHeaderBytes + (UserMessage.MaxDescriptors * sizeof(int));
+
+    /// <summary>Has room for all that Linux passes at once (SCM_MAX_FD, 253). The kernel would close the rest on the
+    /// reactor's thread.</summary>
+    private const int ControlBytes = ControlHeaderBytes + (256 * sizeof(int));
 
     [StructLayout(LayoutKind.Sequential)]
     private unsafe struct Area
@@ -25,15 +28,16 @@ internal sealed class UserSocket : UringOperation
     }
 
     private readonly UringEventSource _source;
+    private readonly DescriptorCloser _closer;
     private readonly ReactorSignal<int> _done = new();
     private readonly unsafe Area* _area;
     private readonly int _fd;
     private bool _isFree;
 
     /// <param name="fd">The socket, owned by this object from now on.</param>
-    public unsafe UserSocket(UringEventSource source, int fd)
+    public unsafe UserSocket(UringEventSource source, DescriptorCloser closer, int fd)
     {
-        (_source, _fd) = (source, fd);
+        (_source, _closer, _fd) = (source, closer, fd);
         _area = (Area*)NativeMemory.AllocZeroed((nuint)sizeof(Area));
     }
 
@@ -54,7 +58,7 @@ internal sealed class UserSocket : UringOperation
     /// <returns>False if no more messages will come.</returns>
     public async ReactorTask<bool> ReceiveAsync(UserMessage message)
     {
-        message.Clear();
+        message.Clear(_closer);
         if (!await FillAsync(message, UserMessage.HeaderBytes)) { return false; }
         if ((message.Flags & UserMessage.VersionMask) != UserMessage.Version
             || message.Size > UserMessage.MaxPayloadBytes)
@@ -88,9 +92,10 @@ internal sealed class UserSocket : UringOperation
     public unsafe void Free()
     {
         if (_isFree) { return; }
+        Shutdown(); // the close may come late
         _isFree = true;
         Invariant.Require(!IsInFlight);
-        ForeignDescriptor.Close(_fd); // with any unread data in it
+        _closer.Close(_fd); // with any unread data in it
         NativeMemory.Free(_area);
     }
 

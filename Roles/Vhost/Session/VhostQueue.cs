@@ -1,4 +1,5 @@
 using System;
+using System.IO;
 using System.Numerics;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Vhost.Block;
@@ -121,10 +122,10 @@ internal sealed class VhostQueue(int index, GuestView view, bool isEnabled, Acti
     /// <returns>The message's eventfd, now owned by the caller; -1 = none.</returns>
     private static int TakeEvent(UserMessage message)
     {
-        int fd = (message.U64(0) & NoDescriptor) != 0 ? -1 : message.TakeDescriptor();
-        if (fd < 0 || ForeignDescriptor.IsEvent(fd)) { return fd; }
-        ForeignDescriptor.Close(fd);
-        return -1;
+        int fd = (message.U64(0) & NoDescriptor) != 0 ? -1 : message.DescriptorAt(0);
+        // An eventfd does not block on close, and has no other surprises.
+        return fd >= 0 && new FileInfo($"/proc/self/fd/{fd}").LinkTarget is "anon_inode:[eventfd]"
+            ? message.TakeDescriptor() : -1;
     }
 
     private string? SetAddress(UserMessage message, uint flags)

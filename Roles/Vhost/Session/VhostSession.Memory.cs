@@ -28,7 +28,7 @@ internal sealed partial class VhostSession
         }
         _home.Memory.Clear();
         string? wrong = null;
-        for (int i = 0; i < count && wrong is null; i++) { wrong = AddRegion(8 + (i * RegionBytes)); }
+        for (int i = 0; i < count && wrong is null; i++) { wrong = AddRegion(i); }
         await OnAllAsync(UseMemory);
         return wrong;
     }
@@ -40,7 +40,7 @@ internal sealed partial class VhostSession
         {
             return $"{_message.DescriptorCount} descriptors came with it instead of one";
         }
-        string? wrong = AddRegion(8);
+        string? wrong = AddRegion(0);
         await OnAllAsync(UseMemory);
         return wrong;
     }
@@ -64,12 +64,10 @@ internal sealed partial class VhostSession
         view.RelocateRings();
     }
 
-    private string? AddRegion(int at)
+    private string? AddRegion(int index)
     {
-        GuestRegionPlace place = PlaceAt(at);
-        int fd = _message.TakeDescriptor();
-        string? wrong = _home.Memory.TryAdd(fd, in place);
-        ForeignDescriptor.Close(fd);
+        GuestRegionPlace place = PlaceAt(8 + (index * RegionBytes));
+        string? wrong = _home.Memory.TryAdd(_message.DescriptorAt(index), in place);
         return wrong is null ? null
             : $"the guest's memory at 0x{place.GuestAddress:x}, {place.SizeBytes} bytes, cannot be used: {wrong}";
     }
@@ -80,10 +78,9 @@ internal sealed partial class VhostSession
     private async ReactorTask<string?> SetLogBaseAsync()
     {
         if (!Has(16)) { return Short(); }
-        int fd = _message.TakeDescriptor();
+        int fd = _message.DescriptorAt(0);
         if (fd < 0) { return "no descriptor came with it"; }
         string? wrong = DirtyLog.TryMap(fd, _message.U64(8), _message.U64(0), out DirtyLog? log);
-        ForeignDescriptor.Close(fd);
         if (wrong is not null) { return $"the log of written pages cannot be used: {wrong}"; }
         DirtyLog? old = _dirtyLog;
         _dirtyLog = log;
@@ -127,11 +124,10 @@ internal sealed partial class VhostSession
     private string? SetInflight()
     {
         if (!Has(20)) { return Short(); }
-        int fd = _message.TakeDescriptor();
+        int fd = _message.DescriptorAt(0);
         if (fd < 0) { return "no descriptor came with it"; }
         string? wrong = InflightArea.TryMap(fd, _message.U64(8), _message.U64(0), _message.U16(16), _message.U16(18),
             out InflightArea? area);
-        ForeignDescriptor.Close(fd);
         if (wrong is not null) { return $"the in-flight area cannot be used: {wrong}"; }
         if (IsAnyRunning)
         {

@@ -17,6 +17,9 @@ internal sealed partial class VhostSession
 {
     private const int MaxConfigBytes = 256;
 
+    /// <summary>Maximum wait for room in the disk's <see cref="DescriptorCloser"/>.</summary>
+    private const int CloserMillis = 2000;
+
     private readonly Reactor _reactor;
     private readonly UringEventSource _source;
     private readonly IVhostDisk _disk;
@@ -43,7 +46,7 @@ internal sealed partial class VhostSession
         (_reactor, _disk, _device, _log) = (reactor, disk, disk.Device, log);
         _source = (UringEventSource)reactor.Source;
         _pid = LocalPeer.PidOf(fd);
-        _socket = new UserSocket(_source, fd);
+        _socket = new UserSocket(_source, disk.Closer, fd);
         _home = new GuestView(disk.PortOf(0));
         _views.Add(_home);
     }
@@ -54,7 +57,7 @@ internal sealed partial class VhostSession
     public async ReactorTask RunAsync()
     {
         _number = _device.BeginSession();
-        while (_problem.Length == 0 && await _socket.ReceiveAsync(_message))
+        while (await AwaitCloserAsync() && await _socket.ReceiveAsync(_message))
         {
             string? wrong = await HandleAsync();
             if (wrong is null || _problem.Length > 0) { continue; }
@@ -101,6 +104,19 @@ internal sealed partial class VhostSession
     }
 
     private bool WantsAcknowledgement => (_userFeatures & UserFeatures.ReplyAck) != 0 && _message.WantsReply;
+
+    /// <summary>Waits for room for the descriptors of the next message. It counts steps, so that a pause of the whole
+    /// process ends no session.</summary>
+    /// <returns>False if the session must end.</returns>
+    private async ReactorTask<bool> AwaitCloserAsync()
+    {
+        for (int waited = 0; _problem.Length == 0 && !_disk.Closer.IsBelow(DescriptorCloser.MessageLimit); waited++)
+        {
+            if (waited == CloserMillis) { _problem = "a descriptor from a front end of this disk cannot be closed"; }
+            else { await _reactor.Delay(Units.NanosPerMilli); }
+        }
+        return _problem.Length == 0;
+    }
 
     /// <summary>Handles the message and answers it.</summary>
     /// <returns>Null, or the error in the message.</returns>
@@ -231,7 +247,7 @@ internal sealed partial class VhostSession
         int fd = _message.TakeDescriptor();
         if (fd < 0) { return "no descriptor came with it"; }
         CloseBackend();
-        _backend = new UserSocket(_source, fd);
+        _backend = new UserSocket(_source, _disk.Closer, fd);
         return null;
     }
 
@@ -297,7 +313,7 @@ internal sealed partial class VhostSession
     {
         await ForgetGuestAsync();
         CloseBackend();
-        _message.Clear();
+        _message.Clear(_disk.Closer);
         _socket.Free();
     }
 }

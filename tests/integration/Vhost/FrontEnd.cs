@@ -44,7 +44,7 @@ internal sealed unsafe partial class FrontEnd : IDisposable
 
     public void SendRaw(ReadOnlySpan<byte> bytes, params int[] descriptors)
     {
-        byte* control = stackalloc byte[512];
+        byte* control = stackalloc byte[2048];
         fixed (byte* at = bytes)
         {
             IoVector vector = new() { Base = at, Length = (nuint)bytes.Length };

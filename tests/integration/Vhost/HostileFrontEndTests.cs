@@ -134,6 +134,8 @@ public sealed class HostileFrontEndTests
         using GuestRig rig = new();
         for (int round = 0; round < rounds; round++)
         {
+            // Unlike a controller, the rig serves all connections at once, each with a descriptor of this process.
+            if (round % 200 == 199) { device.Until(() => device.Sessions == 0, "the sessions so far to end"); }
             using FrontEnd front = new(device.SocketPath);
             if (prng.Below(2) == 0) { front.Send(5, GuestSession.MemoryTable(), rig.Fd, rig.Fd); }
             for (int i = 0; i < 20; i++)

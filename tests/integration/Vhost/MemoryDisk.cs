@@ -15,6 +15,7 @@ internal sealed class MemoryDisk(BlkDevice device, params (Reactor Reactor, IIma
         core => new BlkChannel(device, core.Reactor, core.Budgets) { Image = core.Image });
 
     public BlkDevice Device => device;
+    public DescriptorCloser Closer { get; } = new();
 
     public BlkChannel PortOf(int queue) => _ports[queue % _ports.Length];
 
