@@ -115,7 +115,10 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
     public async ReactorTask<PgStatsResult> PgStatsAsync(PgStatsRequest request, MapView view, long nowNanos)
     {
         await _planner.Goals.UpdateAsync();
-        PgStatsResult result = new();
+        PgStatsResult result = new()
+        {
+            OldestReportMs = facts.OsdReports.OldestAgeNanos(Map, nowNanos) / Units.NanosPerMilli,
+        };
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }

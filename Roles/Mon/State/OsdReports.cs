@@ -71,6 +71,20 @@ internal sealed class OsdReports
         return Math.Max(0, nowNanos - heard);
     }
 
+    /// <summary>Returns the age of the oldest statistics among the OSDs that are up; the greatest value if one has sent
+    /// none.</summary>
+    public long OldestAgeNanos(ClusterMap map, long nowNanos)
+    {
+        long oldest = 0;
+        foreach (OsdInfo osd in map.Osds)
+        {
+            if (!osd.Up) { continue; }
+            if (!TryGet(osd.Id, out OsdReport? report) || !report!.HasStats) { return long.MaxValue; }
+            oldest = Math.Max(oldest, nowNanos - report.StatsNanos);
+        }
+        return oldest;
+    }
+
     /// <summary>Returns the statistics of one replica, if its OSD has sent any for this incarnation.</summary>
     public PgStat? StatOf(PgInfo pg, PgMember member) => _replicas.Find(pg, member.Osd).Stat;
 

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Mon;
@@ -34,9 +35,47 @@ public sealed class PgRecoverSearchTests
         Assert.Equal(Pgs, Assert.Single(found).Count);
     }
 
-    private static MonWorld WithLeaderlessPool(ulong seed)
+    [Fact]
+    public void The_last_report_of_a_dead_leader_is_not_believed()
+    {
+        using MonWorld world = WithLeaderlessPool(92);
+        Beat(world, PgRole.Leader, seconds: 1);
+        List<List<PgId>> found = Begin(world);
+        world.Sim.RunFor(3 * Units.NanosPerSecond);
+        Assert.Equal(Pgs, Assert.Single(found).Count);
+    }
+
+    [Fact]
+    public void A_silent_OSD_that_counts_as_up_is_no_proof_that_all_is_well()
+    {
+        using MonWorld world = WithLeaderlessPool(94, downAfterSeconds: 60);
+        Beat(world, PgRole.Leader, seconds: 1);
+        OperatorException? refusal = null;
+        world.Seat.Do(() => RunAsync().Start());
+        world.Sim.RunFor(6 * Units.NanosPerSecond);
+        Assert.Equal(ExitCode.WrongState, refusal?.Code);
+
+        async ReactorTask RunAsync()
+        {
+            try { _ = await PgRecoverSearch.FindAsync(world.Client, world.Seat.Reactor, 60 * Units.NanosPerSecond); }
+            catch (OperatorException wrong) { refusal = wrong; }
+        }
+    }
+
+    [Fact]
+    public void A_sound_cluster_is_answered_after_its_next_reports()
+    {
+        using MonWorld world = WithLeaderlessPool(93);
+        Beat(world, PgRole.Leader, seconds: 1);
+        List<List<PgId>> found = Begin(world);
+        Beat(world, PgRole.Leader, seconds: 1);
+        Assert.Empty(Assert.Single(found));
+    }
+
+    private static MonWorld WithLeaderlessPool(ulong seed, int downAfterSeconds = 2)
     {
         MonWorld world = new(seed, 1);
+        world.Options = world.Options with { OsdDownAfterNanos = downAfterSeconds * Units.NanosPerSecond };
         world.StartAll();
         world.BootOsd();
         world.NewPool(Pgs);
