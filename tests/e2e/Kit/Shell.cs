@@ -56,8 +56,9 @@ internal static class Shell
     {
         string line = $"{Path.GetFileName(program)} {string.Join(' ', arguments)}";
         process.StandardInput.Close();
-        System.Threading.Tasks.Task<string> output = process.StandardOutput.ReadToEndAsync(),
-            error = process.StandardError.ReadToEndAsync();
+        // The process leaves these pipes to their finalizers.
+        using StreamReader outputPipe = process.StandardOutput, errorPipe = process.StandardError;
+        Task<string> output = outputPipe.ReadToEndAsync(), error = errorPipe.ReadToEndAsync();
         if (!process.WaitForExit(limit ?? TimeMax))
         {
             process.Kill(entireProcessTree: true);

@@ -99,7 +99,7 @@ internal sealed class VstartCluster : IDisposable
         CommandResult result = Cli("status", "--json", "--timeout", "5");
         return result.Code == 0
             && result.Json().GetProperty("pgs_clean").GetInt32() == result.Json().GetProperty("pgs").GetInt32();
-    });
+    }, () => Logs() + Cli("health", "--timeout", "5").Output);
 
     public void UntilNothingMoves() => Shell.Until("nothing to move any more", () =>
     {
