@@ -107,15 +107,15 @@ internal static class PgRecoverCommand
     {
         List<PgRecoverPlan> plans = [];
         bool json = parsed.GetValue(CommonOptions.Json);
+        uint? silent = null;
         ExitCode looked = ClusterSession.Run(parsed, async session =>
         {
-            foreach (PgId pg in await ChosenAsync(session, pgs, wish))
-            {
-                plans.Add(await PlanAsync(session, pg, wish));
-            }
+            (List<PgId> chosen, silent) = await ChosenAsync(session, pgs, wish);
+            foreach (PgId pg in chosen) { plans.Add(await PlanAsync(session, pg, wish)); }
             return ExitCode.Ok;
         });
         if (looked is not ExitCode.Ok) { return looked; }
+        if (plans.Count == 0) { RequireAllHeard(silent); }
         int ready = plans.FindAll(plan => plan.IsReady).Count;
         for (List<PgRecoverPlan> round = [.. plans]; round.Count > 0;)
         {
@@ -159,7 +159,17 @@ internal static class PgRecoverCommand
         {
             throw new OperatorException(ExitCode.Usage, "nothing was done: --accept-data-loss does it");
         }
+        RequireAllHeard(silent);
         return ExitCode.Ok;
+    }
+
+    /// <summary>Fails if the search may have missed PGs.</summary>
+    private static void RequireAllHeard(uint? silent)
+    {
+        if (silent is not { } osd) { return; }
+        throw new OperatorException(ExitCode.WrongState,
+            $"osd.{osd} counts as up, but has not reported since the command began, so its PGs may have lost their "
+                + "majority unnoticed; ask again when it reports or is marked down");
     }
 
     private static bool Confirm(int pgs, Wish wish)
@@ -172,17 +182,18 @@ internal static class PgRecoverCommand
         return Console.In.ReadLine()?.Trim() == "yes";
     }
 
-    private static async ReactorTask<List<PgId>> ChosenAsync(ClusterSession session, List<PgId> pgs, Wish wish)
+    private static async ReactorTask<PgRecoverSearch.Result> ChosenAsync(ClusterSession session, List<PgId> pgs,
+        Wish wish)
     {
         ClusterMap map = await session.LayoutAsync();
-        if (pgs.Count > 0) { return pgs; }
+        if (pgs.Count > 0) { return new(pgs); }
         if (!wish.Discards) { return await PgRecoverSearch.FindAsync(session.Mon, session.Reactor, session.LeftNanos); }
         List<PgId> diverged = [];
         foreach (PgInfo pg in map.Pgs)
         {
             if (pg.Undecided(map).Count > 0) { diverged.Add(pg.Id); }
         }
-        return diverged;
+        return new(diverged);
     }
 
     /// <summary>Collects what the monitors know of the PG, and what each of its OSDs reports.</summary>

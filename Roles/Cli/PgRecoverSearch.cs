@@ -6,7 +6,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli;
 
@@ -19,6 +18,11 @@ internal static class PgRecoverSearch
 
     private const long PollNanos = 200 * Units.NanosPerMilli;
 
+    /// <summary>The PGs that were found.</summary>
+    /// <param name="SilentOsd">An OSD that counts as up, but has not reported during the search. More PGs may then
+    /// be lost.</param>
+    public sealed record Result(List<PgId> Pgs, uint? SilentOsd = null);
+
     /// <summary>Returns the PGs without a majority, those with a diverged replica, and those that remain without a
     /// leader for some seconds. It first waits for each OSD to report again, or to be marked down: the last report of
     /// a dead OSD may show a leader.</summary>
@@ -26,21 +30,20 @@ internal static class PgRecoverSearch
     /// was when the command began.</param>
     /// <param name="reactor">Reactor of <paramref name="mons"/>.</param>
     /// <param name="timeoutNanos">Limit for the whole search.</param>
-    /// <exception cref="OperatorException">No PG was found, but a report is too old to tell.</exception>
-    public static async ReactorTask<List<PgId>> FindAsync(MonClient mons, Reactor reactor, long timeoutNanos)
+    public static async ReactorTask<Result> FindAsync(MonClient mons, Reactor reactor, long timeoutNanos)
     {
         long began = reactor.NowNanos;
         long end = began + timeoutNanos;
-        long enough = began + Math.Min(PatienceNanos, timeoutNanos / 2);
         while (true)
         {
             long waitedMillis = (reactor.NowNanos - began) / Units.NanosPerMilli;
             ControlReply reply = await new MonCalls(mons, Math.Max(0, end - reactor.NowNanos))
                 .AskAsync(new ControlRequest { PgStats = new PgStatsRequest() }, "pg recover");
+            PgStatsResult stats = reply.PgStatsResult;
             List<PgId> found = [];
-            long ageMillis = reply.PgStatsResult.OldestReportMs;
-            bool mayPass = ageMillis > waitedMillis;
-            foreach (PgStatus status in reply.PgStatsResult.Pgs)
+            uint? silent = stats.OldestReportMs > waitedMillis ? stats.OldestReportOsd : null;
+            bool mayPass = silent is not null;
+            foreach (PgStatus status in stats.Pgs)
             {
                 PgId id = new(status.Pg);
                 bool isPending = mons.Map.TryGetPg(id, out PgInfo? pg) && pg.Recovery is { IsPending: true };
@@ -49,13 +52,11 @@ internal static class PgRecoverSearch
                 if (isPending || isLeaderless || hasDiverged || status.State == "noquorum") { found.Add(id); }
                 mayPass |= isLeaderless && !isPending;
             }
-            if (!mayPass) { return found; }
-            if (reactor.NowNanos >= enough)
+            // Half of the time is kept for the PGs, if there are any.
+            long spare = found.Count > 0 ? timeoutNanos / 2 : timeoutNanos - (2 * PollNanos);
+            if (!mayPass || reactor.NowNanos - began >= Math.Min(PatienceNanos, spare))
             {
-                return found.Count > 0 || ageMillis <= ClusterLimits.FreshReportNanos / Units.NanosPerMilli ? found
-                    : throw new OperatorException(ExitCode.WrongState,
-                        "an OSD that counts as up has stopped reporting, so the state of its PGs is unknown; ask "
-                            + "again when it reports or is marked down");
+                return new Result(found, silent);
             }
             await reactor.Delay(PollNanos);
         }

@@ -115,10 +115,8 @@ internal sealed class MonReports(MonFacts facts, MonUpkeep upkeep)
     public async ReactorTask<PgStatsResult> PgStatsAsync(PgStatsRequest request, MapView view, long nowNanos)
     {
         await _planner.Goals.UpdateAsync();
-        PgStatsResult result = new()
-        {
-            OldestReportMs = facts.OsdReports.OldestAgeNanos(Map, nowNanos) / Units.NanosPerMilli,
-        };
+        (OsdId oldest, long age) = facts.OsdReports.FindOldest(Map, nowNanos);
+        PgStatsResult result = new() { OldestReportOsd = oldest.Value, OldestReportMs = age / Units.NanosPerMilli };
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }

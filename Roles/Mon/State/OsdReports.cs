@@ -71,16 +71,16 @@ internal sealed class OsdReports
         return Math.Max(0, nowNanos - heard);
     }
 
-    /// <summary>Returns the age of the oldest statistics among the OSDs that are up; the greatest value if one has sent
-    /// none.</summary>
-    public long OldestAgeNanos(ClusterMap map, long nowNanos)
+    /// <summary>Finds the OSD that is up and has the oldest statistics. Missing ones have the greatest age.</summary>
+    public (OsdId Osd, long AgeNanos) FindOldest(ClusterMap map, long nowNanos)
     {
-        long oldest = 0;
+        (OsdId Osd, long AgeNanos) oldest = default;
         foreach (OsdInfo osd in map.Osds)
         {
             if (!osd.Up) { continue; }
-            if (!TryGet(osd.Id, out OsdReport? report) || !report!.HasStats) { return long.MaxValue; }
-            oldest = Math.Max(oldest, nowNanos - report.StatsNanos);
+            long age = TryGet(osd.Id, out OsdReport? report) && report!.HasStats ? nowNanos - report.StatsNanos
+                : long.MaxValue;
+            if (age > oldest.AgeNanos) { oldest = (osd.Id, age); }
         }
         return oldest;
     }

@@ -5,7 +5,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Errors;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Mon;
@@ -19,20 +18,20 @@ public sealed class PgRecoverSearchTests
     public void An_election_is_waited_for()
     {
         using MonWorld world = WithLeaderlessPool(90);
-        List<List<PgId>> found = Begin(world);
+        List<PgRecoverSearch.Result> found = Begin(world);
         Beat(world, PgRole.Candidate, seconds: 1);
         Assert.Empty(found);
         Beat(world, PgRole.Leader, seconds: 1);
-        Assert.Empty(Assert.Single(found));
+        Assert.Empty(Assert.Single(found).Pgs);
     }
 
     [Fact]
     public void Who_has_no_leader_for_long_is_looked_at()
     {
         using MonWorld world = WithLeaderlessPool(91);
-        List<List<PgId>> found = Begin(world);
+        List<PgRecoverSearch.Result> found = Begin(world);
         Beat(world, PgRole.Candidate, seconds: 10);
-        Assert.Equal(Pgs, Assert.Single(found).Count);
+        Assert.Equal(Pgs, Assert.Single(found).Pgs.Count);
     }
 
     [Fact]
@@ -40,26 +39,21 @@ public sealed class PgRecoverSearchTests
     {
         using MonWorld world = WithLeaderlessPool(92);
         Beat(world, PgRole.Leader, seconds: 1);
-        List<List<PgId>> found = Begin(world);
+        List<PgRecoverSearch.Result> found = Begin(world);
         world.Sim.RunFor(3 * Units.NanosPerSecond);
-        Assert.Equal(Pgs, Assert.Single(found).Count);
+        Assert.Equal(Pgs, Assert.Single(found).Pgs.Count);
     }
 
-    [Fact]
-    public void A_silent_OSD_that_counts_as_up_is_no_proof_that_all_is_well()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(60)]
+    public void A_silent_OSD_that_counts_as_up_is_named(int seconds)
     {
         using MonWorld world = WithLeaderlessPool(94, downAfterSeconds: 60);
         Beat(world, PgRole.Leader, seconds: 1);
-        OperatorException? refusal = null;
-        world.Seat.Do(() => RunAsync().Start());
+        List<PgRecoverSearch.Result> found = Begin(world, seconds);
         world.Sim.RunFor(6 * Units.NanosPerSecond);
-        Assert.Equal(ExitCode.WrongState, refusal?.Code);
-
-        async ReactorTask RunAsync()
-        {
-            try { _ = await PgRecoverSearch.FindAsync(world.Client, world.Seat.Reactor, 60 * Units.NanosPerSecond); }
-            catch (OperatorException wrong) { refusal = wrong; }
-        }
+        Assert.Equal(world.Client.Map.Osds.Single().Id.Value, Assert.Single(found).SilentOsd);
     }
 
     [Fact]
@@ -67,9 +61,10 @@ public sealed class PgRecoverSearchTests
     {
         using MonWorld world = WithLeaderlessPool(93);
         Beat(world, PgRole.Leader, seconds: 1);
-        List<List<PgId>> found = Begin(world);
+        List<PgRecoverSearch.Result> found = Begin(world);
         Beat(world, PgRole.Leader, seconds: 1);
-        Assert.Empty(Assert.Single(found));
+        Assert.Empty(Assert.Single(found).Pgs);
+        Assert.Null(found[0].SilentOsd);
     }
 
     private static MonWorld WithLeaderlessPool(ulong seed, int downAfterSeconds = 2)
@@ -86,14 +81,14 @@ public sealed class PgRecoverSearchTests
     }
 
     /// <summary>Starts a search; what it finds arrives in the box.</summary>
-    private static List<List<PgId>> Begin(MonWorld world)
+    private static List<PgRecoverSearch.Result> Begin(MonWorld world, int seconds = 60)
     {
-        List<List<PgId>> box = [];
+        List<PgRecoverSearch.Result> box = [];
         world.Seat.Do(() => RunAsync().Start());
         return box;
 
         async ReactorTask RunAsync() =>
-            box.Add(await PgRecoverSearch.FindAsync(world.Client, world.Seat.Reactor, 60 * Units.NanosPerSecond));
+            box.Add(await PgRecoverSearch.FindAsync(world.Client, world.Seat.Reactor, seconds * Units.NanosPerSecond));
     }
 
     private static void Beat(MonWorld world, PgRole role, int seconds)
