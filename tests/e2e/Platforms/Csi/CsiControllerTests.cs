@@ -257,6 +257,8 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
         csi.Create(Claim("left").With("pool", "alice")); // as by a call that was killed before the limits
         Refused(FailedPrecondition, () => csi.Create(Claim("left").With("pool", "alice").With("iops", "9000")));
         Assert.Equal(0, rig.Cli("image", "ls", "alice").GetArrayLength());
+        Shell.Until("the removed images to leave the part",
+            () => rig.Cli("pool", "parts", "alice")[0].GetProperty("used").GetInt64() == 0);
 
         CapacityCall room = new() { Parameters = { ["pool"] = "alice" } };
         Shell.Until("room", () => csi.Call<CapacityAnswer>("GetCapacity", room).AvailableBytes > 0);
