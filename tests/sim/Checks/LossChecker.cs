@@ -26,6 +26,9 @@ internal sealed class LossChecker
     /// <summary>Sectors whose value was lost or may have been.</summary>
     public int Learned => _learned.Count;
 
+    /// <summary>True if a write of this sector was ever begun.</summary>
+    public bool WasWritten(ulong image, long sector) => _writes.ContainsKey((image, sector));
+
     public void OnBegun(ulong image, ImageHistory.Operation operation)
     {
         var write = new Write(operation.Write, ++_tick);

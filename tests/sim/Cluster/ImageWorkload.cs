@@ -90,6 +90,8 @@ internal sealed partial class ImageWorkload : IImageIoListener
     /// <summary>Writes a range, to fill an image.</summary>
     public bool TryWrite(long firstSector, int sectors) => TrySubmit(ImageOp.Write, firstSector, sectors);
 
+    public bool TryDiscard(long firstSector, int sectors) => TrySubmit(ImageOp.Discard, firstSector, sectors);
+
     public void OnCompleted(ImageIo io)
     {
         var pending = (Pending)io.Owner!;

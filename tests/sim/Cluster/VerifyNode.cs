@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -14,6 +15,8 @@ namespace Fastblock.Tests.Sim.Cluster;
 /// <summary>The last client of a run: takes an image over and reads every sector that anybody touched, twice.</summary>
 internal sealed class VerifyNode
 {
+    public const int BlockSectors = Units.BlockBytes / Units.SectorBytes;
+
     private const int Passes = 2;
     private const int ChunkSectors = 64;
 
@@ -31,6 +34,9 @@ internal sealed class VerifyNode
 
     /// <summary>True if it is the first client instead, and writes the whole image.</summary>
     public bool Fills { get; init; }
+
+    /// <summary>If set, it only discards the blocks that this picks by their image and first sector.</summary>
+    public Func<ulong, long, bool>? Trims { get; init; }
 
     public bool IsDone { get; private set; }
 
@@ -64,7 +70,8 @@ internal sealed class VerifyNode
         int opening = life.OnOpened(client.Generation);
         var work = new ImageWorkload(_scenario, life, seat, client, opening);
         if (Fills) { await FillAsync(seat, work, life.History.SectorCount); }
-        for (int pass = 0; pass < Passes && !Fills; pass++)
+        if (Trims is not null) { await TrimAsync(seat, work, life.History); }
+        for (int pass = 0; pass < Passes && !Fills && Trims is null; pass++)
         {
             foreach ((long first, int sectors) in Chunks(life.History))
             {
@@ -90,6 +97,18 @@ internal sealed class VerifyNode
             if (count > 0 && work.UnderWay < 4 && work.TryWrite(first, count)) { first += count; }
             else { await seat.Reactor.Delay(Units.NanosPerMilli); }
         }
+    }
+
+    private async ReactorTask TrimAsync(SimSeat seat, ImageWorkload work, ImageHistory history)
+    {
+        for (long first = 0; first < history.SectorCount; first += BlockSectors)
+        {
+            if (!Trims!(history.Image, first)) { continue; }
+            State = $"trimming sector {first}";
+            _ = work.TryDiscard(first, (int)long.Min(BlockSectors, history.SectorCount - first));
+            while (work.UnderWay >= 8) { await seat.Reactor.Delay(Units.NanosPerMilli); }
+        }
+        while (work.UnderWay > 0) { await seat.Reactor.Delay(Units.NanosPerMilli); }
     }
 
     /// <summary>Ranges that cover the touched sectors.</summary>

@@ -154,7 +154,7 @@ internal static class FixedSeeds
         ["splits"] = [3291, 702645],
         // new peers get the grants of a slow, small OSD; the splitter starts an emptied OSD early;
         // the OSD with the newest data is replaced during a PG's first backfill to it
-        ["hardsplits"] = [779, 700025, 708102],
+        ["hardsplits"] = [779, 700025, 708102, 709060],
         ["bands"] = [2591, 2913], // a replica misses a split, and the other two are destroyed during its backfill
     };
 

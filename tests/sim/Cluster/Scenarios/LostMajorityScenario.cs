@@ -25,6 +25,7 @@ internal sealed class LostMajorityScenario : ClusterScenario
     private readonly StringBuilder _done = new();
     private readonly List<OsdNode> _destroyed = [];
     private readonly HashSet<PgId> _recovered = [];
+    private readonly HashSet<PgId> _salvaged = [];
 
     /// <summary>Replicas that were being backfilled when the others were destroyed. No other may need a salvage.
     /// </summary>
@@ -88,6 +89,7 @@ internal sealed class LostMajorityScenario : ClusterScenario
             if (!mon.Host.IsRunning) { mon.Start(); }
         }
         NoteRecovered(admin);
+        if (_salvaged.Count > 0) { TrimHoles(admin); }
         Learn(admin);
         foreach (ClientNode client in Clients) { client.Start(); }
         foreach (OsdNode osd in _destroyed)
@@ -133,8 +135,9 @@ internal sealed class LostMajorityScenario : ClusterScenario
         }
         World.Network.HealAll();
         World.RunFor(Millis(0, 2000));
+        // An OSD that is down counts as it was at its end.
         _unfilled.UnionWith(from osd in Osds
-                            where osd.IsStarted
+                            where osd.Server is not null && !IsRetired(osd)
                             from pg in osd.Server!.Shards.SelectMany(shard => shard.Pgs)
                             where pg.Group is { IsRecovering: true, IsCorrupted: false }
                             select (osd.Id!.Value, pg.Id));
@@ -221,8 +224,32 @@ internal sealed class LostMajorityScenario : ClusterScenario
     {
         if (!_unfilled.Contains((from, pg))) { return; }
         _ = admin.Try(new ControlRequest { PgRecover = new() { Pg = pg.Value, From = from, Damaged = true } });
+        _ = _salvaged.Add(pg);
         _ = _done.Append($" salvages {pg}");
     }
+
+    /// <summary>Runs the manual's fstrim: after a salvage, blocks that were never written are errors until they are
+    /// discarded. All others must be readable.</summary>
+    private void TrimHoles(AdminNode admin)
+    {
+        foreach (SimImage image in Images)
+        {
+            foreach (ImageLife life in image.Lives) { life.History.Losses = null; } // a trim is no lost write
+            VerifyNode trimmer = new(this, image)
+            {
+                Trims = (id, first) => _salvaged.Contains(PgOf(admin, id, first))
+                    && !Enumerable.Range(0, VerifyNode.BlockSectors).Any(i => _losses.WasWritten(id, first + i)),
+            };
+            trimmer.Start();
+            Await($"{image.Name} trimmed", () => trimmer.IsDone, 120 * Units.NanosPerSecond,
+                () => trimmer.State + State());
+            trimmer.Host.EndOrderly();
+            foreach (ImageLife life in image.Lives) { life.History.Losses = _losses; }
+        }
+    }
+
+    private PgId PgOf(AdminNode admin, ulong image, long sector) => admin.Map.PgOf(admin.Map.Pools.Last(),
+        new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes)));
 
     private RaftGroup? GroupOf(uint osd, PgId pg)
     {
@@ -271,12 +298,9 @@ internal sealed class LostMajorityScenario : ClusterScenario
     /// <summary>Reads everything that was ever written, and compares it with what may be there.</summary>
     private void Learn(AdminNode admin)
     {
-        PoolInfo? pool = null;
-        foreach (PoolInfo known in admin.Map.Pools) { pool = known; }
         _losses.BeginLearning((image, sector) =>
         {
-            PgId pg = admin.Map.PgOf(pool!,
-                new ObjectId(new ImageId(image), (uint)(sector * Units.SectorBytes / Draw.ObjectBytes)));
+            PgId pg = PgOf(admin, image, sector);
             return _recovered.Contains(pg) ? pg : null;
         });
         ReadAllBack();
