@@ -12,6 +12,10 @@ internal readonly record struct Hello
     public Hello() { }
 
     public ushort Version { get; init; } = CurrentVersion;
+
+    /// <summary>Level of the sender's release; see <see cref="Levels"/>.</summary>
+    public uint Level { get; init; } = Levels.Own;
+
     public PeerRole Role { get; init; }
 
     /// <summary>OSD or mon id; 0 for clients.</summary>

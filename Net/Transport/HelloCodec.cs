@@ -6,7 +6,7 @@ namespace Fastblock.Net.Transport;
 /// <summary>The body of a hello frame, little-endian; docs/internals/wire-protocol.md §2. It may grow: a reader needs
 /// the first 64 bytes. It reads known fields that are missing as zeros, and ignores bytes that it does not know.
 /// <code>
-///  0 version   2 role   3 reserved   4 node id   8 shard   10 the sender's shard + 1, if another   12 reserved
+///  0 version   2 role   3 reserved   4 node id   8 shard   10 the sender's shard + 1, if another   12 level
 /// 16 features   24 required features
 /// 32 cluster uuid (RFC 4122 order)   48 instance uuid   64 RDMA   65 control   66 trunk   67 reserved
 /// 88 machine: the boot id of its kernel   only with an offer of a trunk: 104 thread   120 ticket
@@ -35,6 +35,7 @@ internal static class HelloCodec
         BinaryPrimitives.WriteUInt32LittleEndian(to[4..], hello.NodeId);
         BinaryPrimitives.WriteUInt16LittleEndian(to[8..], hello.Shard);
         BinaryPrimitives.WriteUInt16LittleEndian(to[10..], (ushort)((hello.FromShard + 1) ?? 0));
+        BinaryPrimitives.WriteUInt32LittleEndian(to[12..], hello.Level);
         BinaryPrimitives.WriteUInt64LittleEndian(to[16..], (ulong)hello.Features);
         BinaryPrimitives.WriteUInt64LittleEndian(to[24..], (ulong)hello.RequiredFeatures);
         _ = hello.Cluster.TryWriteBytes(to[32..], bigEndian: true, out _);
@@ -59,6 +60,7 @@ internal static class HelloCodec
             NodeId = BinaryPrimitives.ReadUInt32LittleEndian(body[4..]),
             Shard = BinaryPrimitives.ReadUInt16LittleEndian(body[8..]),
             FromShard = fromShard == 0 ? null : (ushort)(fromShard - 1),
+            Level = BinaryPrimitives.ReadUInt32LittleEndian(body[12..]),
             Features = (HelloFeatures)BinaryPrimitives.ReadUInt64LittleEndian(body[16..]),
             RequiredFeatures = (HelloFeatures)BinaryPrimitives.ReadUInt64LittleEndian(body[24..]),
             Cluster = new Guid(body.Slice(32, 16), bigEndian: true),

@@ -188,6 +188,7 @@ internal sealed partial class MonServer
         ClusterInfo cluster = new()
         {
             Flags = hasSums ? (ulong)ClusterFlag.Sums : 0,
+            Level = hasSums ? Levels.Own : Levels.Previous,
             Uuid = _cluster,
             Shards = (int)_identity.Shards,
             CreatedMillis = _identity.CreatedMs,

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
 using Google.Protobuf;
 
 namespace Fastblock.Roles.Shared.Cluster;
@@ -33,6 +34,13 @@ internal sealed record ClusterInfo
     /// <summary>Treatment of peers without a key.</summary>
     public AuthMode Auth { get; init; }
 
+    /// <summary>Level that all servers have; see <see cref="Levels"/>.</summary>
+    public uint Level { get; init; }
+
+    /// <summary>True if no server of the previous release can take part, so that this release may use its new entries,
+    /// requests and stored fields.</summary>
+    public bool HasOwnLevel => Level >= Levels.Own;
+
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
@@ -60,6 +68,7 @@ internal sealed record ClusterInfo
             Authority = PublicKey.TryRead(record.Authority.Span, out PublicKey authority) ? authority : default,
             // an unknown mode is one of a newer version, and surely not laxer
             Auth = record.Auth is AuthMode.AuthOff or AuthMode.AuthOptional ? record.Auth : AuthMode.AuthRequired,
+            Level = record.Level,
             Changed = changed,
         };
         return true;
@@ -89,6 +98,7 @@ internal sealed record ClusterInfo
             CreatedMs = CreatedMillis,
             Authority = KeyBytes.Of(Authority),
             Auth = Auth,
+            Level = Level,
         };
         foreach (MonInfo mon in Mons) { record.Mons.Add(mon.ToRecord()); }
         return record.ToByteArray();

@@ -1,12 +1,14 @@
 #!/bin/bash
-# released.sh [VERSION [--check]] - prints the path of the executable of a release: 0.1.0 (the default), 0.2.0 or 0.3.0.
+# released.sh [VERSION [--check]] - prints the path of the executable of a release, from 0.1.0 to 0.4.0 (the default).
+# Tests run only 0.4.0, the previous release. The older ones have written tests/fixtures.
 # It is built from the history of this clone once (2 minutes of processor time), and kept in $XDG_CACHE_HOME/fastblock-guest.
 # Exit code 77: this copy of the sources lacks that history. --check only finds that out.
 set -u -o pipefail
-case ${1:-0.1.0} in
+case ${1:-0.4.0} in
     0.1.0) commit=782b7e7 runtime='' ;;
     0.2.0) commit=e14fa4e runtime=10.0.16 ;;
     0.3.0) commit=9205621f runtime=10.0.16 ;;
+    0.4.0) commit=8a7f876d runtime='' ;;
     *) echo "released.sh: there is no release $1" >&2; exit 2 ;;
 esac
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fastblock-guest

@@ -32,7 +32,8 @@ internal sealed class MonFixture
         Reports = new MonReports(Facts, Upkeep);
         Commands = new RequestDispatcher(Facts, Upkeep, Reports, new Prng(seed));
         MonChanges changes = new(Store);
-        changes.Put(MapKeys.Cluster, new ClusterInfo { Uuid = Cluster, Shards = shards }.ToBytes());
+        ClusterInfo cluster = new() { Uuid = Cluster, Shards = shards, Level = Levels.Own };
+        changes.Put(MapKeys.Cluster, cluster.ToBytes());
         Apply(changes);
         Facts.Reset(0);
     }
