@@ -24,14 +24,14 @@ internal static class JoinCommand
     {
         Argument<string?> token = new("TOKEN")
         {
-            Description = "As 'init' or 'token' has printed it; - reads it from stdin. A host that has joined needs "
-                + "none.",
+            Description = "As 'init' or 'token' has printed it; - reads it from stdin. Without it, a new host asks for "
+                + "it, which keeps it out of the process list.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         ManualCommand join = new("join",
             "Add this host to a cluster. It gets its key, configuration, OSDs, and a monitor while there are fewer "
                 + "than three. Repeat it to add disks, or when the host has got another address.",
-            "fastblock join TOKEN", "fastblock join - --disks free --yes",
+            "fastblock join", "fastblock join - --disks free --yes",
             "fastblock join --disks /dev/nvme3n1");
         join.Arguments.Add(token);
         HostOptions.AddTo(join);
@@ -41,7 +41,7 @@ internal static class JoinCommand
             string? text = parsed.GetValue(token);
             KeyFile? given = text is null ? null : JoinToken.Read(text == "-" ? ThisHost.ReadLine() : text);
             using ThisHost host = new(parsed, HostSetup.Patience);
-            Run(host, wishes, given).Print();
+            Run(host, wishes, given ?? AskForToken(host)).Print();
             return ExitCode.Ok;
         });
     }
@@ -81,6 +81,16 @@ internal static class JoinCommand
             }, output => output.WriteLine(text));
             return ExitCode.Ok;
         });
+    }
+
+    /// <returns>Null if the host has a key already, or nobody is there to answer.</returns>
+    private static KeyFile? AskForToken(ThisHost host)
+    {
+        bool hasKey = host.State.Exists && ThisHost.KeyIn(host.Files.HostKey) is not null;
+        if (hasKey || Console.IsInputRedirected) { return null; }
+        Console.Error.Write("Token, as 'fastblock init' or 'fastblock token' has printed it: ");
+        Console.Error.Flush();
+        return JoinToken.Read(ThisHost.ReadLine());
     }
 
     private static HostReport Run(ThisHost host, HostOptions wishes, KeyFile? token)

@@ -96,7 +96,7 @@ public sealed class NewHostTests
         int at = lines.FindIndex(line => line.StartsWith("fastblock init", StringComparison.Ordinal));
         string init = Regex.Replace(at < 0 ? "fastblock init" : lines[at], @"[\d.]+/\d+", "192.0.2.0/24");
         init = Regex.Replace(init, @" --(yes|disks \S+|serve \S+)", "");
-        Assert.Contains("fastblock join ", guest.Run($"{init} --disks free --yes --serve nvmf --shards 1"),
+        Assert.Contains("paste this token", guest.Run($"{init} --disks free --yes --serve nvmf --shards 1"),
             StringComparison.Ordinal);
         _ = guest.Run($"echo {LateDisk} > {Drivers}/bind && fastblock osd mkfs --device /dev/vdd --timeout 200");
         _ = guest.Await("systemctl is-active fastblock-osd@2");

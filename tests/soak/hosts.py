@@ -164,7 +164,7 @@ def token_of(host, options=""):
 def found(hosts):
     first, second = hosts[:2]
     said = first.through_kills(f"init {first.wishes} --shards 1 --serve vhost", first.first_kill)
-    token = shlex.quote(said.rsplit("fastblock join ", 1)[1].split()[0])
+    token = shlex.quote(said.rsplit("paste this token:", 1)[1].split()[0])
     second.through_kills(f"join {token} {second.wishes}", second.first_kill)
     code, output = first.run(f"fastblock join {token} --host other --disks none --yes --root other")
     require(code == 8 and "has been used" in output, f"the token has worked twice: exit code {code}\n{output}")

@@ -90,7 +90,8 @@ internal sealed record HostReport(ThisHost Host, ClusterMap Map, MonInfo? Mon, L
             output.WriteLine("When three hosts have OSDs, make a pool here: fastblock pool create vol");
             output.WriteLine("With two such hosts, join a third machine with --disks none, and add --replicas 2.");
         }
-        output.WriteLine($"\nOn the next host, within an hour:\n\n  fastblock join {Token}\n");
+        output.WriteLine("\nOn the next host, within an hour, run 'fastblock join', and paste this token:");
+        output.WriteLine($"\n  {Token}\n");
         output.WriteLine("A token works once. 'fastblock token' prints the next one.");
         output.WriteLine("Keep it secret: until there are three monitors, its holder can take the whole cluster.");
     }

@@ -5,7 +5,7 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>A pair survives the loss of a host only if the monitors do.</summary>
 internal static class TieBreaker
 {
-    public const string Advice = "join a third machine with 'fastblock join TOKEN --disks none'";
+    public const string Advice = "join a third machine with 'fastblock join --disks none'";
 
     /// <returns>Null if the monitors keep their majority without any one address, otherwise the reason.</returns>
     public static string? WhyMissing(ClusterInfo cluster)

@@ -42,6 +42,16 @@ internal sealed class LabHost
     /// <summary>Runs init, join, token, restart or leave.</summary>
     public CommandResult Do(params string[] arguments) => Program([Binary.Path, .. arguments, "--root", Files.Root]);
 
+    /// <summary>Runs such a command on a terminal, and types a line.</summary>
+    /// <returns>All that the terminal has shown.</returns>
+    public string Type(string line, params string[] arguments)
+    {
+        const string Script = """
+            line=$1; shift; echo "$line" | python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$@"
+            """;
+        return Program(["sh", "-c", Script, "sh", line, Binary.Path, .. arguments, "--root", Files.Root]).Ok().Output;
+    }
+
     /// <summary>Runs such a command, and kills it as soon as a file has a text.</summary>
     /// <returns>False if the command has succeeded before.</returns>
     public bool Kill(string file, string text, params string[] arguments) => Kill(() => Has(file, text), arguments);

@@ -72,6 +72,7 @@ public sealed class SixHostsTests
         second.Do("join", token, "--host", "h1", "--disks", "none", "--yes").Refused(4, "has a host h1 already");
         _ = second.Kill(HostLayout.DraftOf(second.Files.MonStore), "", ["join", token, .. second.Wishes]);
         hosts[2].Do(["join", token, .. hosts[2].Wishes]).Refused(8, "it has been used");
+        Assert.Matches("(?s)Token, as .*it has been used", hosts[2].Type(token, ["join", .. hosts[2].Wishes]));
         Assert.Empty(Directory.GetFiles(hosts[2].Files.Etc));
         Assert.Equal(JsonValueKind.Number,
             second.Do(["join", token, "--json", .. second.Wishes]).Json().GetProperty("mon").ValueKind);
