@@ -18,7 +18,7 @@ internal static class OsdMetrics
     {
         server.OnStarted = () => Register(registry, server);
         return MetricsEndpoint.TryServe(address, registry, health,
-            keys with { AreKeysRequired = () => server.Keys is { AdmitsPlain: false } }, log);
+            keys with { AreKeysRequired = () => server.Keys is not { IsKnownToBeOpen: true } }, log);
     }
 
     /// <summary>Returns the line of /health; from any thread.</summary>

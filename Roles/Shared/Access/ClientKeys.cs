@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
@@ -28,7 +29,7 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     private readonly Lock _lock = new();
     private bool _isReading;
     private volatile State _state;
-    private volatile Nodes _nodes = new([], [], false, false);
+    private volatile Nodes _nodes = new([], [], false, null);
 
     /// <param name="readAgainSeconds">Pause between two reads of the files.</param>
     /// <exception cref="OperatorException">The user has named a key that cannot be used.</exception>
@@ -52,8 +53,8 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     /// <summary>True if the map says so. Nodes insist on it, too.</summary>
     public bool Encrypts => _nodes.Encrypts;
 
-    /// <summary>True if the map says that the cluster requires keys.</summary>
-    public bool AreRequired => _nodes.RequireKeys;
+    /// <summary>True if the cluster requires keys. Until a map says so, a client with a key assumes it.</summary>
+    public bool AreRequired => _nodes.RequireKeys ?? Own is not null;
 
     /// <summary>The key in use; null = none.</summary>
     public FoundKey? Key => _state.Key;
@@ -158,9 +159,11 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     }
 
     /// <summary>Judges a node of another cluster. A key that was only found gives way to one that fits. Without any, a
-    /// cluster on this machine is reached without a key, as before the file was there.</summary>
+    /// cluster on this machine is reached without a key, as before the file was there. A key beside the configuration
+    /// forbids that.</summary>
     private string JudgeStranger(Certificate certificate, FoundKey key)
     {
+        bool isSameCluster = certificate.Issuer == key.File.Cluster.ToString();
         lock (_lock)
         {
             State state = _state;
@@ -170,9 +173,10 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
                 _state = StateOf(state.Keys, i);
                 return $"{state.Keys[i].Place} is the key of this cluster";
             }
-            if (MayGoPlain(state)) { _state = new State(null, null, null, state.Keys); }
+            bool isWrongCluster = !isSameCluster && state.Keys.Any(_places.IsOfConfig);
+            if (MayGoPlain(state) && !isWrongCluster) { _state = new State(null, null, null, state.Keys); }
         }
-        return certificate.Issuer == key.File.Cluster.ToString()
+        return isSameCluster
             ? $"{certificate.Name} does not prove that it belongs to cluster {certificate.Issuer}: either it is an "
                 + $"impostor, or key file {key.Place} is damaged"
             : $"{certificate.Name} belongs to cluster {certificate.Issuer}, but key file {key.Place} is for cluster "
@@ -223,5 +227,5 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
     private sealed record State(FoundKey? Key, OwnKey? Own, string? Missing, IReadOnlyList<FoundKey> Keys);
 
     private sealed record Nodes(HashSet<NetAddress> Plain, Dictionary<string, PublicKey> Keys, bool Encrypts,
-        bool RequireKeys);
+        bool? RequireKeys);
 }

@@ -37,6 +37,9 @@ internal sealed class NodeKeys(PeerRole role, uint nodeId) : IKeyRing, IPeerKeys
 
     public bool AdmitsPlain => _known.Mode is not AuthMode.AuthRequired;
 
+    /// <summary>True only if a map says that the cluster requires no keys.</summary>
+    public bool IsKnownToBeOpen => _known is { HasMap: true, Mode: not AuthMode.AuthRequired };
+
     /// <summary>True for every connection of a monitor, and for those of OSDs if the cluster says so.</summary>
     public bool Encrypts => role is PeerRole.Mon || _known.Encrypts;
 

@@ -223,8 +223,9 @@ internal sealed class MetricsServer : IDisposable
                     isAdmitted ? line + "\n" : "", !isHead);
                 break;
             case not null when !isAdmitted && !_access!.NeedsToken:
-                Send(connection, "403 Forbidden", "text/plain", "the cluster requires keys, and this server has no "
-                    + $"token for its metrics: set {_access.Section}.metrics_token_file\n", !isHead);
+                Send(connection, "403 Forbidden", "text/plain", "the cluster requires keys or has not answered yet, "
+                    + $"and this server has no token for its metrics: set {_access.Section}.metrics_token_file\n",
+                    !isHead);
                 break;
             case not null when !isAdmitted:
                 Send(connection, "401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"fastblock\"", "text/plain",

@@ -1,10 +1,14 @@
 using System;
 using System.IO;
 using System.Threading;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Access.KeyFiles;
+using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Access;
@@ -52,5 +56,50 @@ public sealed class ClientKeysTests
         Certificate mon = Certificate.Sign(right, "the cluster", right.Public, "mon.0", 1);
         Assert.Contains("mon.0 belongs to cluster the cluster", keys.Judge(mon, out _), StringComparison.Ordinal);
         Directory.Delete(home, recursive: true);
+    }
+
+    /// <summary>One vstart cluster has stopped, and another one has taken its port.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_configuration_never_leads_into_another_cluster(bool hasKeyOfOther)
+    {
+        SigningKey own = SigningKey.Create(KernelSecrets.Instance), other = SigningKey.Create(KernelSecrets.Instance);
+        string folder = Directory.CreateTempSubdirectory("keys").FullName;
+        string home = Directory.CreateDirectory(Path.Combine(folder, "home")).FullName;
+        KeyFile beside = KeyOf(own, []);
+        File.WriteAllText(Path.Combine(folder, KeyPlaces.FileName), KeyText.ToPem(beside));
+        if (hasKeyOfOther) { File.WriteAllText(Path.Combine(home, "vstart.key"), KeyText.ToPem(KeyOf(other, []))); }
+        using ClientKeys keys = new(new KeyPlaces
+        {
+            ConfigFile = Path.Combine(folder, "fastblock.toml"),
+            Mons = ["127.0.0.1:7300"],
+            AreMonsOfConfig = true,
+            Home = home,
+        });
+        Certificate mon = Certificate.Sign(other, "another one", other.Public, "mon.0", 1);
+        Assert.Contains("mon.0 belongs to cluster another one", keys.Judge(mon, out _), StringComparison.Ordinal);
+        Assert.Equal(beside.Cluster, keys.Key?.File.Cluster);
+        Directory.Delete(folder, recursive: true);
+    }
+
+    [Fact]
+    public void Keys_count_as_required_until_the_first_map()
+    {
+        string path = Path.GetTempFileName();
+        File.WriteAllText(path, KeyText.ToPem(KeyOf(SigningKey.Create(KernelSecrets.Instance), [])));
+        using ClientKeys client = new(new KeyPlaces { Named = path });
+        NodeKeys osd = new(PeerRole.Osd, 0);
+        Assert.True(client.AreRequired);
+        Assert.False(osd.IsKnownToBeOpen);
+
+        ClusterMap map = new();
+        ClusterInfo cluster = new() { Uuid = Guid.NewGuid(), Shards = 1, Auth = AuthMode.AuthOptional };
+        Assert.True(map.TryPut(MapKeys.Cluster, cluster.ToBytes(), new Epoch(1)));
+        client.Follow(map);
+        osd.Follow(map);
+        Assert.False(client.AreRequired);
+        Assert.True(osd.IsKnownToBeOpen);
+        File.Delete(path);
     }
 }

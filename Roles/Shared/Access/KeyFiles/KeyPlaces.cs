@@ -106,8 +106,15 @@ internal sealed class KeyPlaces
             Add(found, Beside(ConfigFile, HostFileName), AreMonsOfConfig || Mons is null ? null : Mons,
                 WasConfigFound);
         }
-        return found;
+        // A configuration names its cluster only by addresses, which another cluster may have taken since.
+        List<Guid> own = found.FindAll(IsOfConfig).ConvertAll(key => key.File.Cluster);
+        return own.Count == 0 ? found : found.FindAll(key => own.Contains(key.File.Cluster));
     }
+
+    /// <summary>True for a key beside the configuration that has named the monitors. It tells which cluster that
+    /// configuration means.</summary>
+    public bool IsOfConfig(FoundKey key) => AreMonsOfConfig && ConfigFile is not null
+        && (key.Place == Beside(ConfigFile, FileName) || key.Place == Beside(ConfigFile, HostFileName));
 
     private static string Beside(string file, string name) =>
         Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, name);
