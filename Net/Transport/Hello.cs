@@ -30,9 +30,6 @@ internal readonly record struct Hello
     /// <summary>Optional features; unknown bits are ignored.</summary>
     public HelloFeatures Features { get; init; }
 
-    /// <summary>Features that the sender requires; a peer that does not know one of the bits refuses.</summary>
-    public HelloFeatures RequiredFeatures { get; init; }
-
     /// <summary>Uuid of the cluster; Guid.Empty = not known yet (a first client contact),
     /// which every side accepts.</summary>
     public Guid Cluster { get; init; }

@@ -7,7 +7,7 @@ namespace Fastblock.Net.Transport;
 /// the first 64 bytes. It reads known fields that are missing as zeros, and ignores bytes that it does not know.
 /// <code>
 ///  0 version   2 role   3 reserved   4 node id   8 shard   10 the sender's shard + 1, if another   12 level
-/// 16 features   24 required features
+/// 16 features   24 reserved
 /// 32 cluster uuid (RFC 4122 order)   48 instance uuid   64 RDMA   65 control   66 trunk   67 reserved
 /// 88 machine: the boot id of its kernel   only with an offer of a trunk: 104 thread   120 ticket
 /// </code></summary>
@@ -37,7 +37,6 @@ internal static class HelloCodec
         BinaryPrimitives.WriteUInt16LittleEndian(to[10..], (ushort)((hello.FromShard + 1) ?? 0));
         BinaryPrimitives.WriteUInt32LittleEndian(to[12..], hello.Level);
         BinaryPrimitives.WriteUInt64LittleEndian(to[16..], (ulong)hello.Features);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[24..], (ulong)hello.RequiredFeatures);
         _ = hello.Cluster.TryWriteBytes(to[32..], bigEndian: true, out _);
         _ = hello.Instance.TryWriteBytes(to[48..], bigEndian: true, out _);
         (to[64], to[65]) = ((byte)hello.Rdma, hello.IsControl ? (byte)1 : (byte)0);
@@ -62,7 +61,6 @@ internal static class HelloCodec
             FromShard = fromShard == 0 ? null : (ushort)(fromShard - 1),
             Level = BinaryPrimitives.ReadUInt32LittleEndian(body[12..]),
             Features = (HelloFeatures)BinaryPrimitives.ReadUInt64LittleEndian(body[16..]),
-            RequiredFeatures = (HelloFeatures)BinaryPrimitives.ReadUInt64LittleEndian(body[24..]),
             Cluster = new Guid(body.Slice(32, 16), bigEndian: true),
             Instance = new Guid(body.Slice(48, 16), bigEndian: true),
             Rdma = body.Length < SizeBytes || body[64] > (byte)RdmaMode.Require ? RdmaMode.Off : (RdmaMode)body[64],

@@ -108,6 +108,9 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>Features that the peer announced on its last connection; null = it was never connected.</summary>
     public HelloFeatures? Features { get; private set; }
 
+    /// <summary>Level that the peer announced on its last connection; null = it was never connected.</summary>
+    public uint? Level { get; private set; }
+
     /// <summary>True if both ends have <see cref="HelloFeatures.RoomLadder"/>.</summary>
     public bool KnowsLadder => (_host.Options.Features & (Features ?? 0) & HelloFeatures.RoomLadder) != 0;
 
@@ -319,16 +322,25 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
             connection.Close(Errno.Stale);
             return;
         }
-        if (_host.WhyTooOld?.Invoke(Id, connection.PeerHello.Features) is { } tooOld)
-        {
-            _host.Log.Info($"peer {Id}: {tooOld}");
-            connection.Close(Errno.NotPermitted);
-            return;
-        }
+        if (TryRefuseTooOld(connection)) { return; }
         _failures = 0;
         Features = connection.PeerHello.Features;
+        Level = connection.PeerHello.Level;
         IsConnected = true;
         if (_host.Gate is { } gate) { gate.OnConnected(End); } else { Open(); }
+    }
+
+    public void DropIfTooOld()
+    {
+        if (IsConnected) { _ = TryRefuseTooOld(_connection!); }
+    }
+
+    private bool TryRefuseTooOld(IConnection connection)
+    {
+        if (_host.WhyTooOld?.Invoke(connection.PeerHello) is not { } tooOld) { return false; }
+        _host.Log.Info($"peer {Id}: {tooOld}");
+        connection.Close(Errno.NotPermitted);
+        return true;
     }
 
     /// <summary>Lets the groups use the connection.</summary>

@@ -89,7 +89,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     public Action<Errno>? OnFailed { get; set; }
 
     /// <summary>Returns why a peer that was dialled is not used, or null. The role judges those that dial in.</summary>
-    public Func<NodeId, HelloFeatures, string?>? WhyTooOld { get; set; }
+    public Func<Hello, string?>? WhyTooOld { get; set; }
 
     /// <summary>Null = links and opened groups need no leave.</summary>
     public ILinkGate? Gate { get; init; }
@@ -314,6 +314,12 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         Reactor.Disarm(_readTimer);
         foreach (RaftGroup group in _groups.Values) { group.Disarm(); }
         foreach (PeerLink link in _links.Values) { link.Stop(); }
+    }
+
+    /// <summary>Ends the connections of the peers that <see cref="WhyTooOld"/> refuses by now.</summary>
+    public void DropTooOldPeers()
+    {
+        foreach (PeerLink link in _links.Values.ToArray()) { link.DropIfTooOld(); }
     }
 
     internal Hello OwnHello() => new()

@@ -56,6 +56,9 @@ internal sealed record MonMkfs
     /// <summary>Key of a monitor that joins, with its certificate. Null = it makes one at its first start.</summary>
     public NodeKeyBlock? Key { get; init; }
 
+    /// <summary>Keys that a new cluster requires from its first moment; null = it admits everybody.</summary>
+    public FoundingKeys? Founding { get; init; }
+
     /// <summary>Contents of the store; null = it begins empty.</summary>
     public MonBackup? Backup { get; private init; }
 
@@ -205,6 +208,8 @@ internal sealed record MonMkfs
             Joins = Joins.Count > 0 && Backup is null,
             Restored = Backup is not null,
             MembersRevision = JoinsRevision,
+            Founding = Founding,
+            MakesOpen = Mons.Count > 0 && Founding is null,
         };
         foreach (MonInfo mon in Joins)
         {

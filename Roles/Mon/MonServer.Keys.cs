@@ -29,8 +29,8 @@ internal sealed partial class MonServer
     private KnownKeys? _reviewed;
     private long _reviewAt;
 
-    /// <summary>True if the cluster requires keys. Any thread.</summary>
-    public bool RequiresKeys => _keys is { AdmitsPlain: false };
+    /// <summary>True if the cluster requires keys, or that is not known yet. Any thread.</summary>
+    public bool RequiresKeys => _keys is not { IsKnownToBeOpen: true };
 
     /// <summary>Features that this monitor announces. Without OpenSSL it cannot take part in a cluster with
     /// keys.</summary>
@@ -187,10 +187,11 @@ internal sealed partial class MonServer
         }
     }
 
-    /// <summary>Adds an authority to a new cluster. Without OpenSSL it gets none. If a monitor has not said yet that it
-    /// knows keys, the authority follows when all have.</summary>
+    /// <summary>Adds an authority to a new cluster. One that is made open gets none without OpenSSL. If a monitor has
+    /// not said yet that it knows keys, the authority follows when all have.</summary>
     private ClusterInfo WithAuthority(MonChanges changes, ClusterInfo cluster)
     {
+        if (_identity.Founding is { } founding) { return Authority.Found(changes, cluster, founding); }
         if (_options.Secrets is not { } secrets) { return cluster; }
         if (OpenSslLibrary.WhyMissing is { } missing)
         {

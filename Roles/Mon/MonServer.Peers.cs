@@ -171,6 +171,17 @@ internal sealed partial class MonServer
         }
     }
 
+    /// <summary>Returns the levels of the other monitors; null for one that was never reached.</summary>
+    private List<uint?> LevelsOfPeers()
+    {
+        List<uint?> levels = [];
+        foreach (MonInfo mon in _roster.Mons)
+        {
+            if (mon.Id != Id) { levels.Add(_host!.FindLink(new NodeId(mon.Id.Value))?.Level); }
+        }
+        return levels;
+    }
+
     /// <summary>Makes the very first change: the cluster's own record.</summary>
     private MonChanges? MakeCluster()
     {
@@ -188,7 +199,8 @@ internal sealed partial class MonServer
         ClusterInfo cluster = new()
         {
             Flags = hasSums ? (ulong)ClusterFlag.Sums : 0,
-            Level = hasSums ? Levels.Own : Levels.Previous,
+            Level = LevelsOfPeers().Contains(Levels.Previous) ? Levels.Previous : Levels.Own,
+            WasMadeOpen = _identity.MakesOpen,
             Uuid = _cluster,
             Shards = (int)_identity.Shards,
             CreatedMillis = _identity.CreatedMs,

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -97,6 +98,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             Steps = _queue.Steps,
             ListMons = ListMons,
             AllMonsHave = features => Group!.CanAll(features),
+            AllMonsHaveOwnLevel = () => LevelsOfPeers().TrueForAll(level => level >= Levels.Own),
             ReadWallMillis = () => _reactor.Clock.WallMillis,
             HasRoomForSnapshots = () => _kv.LogBytes <= RecordBudget.ForImages(_facts!.SmallestStore().LogBytes),
             MeasureStore = () => (_kv.LogBytes, _diskLog!.TotalBytes),
@@ -184,7 +186,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         if (settled is not Errno.None) { return $"the log cannot be written: {ErrnoText.Of(settled)}"; }
         _diskLog!.StartCleaner(_host, mover: null);
         _host.OnFailed = error => OnFailed?.Invoke($"the device failed: {ErrnoText.Of(error)}");
-        _host.WhyTooOld = (id, features) => ServerFeatures.WhyTooOld(_store.Map.Cluster, features, $"mon.{id.Value}");
+        _host.WhyTooOld = WhyMonitorTooOld;
         _leadership.IsRunning = true;
         _host.Start();
         _lastTick = _leaderSeen = _reactor.NowNanos;
@@ -257,6 +259,10 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
                     + ". After 'mon restore', remove the file and repeat that instead";
         }
         if (_identity.Removed) { return RemovedText; }
+        if (_identity.Founding is not null && OpenSslLibrary.WhyMissing is { } missing)
+        {
+            return $"the cluster of this monitor has keys: {missing}";
+        }
         if (!_disk.TryLoad(_store, out _))
         {
             return "the monitor's store holds records that this version cannot read: use the one that ran here before";
@@ -371,7 +377,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
                 $"a {peer.Role} speaks protocol {peer.Version}, this monitor {Hello.CurrentVersion}: upgrade the "
                     + $"monitors");
         }
-        if (peer.RequiredFeatures != 0) { return "this monitor is too old for the features that are asked for"; }
+        if (Levels.WhyNot(in peer) is { } otherRelease) { return otherRelease; }
         if (peer.Cluster != Guid.Empty && peer.Cluster != _cluster)
         {
             return $"this is a monitor of cluster {_cluster}, not of {peer.Cluster}";
@@ -383,8 +389,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         {
             return SnapshotSwitch.TooOld($"mon.{peer.NodeId}");
         }
-        if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard
-            && ServerFeatures.WhyTooOld(_store.Map.Cluster, peer.Features, $"mon.{peer.NodeId}") is { } tooOld)
+        if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && WhyMonitorTooOld(peer) is { } tooOld)
         {
             return tooOld;
         }
@@ -392,6 +397,9 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         return peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && _roster.Find(peer.NodeId) is null
             ? $"mon.{peer.NodeId} is not a member of this cluster" : null;
     }
+
+    private string? WhyMonitorTooOld(Hello mon) =>
+        ServerFeatures.WhyTooOld(_store.Map.Cluster, mon.Level, mon.Features, $"mon.{mon.NodeId}");
 
     IConnectionHandler? IConnectionAcceptor.OnAccepted(IConnection connection)
     {

@@ -194,6 +194,7 @@ internal sealed class OsdHeartbeat
                 Disk = _options.Disk,
                 DeviceClass = _options.DeviceClass,
                 Features = (ulong)_options.Features,
+                Level = Levels.Own,
             },
         };
         Spare?.AddTo(request.OsdBoot);
@@ -241,6 +242,7 @@ internal sealed class OsdHeartbeat
             Boots = _boots,
             Epoch = KnownEpoch().Value,
             Version = ThisAssembly.Version,
+            Level = Levels.Own,
             SizeBytes = TotalSize(),
             SpareBytes = Spare?.Measure() ?? 0,
             Full = !_isComplete.AsSpan().Contains(false),

@@ -363,7 +363,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             return $"this OSD speaks protocol {Hello.CurrentVersion}, not {peer.Version}: use the same version of "
                 + $"fastblock";
         }
-        if (peer.RequiredFeatures != 0) { return "this OSD is too old for the features that are asked for"; }
+        if (Levels.WhyNot(in peer) is { } otherRelease) { return otherRelease; }
         if (peer.Cluster != Identity.Cluster && peer.Cluster != Guid.Empty)
         {
             return $"osd.{Identity.Id.Value} belongs to cluster {Identity.Cluster}, not to {peer.Cluster}";

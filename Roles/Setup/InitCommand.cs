@@ -94,8 +94,8 @@ internal static class InitCommand
         }
     }
 
-    /// <summary>Makes a monitor's store that requires keys. Until it does, the monitor listens on loopback alone, and
-    /// store and key are drafts, which the next run throws away.</summary>
+    /// <summary>Makes a monitor's store that has the first settings. Until it does, the monitor listens on loopback
+    /// alone, and store and key are drafts, which the next run throws away.</summary>
     private static void Found(ThisHost host, int? shards)
     {
         HostLayout files = host.Files;
@@ -106,14 +106,13 @@ internal static class InitCommand
         File.Delete(store);
         File.Delete(key);
         string[] more = shards is { } count ? ["--shards", count.ToString(CultureInfo.InvariantCulture)] : [];
-        host.Run(["mon", "mkfs", "--device", store, "--mons", host.State.MonAddress, .. files.NewMonStoreSize,
-            .. more]);
+        host.Run(["mon", "mkfs", "--device", store, "--mons", host.State.MonAddress, "--out", key,
+            .. files.NewMonStoreSize, .. more]);
         string address = FreeAddress();
         servers.Spawn(Server.Mon, [.. mark, "--listen", address, "--metrics", "127.0.0.1:0"]);
         try
         {
-            host.Run("config", "set", "vhost", "client.when_full", "wait", "--mon", address, "--key", KeyPlaces.None);
-            host.Run("auth", "require", "--out", key, "--mon", address, "--key", KeyPlaces.None);
+            host.Run("config", "set", "vhost", "client.when_full", "wait", "--mon", address, "--key", key);
         }
         catch (OperatorException)
         {

@@ -16,10 +16,6 @@ internal static class RestartCommand
         {
             Description = "Ask the cluster nothing, and wait for nothing. I/O may pause.",
         };
-        Option<bool> alone = new("--alone")
-        {
-            Description = "Confirm that no other host restarts now. Needed while a monitor of 0.1.0 leads.",
-        };
         Option<bool> newMonitors = new("--new-monitors")
         {
             Description = "Start the OSDs with that option, this once: after all monitors were lost.",
@@ -28,7 +24,6 @@ internal static class RestartCommand
             "Restart this host's monitor, OSDs and front ends, one at a time, when the cluster can spare them. Hosts "
                 + "take turns. Waits as long as that takes, unless --timeout is given.",
             "fastblock restart", "fastblock restart --timeout 600");
-        restart.Options.Add(alone);
         restart.Options.Add(force);
         restart.Options.Add(newMonitors);
         restart.Options.Add(ThisHost.RootOption);
@@ -36,7 +31,7 @@ internal static class RestartCommand
         {
             using ThisHost host = new(parsed, patience: null);
             if (parsed.GetValue(newMonitors)) { AllowNewMonitors(host); }
-            RollingRestart rolling = new(host, parsed.GetValue(alone));
+            RollingRestart rolling = new(host);
             List<string> names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name);
             CommandOutput.Print(host.Json, json =>
             {

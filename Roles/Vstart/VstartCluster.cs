@@ -206,10 +206,7 @@ internal sealed class VstartCluster : IDisposable
             string server = $"mon.{id}";
             if (!File.Exists(_directory.MonDevice(id)))
             {
-                string cluster = ClusterUuid();
-                MakeDevice(_directory.MonDevice(id),
-                    path => VstartServers.Run(server, "mon", "mkfs", "--device", path, "--id", Text(id),
-                    "--mons", MonList, "--cluster", cluster, "--shards", Text(_settings.Shards)));
+                MakeDevice(_directory.MonDevice(id), path => FormatMon(id, path));
             }
             if (TryStart(server, "mon", "--device", _directory.MonDevice(id), "--config", _directory.Config))
             {
@@ -217,6 +214,30 @@ internal sealed class VstartCluster : IDisposable
             }
         }
         _admin.WaitForStatus("the monitors to answer", status => status is not null);
+    }
+
+    private void FormatMon(int id, string path)
+    {
+        string[] mkfs = ["mon", "mkfs", "--device", path, "--id", Text(id), "--mons", MonList,
+            "--cluster", ClusterUuid(), "--shards", Text(_settings.Shards)];
+        bool isNew = _settings.Keys is VstartKeys.Wanted or VstartKeys.Made;
+        if (!isNew || Mons.Count > 1)
+        {
+            // Monitors that are made together get their keys once they run: see RequireKeys.
+            VstartServers.Run($"mon.{id}", [.. mkfs, "--auth", "optional"]);
+            return;
+        }
+        // A start that was cut short may have left a key without its monitor.
+        NoteKeys(VstartKeys.Wanted);
+        File.Delete(_directory.Key);
+        VstartServers.Run($"mon.{id}", [.. mkfs, "--out", _directory.Key]);
+        NoteKeys(VstartKeys.Made);
+    }
+
+    private void NoteKeys(string step)
+    {
+        _settings = _settings with { Keys = step };
+        _settings.Save(_directory.Settings);
     }
 
     /// <summary>Returns the cluster's uuid, with which all its monitors are created.</summary>

@@ -64,8 +64,7 @@ internal static class VstartKeys
         if (settings.Keys is not (Wanted or Made)) { return settings; }
         if (OpenSslLibrary.WhyMissing is { } missing)
         {
-            VstartServers.Tell($"vstart: the cluster does not ask for keys: {missing}");
-            return settings;
+            throw new OperatorException(ExitCode.Failed, $"the cluster's keys cannot be made: {missing}");
         }
         string step = settings.Keys == Wanted ? "enable" : "require";
         VstartServers.Run("vstart",

@@ -120,12 +120,13 @@ public sealed class BadInputOnClusterTests : IClassFixture<BadInputOnClusterTest
         using (FileStream file = File.Create(device)) { file.SetLength(256L << 20); }
         Shell.Run("mkfs.ext4", "-q", "-F", device).Ok();
         byte[] before = File.ReadAllBytes(device);
+        string[] mkfs = ["mon", "mkfs", "--device", device, "--mons", "127.0.0.1:1", "--out", $"{device}.key"];
         const string Why = "is not empty: an ext2, ext3 or ext4 file system (at byte 1080); --force overwrites it";
         RequireSameMap(() =>
         {
             _cluster.Cli("osd", "mkfs", "--device", device).Refused(5, Why);
             _cluster.Cli("mon", "add", "--device", device, "--address", "127.0.0.1:1").Refused(5, Why);
-            Shell.Fastblock("mon", "mkfs", "--device", device, "--mons", "127.0.0.1:1").Refused(5, Why);
+            Shell.Fastblock(mkfs).Refused(5, Why);
             _cluster.Cli("osd", "mkfs", "--device", device, "--size", "256M").Refused(4, "exists");
         });
         foreach (string reader in (string[])["inspect", "fsck"])
@@ -138,8 +139,8 @@ public sealed class BadInputOnClusterTests : IClassFixture<BadInputOnClusterTest
         Shell.Run("e2fsck", "-f", "-n", device).Ok();
         _cluster.Cli("osd", "mkfs", "--device", device, "--force").Ok();
         Shell.Fastblock("fsck", device).Ok();
-        Shell.Fastblock("mon", "mkfs", "--device", device, "--mons", "127.0.0.1:1").Refused(4, "carries the label");
-        Shell.Fastblock("mon", "mkfs", "--device", device, "--mons", "127.0.0.1:1", "--force").Ok();
+        Shell.Fastblock(mkfs).Refused(4, "carries the label");
+        Shell.Fastblock([.. mkfs, "--force"]).Ok();
         Shell.Fastblock("fsck", device).Ok();
         File.Delete(device);
     }
@@ -153,7 +154,7 @@ public sealed class BadInputOnClusterTests : IClassFixture<BadInputOnClusterTest
         string taken = $"127.0.0.1:{((IPEndPoint)busy.LocalEndPoint!).Port}";
         string folder = Directory.CreateTempSubdirectory("fb").FullName, mon = Path.Combine(folder, "mon"),
             osd = Path.Combine(folder, "osd");
-        Shell.Fastblock("mon", "mkfs", "--device", mon, "--id", "0", "--mons", taken).Ok();
+        Shell.Fastblock("mon", "mkfs", "--device", mon, "--mons", taken, "--out", $"{mon}.key").Ok();
         Shell.Fastblock("mon", "--device", mon).Refused(5, $"cannot listen on {taken}: address already in use");
         Shell.Fastblock("mon", "--device", mon, "--listen", "127.0.0.1:0", "--metrics", taken)
             .Refused(5, $"cannot serve metrics on {taken}");

@@ -165,7 +165,6 @@ public sealed class CommandRightsTests
         ("auth enable --out -", Nobody),
         ("auth require --out -", "admin"),
         ("auth optional", Nobody),
-        ("auth disable", Nobody),
         ("ok-to-stop osd.0", "see admin"),
         ("versions", "see admin"),
         ("upgrade checksums", "admin"),

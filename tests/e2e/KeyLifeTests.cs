@@ -29,7 +29,7 @@ public sealed class KeyLifeTests
             [Binary.Path, role, .. options, "--metrics", "0.0.0.0:0", "--config", At("fastblock.toml")]);
 
         cluster.Cli("mon", "mkfs", "--device", At("mon.img"), "--id", "0", "--mons", mon, "--cluster",
-            Guid.NewGuid().ToString()).Ok();
+            Guid.NewGuid().ToString(), "--auth", "optional").Ok();
         Start("mon", "--device", At("mon.img"));
         cluster.Cli("osd", "mkfs", "--device", At("osd.img"), "--size", "300M").Ok();
         Start("osd", "--device", At("osd.img"), "--public-address", osd);
@@ -54,7 +54,7 @@ public sealed class KeyLifeTests
         Assert.Contains($"'fastblock auth rights vm1 --add --write vol/a' (key file {At("vm1.key")}",
             File.ReadAllText(At("logs/nbd.log")), StringComparison.Ordinal);
 
-        cluster.Cli("cluster", "set", "encrypt").Ok();
+        Assert.Contains("encrypt", cluster.Cli("status").Ok().Output, StringComparison.Ordinal);
         string[] verified = ["bench", "rw", "vol/a", "--rw", "randrw", "--time", "0.2", "--verify"];
         cluster.Cli(verified).Ok();
         foreach ((string address, string name) in ((string, string)[])[(mon, "mon.0"), (osd, "osd.0")])

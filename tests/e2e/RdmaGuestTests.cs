@@ -48,7 +48,6 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
             + $"[osd]\\npoll = \"sleep\"\\n[net]\\nrdma = \"auto\"\\n' > {Config}");
         _ = Run("fastblock mon mkfs --device /tmp/mon.img --size 64M --shards 1 --mons 192.0.2.1:7300");
         _ = Run("fastblock mon --device /tmp/mon.img > /tmp/mon.log 2>&1 &");
-        _ = Run("fastblock auth require --timeout 90");
         for (int osd = 0; osd < 3; osd++)
         {
             _ = Run($"fastblock osd mkfs --device /tmp/osd{osd}.img --size 256M --host h{osd} --timeout 90");

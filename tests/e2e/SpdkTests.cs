@@ -28,7 +28,8 @@ public sealed class SpdkTests
     [Theory]
     [InlineData("the form is spdk:ADDRESS", "inspect", "spdk:/dev/nvme0n1")]
     [InlineData("the form is spdk:ADDRESS", "osd", "--device", "spdk:", "--mon", "127.0.0.1:1")]
-    [InlineData("only OSDs use SPDK", "mon", "mkfs", "--device", "spdk:ffff:ff:1f.7", "--mons", "127.0.0.1:1")]
+    [InlineData("only OSDs use SPDK", "mon", "mkfs", "--device", "spdk:ffff:ff:1f.7", "--mons", "127.0.0.1:1",
+        "--auth", "optional")]
     [InlineData("--read-only writes nothing", "bench", "device", "--read-only", "--rw", "write")]
     [InlineData("--read-only writes nothing", "bench", "device", "--read-only", "--overwrite")]
     [InlineData("give --image or --address for RDMA", "bench", "compare")]

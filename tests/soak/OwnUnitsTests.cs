@@ -16,10 +16,10 @@ public sealed class OwnUnitsTests
     private const string OldUnits = "my-mon fastblock-osd@vdb fastblock-osd@vdc my-osd fastblock-vhost";
     private const string NewUnits = "fastblock-mon fastblock-osd@0 fastblock-osd@1 fastblock-osd@2 fastblock-vhost";
 
-    [NeedsRelease("0.1.0", "qemu-system-x86_64", "busybox", "cpio", "gcc", "debugfs", "dpkg-deb", "readelf", "git")]
-    public void The_package_takes_over_the_first_release_under_load_with_its_devices_where_they_are()
+    [NeedsRelease("0.4.0", "qemu-system-x86_64", "busybox", "cpio", "gcc", "debugfs", "dpkg-deb", "readelf", "git")]
+    public void The_package_takes_over_the_previous_release_under_load_with_its_devices_where_they_are()
     {
-        string released = TestPackages.Released("0.1.0");
+        string released = TestPackages.Released("0.4.0");
         using DebianGuest guest = new(disks: 2, TestPackages.Deb, released,
             RepositoryFiles.PathOf("tests", "e2e", "Packages", "testdata", "fastblock-vhost.service"));
         MakeByHand(guest, Path.GetFileName(released));

@@ -48,9 +48,11 @@ class Cluster:
         with open(self.config, "w") as file:
             file.write('[cluster]\nmons = ["%s"]\n' % addresses.replace(",", '", "') + self.settings)
         cluster = subprocess.run(["cat", "/proc/sys/kernel/random/uuid"], capture_output=True, text=True).stdout.strip()
+        # Released executables lack the option, and make an open cluster by themselves.
+        open_cluster = ["--auth", "optional"] if "--auth" in self.cli("mon", "mkfs", "--help") else []
         for i, mon in enumerate(self.mons):
             self.cli("mon", "mkfs", "--device", self.path(mon + ".img"), "--id", str(i), "--mons", addresses,
-                     "--cluster", cluster, "--shards", str(self.shards))
+                     "--cluster", cluster, "--shards", str(self.shards), *open_cluster)
             self.start(mon, "mon", "--device", self.path(mon + ".img"), "--metrics", f"{self.address(mon)}:0")
         for count, osd in enumerate([*self.osds, *self.mates]):
             self.add_osd(osd, size)

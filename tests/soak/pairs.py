@@ -5,7 +5,7 @@
   catch_up   the bytes that a returning host receives, and the size of the next backup
   grow       a third replica, under the same load as the faults
 
-With --client, the guest's NBD servers are those of an older release (tests/e2e/guest/released.sh).
+With --client, the guest's NBD servers are those of the previous release (tests/e2e/guest/released.sh).
 """
 
 import argparse

@@ -2,7 +2,8 @@
 """Snapshots of an image under a verifying load, while an OSD is killed every 10 s. Three monitors and OSDs on files.
 
 Every snapshot must succeed, hold each write that was answered before it and none begun after it, and read the same at
-the end. Then the owner is stopped, killed, or of version 0.2.0: a snapshot must take under 3 s, and fence no owner.
+the end. Then the owner is stopped, killed, or of the previous release: a snapshot must take under 3 s, and fence no
+owner.
 """
 
 import argparse
@@ -124,7 +125,7 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=1000)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    older = subprocess.check_output(["bash", f"{HERE}/../e2e/guest/released.sh", "0.2.0"], text=True).strip()
+    older = subprocess.check_output(["bash", f"{HERE}/../e2e/guest/released.sh"], text=True).strip()
     cluster = Cluster(mons=3, osds=3, size="4G", network=False)
     print(f"logs are in {cluster.folder}, and stay after a failure", flush=True)
     keep = True

@@ -137,7 +137,7 @@ table() {
 port=$((20000 + $$ % 10000))
 # Reactors that wait asleep: the time of those that spin would look like work.
 printf '[cluster]\nmons = ["127.0.0.1:%s"]\n[osd]\npoll = "sleep"\n' $port > "$folder/fastblock.toml"
-ask mon mkfs --device "$folder/mon" --mons 127.0.0.1:$port --shards $shards
+ask mon mkfs --device "$folder/mon" --mons 127.0.0.1:$port --shards $shards --auth optional
 serve mon "metrics at" mon --device "$folder/mon"
 for i in 0 1 2; do serve osd.$i "is up at" osd --device mem:8G --core-mask "$(mask $i)"; done
 ask pool create vol --failure-domain osd

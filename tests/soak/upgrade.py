@@ -1,17 +1,15 @@
 #!/usr/bin/env python3
-"""Upgrades a cluster of an older release under load, one process at a time, switches its devices, and introduces keys.
+"""Upgrades a cluster of the previous release under load, one process at a time, and introduces keys.
 
 Three monitors and three OSDs on files. Two NBD servers, one of each release, carry the load: fio writes through
 them and verifies, pass after pass. The old one is stopped before keys are required. The new one starts without a key,
 finds its file after 'auth add', and works until after 'auth require'. Each load must finish a further pass after
 each step, and any failed I/O ends the script with an error. In the end the replicas must be equal, and each OSD's
 device must pass fsck.
-All servers go back to the release once. After their second upgrade, the new client's pool is split. The old client must
-go on with its own pool, and verify an image that it has closed before the upgrade. Its pool is split when it has gone.
-Since 0.3.0 devices write once from the start, and clients know splits. The old pool then splits under its load.
-Then the cluster gets the checksums of 0.4.0.
-It starts from each release in turn, which tests/e2e/guest/released.sh builds once. --old names one version, or any
-older executable. The new one is out/fastblock or $FASTBLOCK_BINARY."""
+While one OSD holds the cluster's level down, all other servers go back to the release once. After the upgrade, the
+pools of both clients are split.
+tests/e2e/guest/released.sh builds the release once; --old names another executable of it. The new one is
+out/fastblock or $FASTBLOCK_BINARY."""
 
 import argparse
 import json
@@ -24,7 +22,7 @@ import cluster as servers
 from growth import split
 
 NEW = servers.BINARY
-RELEASES = ["0.1.0", "0.2.0", "0.3.0"]
+PREVIOUS = "0.4.0"
 
 
 def export(cluster: servers.Cluster, name: str, binary: str, image: str) -> str:
@@ -92,21 +90,6 @@ def replace(cluster: servers.Cluster, name: str, executable: str) -> None:
     cluster.until(cluster.is_whole, f"all PGs to be clean after {name}")
 
 
-def has_switched(cluster: servers.Cluster, osd: str) -> bool:
-    with open(cluster.path(osd + ".log")) as log:
-        return "small writes are written once from now on" in log.read()
-
-
-def switch_devices(cluster: servers.Cluster, *loads: Load) -> None:
-    """Gives first one OSD, then all, the format in which small writes are written once."""
-    for target, osds in ((cluster.osds[0], cluster.osds[:1]), ("osd", cluster.osds[1:])):
-        if any(has_switched(cluster, osd) for osd in osds):
-            raise RuntimeError(f"one of {osds} has switched without the setting; logs are in {cluster.folder}")
-        cluster.cli("config", "set", target, "write_once", "all")
-        cluster.until(lambda: all(has_switched(cluster, osd) for osd in osds), f"{osds} to write once")
-        done(f"the switch of {target}", *loads)
-
-
 def check_devices(cluster: servers.Cluster) -> None:
     """Compares the replicas, then stops the OSDs and checks their devices."""
     cluster.until(cluster.is_whole, "all PGs to be clean")
@@ -126,29 +109,13 @@ def use_closed_image(cluster: servers.Cluster, name: str, executable: str, *opti
     cluster.stop(name)
 
 
-def expect_refusal(cluster: servers.Cluster, executable: str, line: str, text: str) -> None:
-    result = subprocess.run([executable, *line.split(), "--config", cluster.config], capture_output=True, text=True)
-    if result.returncode == 0 or text not in result.stderr:
-        raise RuntimeError(f"'{line}' should fail with '{text}': {result}")
-
-
-def check_old_client(cluster: servers.Cluster, executable: str) -> None:
-    expect_refusal(cluster, NEW, "pool set old --pgs 16", "has old/a open")
-    use_closed_image(cluster, "after-upgrade", executable, "--verify_only")
-    expect_refusal(cluster, executable, "bench rw vol/b --rw randread --time 1", "no pool")
-
-
-def executable_of(old: str) -> str:
-    if old not in RELEASES:
-        return old
+def released() -> str:
     script = os.path.join(servers.HERE, "..", "e2e", "guest", "released.sh")
-    return subprocess.run(["bash", script, old], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+    return subprocess.run(["bash", script, PREVIOUS], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
 def upgrade_from(executable: str) -> None:
     servers.BINARY = executable
-    version = subprocess.check_output([executable, "--version"], text=True).split()[-1]
-    is_recent = [int(part) for part in version.split(".")[:2]] >= [0, 3]
     cluster = servers.Cluster(mons=3, osds=3, size="700M", network=False)
     keep = True
     try:
@@ -161,25 +128,20 @@ def upgrade_from(executable: str) -> None:
         old, new = Load(cluster, "old", executable, "old/a"), Load(cluster, "new", NEW, "vol/b")
         done("the start", old, new)
         servers.BINARY = NEW
-        for name in cluster.nodes:
+        all_but_one = cluster.nodes[:-1]
+        for name in all_but_one:
             replace(cluster, name, NEW)
             done(f"the upgrade of {name}", old, new)
-        for step, binary, names in (("the downgrade", executable, cluster.nodes[::-1]),
+        for step, binary, names in (("the downgrade", executable, all_but_one[::-1]),
                                     ("the second upgrade", NEW, cluster.nodes)):
             for name in names:
                 replace(cluster, name, binary)
             done(step, old, new)
+        cluster.until(lambda: "AUTH_MISSING" in cluster.cli("health", "--json", check=False), "the level to rise")
         split(cluster, "vol", 16, others=4)
-        done("a split on devices of the release", old, new)
-        if is_recent:
-            split(cluster, "old", 16, others=16)
-            done("a split under the old client", old, new)
-            use_closed_image(cluster, "after-upgrade", executable, "--verify_only")
-        else:
-            check_old_client(cluster, executable)
-            switch_devices(cluster, old, new)
-        cluster.cli("upgrade", "checksums")
-        done("upgrade checksums", old, new)
+        split(cluster, "old", 16, others=16)
+        done("the splits", old, new)
+        use_closed_image(cluster, "after-upgrade", executable, "--verify_only")
         cluster.cli("auth", "enable", "--out", cluster.path("fastblock.key"))  # where commands look
         done("auth enable", old, new)
         cluster.cli("auth", "add", "new", "--write", "vol/b", "--out", new.key)
@@ -187,8 +149,6 @@ def upgrade_from(executable: str) -> None:
                       "the new client to come with its key")
         done("auth add", old, new)
         old.finish()  # it has no key
-        if not is_recent:
-            split(cluster, "old", 16, others=16)
         use_closed_image(cluster, "after-split", NEW, "--verify_only")
         # Refused for as long as a connection without a key is left.
         cluster.until(lambda: "required" in cluster.cli("auth", "require", check=False), "keys to be required")
@@ -205,11 +165,9 @@ def upgrade_from(executable: str) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--old", metavar="VERSION|FILE")
+    parser.add_argument("--old", metavar="FILE")
     options = parser.parse_args()
-    for old in [options.old] if options.old else RELEASES:
-        print(f"from {old}", flush=True)
-        upgrade_from(executable_of(old))
+    upgrade_from(options.old or released())
 
 
 if __name__ == "__main__":

@@ -305,7 +305,8 @@ class Years:
         for host in self.hosts[4:]:
             host.lose_monitor()
         store = heir.path("var/lib/fastblock/mon.img")
-        heir.ok(f"{manual('recover', 'mon mkfs')} --device {store} --cluster {cluster} --mons {heir.address}:7300")
+        mkfs = manual("recover", "mon mkfs --auth optional")
+        heir.ok(f"{mkfs} --device {store} --cluster {cluster} --mons {heir.address}:7300")
         for host in self.hosts[4:]:
             host.ok(manual("recover", "restart --force --new-monitors"))
         recover = manual("recover", "mon recover --key none --force")

@@ -311,9 +311,10 @@ internal sealed partial class TcpConnection : TimerEntry, IConnection, IStreamHa
             Close(Errno.Protocol);
             return;
         }
-        if (KeyRules.CompareAnswer(in _peerHello, _admission?.Identity) is { } contradiction)
+        string? refusal = KeyRules.CompareAnswer(in _peerHello, _admission?.Identity) ?? Levels.WhyNot(in _peerHello);
+        if (refusal is not null)
         {
-            _detail = contradiction;
+            _detail = refusal;
             Close(Errno.NotPermitted);
             return;
         }

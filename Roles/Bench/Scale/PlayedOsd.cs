@@ -66,6 +66,7 @@ internal sealed class PlayedOsd(Stage stage, ClusterMap map)
             ClusterAddress = address,
             Shards = (uint)map.Cluster!.Shards,
             Features = (ulong)AnnouncedFeatures.OfOsd,
+            Level = Levels.Own,
         };
         Boots = (await _mons.RequestAsync(new() { OsdBoot = boot }, Stage.PatienceNanos)).OsdBootResult?.Boots ?? Boots;
     }

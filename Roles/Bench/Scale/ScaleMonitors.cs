@@ -44,7 +44,7 @@ internal sealed class ScaleMonitors(string program) : IDisposable
         {
             string device = Path.Combine(_folder.FullName, $"mon{i}");
             _ = Time("mon", "mkfs", "--device", device, "--id", $"{i}", "--mons", string.Join(',', Addresses),
-                "--cluster", $"{cluster}", "--size", "1G");
+                "--cluster", $"{cluster}", "--size", "1G", "--auth", "optional");
             lock (_gate)
             {
                 Errno status = ChildProcess.TryStart(program, ["mon", "--config", Config, "--device", device],

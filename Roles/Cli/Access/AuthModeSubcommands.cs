@@ -16,7 +16,7 @@ using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Cli.Access;
 
-/// <summary><c>fastblock auth enable|require|optional|disable</c>: how the cluster treats peers without a key. The
+/// <summary><c>fastblock auth enable|require|optional</c>: how the cluster treats peers without a key. The
 /// first two make an administrator if there is none.</summary>
 internal static class AuthModeSubcommands
 {
@@ -30,11 +30,10 @@ internal static class AuthModeSubcommands
         yield return CreateWithAdmin("enable", AuthMode.AuthOptional,
             "Introduce keys in a cluster that has none. Clients without a key go on as before.");
         yield return CreateWithAdmin("require", AuthMode.AuthRequired,
-            "Refuse whoever comes without a key. Makes the administrator's key if there is none yet.");
+            "Refuse whoever comes without a key, and encrypt all connections. Makes the administrator's key if there "
+                + "is none yet.");
         yield return CreatePlain("optional", AuthMode.AuthOptional,
             "Let clients without a key in again, and let them do everything.");
-        yield return CreatePlain("disable", AuthMode.AuthOff,
-            "Look at no keys any more, before a return to a release that knows none. Keys and rights are kept.");
     }
 
     private static ManualCommand CreateWithAdmin(string name, AuthMode mode, string description)
@@ -203,12 +202,8 @@ internal static class AuthModeSubcommands
                     + "Keep a copy in a safe place.");
             }
             if (made is { Path: NewKey.Output }) { return; }
-            output.WriteLine(mode switch
-            {
-                AuthMode.AuthRequired => "keys are required from now on",
-                AuthMode.AuthOptional => "keys are optional: who comes without one may do everything",
-                _ => "keys are off: who reaches a port may do everything",
-            });
+            output.WriteLine(mode is AuthMode.AuthRequired ? "keys are required from now on"
+                : "keys are optional: who comes without one may do everything");
         });
         return ExitCode.Ok;
     }

@@ -98,6 +98,7 @@ internal static class MonAddCommand
             {
                 StoreUuid = UuidBytes.ToBytes(store),
                 Features = (ulong)AnnouncedFeatures.OfMon,
+                Level = Levels.Own,
                 Address = address.ToString(),
                 CheckOnly = checkOnly,
                 PublicKey = KeyBytes.Of(key?.Public ?? default),

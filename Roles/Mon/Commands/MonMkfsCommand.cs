@@ -6,6 +6,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Sessions;
+using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -25,6 +26,8 @@ internal static class MonMkfsCommand
     /// <summary>Default number of shards. On a single core, a write costs an OSD a fifth more CPU time with two shards
     /// than with one, and half more with four.</summary>
     internal const int DefaultShards = 2;
+
+    private const string Who = "mon mkfs";
 
     public static Command Create()
     {
@@ -66,11 +69,25 @@ internal static class MonMkfsCommand
             Description = "Overwrite a device that belongs to a cluster or holds anything else. A monitor that is "
                 + "made again cannot come back under its old id.",
         };
-        ManualCommand mkfs = new("mkfs", "Prepare a device for a monitor of a new cluster.",
+        Option<string> auth = new("--auth")
+        {
+            Description = "With optional, anybody controls the cluster until 'fastblock auth require'. Several "
+                + "monitors in --mons need that.",
+            HelpName = "required|optional",
+            DefaultValueFactory = _ => "required",
+        };
+        _ = auth.AcceptOnlyFromAmong("required", "optional");
+        Option<string?> keyFile = new("--out", "-o")
+        {
+            Description = $"Where the administrator's key is written. Without it: {KeyPlaces.FileName} beside the "
+                + "configuration file, or in the working directory. An existing file is never replaced.",
+            HelpName = "FILE",
+        };
+        ManualCommand mkfs = new("mkfs",
+            "Prepare a device for the first monitor of a new cluster, and make the administrator's key.",
             "fastblock mon mkfs --device /var/lib/fastblock/mon --mons 10.0.0.1:7300",
-            "fastblock mon mkfs --device ./mon1 --id 1 --mons 10.0.0.1:7300,10.0.0.2:7300,10.0.0.3:7300 --cluster "
-                + "$(uuidgen)");
-        foreach (Option option in (Option[])[device, id, mons, cluster, shards, size, force])
+            "fastblock mon mkfs --device ./mon --mons 127.0.0.1:7300 --out admin.key");
+        foreach (Option option in (Option[])[device, id, mons, cluster, shards, size, auth, keyFile, force])
         {
             mkfs.Options.Add(option);
         }
@@ -95,10 +112,38 @@ internal static class MonMkfsCommand
             if (what.WhyNot() is { } wrong) { throw new OperatorException(ExitCode.Usage, $"mon mkfs: {wrong}"); }
             long bytes = parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : DefaultFileBytes;
             bool json = parsed.GetValue(CommonOptions.Json);
-            Run(parsed.GetRequiredValue(device), bytes, what, parsed.GetValue(force), json, "mon mkfs");
+            string path = parsed.GetRequiredValue(device);
+            if (parsed.GetValue(auth) == "required")
+            {
+                string keyPath = parsed.GetValue(keyFile) ?? UsualKeyFile(config);
+                RunWithKeys(path, bytes, what, parsed.GetValue(force), json, keyPath);
+            }
+            else if (parsed.GetValue(keyFile) is null) { Run(path, bytes, what, parsed.GetValue(force), json, Who); }
+            else { throw new OperatorException(ExitCode.Usage, $"{Who}: --auth optional makes no key for --out"); }
             if (!json) { Console.Out.WriteLine(ShardsText(what.Shards)); }
             return ExitCode.Ok;
         });
+    }
+
+    /// <summary>Returns a place in which later commands find the key by themselves.</summary>
+    private static string UsualKeyFile(FastblockConfig config) =>
+        Path.Combine(Path.GetDirectoryName(config.Cluster.KeyPlaces?.ConfigFile) ?? "", KeyPlaces.FileName);
+
+    private static void RunWithKeys(string path, long newBytes, MonMkfs what, bool force, bool json, string keyPath)
+    {
+        FirstAdministrator admin = FirstAdministrator.Make(what.Cluster, what.Mons);
+        // The key comes first, so that no failure leaves a cluster whose key nobody has.
+        KeyReader.Write(keyPath, admin.KeyFileText);
+        try
+        {
+            Format(path, newBytes, what with { Founding = admin.Founding }, force, Who);
+        }
+        catch (OperatorException)
+        {
+            File.Delete(keyPath);
+            throw;
+        }
+        Print(path, what, json, keyPath);
     }
 
     /// <summary>Finds the id of this monitor in the list. Several monitors are made with the same list, each on its own
@@ -148,6 +193,12 @@ internal static class MonMkfsCommand
     /// <summary>Prepares the device, and says so.</summary>
     public static void Run(string path, long newBytes, MonMkfs what, bool force, bool json, string who)
     {
+        Format(path, newBytes, what, force, who);
+        Print(path, what, json);
+    }
+
+    private static void Format(string path, long newBytes, MonMkfs what, bool force, string who)
+    {
         bool made = MakeFile(path, newBytes);
         LabelResult result;
         using (UringFile opened = DeviceFile.Open(path, who))
@@ -161,7 +212,6 @@ internal static class MonMkfsCommand
             if (made) { File.Delete(path); }
             throw new OperatorException(DeviceFile.CodeOf(result.Status), $"{who}: {path}: {result.Text}");
         }
-        Print(path, what, json);
     }
 
     internal static string ShardsText(int shards) =>
@@ -196,14 +246,23 @@ internal static class MonMkfsCommand
         return true;
     }
 
-    public static void Print(string path, MonMkfs what, bool json) => CommandOutput.Print(json, writer =>
-    {
-        writer.WriteStartObject();
-        writer.WriteNumber("id", what.Id.Value);
-        writer.WriteString("cluster", what.Cluster);
-        writer.WriteString("store", what.Store);
-        writer.WriteNumber("shards", what.Shards);
-        writer.WriteString("address", what.Address?.ToString());
-        writer.WriteEndObject();
-    }, output => output.WriteLine($"mon.{what.Id.Value} of cluster {what.Cluster} on {path}, at {what.Address}"));
+    /// <param name="keyPath">File of the administrator's key, if one was made.</param>
+    public static void Print(string path, MonMkfs what, bool json, string? keyPath = null) =>
+        CommandOutput.Print(json, writer =>
+        {
+            writer.WriteStartObject();
+            writer.WriteNumber("id", what.Id.Value);
+            writer.WriteString("cluster", what.Cluster);
+            writer.WriteString("store", what.Store);
+            writer.WriteNumber("shards", what.Shards);
+            writer.WriteString("address", what.Address?.ToString());
+            if (keyPath is not null) { writer.WriteString("key_file", keyPath); }
+            writer.WriteEndObject();
+        }, output =>
+        {
+            output.WriteLine($"mon.{what.Id.Value} of cluster {what.Cluster} on {path}, at {what.Address}");
+            if (keyPath is null) { return; }
+            output.WriteLine($"{keyPath} written (mode 0600): the key of {FirstAdministrator.Name}, who may do "
+                + "everything. Keep a copy in a safe place.");
+        });
 }

@@ -19,20 +19,23 @@ internal sealed class AuthModeCommands(MonFacts facts)
     {
         ClusterInfo cluster = Map.Cluster!;
         MonChanges changes = new(facts.Store);
-        if (request.Mode is < AuthMode.AuthOff or > AuthMode.AuthRequired) { return Invalid("there is no such mode"); }
-        if (request.Mode is not AuthMode.AuthOff && cluster.Auth is AuthMode.AuthOff)
+        if (request.Mode is not (AuthMode.AuthOptional or AuthMode.AuthRequired))
+        {
+            return Invalid("keys are required or optional, and cannot be switched off");
+        }
+        if (cluster.Auth is AuthMode.AuthOff)
         {
             if (WhyNoAuthority() is { } refusal) { return refusal; }
             cluster = Authority.Make(facts.Store, changes, cluster, facts.Options.Secrets!);
         }
         bool isMade = false;
-        if (request.Name.Length > 0 && request.Mode is not AuthMode.AuthOff)
+        if (request.Name.Length > 0)
         {
             if (AddAdministrator(changes, request, wallMillis, out isMade) is { } refusal) { return refusal; }
         }
         if (request.Mode is AuthMode.AuthRequired)
         {
-            if (!isMade && !HasAdministrator())
+            if (!isMade && !Authority.HasAdministrator(Map))
             {
                 return Refuse(ControlStatus.StatusWrongState, "no client is an administrator, so nobody could change "
                     + "anything any more: make one first, with 'fastblock auth add NAME --may admin'");
@@ -42,6 +45,7 @@ internal sealed class AuthModeCommands(MonFacts facts)
                 return Refuse(ControlStatus.StatusWrongState,
                     $"these would be shut out: {those}; 'fastblock auth status' lists all, --force goes on all the same");
             }
+            if (cluster.Auth is not AuthMode.AuthRequired) { cluster = cluster.With(ClusterFlag.Encrypt); }
         }
         cluster = cluster with { Auth = request.Mode };
         if (cluster != Map.Cluster) { changes.Put(MapKeys.Cluster, cluster.ToBytes()); }
@@ -100,7 +104,7 @@ internal sealed class AuthModeCommands(MonFacts facts)
             isMade = known.IsAdmin; // the command is repeated
             return null;
         }
-        if (HasAdministrator())
+        if (Authority.HasAdministrator(Map))
         {
             return Refuse(ControlStatus.StatusExists,
                 "there is an administrator already: use the key of that one ('fastblock auth ls' lists them)");
@@ -111,24 +115,8 @@ internal sealed class AuthModeCommands(MonFacts facts)
                 $"there is a client {request.Name} already, which is no administrator: give another name");
         }
         isMade = true;
-        changes.Put(new AuthRecord
-        {
-            Name = request.Name,
-            May = (ulong)AuthRight.Admin,
-            CreatedMs = wallMillis,
-            Keys = { new AuthKey { PublicKey = request.PublicKey, CreatedMs = wallMillis } },
-        });
+        changes.Put(Authority.AdministratorOf(request.Name, request.PublicKey, wallMillis));
         return null;
-    }
-
-    /// <summary>True if a client may do everything, for as long as nobody changes that.</summary>
-    private bool HasAdministrator()
-    {
-        foreach (ClientInfo client in Map.Clients.All)
-        {
-            if (client is { IsAdmin: true, EndsMillis: 0 }) { return true; }
-        }
-        return false;
     }
 
     private string WhoIsWithoutKey()

@@ -96,7 +96,8 @@ internal sealed class ClusterCommands(MonFacts facts)
         {
             return Refuse(ControlStatus.StatusWrongState, SnapshotSwitch.TooOld("the new monitor"));
         }
-        if (ServerFeatures.WhyTooOld(Map.Cluster, (HelloFeatures)request.Features, "the new monitor") is { } tooOld)
+        HelloFeatures features = (HelloFeatures)request.Features;
+        if (ServerFeatures.WhyTooOld(Map.Cluster, request.Level, features, "the new monitor") is { } tooOld)
         {
             return WrongState(tooOld);
         }

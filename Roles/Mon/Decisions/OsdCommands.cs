@@ -187,7 +187,8 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             return Refuse(ControlStatus.StatusPermission, SnapshotSwitch.TooOld($"osd.{request.Id}"));
         }
-        if (ServerFeatures.WhyTooOld(Map.Cluster, (HelloFeatures)request.Features, $"osd.{request.Id}") is { } old)
+        HelloFeatures features = (HelloFeatures)request.Features;
+        if (ServerFeatures.WhyTooOld(Map.Cluster, request.Level, features, $"osd.{request.Id}") is { } old)
         {
             return Refuse(ControlStatus.StatusPermission, old);
         }
@@ -222,7 +223,8 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             facts.OsdReports.Of(osd.Id).CatchesUpUntilNanos = nowNanos + MonLimits.CatchUpNanos;
         }
-        facts.OsdReports.Of(osd.Id).Features = (HelloFeatures)request.Features;
+        facts.OsdReports.Of(osd.Id).Features = features;
+        facts.OsdReports.Of(osd.Id).Level = request.Level;
         OsdBootResult result = new() { Boots = booted.Boots, Positions = facts.Witness.Of(osd.Id) };
         return Do(changes, new ControlReply { OsdBootResult = result });
     }
@@ -268,6 +270,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         report.Version = ServersSeen.Clean(request.Version);
         (report.WritesOnce, report.KeepsSums) = (request.WritesOnce, request.KeepsSums);
         report.Features |= (HelloFeatures)request.Features;
+        report.Level = request.Level;
         report.OnPeers(request.HeardPeers, request.SilentPeers);
         report.OnCondition(request.Condition, nowNanos);
         NoteOwners(request.Condition, nowNanos);

@@ -76,6 +76,10 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         {
             Add("BACKUPS_ENABLED", "the cluster has a repository: servers of older versions are refused from now on");
         }
+        if (now.Level > old.Level)
+        {
+            Add("CLUSTER_UPGRADED", $"all servers have level {now.Level}: those of older releases are refused");
+        }
         if (old.Auth != now.Auth)
         {
             Add("AUTH_MODE", "keys are " + (now.Auth is AuthMode.AuthOff ? "not used"

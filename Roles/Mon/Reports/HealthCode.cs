@@ -368,6 +368,11 @@ internal sealed class HealthCode
         "run the program by hand on the host named here, and look into the key server that it asks; or mend the "
             + "mount of the keys, if a line names that");
 
+    public static readonly HealthCode AuthMissing = new("AUTH_MISSING", HealthLevel.HealthErr,
+        "anybody who reaches the cluster controls it",
+        "run 'fastblock auth enable', which makes the administrator's key. Give each client a key with 'fastblock auth "
+            + "add'. Then run 'fastblock auth require'");
+
     // For information: scripts wait for HEALTH_OK, also in a cluster whose clients have no keys yet.
     public static readonly HealthCode AuthOptional = new("AUTH_OPTIONAL", HealthLevel.HealthOk,
         "peers without a key may do everything",

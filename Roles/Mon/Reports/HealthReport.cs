@@ -132,6 +132,10 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
 
     private void CheckKeys(HealthResult result)
     {
+        // Not before the upgrade has ended: operators wait for HEALTH_OK between its steps.
+        bool isOpenUnasked = Map.Cluster is { HasOwnLevel: true, WasMadeOpen: false, Auth: not AuthMode.AuthRequired }
+            && !Authority.HasAdministrator(Map);
+        AddItem(result, HealthCode.AuthMissing, isOpenUnasked ? ["no client is an administrator"] : []);
         if (Map.Cluster!.Auth is AuthMode.AuthOff) { return; }
         List<string> without = Authority.NodesWithoutKey(Map);
         AddItem(result, HealthCode.AuthOptional, Map.Cluster.Auth is AuthMode.AuthOptional

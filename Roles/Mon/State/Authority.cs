@@ -33,6 +33,38 @@ internal static class Authority
         return cluster with { Authority = key.Public, Auth = AuthMode.AuthOptional };
     }
 
+    /// <summary>Returns a new cluster that requires keys and encrypts, with the authority and the administrator that
+    /// <c>mon mkfs</c> has made.</summary>
+    public static ClusterInfo Found(MonChanges changes, ClusterInfo cluster, FoundingKeys keys)
+    {
+        Put(changes, new AuthorityRecord { Secret = keys.AuthoritySecret, NextSerial = 1 });
+        changes.Put(AdministratorOf(keys.AdminName, keys.AdminKey, cluster.CreatedMillis));
+        return cluster.With(ClusterFlag.Encrypt) with
+        {
+            Authority = new SigningKey(keys.AuthoritySecret.Span).Public,
+            Auth = AuthMode.AuthRequired,
+        };
+    }
+
+    /// <summary>Returns the record of a client that may do everything.</summary>
+    public static AuthRecord AdministratorOf(string name, Google.Protobuf.ByteString key, long wallMillis) => new()
+    {
+        Name = name,
+        May = (ulong)AuthRight.Admin,
+        CreatedMs = wallMillis,
+        Keys = { new AuthKey { PublicKey = key, CreatedMs = wallMillis } },
+    };
+
+    /// <summary>True if a client may do everything, for as long as nobody changes that.</summary>
+    public static bool HasAdministrator(ClusterMap map)
+    {
+        foreach (ClientInfo client in map.Clients.All)
+        {
+            if (client is { IsAdmin: true, EndsMillis: 0 }) { return true; }
+        }
+        return false;
+    }
+
     /// <summary>Signs the certificate of a monitor, which has the authority's secret in its own store.</summary>
     /// <returns>Null if the store has no authority yet.</returns>
     public static Certificate? TrySignOwn(MonStore store, string name, PublicKey key)

@@ -65,6 +65,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Returns true if all monitors have announced the features, at the time of the call.</summary>
     public Func<HelloFeatures, bool> AllMonsHave { get; set; } = _ => true;
 
+    /// <summary>Returns true if all monitors have announced the level of this release, or a higher one.</summary>
+    public Func<bool> AllMonsHaveOwnLevel { get; set; } = () => true;
+
     /// <summary>Returns false if the monitor's log is too small for further snapshots.</summary>
     public Func<bool> HasRoomForSnapshots { get; set; } = () => true;
 

@@ -89,6 +89,9 @@ internal sealed class OsdReport
     /// <summary>True if a shard has switched its checksums.</summary>
     public bool KeepsSums { get; set; }
 
+    /// <summary>Level that the OSD has told this leader last.</summary>
+    public uint Level { get; set; }
+
     /// <summary>Features that the OSD has told this leader.</summary>
     public HelloFeatures Features { get; set; }
 

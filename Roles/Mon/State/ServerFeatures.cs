@@ -9,9 +9,13 @@ namespace Fastblock.Roles.Mon.State;
 /// <summary>Guards the flags of a cluster that every server must know: before one is set, and afterwards.</summary>
 internal static class ServerFeatures
 {
-    /// <returns>Null if the cluster admits a server with these features, otherwise the reason.</returns>
-    public static string? WhyTooOld(ClusterInfo? cluster, HelloFeatures features, string server)
+    /// <returns>Null if the cluster admits a server of this level with these features, otherwise the reason.</returns>
+    public static string? WhyTooOld(ClusterInfo? cluster, uint level, HelloFeatures features, string server)
     {
+        if ((Levels.WhyNot(level, features, server) ?? cluster?.WhyNotLevel(level, server)) is { } otherRelease)
+        {
+            return otherRelease;
+        }
         string? unknown = Lacks(ClusterFlag.Splits, HelloFeatures.Splits) ? "split PGs or unequal OSDs"
             : Lacks(ClusterFlag.Sums, HelloFeatures.BlockSums) ? "the checksums of 0.4.0"
             : Lacks(ClusterFlag.Sites, HelloFeatures.Sites) ? "repositories of backups" : null;

@@ -20,6 +20,9 @@ namespace Fastblock.Roles.Osd.Shard;
 /// are.</summary>
 internal sealed partial class OsdShard
 {
+    /// <summary>The cluster's record as this shard has stored it. It counts until the first map comes.</summary>
+    private ClusterInfo? _recalledCluster;
+
     /// <summary>Number of PGs handled in one iteration: making a replica takes tens of microseconds.</summary>
     private const int SettledAtOnce = 8;
 
@@ -56,6 +59,7 @@ internal sealed partial class OsdShard
         Deals.OnMapChanged(delta);
         TellPeers(delta);
         Host.FollowDirectory();
+        if (delta.Full || delta.Cluster) { Host.DropTooOldPeers(); }
         MapCopy?.OnMapChanged(delta);
         if (Keys is not null && (delta.Full || delta.Cluster || delta.Clients.Count > 0)) { RecheckClients(); }
         if (Map.Cluster?.Has(ClusterFlag.Snapshots) is true) { _ = Format.TryKeepSnapshots(); }
@@ -180,6 +184,7 @@ internal sealed partial class OsdShard
         if (Kv.TryGet(OsdKeys.Cluster, out ReadOnlySpan<byte> stored)
             && ClusterInfo.TryRead(stored, default, out ClusterInfo cluster))
         {
+            _recalledCluster = cluster;
             LastMons = cluster.Mons;
             Host.SetElectionTimeout(cluster.ElectionMillis * Units.NanosPerMilli);
         }

@@ -89,6 +89,7 @@ internal sealed partial class OsdShard
         Host = new RaftHost(Reactor, Transport, SharedLog, Kv, replay, HostOptions(), Reactor.Prng.Fork(), Log)
         {
             Gate = Copies,
+            WhyTooOld = WhyTooOld,
             OnFailed = status =>
             {
                 Objects.Durability.OnLogFailed(status); // ends every wait for the log

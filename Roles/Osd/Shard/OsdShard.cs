@@ -83,11 +83,15 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         Kv?.Dispose();
     }
 
+    /// <summary>Judges another OSD. One that is down and out in the map can still reach its peers.</summary>
+    private string? WhyTooOld(Hello osd) => (Map.Cluster ?? _recalledCluster)?.WhyNotLevel(osd.Level, "it");
+
     /// <summary>Accepts a greeted connection that named this shard.</summary>
     public IConnectionHandler? OnAccepted(IConnection connection)
     {
         // the keys may have changed since it was greeted
         if (Keys?.Judge(in connection.PeerHello) is not null) { return null; }
+        if (connection.PeerHello.Role is PeerRole.Osd && WhyTooOld(connection.PeerHello) is not null) { return null; }
         switch (connection.PeerHello.Role)
         {
             case PeerRole.Osd when (connection.PeerHello.Features & HelloFeatures.StateTransferLink) != 0:

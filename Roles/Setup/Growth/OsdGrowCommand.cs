@@ -94,7 +94,7 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
     /// <summary>Restarts the OSD in a turn of this command, and returns its room afterwards.</summary>
     private OsdGrowResult Restart(OsdGrowResult before)
     {
-        using RestartTurn turn = new(cluster, HostName.Full, Guid.NewGuid(), isAlone: false);
+        using RestartTurn turn = new(cluster, HostName.Full, Guid.NewGuid());
         (OsdGrowResult now, ulong boots) = (before, _osd.Boots);
         ulong? firstAsked = null;
         cluster.Until($"{_name} to grow", async session =>

@@ -60,7 +60,7 @@ internal sealed class OsdRemake(
     {
         while (cluster.Map().TryGetOsd(_id, out OsdInfo? old))
         {
-            using RestartTurn turn = new(cluster, old.Host, old.Device, isAlone: false);
+            using RestartTurn turn = new(cluster, old.Host, old.Device);
             AwaitMoment(turn);
             runner?.Stop(request.Id);
             try

@@ -20,7 +20,7 @@ internal sealed class NodeStop(HostLayout files, string node, ClusterCalls clust
     public void Run()
     {
         // The turn is kept until the servers have ended.
-        using RestartTurn turn = new(cluster, node, Guid.NewGuid(), isAlone: false);
+        using RestartTurn turn = new(cluster, node, Guid.NewGuid());
         string? trouble = NodeLoop.TroubleOf(() =>
         {
             if (new NodeNotes(files) is not { Joined: not null, HasLeft: false }) { return null; }

@@ -3,7 +3,6 @@ using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
@@ -13,22 +12,22 @@ namespace Fastblock.Roles.Setup.Steps;
 /// <summary>The turn of this host to restart its servers. A thread renews it, because a start may take longer than its
 /// time to live. If this process dies, the turn is free after that time.</summary>
 /// <param name="holder">The same for a command that goes on after it was killed: it need not wait for itself.</param>
-/// <param name="isAlone">True if the operator sees to it that no other host restarts.</param>
-internal sealed class RestartTurn(ClusterCalls cluster, string host, Guid holder, bool isAlone) : IDisposable
+internal sealed class RestartTurn(ClusterCalls cluster, string host, Guid holder) : IDisposable
 {
     private const int RenewMillis = 2000;
     private const long StopCheckNanos = 20 * Units.NanosPerMilli;
 
     private Thread? _keeper;
     private volatile bool _isOver;
-    private TurnResult? _last;
 
     /// <summary>Takes the turn, or makes sure that this host still has it.</summary>
     /// <returns>Null if the host may go on, otherwise the reason.</returns>
     public async ReactorTask<string?> WhyNotAsync(ClusterSession session)
     {
-        if (WhyNot(await ClusterCalls.TryAsync(session, Request(release: false))) is { } why) { return why; }
-        if (_keeper is null && _last is not null)
+        ControlReply reply = await ClusterCalls.TryAsync(session, Request(release: false));
+        ClusterSession.Require(reply, cluster.Doing);
+        if (!reply.TurnResult.Granted) { return $"{reply.TurnResult.Host} has the turn"; }
+        if (_keeper is null)
         {
             _keeper = new Thread(Keep) { IsBackground = true, Name = "turn" };
             _keeper.Start();
@@ -36,26 +35,6 @@ internal sealed class RestartTurn(ClusterCalls cluster, string host, Guid holder
             await session.Reactor.Delay(ClusterLimits.FreshReportNanos);
         }
         return null;
-    }
-
-    /// <summary>Judges an answer. While a monitor leads that gives no turns, the last answer of another one holds.
-    /// </summary>
-    internal string? WhyNot(ControlReply reply)
-    {
-        if (!UnknownRequest.Is(reply))
-        {
-            ClusterSession.Require(reply, cluster.Doing);
-            _last = reply.TurnResult;
-            return _last.Granted ? null : $"{_last.Host} has the turn";
-        }
-        if (_last is { Granted: false })
-        {
-            return $"{_last.Host} had the turn, and the monitor that leads now is too old to give turns. When that "
-                + "host has finished, end this command and repeat it with --alone";
-        }
-        return _last is not null || isAlone ? null : throw new OperatorException(ExitCode.Permission,
-            $"{cluster.Doing}: the leading monitor is too old to give turns: restart one host at a time, those with "
-                + "monitors first, and confirm that with --alone");
     }
 
     /// <summary>Gives the turn back.</summary>

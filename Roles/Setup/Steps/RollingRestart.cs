@@ -8,7 +8,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Cluster;
@@ -19,15 +18,10 @@ using Fastblock.Storage.Label;
 namespace Fastblock.Roles.Setup.Steps;
 
 /// <summary>Restarts the servers of a host one after the other, in its turn (docs/operate/upgrade.md).</summary>
-/// <param name="isAlone">As in <see cref="RestartTurn"/>.</param>
-internal sealed class RollingRestart(ThisHost host, bool isAlone)
+internal sealed class RollingRestart(ThisHost host)
 {
     /// <summary>Time in which NVMe hosts connect again to a gateway that was gone.</summary>
     private const int ReconnectSeconds = 15;
-
-    /// <summary>Time until the reports of OSDs are about a new process. Newer monitors see to that themselves.
-    /// </summary>
-    private const int SettleMillis = 2000;
 
     /// <summary>The health codes that a restart causes, and that end by themselves. No others are waited for.</summary>
     private static readonly string[] Passing =
@@ -38,7 +32,6 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
 
     /// <summary>Codes that the cluster had before: a host that is dead elsewhere must not prevent an upgrade.</summary>
     private List<string>? _before;
-    private bool _hasOldLeader;
 
     private ClusterCalls Cluster => host.Cluster;
 
@@ -105,8 +98,13 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         if (isForced) { due.ForEach(server => Renew(server, 0)); }
         else
         {
-            host.NoteMonitors(Cluster.Map());
-            using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]), isAlone);
+            ClusterMap present = Cluster.Map();
+            host.NoteMonitors(present);
+            if (due.Count > 0 && !present.Cluster!.HasOwnLevel)
+            {
+                UpgradeCheck.Require(Cluster.Ask(new ControlRequest { Versions = new() }).VersionsResult);
+            }
+            using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]));
             if (due.Count > 0) { Cluster.Until("the turn", turn.WhyNotAsync); }
             foreach (Server server in due) { Restart(server, turn); }
         }
@@ -226,7 +224,6 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
         Renew(server, boots);
         Await(server, boots);
         NoteRenewing(null, 0);
-        if (_hasOldLeader && server.IsOsd) { Thread.Sleep(SettleMillis); }
         Cluster.Until($"the cluster to be as healthy as before {server.Name} stopped", WhyNotHealthyAsync);
         if (server == Server.Nvmf && gateways > 1)
         {
@@ -278,17 +275,11 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
             + $"server {server.Unit} runs: set FASTBLOCK_DEVICE in {host.Files.EnvironmentOf(server)}");
     }
 
-    private async ReactorTask<string?> WhyNotStopAsync(ClusterSession session, Server server, uint id)
+    private static async ReactorTask<string?> WhyNotStopAsync(ClusterSession session, Server server, uint id)
     {
         OkToStopRequest request = new();
         (server.IsOsd ? request.Osds : request.Mons).Add(id);
         ControlReply reply = await ClusterCalls.TryAsync(session, new ControlRequest { OkToStop = request });
-        if (UnknownRequest.Is(reply))
-        {
-            // An old monitor cannot tell which PGs would stop, so none may lack a replica.
-            (_hasOldLeader, _before) = (true, []);
-            return await WhyNotHealthyAsync(session);
-        }
         ClusterSession.Require(reply, "restart");
         return WhyWait(reply.OkToStopResult, server.Name);
     }

@@ -34,6 +34,9 @@ internal sealed record ClusterInfo
     /// <summary>Treatment of peers without a key.</summary>
     public AuthMode Auth { get; init; }
 
+    /// <summary>True if the operator has chosen a cluster that begins without an administrator.</summary>
+    public bool WasMadeOpen { get; init; }
+
     /// <summary>Level that all servers have; see <see cref="Levels"/>.</summary>
     public uint Level { get; init; }
 
@@ -68,6 +71,7 @@ internal sealed record ClusterInfo
             Authority = PublicKey.TryRead(record.Authority.Span, out PublicKey authority) ? authority : default,
             // an unknown mode is one of a newer version, and surely not laxer
             Auth = record.Auth is AuthMode.AuthOff or AuthMode.AuthOptional ? record.Auth : AuthMode.AuthRequired,
+            WasMadeOpen = record.MadeOpen,
             Level = record.Level,
             Changed = changed,
         };
@@ -87,6 +91,12 @@ internal sealed record ClusterInfo
 
     public bool Has(ClusterFlag flag) => (Flags & (ulong)flag) != 0;
 
+    public ClusterInfo With(ClusterFlag flag) => this with { Flags = Flags | (ulong)flag };
+
+    /// <returns>Null if a monitor or OSD of that level may take part, otherwise the reason.</returns>
+    public string? WhyNotLevel(uint level, string server) => level >= Level ? null
+        : $"the cluster has been upgraded, and {server} runs an older release: upgrade fastblock there";
+
     public byte[] ToBytes()
     {
         ClusterRecord record = new()
@@ -98,6 +108,7 @@ internal sealed record ClusterInfo
             CreatedMs = CreatedMillis,
             Authority = KeyBytes.Of(Authority),
             Auth = Auth,
+            MadeOpen = WasMadeOpen,
             Level = Level,
         };
         foreach (MonInfo mon in Mons) { record.Mons.Add(mon.ToRecord()); }

@@ -3,7 +3,6 @@ using System.Linq;
 using System.Text.Json;
 using Fastblock.Tests.E2e.Backups;
 using Fastblock.Tests.E2e.Kit;
-using Fastblock.Tests.E2e.Packages;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Clones;
@@ -173,23 +172,6 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
         }
         Assert.Equal(20, Json("image children vol/m@v1").GetArrayLength());
         Says("complete 'fastblock --timeout 60 image clone vol/m@'", "vol/m@v1");
-    }
-
-    [NeedsRelease("0.2.0")]
-    public void A_client_of_the_last_release_opens_neither_a_clone_nor_a_shared_image()
-    {
-        string bench = $"'{TestPackages.Released("0.2.0")}' bench rw --time 0.1";
-        rig.Run($"""
-            fastblock image create vol/o --size 8M; fastblock snap create vol/o@v1
-            fastblock image clone vol/o@v1 vol/o-clone vol/o-flat; fastblock image flatten vol/o-flat
-            fastblock image create vol/o-shared --size 8M --writers 2
-            {bench} vol/o --rw write
-            """);
-        foreach (string name in (string[])["o-clone", "o-flat", "o-shared"])
-        {
-            rig.Try($"{bench} vol/{name}").Refused(3, name);
-        }
-        rig.Run($"fastblock image set vol/o-shared --writers 1; {bench} vol/o-shared --rw write");
     }
 
     private JsonElement Json(string line) => rig.Try($"fastblock {line} --json").Json();

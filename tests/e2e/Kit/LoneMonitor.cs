@@ -19,7 +19,8 @@ internal sealed class LoneMonitor : IDisposable
     {
         Address = $"127.0.0.1:{TestPorts.Next()}";
         File.WriteAllText(Config, $"[cluster]\nmons = [\"{Address}\"]\n");
-        Shell.Fastblock("mon", "mkfs", "--config", Config, "--device", Device, "--id", "0", "--mons", Address).Ok();
+        Shell.Fastblock("mon", "mkfs", "--config", Config, "--device", Device, "--mons", Address,
+            "--auth", "optional").Ok();
     }
 
     public string Address { get; }

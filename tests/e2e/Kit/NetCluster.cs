@@ -72,7 +72,8 @@ internal sealed class NetCluster : IDisposable
         for (int i = 0; i < mons; i++)
         {
             string device = Path.Combine(root, $"mon.{i}.img");
-            Shell.Fastblock("mon", "mkfs", "--device", device, "--id", $"{i}", "--mons", all, "--cluster", uuid).Ok();
+            Shell.Fastblock("mon", "mkfs", "--device", device, "--id", $"{i}", "--mons", all, "--cluster", uuid,
+                "--auth", "optional").Ok();
             Cluster.Run($"mon.{i}", [Binary.Path, "mon", "--device", device, "--config", config]);
         }
         foreach (string osd in Osds)

@@ -94,7 +94,7 @@ public sealed class OsdGrowthTests
         VstartSettings settings = VstartSettings.Load(directory.Settings);
         ClusterCalls calls = new(() => VstartKeys.With(ConfigReader.Load(directory.Config), settings, directory),
             "osd grow", TimeSpan.FromMinutes(2), Patience: TimeSpan.FromMinutes(2));
-        using RestartTurn turn = new(calls, "h", Guid.NewGuid(), isAlone: false);
+        using RestartTurn turn = new(calls, "h", Guid.NewGuid());
         Shell.Until("a yes", () => Ask() is StopVerdict.StopYes);
         cluster.Signal("osd.1", Faults.SIGSTOP);
         calls.Until("the turn", turn.WhyNotAsync);

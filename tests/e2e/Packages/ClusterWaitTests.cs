@@ -20,7 +20,7 @@ public sealed class ClusterWaitTests
     {
         string folder = TestPackages.NewFolder(), mon = $"127.0.0.1:{TestPorts.Next()}";
         string store = Path.Combine(folder, "mon.img"), path = Path.Combine(folder, "notify");
-        _ = Shell.Fastblock("mon", "mkfs", "--device", store, "--mons", mon).Ok();
+        _ = Shell.Fastblock("mon", "mkfs", "--device", store, "--mons", mon, "--auth", "optional").Ok();
         string[] gateway = ["nvmf", "--mon", mon, "--listen", $"127.0.0.1:{TestPorts.Next()}", "--timeout", "3"];
         Assert.Equal(7, Shell.Fastblock(gateway).Code); // without a service manager
 

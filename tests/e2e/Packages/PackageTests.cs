@@ -121,7 +121,8 @@ public sealed class PackageTests
     public void A_missing_address_has_an_exit_code_that_the_units_repeat()
     {
         string store = Path.Combine(TestPackages.NewFolder(), "mon.img");
-        _ = Shell.Fastblock("mon", "mkfs", "--device", store, "--mons", "192.0.2.77:7300").Ok();
+        _ = Shell.Fastblock("mon", "mkfs", "--device", store, "--mons", "192.0.2.77:7300", "--out", $"{store}.key")
+            .Ok();
         Shell.Fastblock("mon", "--device", store).Refused(5, "cannot listen");
         Shell.Run("env", $"NOTIFY_SOCKET={store}.sock", Binary.Path, "mon", "--device", store)
             .Refused(7, "cannot listen");

@@ -67,7 +67,7 @@ public sealed class UdevTests
     private static string NewStore()
     {
         string store = Path.Combine(TestPackages.NewFolder(), "mon.img");
-        _ = Shell.Fastblock("mon", "mkfs", "--device", store, "--mons", "127.0.0.1:1").Ok();
+        _ = Shell.Fastblock("mon", "mkfs", "--device", store, "--mons", "127.0.0.1:1", "--out", $"{store}.key").Ok();
         return store;
     }
 }

@@ -35,7 +35,7 @@ else
     echo "write through" > /sys/block/nvme0n1/queue/write_cache
 fi
 set -- $cores
-fastblock mon mkfs --device mon.img --mons 127.0.0.1:7300 --shards 1
+fastblock mon mkfs --device mon.img --mons 127.0.0.1:7300 --shards 1 --auth optional
 fastblock mon --device mon.img 2> /dev/null &
 fastblock osd mkfs --device /dev/nvme0n1 --timeout 200
 fastblock osd --device /dev/nvme0n1 --core-mask $1 2> /dev/null &

@@ -60,7 +60,7 @@ bind() {
 
 new_cluster() {
     [ -z "$mon" ] || { kill $mon; wait $mon; rm mon.img; }
-    expect 0 "" mon mkfs --device mon.img --mons 127.0.0.1:7300
+    expect 0 "" mon mkfs --device mon.img --mons 127.0.0.1:7300 --auth optional
     fastblock mon --device mon.img > mon.log 2>&1 &
     mon=$!
 }

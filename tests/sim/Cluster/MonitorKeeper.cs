@@ -116,6 +116,7 @@ internal sealed class MonitorKeeper(ClusterScenario scenario)
     {
         MonAdd = new MonAddRequest
         {
+            Level = Levels.Own,
             StoreUuid = UuidBytes.ToBytes(store),
             Address = mon.Address.ToString(),
             Features = (ulong)AnnouncedFeatures.OfMon,

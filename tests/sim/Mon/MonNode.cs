@@ -119,6 +119,7 @@ internal sealed class MonNode
         {
             MonAdd = new MonAddRequest
             {
+                Level = Levels.Own,
                 StoreUuid = UuidBytes.ToBytes(store),
                 Address = Address.ToString(),
                 Features = (ulong)AnnouncedFeatures.OfMon,

@@ -145,7 +145,7 @@ public sealed class BandMonitorTests
     public void A_new_monitor_gets_room_for_the_present_records(long recordMib, long fileMib)
     {
         _mon.Facts.MeasureStore = () => (recordMib << 20, 4 * Units.GiB);
-        MonAddRequest add = new() { Address = "10.9.0.1:7300", CheckOnly = true };
+        MonAddRequest add = new() { Address = "10.9.0.1:7300", CheckOnly = true, Level = Levels.Own };
         (add.StoreUuid, add.Features) = (UuidBytes.ToBytes(MonFixture.Device(9)), (ulong)AnnouncedFeatures.OfMon);
         long told = _mon.Do(new() { MonAdd = add }).MonAddResult.RecordBytes;
         Assert.Equal(fileMib << 20, MonMkfsCommand.FileBytesFor(told));

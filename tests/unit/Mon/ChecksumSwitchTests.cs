@@ -35,7 +35,7 @@ public sealed class ChecksumSwitchTests() : SnapFixture(areOsdsNew: false)
         Ok(Switch());
         Refused(Boot(1, isNew: false), StatusPermission, "the checksums of 0.4.0");
         Ok(Boot(1, isNew: true));
-        MonAddRequest add = new() { StoreUuid = OwnerOf(7), Address = "10.0.0.9:7300" };
+        MonAddRequest add = new() { StoreUuid = OwnerOf(7), Address = "10.0.0.9:7300", Level = Levels.Own };
         add.Features = (ulong)(AnnouncedFeatures.OfMon & ~HelloFeatures.BlockSums);
         Refused(Mon.Do(new() { MonAdd = add }), StatusWrongState, "the checksums of 0.4.0");
         Ok(Mon.Do(new() { MonAdd = new(add) { Features = (ulong)AnnouncedFeatures.OfMon } }));

@@ -32,7 +32,7 @@ internal sealed class MonFixture
         Reports = new MonReports(Facts, Upkeep);
         Commands = new RequestDispatcher(Facts, Upkeep, Reports, new Prng(seed));
         MonChanges changes = new(Store);
-        ClusterInfo cluster = new() { Uuid = Cluster, Shards = shards, Level = Levels.Own };
+        ClusterInfo cluster = new() { Uuid = Cluster, Shards = shards, Level = Levels.Own, WasMadeOpen = true };
         changes.Put(MapKeys.Cluster, cluster.ToBytes());
         Apply(changes);
         Facts.Reset(0);
@@ -149,6 +149,7 @@ internal sealed class MonFixture
         ClusterAddress = $"10.1.0.{id + 1}:7000",
         Shards = shards,
         SizeBytes = Units.GiB,
+        Level = Levels.Own,
     };
 
     /// <summary>A full heartbeat: every PG of the OSD is durable; it leads where it is preferred.</summary>
@@ -163,6 +164,7 @@ internal sealed class MonFixture
             UsedBytes = Units.MiB,
             Full = true,
             Features = (ulong)OsdFeatures,
+            Level = Levels.Own,
         };
         foreach (PgInfo pg in Map.Pgs)
         {

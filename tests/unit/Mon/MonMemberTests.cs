@@ -62,6 +62,7 @@ public sealed class MonMemberTests
     {
         MonAdd = new MonAddRequest
         {
+            Level = Levels.Own,
             StoreUuid = UuidBytes.ToBytes(Store(store)),
             Address = address ?? $"10.0.0.{store + 1}:7300",
         },
@@ -165,6 +166,7 @@ public sealed class MonMemberTests
         {
             MonAdd = new MonAddRequest
             {
+                Level = Levels.Own,
                 StoreUuid = UuidBytes.ToBytes(Store(8)),
                 Address = "10.0.0.9:7300",
                 ClusterUuid = UuidBytes.ToBytes(Store(1)),

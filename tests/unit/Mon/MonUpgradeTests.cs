@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
@@ -146,6 +147,7 @@ public sealed class MonUpgradeTests
     private static MonAddRequest NewMon(byte id) =>
         new()
         {
+            Level = Levels.Own,
             StoreUuid = UuidBytes.ToBytes(new Guid(id, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1)),
             Address = $"10.9.0.{id}:7300",
         };

@@ -1,4 +1,5 @@
 using Fastblock.Native.Base;
+using Fastblock.Raft;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Replication;
@@ -15,7 +16,7 @@ public sealed class OlderPeerTests
         _ = world.WaitForLeader();
         (ReplicaNode dialler, ReplicaNode older) = (world.Nodes[0], world.Nodes[2]);
         Assert.True(IsLinked());
-        dialler.Host!.WhyTooOld = (id, _) => id == older.Id ? "too old" : null;
+        dialler.Host!.WhyTooOld = peer => peer.NodeId == older.Id.Value ? "too old" : null;
         older.Kill();
         older.Start(format: false);
         world.Sim.RunFor(5 * Units.NanosPerSecond);
@@ -25,5 +26,19 @@ public sealed class OlderPeerTests
         Assert.True(IsLinked());
 
         bool IsLinked() => dialler.Host!.Links.Exists(link => link.Id == older.Id && link.IsUp);
+    }
+
+    [Fact]
+    public void A_link_ends_when_its_peer_has_become_too_old()
+    {
+        using ReplicaWorld world = new(9);
+        world.StartAll();
+        _ = world.WaitForLeader();
+        ReplicaNode judge = world.Nodes[0];
+        NodeId older = world.Nodes[2].Id;
+        judge.Host!.WhyTooOld = peer => peer.NodeId == older.Value ? "too old" : null;
+        judge.Host.DropTooOldPeers();
+        world.Sim.RunFor(5 * Units.NanosPerSecond);
+        Assert.Equal([world.Nodes[1].Id], judge.Host.Links.FindAll(link => link.IsUp).ConvertAll(link => link.Id));
     }
 }

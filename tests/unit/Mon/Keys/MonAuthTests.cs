@@ -5,6 +5,7 @@ using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Kit;
@@ -182,16 +183,20 @@ public sealed class MonAuthTests
     public void An_old_cluster_gets_an_authority_when_it_is_enabled_and_keeps_it()
     {
         Assert.Equal(ControlStatus.StatusWrongState, Add("vm1", 1, grants: Write("vol")).Status);
+        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.KeyRecords);
+        Assert.Contains("not every monitor", Mode(AuthMode.AuthOptional).Text, StringComparison.Ordinal);
+        _mon.Facts.AllMonsHave = _ => true;
         ControlReply enabled = Mode(AuthMode.AuthOptional);
         Assert.Equal(ControlStatus.StatusOk, enabled.Status);
         Assert.Equal(32, enabled.AuthResult.Authority.Length);
         Assert.True(_mon.HasHealth("AUTH_OPTIONAL"));
         Assert.Equal(HealthLevel.HealthOk, _mon.Health().Level);
-        Assert.Equal(ControlStatus.StatusOk, Mode(AuthMode.AuthOff).Status);
+        Assert.Equal(ControlStatus.StatusInvalid, Mode(AuthMode.AuthOff).Status);
+        // An earlier release could switch keys off.
+        MonChanges off = new(_mon.Store);
+        off.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Auth = AuthMode.AuthOff }).ToBytes());
+        _mon.Apply(off);
         Assert.Equal(enabled.AuthResult.Authority, Mode(AuthMode.AuthOptional).AuthResult.Authority);
-        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.KeyRecords);
-        _ = Mode(AuthMode.AuthOff);
-        Assert.Contains("not every monitor", Mode(AuthMode.AuthOptional).Text, StringComparison.Ordinal);
     }
 
     /// <summary>A node's first key is believed. Another one must come from a peer that has proved the first.</summary>

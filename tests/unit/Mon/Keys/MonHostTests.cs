@@ -74,7 +74,12 @@ public sealed class MonHostTests
 
     private static ControlRequest MonAdd(int address) => new()
     {
-        MonAdd = new() { StoreUuid = UuidBytes.ToBytes(Guid.NewGuid()), Address = $"10.0.0.{address}:7300" },
+        MonAdd = new()
+        {
+            StoreUuid = UuidBytes.ToBytes(Guid.NewGuid()),
+            Address = $"10.0.0.{address}:7300",
+            Level = Levels.Own,
+        },
     };
 
     private static ControlRequest Out(params uint[] ids) => new() { OsdMark = new OsdMarkRequest { Ids = { ids } } };

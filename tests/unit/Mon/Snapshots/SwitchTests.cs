@@ -53,7 +53,7 @@ public sealed class SwitchTests() : SnapFixture(areOsdsNew: false)
         _ = Take("s");
         Refused(Boot(1, isNew: false), StatusPermission, "upgrade fastblock there");
         Ok(Boot(1, isNew: true));
-        MonAddRequest add = new() { StoreUuid = OwnerOf(7), Address = "10.0.0.9:7300" };
+        MonAddRequest add = new() { StoreUuid = OwnerOf(7), Address = "10.0.0.9:7300", Level = Levels.Own };
         Refused(Mon.Do(new() { MonAdd = add }), StatusWrongState, "upgrade fastblock there");
         Ok(Mon.Do(new() { MonAdd = new(add) { Features = (ulong)AnnouncedFeatures.OfMon } }));
         Refused(Mon.Do(new() { ClusterFlags = new() { Clear = (ulong)ClusterFlag.Snapshots } }), StatusInvalid, "flag");
