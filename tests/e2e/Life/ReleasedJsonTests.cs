@@ -9,7 +9,7 @@ using Xunit;
 namespace Fastblock.Tests.E2e.Life;
 
 /// <summary>Goal: scripts find every field of --json where a release has put it, and of the same type. Method: the
-/// lines "json COMMAND: PATH=TYPE..." of the released lists run in their order on one cluster.</summary>
+/// lines "json COMMAND: PATH=TYPE..." of the released list run in their order on one cluster.</summary>
 [Collection(E2eCollection.Name)]
 public sealed class ReleasedJsonTests
 {
@@ -18,12 +18,12 @@ public sealed class ReleasedJsonTests
     {
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4", "--nvmf");
         cluster.UntilClean();
-        foreach (string[] parts in ReleasedInterfaceTests.Released("json").Select(line => line.Split(": ")))
+        foreach ((string command, string[] fields) in ReleasedNames.Of("json"))
         {
-            JsonElement output = cluster.Cli([.. parts[0].Replace("DIR", cluster.Root, StringComparison.Ordinal)
+            JsonElement output = cluster.Cli([.. command.Replace("DIR", cluster.Root, StringComparison.Ordinal)
                 .Split(' '), "--json", "--timeout", "120"]).Json();
-            Assert.All(parts[1].Split(' ').Select(field => field.Split('=')), field => Assert.True(
-                Has(output, field[0].Split('/'), field[1]), $"'{parts[0]}' has no {field[1]} at {field[0]}: {output}"));
+            Assert.All(fields.Select(field => field.Split('=')), field => Assert.True(
+                Has(output, field[0].Split('/'), field[1]), $"'{command}' has no {field[1]} at {field[0]}: {output}"));
         }
     }
 

@@ -13,19 +13,19 @@ using Xunit;
 
 namespace Fastblock.Tests.Unit.Cli;
 
-/// <summary>Scripts, configurations and dashboards that were written for any
-/// release work with this version.</summary>
+/// <summary>Scripts, configurations and dashboards that were written for the previous release work with this version,
+/// unless they use a name that it withdraws on purpose.</summary>
 public sealed class ReleasedInterfaceTests
 {
     [Fact]
     public void Every_command_is_there_with_its_options()
     {
-        foreach (string line in Released("command"))
+        string[] common = [.. ReleasedNames.Of("common").SelectMany(line => line.Names)];
+        foreach ((string path, string[] own) in ReleasedNames.Of("command"))
         {
-            string[] parts = line.Split(": ");
             Command at = CommandTree.Root;
             SortedSet<string> options = new(StringComparer.Ordinal);
-            foreach (string name in parts[0].Split(' '))
+            foreach (string name in path.Split(' '))
             {
                 AddOptions(at, options, areInherited: true);
                 Command? next = null;
@@ -33,12 +33,12 @@ public sealed class ReleasedInterfaceTests
                 {
                     next = sub.Name == name || sub.Aliases.Contains(name) ? sub : next;
                 }
-                Assert.True(next is not null, $"there is no 'fastblock {parts[0]}'");
+                Assert.True(next is not null, $"there is no 'fastblock {path}'");
                 at = next;
             }
             AddOptions(at, options, areInherited: false);
-            Assert.All(parts[1].Split(' ', StringSplitOptions.RemoveEmptyEntries),
-                option => Assert.True(options.Contains(option), $"'fastblock {parts[0]}' has no {option}"));
+            Assert.All(own.Concat(common),
+                option => Assert.True(options.Contains(option), $"'fastblock {path}' has no {option}"));
         }
     }
 
@@ -68,14 +68,13 @@ public sealed class ReleasedInterfaceTests
     [InlineData("method", @"\[""(\w+)""\] = ")]
     public void Every_name_in_JSON_is_in_the_sources_of_its_role(string kind, string use)
     {
-        foreach (string[] parts in Released(kind).Select(line => line.Split(": ")))
+        foreach ((string role, string[] names) in ReleasedNames.Of(kind))
         {
-            string sources = string.Concat(((string[])[parts[0], "Shared", "Client"]).SelectMany(folder =>
+            string sources = string.Concat(((string[])[role, "Shared", "Client"]).SelectMany(folder =>
                 Directory.GetFiles(RepositoryFiles.PathOf("Roles", folder), "*.cs", SearchOption.AllDirectories))
                 .Select(File.ReadAllText));
             HashSet<string> used = [.. Regex.Matches(sources, use).Select(match => match.Groups[1].Value)];
-            Assert.All(parts[1].Split(' '),
-                name => Assert.True(used.Contains(name), $"Roles/{parts[0]} has no {kind} {name}"));
+            Assert.All(names, name => Assert.True(used.Contains(name), $"Roles/{role} has no {kind} {name}"));
         }
     }
 
@@ -119,6 +118,25 @@ public sealed class ReleasedInterfaceTests
             $"Roles/Csi has no {word}"));
     }
 
+    [Fact]
+    public void Only_released_names_are_withdrawn() => Assert.All(ReleasedNames.Withdrawn, gone =>
+    {
+        ReleasedNames.Line[] lines = Array.FindAll(ReleasedNames.All, line => line.Subject == gone.Subject);
+        Assert.NotEmpty(lines);
+        Assert.Empty(gone.Names.Except(lines.SelectMany(line => line.Names)));
+    });
+
+    [Fact]
+    public void A_withdrawal_takes_only_what_it_names()
+    {
+        ReleasedNames.Line[] released = Lines("command a: -x -y", "command a b: -x", "command c: -x", "setting d");
+        ReleasedNames.Line[] withdrawn = Lines("command a: -x", "command c");
+        Assert.Equal(["command a: -y", "command a b: -x", "setting d"],
+            ReleasedNames.Without(released, withdrawn).Select(line => $"{line}"));
+
+        static ReleasedNames.Line[] Lines(params string[] texts) => Array.ConvertAll(texts, ReleasedNames.Line.Parse);
+    }
+
     private static void AddOptions(Command command, SortedSet<string> names, bool areInherited)
     {
         foreach (Option option in command.Options)
@@ -129,16 +147,5 @@ public sealed class ReleasedInterfaceTests
         }
     }
 
-    /// <summary>Returns the lines of one kind from the lists of all releases.</summary>
-    internal static List<string> Released(string kind)
-    {
-        List<string> found = [];
-        foreach (string line in Directory.GetFiles(RepositoryFiles.PathOf("tests", "unit", "Cli", "testdata"),
-            "released-*.txt").Order(StringComparer.Ordinal).SelectMany(File.ReadLines))
-        {
-            if (line.StartsWith(kind + " ", StringComparison.Ordinal)) { found.Add(line[(kind.Length + 1)..]); }
-        }
-        Assert.NotEmpty(found);
-        return found;
-    }
+    private static IEnumerable<string> Released(string kind) => ReleasedNames.Of(kind).Select(line => $"{line}");
 }
