@@ -96,8 +96,16 @@ internal static class AttachCommands
     {
         ImageInfo before = (await ImageShowCommands.FindAsync(session, spec, "--manage")).Image;
         request.Image = before.Id.Value;
+        WriterChoice? name = request.All ? null : new(request.Host);
+        if (name is not null) { new KnownUsers(before, spec).RequireOneHost(name); }
         ClusterSession.Require(await AdminOf(session).DetachAsync(request), $"detaching '{spec}'");
         ImageInfo after = session.Mon.Map.TryGetImage(before.Id, out ImageInfo? now) ? now : new();
+        // Checked last: an unknown name ends nothing, but its request completes an earlier detach.
+        if (name is not null)
+        {
+            new KnownUsers(now ?? before, spec)
+                .RequireKnown(name, session.Mon.Map.Cluster, "nobody was detached; check the name");
+        }
         AttachmentRecord[] left = after.Attachments.All, ended =
             Array.FindAll(before.Attachments.All, one => request.All || HostName.MayBeSame(one.Host, request.Host));
         string done = ended.Length > 0 ? $"is detached from {HostsOf(ended)}"

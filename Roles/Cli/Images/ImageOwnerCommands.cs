@@ -24,6 +24,11 @@ internal static class ImageOwnerCommands
         HelpName = "HOST|GENERATION|UUID",
     };
 
+    private static readonly Option<bool> Force = new("--force")
+    {
+        Description = "With --writer: accept a name that the image does not know, to keep a host away in advance.",
+    };
+
     public static IEnumerable<Command> Create()
     {
         yield return ImageCommand.OnImage(new ManualCommand("watchers",
@@ -57,14 +62,14 @@ internal static class ImageOwnerCommands
             "fastblock image fence vol/shared --writer host2 --for 10m",
             "fastblock image fence vol/demo --instance 6fa459ea-ee8a-4ca4-894e-db77e160355e");
         fence.Arguments.Add(fenced);
-        foreach (Option option in (Option[])[instance, Writer, time, host, client]) { fence.Options.Add(option); }
+        foreach (Option option in (Option[])[instance, Writer, time, host, client, Force]) { fence.Options.Add(option); }
         yield return fence.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(fenced));
             FenceTime how = FenceTime.Parse(parsed.GetValue(time), parsed.GetValue(host), parsed.GetValue(client));
             WriterChoice? only = parsed.GetValue(Writer) is { } text ? WriterChoice.Parse(text, how) : null;
-            return ClusterSession.Run(parsed,
-                session => FenceAsync(session, image, parsed.GetValue(instance) ?? Guid.Empty, how, only));
+            return ClusterSession.Run(parsed, session =>
+                FenceAsync(session, image, parsed.GetValue(instance) ?? Guid.Empty, how, only, parsed.GetValue(Force)));
         });
     }
 
@@ -83,7 +88,7 @@ internal static class ImageOwnerCommands
     /// <summary>Becomes a writer for a moment. The new sessions in every PG shut the others out. This is also done if
     /// the monitors know of none: an earlier attempt may not have reached every PG.</summary>
     private static async ReactorTask<ExitCode> FenceAsync(ClusterSession session, ImageSpec spec, Guid instance,
-        FenceTime how, WriterChoice? only)
+        FenceTime how, WriterChoice? only, bool isForced)
     {
         (_, ImageInfo before) = await ImageShowCommands.FindAsync(session, spec, "--write");
         bool isShared = before.Writers.Most > 1, onlyLifts = isShared && how.Millis == 0;
@@ -92,11 +97,23 @@ internal static class ImageOwnerCommands
             : isShared && how.Host.Length > 0 ? "allows several writers: give --writer, not --host"
             : !isShared && before.OwnerGeneration == 0 ? "has never had an owner" : null;
         if (wrong is not null) { throw new OperatorException(ExitCode.WrongState, $"image '{spec}' {wrong}"); }
+        if (only is not null)
+        {
+            KnownUsers users = new(before, spec);
+            users.RequireOneHost(only);
+            if (!isForced && !only.IsBannedFrom(before))
+            {
+                users.RequireKnown(only, session.Mon.Map.Cluster,
+                    $"nobody was fenced; see 'fastblock image watchers {spec}', or add --force if the name is right");
+            }
+        }
+        // A writer that has ended may come back, so --for applies to it, too.
+        WriterRecord[] meant = only is null ? [] : [.. named, .. before.Attachments.FormerUsers.Where(only.Matches)];
         MonImageAuthority authority = new(session.Reactor, session.Mon, session.Instance)
         {
             OnlyFrom = instance,
             Ends = onlyLifts ? [] : Array.ConvertAll(named, one => one.Generation),
-            Ban = only?.BanFor(named, how) ?? how.BanFor(before, spec),
+            Ban = only?.BanFor(meant, how) ?? how.BanFor(before, spec),
             Processes = OwnerProcesses.Instance,
         };
         ulong generation =

@@ -8,7 +8,7 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Images;
 
-/// <summary>The writers that <c>image fence --writer</c> names. One of the three fields is set.</summary>
+/// <summary>The users that <c>image fence --writer</c> or <c>image detach</c> names. One field is set.</summary>
 internal sealed record WriterChoice(string Host = "", ulong Generation = 0, Guid Instance = default)
 {
     public static WriterChoice Parse(string text, FenceTime how)
@@ -32,6 +32,10 @@ internal sealed record WriterChoice(string Host = "", ulong Generation = 0, Guid
             $"image '{spec}' has never had generation {Generation}: see 'fastblock image watchers {spec}'")
         : Array.FindAll(image.ListWriters(), Matches);
 
+    /// <summary>True if this host or client is kept away from the image.</summary>
+    public bool IsBannedFrom(ImageInfo image) => Array.Exists(WriterText.BansOf(image),
+        ban => Matches(new WriterRecord { Host = ban.Host, Instance = ban.Instance }));
+
     /// <summary>Returns the ban of --for. Those in force stay as they are if the writer is no longer known.</summary>
     public ImageBan BanFor(WriterRecord[] found, FenceTime how)
     {
@@ -42,6 +46,15 @@ internal sealed record WriterChoice(string Host = "", ulong Generation = 0, Guid
         return how.Millis is null || (ban.Host.Length == 0 && ban.Instance.IsEmpty) ? new() { Keep = true } : ban;
     }
 
-    private bool Matches(WriterRecord writer) => Host.Length > 0 ? HostName.MayBeSame(Host, WriterText.HostOf(writer))
-        : writer.Generation == Generation || writer.Instance == UuidBytes.ToBytes(Instance);
+    public bool Matches(WriterRecord writer)
+    {
+        if (Host.Length > 0) { return HostName.MayBeSame(Host, WriterText.HostOf(writer)); }
+        return Generation > 0 ? writer.Generation == Generation : writer.Instance == UuidBytes.ToBytes(Instance);
+    }
+
+    public override string ToString()
+    {
+        if (Host.Length > 0) { return $"host {Host}"; }
+        return Generation > 0 ? $"generation {Generation}" : $"client {Instance}";
+    }
 }

@@ -105,7 +105,7 @@ internal static class WriterText
         json.WriteEndArray();
     }
 
-    private static BanRecord[] BansOf(ImageInfo image) =>
+    public static BanRecord[] BansOf(ImageInfo image) =>
         image.ListBans(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
     private static string InstanceOf(ByteString bytes) => UuidBytes.TryRead(bytes, out Guid id) ? id.ToString() : "";

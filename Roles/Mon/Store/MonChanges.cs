@@ -49,7 +49,7 @@ internal sealed class MonChanges(MonStore store)
 
     public void Put(PgInfo pg) => Put(MapKeys.Pg(pg.Id), pg.ToBytes());
 
-    public void Put(ImageInfo image) => Put(MapKeys.Image(image.Id), image.ToBytes());
+    public void Put(ImageInfo image) => Put(MapKeys.Image(image.Id), FormerUsers.Note(store.Map, image).ToBytes());
 
     public void Put(SubsystemInfo subsystem) => Put(MapKeys.Subsystem(subsystem.Nqn), subsystem.ToBytes());
 

@@ -25,6 +25,10 @@ internal sealed record ImageAttachments
     /// <summary>The attachment by which the newest writer came; 0 = it had none, or that is unknown.</summary>
     public ulong OfNewestWriter { get; init; }
 
+    /// <summary>The last attachments and sharing writers that have ended, oldest first. An attachment has only its
+    /// host.</summary>
+    public WriterRecord[] FormerUsers { get; init; } = [];
+
     public AttachmentRecord[] Writing => Array.FindAll(All, one => one.Mode is not AttachMode.ReadOnly);
 
     public AttachmentRecord? Find(ulong number) => Array.Find(All, one => one.Number == number);
@@ -55,9 +59,10 @@ internal sealed record ImageAttachments
     };
 
     public static ImageAttachments Read(ImageRecord record) =>
-        record is { NewestAttachment: 0, FenceGeneration: 0 } ? None : new()
+        record is { NewestAttachment: 0, FenceGeneration: 0, FormerUsers.Count: 0 } ? None : new()
         {
             All = [.. record.Attachments],
+            FormerUsers = [.. record.FormerUsers],
             Newest = record.NewestAttachment,
             FenceGeneration = record.FenceGeneration,
             // An older monitor keeps both fields when it lets another writer in.
@@ -70,5 +75,6 @@ internal sealed record ImageAttachments
         record.WriterAttachment = OfNewestWriter;
         record.WriterAttachmentOf = OfNewestWriter == 0 ? 0 : record.OwnerGeneration;
         record.Attachments.AddRange(All);
+        record.FormerUsers.AddRange(FormerUsers);
     }
 }

@@ -57,7 +57,10 @@ public sealed class SharedVolumeTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try($"fastblock image fence vol/b --writer {ulong.MaxValue}").Refused(3, "never had");
         rig.Try("fastblock image fence vol/b --writer 1 --for 0").Refused(2, "--for 0");
         rig.Try("fastblock image fence vol/b --host other --for 1h").Refused(5, "give --writer");
-        Assert.Equal((0, 1), Fence("vol/b --writer other --for 1h"));
+        rig.Try("fastblock image fence vol/b --writer other --for 1h").Refused(3, "knows no host other");
+        rig.Try($"fastblock image fence vol/b --writer {Guid.NewGuid()}").Refused(3, "knows no client");
+        Assert.Empty(Bans());
+        Assert.Equal((0, 1), Fence("vol/b --writer other --for 1h --force"));
         Assert.Equal("other\n", rig.Run("fastblock complete 'fastblock --timeout 60 image fence vol/b --writer oth'"));
         Assert.Equal((1, 0), Fence($"vol/b --writer {HostName.Full} --for 1h"));
         RequireFenced(first);
@@ -73,6 +76,21 @@ public sealed class SharedVolumeTests(BackupRig rig) : IClassFixture<BackupRig>
 
         string[] Bans() => [.. Json("image info vol/b").GetProperty("bans").EnumerateArray()
             .Select(ban => $"{ban.GetProperty("host")}")];
+    }
+
+    [Fact]
+    public void A_detach_fails_unless_its_name_fits_one_host_and_can_be_repeated()
+    {
+        rig.Run("""
+            fastblock image create vol/d --size 8M
+            fastblock image attach vol/d --host db.east; fastblock image attach vol/d --host db.west --read-only
+            """);
+        rig.Try("fastblock image detach vol/d --host bd.east").Refused(3, "it is used by db.east, db.west");
+        Assert.Equal(1, Json("image detach vol/d --host db.west").GetProperty("detached").GetArrayLength());
+        rig.Try("fastblock image detach vol/d --host db").Refused(3, "give the full name");
+        JsonElement repeated = Json("image detach vol/d --host db.west");
+        Assert.Equal(0, repeated.GetProperty("detached").GetArrayLength());
+        Assert.Equal(1, repeated.GetProperty("attachments").GetArrayLength());
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Events;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon.Snapshots;
@@ -106,12 +107,51 @@ public sealed class AttachmentDecisionTests : SnapFixture
         Ok(Attach("h1"));
     }
 
+    [Fact]
+    public void An_image_remembers_its_last_hosts()
+    {
+        for (int i = 0; i <= FormerUsers.Most; i++)
+        {
+            Ok(Attach($"h{i}"));
+            Ok(Detach($"h{i}"));
+        }
+        Ok(Detach("mistyped"));
+        Assert.Equal(Enumerable.Range(1, FormerUsers.Most).Select(i => $"h{i}"),
+            Image(A).Attachments.FormerUsers.Select(one => one.Host));
+    }
+
+    [Fact]
+    public void A_silent_writer_is_remembered_however_often_another_host_restarts()
+    {
+        Ok(Mon.Do(new() { ImageWriters = new() { Image = A, Writers = 2 } }));
+        ulong dead = Ok(Acquire("dead", shares: true)).ImageAcquireResult.Generation;
+        for (int i = 0; i < 2 * FormerUsers.Most; i++)
+        {
+            Pass(Hour);
+            Ok(Acquire("restless", shares: true));
+        }
+        WriterRecord[] former = Image(A).Attachments.FormerUsers;
+        Assert.Equal(FormerUsers.Most, former.Length);
+        Assert.Equal(("dead", dead), (former[0].Host, former[0].Generation));
+    }
+
+    [Fact]
+    public void No_host_is_remembered_while_a_monitor_of_the_previous_release_may_lead()
+    {
+        MonChanges changes = new(Mon.Store);
+        changes.Put(MapKeys.Cluster, (Mon.Map.Cluster! with { Level = Levels.Previous }).ToBytes());
+        Mon.Commit(changes);
+        Ok(Attach("h1"));
+        Ok(Detach("h1"));
+        Assert.Empty(Image(A).Attachments.FormerUsers);
+    }
+
     private ControlReply Attach(string host, AttachMode mode = AttachMode.Write, string machine = "") =>
         Mon.Do(new() { ImageAttach = new() { Image = A, Host = host, Mode = mode, Machine = machine } });
 
     private ControlReply Detach(string host) => Mon.Do(new() { ImageDetach = new() { Image = A, Host = host } });
 
-    private ControlReply Acquire(string host, ulong attachment = 0) => Mon.Do(new()
+    private ControlReply Acquire(string host, ulong attachment = 0, bool shares = false) => Mon.Do(new()
     {
         ImageAcquire = new()
         {
@@ -120,6 +160,7 @@ public sealed class AttachmentDecisionTests : SnapFixture
             Host = host,
             MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
             Attachment = attachment,
+            Shares = shares,
         },
     });
 }
