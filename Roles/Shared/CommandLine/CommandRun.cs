@@ -13,10 +13,13 @@ namespace Fastblock.Roles.Shared.CommandLine;
 /// --json an error on stdout.</summary>
 internal sealed class CommandRun(string[] args)
 {
+    /// <summary>By default, the parser replaces an argument that begins with '@' by the words of that file.</summary>
+    public static ParserConfiguration Parser => new() { ResponseFileTokenReplacer = null };
+
     /// <summary>A guess until the line is parsed, which may fail.</summary>
     private bool _wantsJson = args.Contains(CommonOptions.Json.Name);
 
-    /// <summary>The arguments; after parsing also those from files (@FILE).</summary>
+    /// <summary>The arguments; after parsing also the values that were joined to their options.</summary>
     private string[] _words = [.. args];
 
     public ExitCode Run(RootCommand root)
@@ -25,7 +28,7 @@ internal sealed class CommandRun(string[] args)
         AppDomain.CurrentDomain.UnhandledException += (_, crash) =>
             PrintJson(ErrorCode.Failed, $"internal error: {(crash.ExceptionObject as Exception)?.Message}");
         Invariant.Aborting += message => PrintJson(ErrorCode.Failed, $"internal error: {message}");
-        try { return Invoke(root.Parse(args)); }
+        try { return Invoke(root.Parse(args, Parser)); }
         catch (OperatorException mistake) { return Tell([mistake.Message], mistake.Code, mistake.Reason); }
         catch (UnauthorizedAccessException denied) { return Tell([denied.Message], ExitCode.Permission); }
         catch (Exception failure) when (failure is IOException or OutOfMemoryException) // a full disk, a closed pipe

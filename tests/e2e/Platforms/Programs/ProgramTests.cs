@@ -103,16 +103,22 @@ public sealed class ProgramTests(ProgramCluster rig) : IClassFixture<ProgramClus
     [Fact]
     public void Odd_command_lines_have_a_code_and_show_no_secret()
     {
-        string file = Path.Combine(rig.Cluster.Root, "words"), secret = new('A', 40);
-        File.WriteAllLines(file, rig.Words("image info vol/none"));
-        Assert.Equal("no_image", ProgramCluster.CodeOf(Shell.Fastblock($"@{file}")));
+        string secret = new('A', 40);
         Assert.All(["@DIR/none", "none", "image", "image create vol/x -s", "image ls --limit 0", "image ls --after a",
             "image ls vol --all --limit 1", "image rm vol/x --id 0", "image label vol/x a", "image label vol/x a=1 a=2",
             "image label vol/x \"\n=1", "image create vol/x -s 1M --label"], line => rig.Fails(line, 2, "usage"));
         Assert.DoesNotContain(secret, $"{rig.Fails($"image info fastblock-key-1:{secret}", 2, "usage")}",
             StringComparison.Ordinal);
         rig.Cluster.Cli("image", "info", "vol/none", "--json", "false").Refused(3, "there is no image");
-        Assert.Equal(3, Shell.Run("sh", "-c", "\"$0\" \"$1\" >/dev/full", Binary.Path, $"@{file}").Code);
+        Assert.Equal(3,
+            Shell.Run("sh", ["-c", "\"$0\" \"$@\" >/dev/full", Binary.Path, .. rig.Words("image info vol/none")]).Code);
+    }
+
+    [Fact]
+    public void An_argument_never_names_a_file_of_arguments()
+    {
+        File.WriteAllText(Path.Combine(rig.Cluster.Root, "words"), "vol/demo");
+        _ = rig.Fails("image info @DIR/words", 2, "usage");
     }
 
     [Fact]
