@@ -90,6 +90,11 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
     private async ReactorTask<ExitCode> RunAsync()
     {
         RepoAccess before = await FindAccessAsync();
+        if (OutPath is null && _from is not null && before.Ca.Contains("PRIVATE KEY", StringComparison.Ordinal))
+        {
+            Notice.Tell($"{_from} has a private key among its certificates: add --out with that file to remove it");
+        }
+        before.Ca = CertificateText.Clean(before.Ca);
         RepoAccess access = await run.BlockAsync(() => RepoAddress.Apply(run.Parsed, _place, before));
         RepoAccess? filed = await run.BlockAsync(() => ReadOut(access));
         if (filed is not null) { (access.Uuid, access.Key) = (filed.Uuid, filed.Key); }

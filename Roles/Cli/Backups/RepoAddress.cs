@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.IO;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Stores;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Backups;
@@ -77,7 +78,7 @@ internal static class RepoAddress
         access.Region = parsed.GetValue(Region) ?? access.Region;
         access.VirtualHost |= parsed.GetValue(VirtualHost);
         if (parsed.GetValue(Credentials) is { } credentials) { S3Credentials.Read(credentials, access); }
-        if (parsed.GetValue(Ca) is { } ca) { access.Ca = AccessText.Read(ca, $"the certificate file '{ca}'"); }
+        if (parsed.GetValue(Ca) is { } ca) { access.Ca = ReadCertificates(ca); }
         if (access.Endpoint.Length == 0 || access.AccessKey.Length == 0)
         {
             throw Usage("a repository on S3 needs --endpoint URL and --credentials FILE");
@@ -88,6 +89,13 @@ internal static class RepoAddress
             Console.Error.WriteLine("fastblock: the endpoint has no TLS, so others on the network can "
                 + $"{(access.Key.IsEmpty ? "read and change" : "intercept or hide")} backups: use https://");
         }
+    }
+
+    private static string ReadCertificates(string path)
+    {
+        string name = $"the certificate file '{path}'";
+        string certificates = CertificateText.Extract(AccessText.Read(path, name));
+        return certificates.Length > 0 ? certificates : throw Usage($"{name} has no certificate in PEM format");
     }
 
     private static OperatorException Usage(string text) => new(ExitCode.Usage, text);

@@ -3,10 +3,12 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Google.Protobuf;
 
 namespace Fastblock.Roles.Mon.Backups;
 
@@ -38,7 +40,11 @@ internal sealed class BackupUpkeep(MonFacts facts)
         if (facts.Store.TryGet(BackupKeys.Rewound, out _)) { return await StartOverAsync(changes); }
         facts.Workers.ForgetSilent(now.Nanos);
         bool isDue = _sweptAsOf != (facts.Began, Table.SetupVersion) || now.Nanos >= _nextSweepNanos;
-        if (isDue && _sweptImages.Count + _series.Count == 0) { await BeginSweepAsync(now.Nanos); }
+        if (isDue && _sweptImages.Count + _series.Count == 0)
+        {
+            await BeginSweepAsync(now.Nanos);
+            CleanCertificates(changes);
+        }
         _series.UnionWith(Table.Granted.Where(one => !facts.Workers.HasTurn(one, one.Turn, now.Nanos))
             .Select(one => one.Id));
         SeriesCare care = new(facts, Targets, changes, now);
@@ -56,6 +62,19 @@ internal sealed class BackupUpkeep(MonFacts facts)
     }
 
     private static bool HasRoom(MonChanges changes) => changes.Entries.Count < BackupLimits.UpkeepRecords;
+
+    /// <summary>Release 0.4.0 stores the whole file of --ca, which may have a private key.</summary>
+    private void CleanCertificates(MonChanges changes)
+    {
+        foreach (ulong repo in Table.Repos.Keys)
+        {
+            string key = BackupKeys.Access(repo);
+            if (!facts.Store.TryGet(key, out StoreValue stored)) { continue; }
+            if (!ProtoReader.TryParse(RepoAccess.Parser, stored.Bytes, out RepoAccess access)) { continue; }
+            string clean = CertificateText.Clean(access.Ca);
+            if (clean != access.Ca) { changes.Put(key, new RepoAccess(access) { Ca = clean }.ToByteArray()); }
+        }
+    }
 
     /// <returns>False if nothing waits.</returns>
     private bool TendNext(SeriesCare care, LeaderTime now)

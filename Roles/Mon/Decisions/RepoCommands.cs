@@ -51,6 +51,7 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
         };
         MonChanges changes = BeginChange(facts.Store);
         changes.Put(BackupKeys.Repo(repo.Id), repo.ToByteArray());
+        access = new(access) { Ca = CertificateText.Clean(access.Ca) };
         changes.Put(BackupKeys.Access(repo.Id), access.ToByteArray());
         if (facts.Map.Cluster is { } cluster && !cluster.Has(ClusterFlag.Sites))
         {
