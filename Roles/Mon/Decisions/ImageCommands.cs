@@ -27,6 +27,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     /// would ignore.</summary>
     public MonVerdict Create(ControlRequest request, LeaderTime now) => request switch
     {
+        { ImageCreate: { Cipher: not 0 } } => Invalid("an encrypted image needs the request image_create_encrypted"),
         { ImageCreate: { } create } => Make(create, hasKey: false, now.WallMillis),
         { ImageCreateEncrypted: { } create } => Make(create, hasKey: true, now.WallMillis),
         { ImageCreateUnfinished: { } create } => Make(create, hasKey: create.Cipher != 0, now.WallMillis),

@@ -225,11 +225,10 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         return Do(changes);
     }
 
-    /// <summary>A key that only reads the pools of several tenants counts for the first one. But it makes an operator's
-    /// backups, and so is no guest in the others.</summary>
+    /// <summary>A key that only reads counts for the first tenant in its rights. But it may make an operator's backups,
+    /// and so is a guest in no pool.</summary>
     private bool IsGuestIn(PoolId pool, TenantPart own, string keyName) => own.IsTenant && own.Pool != pool
-        && (!TenantPart.OfPool(Map, pool).IsTenant
-            || (Map.Clients.TryGet(keyName, out ClientInfo? key) && key.Grants.Any(grant => grant.Changes)));
+        && Map.Clients.TryGet(keyName, out ClientInfo? key) && key.Grants.Any(grant => grant.Changes);
 
     private MonVerdict ReaderRenew(ImageInfo image, ImageRenewRequest request, string keyName, long nowNanos)
     {

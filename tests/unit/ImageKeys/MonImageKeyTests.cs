@@ -73,6 +73,8 @@ public sealed class MonImageKeyTests
         Assert.Equal(ControlStatus.StatusWrongState, TryCreate(Slot("first")).Status);
         _mon.Facts.AllMonsHave = _ => true;
         Assert.Equal(ControlStatus.StatusInvalid, TryCreate(null).Status);
+        ImageCreateRequest keyless = new() { Pool = "vol", Name = "secret", SizeBytes = Units.GiB, Cipher = 1 };
+        Assert.Equal(ControlStatus.StatusInvalid, _mon.Do(new ControlRequest { ImageCreate = keyless }).Status);
         Assert.Equal(ControlStatus.StatusInvalid, TryCreate(new ImageKeySlot()).Status);
         Assert.Equal(ControlStatus.StatusInvalid, TryCreate(Slot("two\nlines")).Status);
         ImageKeySlot large = Slot("large", ClusterLimits.MaxWrappedKeyBytes + 1);

@@ -62,7 +62,8 @@ public sealed class TenantNeighbourTests
 
     [Theory]
     [InlineData("alice", "common/gold", ControlStatus.StatusOk)]
-    [InlineData("alice-read", "common/gold", ControlStatus.StatusOk)]
+    [InlineData("alice-read", "common/gold", ControlStatus.StatusWrongState)]
+    [InlineData("backups", "common/gold", ControlStatus.StatusWrongState)]
     [InlineData("alice", "alice/disk", ControlStatus.StatusWrongState)]
     [InlineData("", "common/gold", ControlStatus.StatusWrongState)]
     [InlineData("backups", "bob/disk", ControlStatus.StatusWrongState)]
