@@ -63,7 +63,7 @@ public sealed class VhostDescriptorTests : IDisposable
         Flood(next);
         UntilStuck(vhost);
 
-        _ = vhost.Disk("rm", "bad").Ok();
+        _ = vhost.Disk("rm", "bad", "--force").Ok();
         _ = vhost.Disk("create", "bad", "vol/bad").Ok();
         StartGuest(vhost.SocketOf("bad"));
     }

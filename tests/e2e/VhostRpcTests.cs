@@ -117,7 +117,9 @@ public sealed class VhostRpcTests
         Assert.True(vhost.Call("vhost_create_blk_controller", Given("""{"ctrlr":"b","dev_name":"b"}""")).GetBoolean());
         using FrontEnd third = new(vhost.SocketOf("b"));
         Shell.Until("the third guest to be connected", () => HasGuest(vhost));
-        vhost.Disk("rm", "b").Ok(); // a script is not asked
+        vhost.Disk("rm", "b").Refused(5, "or give --force");
+        Assert.True(HasGuest(vhost));
+        vhost.Disk("rm", "b", "--force").Ok();
         third.UntilClosed();
     }
 

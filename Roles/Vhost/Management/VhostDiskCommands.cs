@@ -2,7 +2,9 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Text.Json;
+using System.Threading;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Management;
@@ -13,6 +15,8 @@ namespace Fastblock.Roles.Vhost.Management;
 /// a socket of the same name.</summary>
 internal static class VhostDiskCommands
 {
+    private const int GuestLooks = 20, GuestLookMillis = 50;
+
     public static Command Create()
     {
         ManualCommand disk = new("disk", "Make, list, resize and remove the disks of a running 'fastblock vhost'.");
@@ -149,7 +153,7 @@ internal static class VhostDiskCommands
         Argument<string> name = NameArgument();
         Option<bool> force = new("--force")
         {
-            Description = "Ask nothing, also at a terminal while a guest is connected.",
+            Description = "Take the disk even from a connected guest, and do not ask at a terminal.",
         };
         ManualCommand remove = new("rm", "Take a disk away from its guest. The image stays.",
             "fastblock vhost disk rm vm1", "fastblock vhost disk rm vm1 --force");
@@ -165,16 +169,17 @@ internal static class VhostDiskCommands
                 // A volume that another program created may have another name than the disk.
                 volume = controller.GetProperty("backend_specific").GetProperty("block").GetProperty("bdev")
                     .GetString()!;
-                // An older server does not report guests, and takes their disks without 'force'.
-                bool knowsGuests = controller.TryGetProperty("sessions", out JsonElement guests);
-                if (knowsGuests && guests.GetArrayLength() > 0 && !parsed.GetValue(force))
+                bool isForced = parsed.GetValue(force);
+                if (!isForced && StayingGuest(client, disk) is { } guest)
                 {
-                    AskAbout(disk, guests[0].GetProperty("guest").GetString()!);
+                    RequireConsent(disk, guest);
+                    isForced = true;
                 }
+                // Without 'force', the server refuses if a guest has connected since.
                 client.Call("vhost_delete_controller", json =>
                 {
                     json.WriteString("ctrlr", disk);
-                    if (knowsGuests) { json.WriteBoolean("force", true); }
+                    json.WriteBoolean("force", isForced);
                 }).Dispose();
             }
             catch (OperatorException none) when (none.Code == ExitCode.NotFound)
@@ -187,10 +192,28 @@ internal static class VhostDiskCommands
         });
     }
 
-    /// <summary>Asks the user whether the disk may be removed. Scripts are not asked.</summary>
-    private static void AskAbout(string disk, string guest)
+    /// <summary>Returns the guest of a disk, or null. One that has just ended gets a moment to be noticed.</summary>
+    private static string? StayingGuest(RpcClient client, string disk)
     {
-        if (Console.IsInputRedirected || Console.IsErrorRedirected) { return; }
+        for (int look = 1; ; look++)
+        {
+            using JsonDocument found = client.Call("vhost_get_controllers", json => json.WriteString("name", disk));
+            JsonElement guests = found.RootElement.GetProperty("result")[0].GetProperty("sessions");
+            if (guests.GetArrayLength() == 0) { return null; }
+            if (look == GuestLooks) { return guests[0].GetProperty("guest").GetString(); }
+            Thread.Sleep(GuestLookMillis);
+        }
+    }
+
+    /// <summary>Throws unless a user at a terminal agrees that the guest loses its disk.</summary>
+    private static void RequireConsent(string disk, string guest)
+    {
+        if (Console.IsInputRedirected || Console.IsErrorRedirected)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                $"disk '{disk}' is in use by {guest}: stop that guest, or give --force")
+            { Reason = ErrorCode.InUse };
+        }
         Console.Error.Write($"disk '{disk}' is in use by {guest}, which loses it. Remove it? [y/N] ");
         if (Console.ReadLine()?.Trim().ToUpperInvariant() is "Y" or "YES") { return; }
         throw new OperatorException(ExitCode.WrongState, $"disk '{disk}' was not removed");
