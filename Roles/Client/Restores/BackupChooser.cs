@@ -83,12 +83,6 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
     {
         List<SeriesHead> owners = heads.FindAll(one =>
             WhyNoCatalog(one) is not null || (one.Names.Contains(_name) && one.Listed.Count > 0));
-        foreach (SeriesHead gone in owners.FindAll(one => one.File is null && owners.Count > 1))
-        {
-            if ((await SeriesFiles.ListAsync(repo, gone.Folder)).TotalBytes > 0) { continue; }
-            warn($"series {gone.Folder.IdText} of '{_name}' has lost all its files, and is passed over");
-            owners.Remove(gone);
-        }
         // A series that has lost the name counts only if it had it more recently.
         long newest = owners.Max(one => one.Listed.LastOrDefault()?.TakenMs) ?? 0;
         CatalogEntry? former = null;
@@ -110,18 +104,17 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
             throw new OperatorException(ExitCode.Failed, $"the latest backup of '{_name}' is not known: {why}. "
                 + (names.Length == 0 ? "No manifest is readable" : $"Name one of these: {string.Join(", ", names)}"));
         }
-        await WarnOfNewerAsync(head);
-        return await OpenAsync(head, head.Listed[^1]) ?? throw NotFound();
-    }
-
-    private async ReactorTask WarnOfNewerAsync(SeriesHead head)
-    {
-        string start = $"the latest backup of '{_name}' is {head.Listed[^1].Name}";
-        if (head.Catalog.Backups[^1] is { HiddenMs: > 0 } removed) { warn($"{start}: {removed.Name} was removed"); }
+        string listed = head.Listed[^1].Name;
         if (await UnlistedAsync(head) is [.., CatalogEntry last])
         {
-            warn($"{start}: {last.Name} is unfinished, or its catalog is lost; name it to read it anyway");
+            throw new OperatorException(ExitCode.Failed, $"the latest backup of '{_name}' is not known: {last.Name} "
+                + $"is unfinished, or its catalog is lost. Name one of these: {listed}, {last.Name}");
         }
+        if (head.Catalog.Backups[^1] is { HiddenMs: > 0 } removed)
+        {
+            warn($"the latest backup of '{_name}' is {listed}: {removed.Name} was removed");
+        }
+        return await OpenAsync(head, head.Listed[^1]) ?? throw NotFound();
     }
 
     private async ReactorTask<ChosenBackup> NamedAsync(List<SeriesHead> heads)

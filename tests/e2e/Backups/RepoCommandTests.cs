@@ -120,14 +120,17 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         Shell.Until("the warning", () => rig.Try("fastblock health").Output.Contains("its newest catalog is gone",
             StringComparison.Ordinal));
         Shell.Until("a new backup", () => Ask("backup status vol/idle")[0].GetProperty("backups").GetInt32() > 0);
-        rig.Run("fastblock backup plan rm vol/idle; fastblock backup restore vol/idle vol/idle2 --repo idle");
-        Same(rig, "idle2", "idle");
+        rig.Run("fastblock backup plan rm vol/idle");
+        // Nothing in the repository says which of the two series is the newer one.
+        rig.Try("fastblock backup restore vol/idle vol/idle2 --repo idle").Refused(2, "several series");
 
         rig.Try("fastblock backup rm vol/idle --all --repo idle").Refused(2, "several series");
         CommandResult found = rig.Try("fastblock backup verify --repo idle.repo");
         Assert.Equal(1, found.Code);
         string remedy = found.Output.Split('\'').Single(part => part.Contains("backup rm", StringComparison.Ordinal));
         rig.Run($"{remedy} --repo idle; fastblock backup verify --repo idle.repo");
+        rig.Run("fastblock backup restore vol/idle vol/idle2 --repo idle");
+        Same(rig, "idle2", "idle");
     }
 
     [Fact]

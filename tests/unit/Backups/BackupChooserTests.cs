@@ -61,7 +61,7 @@ public sealed class BackupChooserTests
     }
 
     [Fact]
-    public void Latest_is_never_an_older_backup_without_a_word()
+    public void Latest_is_never_an_older_backup()
     {
         Add(1, "a");
         (string manifest, string catalog) = Add(1, "a");
@@ -75,8 +75,8 @@ public sealed class BackupChooserTests
         Assert.Contains(catalog, Assert.Single(_warnings));
 
         _bench.Store.Files.Remove(catalog);
-        Assert.Equal($"vol/a{At}1", $"{Choose("vol/a")}");
-        Assert.Contains("000002 is unfinished, or its catalog is lost", _warnings[^1]);
+        Refused("vol/a", ExitCode.Failed, "its catalog is lost. Name one of these: 19700101-000001, 19700101-000002");
+        Assert.Equal($"vol/a{At}1", $"{Choose($"vol/a{At}1")}");
         Assert.Equal($"vol/a{At}2", $"{Choose($"vol/a{At}2")}");
     }
 
@@ -87,7 +87,7 @@ public sealed class BackupChooserTests
         Add(1, "a");
         string third = Add(1, "a").Catalog;
         _bench.Store.Files.Remove(third, out (byte[], long) lost);
-        Assert.Equal($"vol/a{At}2", $"{Choose("vol/a")}");
+        Refused("vol/a", ExitCode.Failed, "000003 is unfinished");
 
         _bench.Store.Files.Remove(first);
         Refused("vol/a", ExitCode.Failed, "catalog-0000000000000003-* is missing. Name one of these: ");
