@@ -53,7 +53,7 @@ class Installation:
 
     def manifests(self, nodes: list[str], *more: str, tag: str = "1") -> str:
         return run(BINARY, "csi", "manifests", "--pool=kube", f"--image={IMAGE}:{tag}", "--registry=rig.test",
-                   "--storage", f"{','.join(nodes)}=/dev/sdb", *more)
+                   "--storage", f"{','.join(nodes)}=/dev/sdb", *(["--replicas=1"] if len(nodes) == 1 else []), *more)
 
     def apply(self, nodes: list[str], *more: str, tag: str = "1", driver: bool = False) -> str:
         """The driver's pods cost much time, so they run only where a step needs them."""
@@ -216,7 +216,8 @@ class Trial(Installation):
         for chosen in (), *itertools.combinations(choices, 1), tuple(choices):
             expect(objects(self.run_helm("template", chart, *common, *[f"--set={one}" for one in chosen])),
                    objects(self.manifests(nodes, *[choices[one] for one in chosen])))
-        for wrong, reason in ("storage.a={free}", "storage"), ("storage.a={file:1G},storage.b={file:1G}", "three"):
+        for wrong, reason in (("storage.a={free}", "storage"), ("storage.a={file:1G},storage.b={file:1G}", "three"),
+                              ("storage.a={file:1G}", "replicas=1")):
             expect_refusal(lambda: self.run_helm("template", chart, common[0], "--set", wrong), f"(?s)Error.*{reason}")
 
     def install(self) -> None:
@@ -547,7 +548,7 @@ class Trial(Installation):
         """One node with a file, which becomes three."""
         self.clear()
         chart = self.write_chart()
-        self.run_helm("install", "fastblock", chart, "--create-namespace", "--set=network=198.51.100.0/24",
+        self.run_helm("install", "fastblock", chart, "--create-namespace", "--set=network=198.51.100.0/24,replicas=1",
                       f"--set=image={IMAGE}:1,registry=rig.test,kubeletDir=/run/unused,storage.n1={{file:2G}}")
         self.await_ready(["n1"])
         self.sh("n1", "fastblock image import /usr/bin/bash kube/bash --format raw")

@@ -17,6 +17,9 @@ internal static class HelmChart
         {{- if has (len .Values.storage) (list 0 2) }}
         {{- fail "storage: name at least three nodes, or one for a trial without redundancy" }}
         {{- end }}
+        {{- if and (eq (len .Values.storage) 1) (ne (toString .Values.replicas) "1") }}
+        {{- fail "storage: a single node keeps only one copy of the data: name three, or confirm it with replicas=1" }}
+        {{- end }}
         {{- if or (eq .Release.Namespace "default" .Values.keyNamespace) (hasPrefix "kube-" .Release.Namespace) }}
         {{- fail "fastblock needs a namespace of its own: give --namespace fastblock --create-namespace" }}
         {{- end }}
@@ -27,6 +30,7 @@ internal static class HelmChart
         image: ""
         # The disks of each node, such as  n1: [/dev/nvme1n1]
         storage: {}
+        # A single node needs  replicas: 1
         pool: kube
         network: ""
         keyNamespace: ""
@@ -53,6 +57,7 @@ internal static class HelmChart
                 "items": {"type": "string", "pattern": "^(/dev(/\\w[\\w.:+@-]*)+|file:[1-9][0-9]*[GT])$"}
               }
             },
+            "replicas": {"enum": [1]},
             "pool": {"type": "string", "pattern": "^[A-Za-z0-9][\\w.-]{0,63}$"},
             "network": {"type": "string", "pattern": "^([0-9a-fA-F.:]+/[0-9]+)?$"},
             "keyNamespace": {"type": "string", "pattern": "^[a-z0-9-]{0,63}$"},

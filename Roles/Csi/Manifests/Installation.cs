@@ -28,6 +28,9 @@ internal sealed record Installation(string Pool, string Image)
     /// <summary>The nodes that run storage servers; none = the cluster runs elsewhere.</summary>
     public List<StorageNode> Storage { get; init; } = [];
 
+    /// <summary>1 confirms a single storage node; null = not given.</summary>
+    public int? Replicas { get; init; }
+
     /// <summary>The network of the storage servers; empty = that of the nodes' addresses.</summary>
     public string Network { get; init; } = "";
 
@@ -70,6 +73,10 @@ internal sealed record Installation(string Pool, string Image)
             "--namespace", "with --storage, name one for fastblock alone: 'kubectl delete' removes it");
         Require(Network.Length == 0 || (HasStorage && HasOnly(Network, ".:/", 64) && Subnet.TryParse(Network, out _)),
             "--network", "name a network such as 10.0.0.0/24, together with --storage");
+        Require(Replicas is null || (Replicas == 1 && Storage.Count == 1), "--replicas",
+            "only 1 can be given, together with --storage on a single node");
+        Require(Storage.Count != 1 || Replicas == 1, "--storage",
+            "a single node keeps only one copy of the data: name at least three, or confirm it with --replicas 1");
         if (KeyNamespace.Length == 0) { return; }
         RequireNamespace(KeyNamespace, "--key-namespace");
         Require(HasStorage && KeyNamespace != Namespace, "--key-namespace",

@@ -23,6 +23,11 @@ internal static class ManifestsCommand
             HelpName = "NODE,...=DISK,...",
             Arity = ArgumentArity.OneOrMore,
         };
+        Option<int?> replicas = new("--replicas")
+        {
+            Description = "With --storage on a single node: 1 confirms that the data has no second copy.",
+            HelpName = "1",
+        };
         Option<string?> network = new("--network")
         {
             Description = "With --storage: network of the servers. Default: that of each node's address.",
@@ -42,7 +47,8 @@ internal static class ManifestsCommand
             "fastblock csi manifests --pool vol --image example.org/fb:1 --snapshots",
             "fastblock csi manifests --pool vol --image fb:1 --storage a,b,c=/dev/sdb")
         {
-            pool, image, storage, network, keys, space, kubelet, registry, mapPods, snapshots, groups, changes,
+            pool, image, storage, replicas, network, keys, space, kubelet, registry, mapPods, snapshots, groups,
+            changes,
         };
         return command.Does(parsed =>
         {
@@ -52,6 +58,7 @@ internal static class ManifestsCommand
                 KubeletFolder = parsed.GetRequiredValue(kubelet).TrimEnd('/'),
                 Registry = parsed.GetRequiredValue(registry).TrimEnd('/'),
                 Storage = parsed.GetValue(storage) is { Length: > 0 } listed ? StorageNode.Parse(listed) : [],
+                Replicas = parsed.GetValue(replicas),
                 Network = parsed.GetValue(network) ?? "",
                 KeyNamespace = parsed.GetValue(keys) ?? "",
                 HasMapPods = parsed.GetValue(mapPods),

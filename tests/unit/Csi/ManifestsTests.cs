@@ -158,6 +158,8 @@ public sealed class ManifestsTests
     [InlineData("--storage", "a=/dev/../etc/passwd")]
     [InlineData("--storage", "a=/dev/sd*")]
     [InlineData("--storage", "a=file:1M")]
+    [InlineData("--storage", "a=/dev/sdb")]
+    [InlineData("--replicas", "1")]
     [InlineData("--network", "10.0.0.0/24")]
     [InlineData("--key-namespace", "keys")]
     [InlineData("--kubelet-dir", "kubelet")]
@@ -173,6 +175,11 @@ public sealed class ManifestsTests
             .Invoke(new InvocationConfiguration { EnableDefaultExceptionHandler = false }));
         Assert.Equal((ExitCode.Usage, option), (error.Code, error.Message.Split(':')[0]));
     }
+
+    [Fact]
+    public void A_single_storage_node_is_taken_with_one_replica() =>
+        Assert.Single(Objects(Plain with { Storage = StorageNode.Parse(["a=/dev/sdb"]), Replicas = 1 },
+            "name: fastblock-storage-a\n"));
 
     private static string[] Objects(Installation choice, string with) =>
         Array.FindAll(ManifestText.Of(choice).Split("\n---\n"), one => one.Contains(with, StringComparison.Ordinal));
