@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
@@ -20,6 +21,9 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
 
     /// <summary>Most series or backups that a message names.</summary>
     private const int MaxNamed = 20;
+
+    /// <summary>Looks, a second apart, for the catalog of a backup that may be just ending.</summary>
+    private const int CatalogLooks = 10;
 
     private readonly string _name = spec.Live.ToString();
 
@@ -60,9 +64,8 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
 
     public async ReactorTask<ChosenBackup> ChooseAsync()
     {
-        List<SeriesHead> heads = [];
-        foreach (SeriesHead head in await HeadsAsync()) { heads.Add(await head.CheckForLossAsync(repo)); }
-        ChosenBackup chosen = spec.Snapshot is null or Latest ? await LatestAsync(heads) : await NamedAsync(heads);
+        ChosenBackup chosen = spec.Snapshot is null or Latest ? await LatestAsync()
+            : await NamedAsync(await CheckedHeadsAsync());
         if (chosen.Entry.Differs) { warn($"backup {chosen} may differ from its snapshot, as a verification found"); }
         if (chosen.Images.Exists(image => DamagedRanges.Touch(chosen.Entry, image.Record.Member, 0, long.MaxValue)))
         {
@@ -79,7 +82,37 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
             ? $"{WallTime.Format(all[0].TakenMs)} to {WallTime.Format(all[^1].TakenMs)}" : "no backups")
         + (head.Catalog.Cluster.IsEmpty ? "" : $", cluster {new Guid(head.Catalog.Cluster.Span, bigEndian: true)}");
 
-    private async ReactorTask<ChosenBackup> LatestAsync(List<SeriesHead> heads)
+    private async ReactorTask<List<SeriesHead>> CheckedHeadsAsync()
+    {
+        List<SeriesHead> heads = [];
+        foreach (SeriesHead head in await HeadsAsync()) { heads.Add(await head.CheckForLossAsync(repo)); }
+        return heads;
+    }
+
+    private async ReactorTask<ChosenBackup> LatestAsync()
+    {
+        SeriesHead head = await OwnerOfNameAsync(await CheckedHeadsAsync());
+        // A running backup writes its catalog shortly after its manifest.
+        for (int look = 1; await UnlistedAsync(head) is [.., CatalogEntry last]; look++)
+        {
+            if (look == CatalogLooks)
+            {
+                throw new OperatorException(ExitCode.Failed, $"the latest backup of '{_name}' is not known: "
+                    + $"{last.Name} is unfinished, or its catalog is lost. "
+                    + $"Name one of these: {head.Listed[^1].Name}, {last.Name}");
+            }
+            await repo.Reactor.Delay(Units.NanosPerSecond);
+            head = await OwnerOfNameAsync(await CheckedHeadsAsync());
+        }
+        if (head.Catalog.Backups[^1] is { HiddenMs: > 0 } removed)
+        {
+            warn($"the latest backup of '{_name}' is {head.Listed[^1].Name}: {removed.Name} was removed");
+        }
+        return await OpenAsync(head, head.Listed[^1]) ?? throw NotFound();
+    }
+
+    /// <summary>Finds the one series that can have the latest backup. Its catalog is readable, and lists one.</summary>
+    private async ReactorTask<SeriesHead> OwnerOfNameAsync(List<SeriesHead> heads)
     {
         List<SeriesHead> owners = heads.FindAll(one =>
             WhyNoCatalog(one) is not null || (one.Names.Contains(_name) && one.Listed.Count > 0));
@@ -104,17 +137,7 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
             throw new OperatorException(ExitCode.Failed, $"the latest backup of '{_name}' is not known: {why}. "
                 + (names.Length == 0 ? "No manifest is readable" : $"Name one of these: {string.Join(", ", names)}"));
         }
-        string listed = head.Listed[^1].Name;
-        if (await UnlistedAsync(head) is [.., CatalogEntry last])
-        {
-            throw new OperatorException(ExitCode.Failed, $"the latest backup of '{_name}' is not known: {last.Name} "
-                + $"is unfinished, or its catalog is lost. Name one of these: {listed}, {last.Name}");
-        }
-        if (head.Catalog.Backups[^1] is { HiddenMs: > 0 } removed)
-        {
-            warn($"the latest backup of '{_name}' is {listed}: {removed.Name} was removed");
-        }
-        return await OpenAsync(head, head.Listed[^1]) ?? throw NotFound();
+        return head;
     }
 
     private async ReactorTask<ChosenBackup> NamedAsync(List<SeriesHead> heads)

@@ -1,5 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Client.Backups;
@@ -78,6 +80,23 @@ public sealed class BackupChooserTests
         Refused("vol/a", ExitCode.Failed, "its catalog is lost. Name one of these: 19700101-000001, 19700101-000002");
         Assert.Equal($"vol/a{At}1", $"{Choose($"vol/a{At}1")}");
         Assert.Equal($"vol/a{At}2", $"{Choose($"vol/a{At}2")}");
+    }
+
+    [Fact]
+    public void Latest_waits_for_the_catalog_of_a_backup_that_is_ending()
+    {
+        Add(1, "a");
+        string catalog = Add(1, "a").Catalog;
+        _bench.Store.Files.Remove(catalog, out (byte[], long) late);
+        ReactorTask<ChosenBackup> choice =
+            new BackupChooser(_bench.Repo, ImageSpec.Parse("vol/a"), series: null, _warnings.Add).ChooseAsync();
+        _bench.Run(PauseAsync());
+        Assert.False(choice.IsCompleted);
+
+        _bench.Store.Files[catalog] = late;
+        Assert.Equal($"vol/a{At}2", $"{_bench.Run(choice)}");
+
+        async ReactorTask PauseAsync() => await _bench.Repo.Reactor.Delay(2 * Units.NanosPerSecond);
     }
 
     [Fact]
