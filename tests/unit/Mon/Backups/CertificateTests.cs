@@ -51,7 +51,7 @@ public sealed class CertificateTests : SeriesFixture
     private static RepoAccess Given(string text)
     {
         using TempDirectory folder = new();
-        string file = Path.Combine(folder.FullName, "server.pem");
+        string file = folder.File("server.pem");
         File.WriteAllText(file, text);
         ParseResult parsed = CommandTree.Root.Parse(["repo", "add", "safe", "--ca", file]);
         return RepoAddress.Apply(parsed, place: null,

@@ -140,7 +140,7 @@ public sealed class AttachmentDecisionTests : SnapFixture
     {
         MonChanges changes = new(Mon.Store);
         changes.Put(MapKeys.Cluster, (Mon.Map.Cluster! with { Level = Levels.Previous }).ToBytes());
-        Mon.Commit(changes);
+        Mon.Apply(changes);
         Ok(Attach("h1"));
         Ok(Detach("h1"));
         Assert.Empty(Image(A).Attachments.FormerUsers);
