@@ -88,15 +88,13 @@ public sealed class BackupChooserTests
         Add(1, "a");
         string catalog = Add(1, "a").Catalog;
         _bench.Store.Files.Remove(catalog, out (byte[], long) late);
-        ReactorTask<ChosenBackup> choice =
-            new BackupChooser(_bench.Repo, ImageSpec.Parse("vol/a"), series: null, _warnings.Add).ChooseAsync();
-        _bench.Run(PauseAsync());
+        ReactorTask<ChosenBackup> choice = Begin("vol/a", series: null);
+        Pass(seconds: 2, choice);
         Assert.False(choice.IsCompleted);
 
         _bench.Store.Files[catalog] = late;
+        Pass(seconds: 2, choice);
         Assert.Equal($"vol/a{At}2", $"{_bench.Run(choice)}");
-
-        async ReactorTask PauseAsync() => await _bench.Repo.Reactor.Delay(2 * Units.NanosPerSecond);
     }
 
     [Fact]
@@ -149,8 +147,25 @@ public sealed class BackupChooserTests
         Assert.Equal(1U, KeysOfFirst());
     }
 
-    private ChosenBackup Choose(string name, ulong? series = null) => _bench.Run(
-        new BackupChooser(_bench.Repo, ImageSpec.ParseImageOrSnapshot(name), series, _warnings.Add).ChooseAsync());
+    private ChosenBackup Choose(string name, ulong? series = null)
+    {
+        ReactorTask<ChosenBackup> choice = Begin(name, series);
+        Pass(seconds: 60, choice);
+        return _bench.Run(choice);
+    }
+
+    private ReactorTask<ChosenBackup> Begin(string name, ulong? series) =>
+        new BackupChooser(_bench.Repo, ImageSpec.ParseImageOrSnapshot(name), series, _warnings.Add).ChooseAsync();
+
+    /// <summary>Lets time pass, but only until the choice is made.</summary>
+    private void Pass(int seconds, ReactorTask<ChosenBackup> choice)
+    {
+        for (int millis = 0; millis < seconds * 1000 && !choice.IsCompleted; millis++)
+        {
+            _bench.Clock.NowNanos += Units.NanosPerMilli;
+            _bench.Repo.Reactor.RunOnce();
+        }
+    }
 
     private void Refused(string name, ExitCode code, string words, ulong? series = null)
     {
